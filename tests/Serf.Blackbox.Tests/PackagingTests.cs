@@ -32,6 +32,7 @@ public sealed partial class PackagingTests : BlackboxTest
         string script = """
             mkdir src dist
             cp -r "$1/build" "$1"/Directory.* "$1/rd.xml" .
+            sed -i 's:<Version>.*</Version>:<Version>1.0.0</Version>:' Directory.Build.props
             commit() {
                 echo "$1" > Makefile
                 git add -A
