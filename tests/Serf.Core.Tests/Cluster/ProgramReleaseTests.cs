@@ -22,6 +22,16 @@ public sealed class ProgramReleaseTests
         Assert.Equal(release, ProgramRelease.Parse(version).ToString());
     }
 
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("1.10.96", false)]
+    [InlineData("1.11.0.20261222", true)]
+    [InlineData("2.0.1", true)]
+    public void Members_share_work_from_one_release_on(string version, bool sharesWork)
+    {
+        Assert.Equal(sharesWork, ProgramRelease.Parse(version).SharesWork);
+    }
+
     [Fact]
     public void The_release_travels_behind_the_tags_and_leaves_them_as_they_are()
     {

@@ -21,6 +21,9 @@ public readonly record struct ProgramRelease(byte Major, byte Minor, byte Patch)
     /// <summary>False for the original, and for a node whose tags leave no room.</summary>
     public bool IsKnown => this != default;
 
+    /// <summary>The node knows the messages of <c>one:</c> handlers and of <c>serf once</c>.</summary>
+    public bool SharesWork => (Major, Minor) is ( > 1, _) or (1, >= 11);
+
     /// <param name="version">Such as <c>1.8.51</c>. Only the first three numbers count.</param>
     public static ProgramRelease Parse(string version)
     {
