@@ -285,6 +285,11 @@ public enum SerfMessageType : byte
     StorePiece = 201,
     RunsRequest = 202,
     RunsAnswer = 203,
+    ItemQuestion = 204,
+    ItemAnswer = 205,
+    ItemCall = 206,
+    DoneMarks = 207,
+    DoneReceipt = 208,
 }
 
 /// <summary>
