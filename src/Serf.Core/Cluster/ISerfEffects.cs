@@ -61,6 +61,12 @@ public interface ISerfEffects
     {
     }
 
+    /// <summary>The node has learned that an item has ended, here or elsewhere. The event store has the
+    /// entry already.</summary>
+    void ItemEnded(HistoryEntry done)
+    {
+    }
+
     /// <summary>A member has changed. <see cref="Deliver"/> comes later, when changes are merged.</summary>
     void MemberChanged(SerfEventKind kind, MemberInfo member)
     {

@@ -10,11 +10,23 @@ public sealed partial class SerfNode : ISwimObserver
 {
     ReadOnlySpan<byte> ISwimObserver.LocalMeta => _tags.Meta;
 
-    void ISwimObserver.MemberJoined(Member member, Instant now) => _book.Join(member, now);
+    void ISwimObserver.MemberJoined(Member member, Instant now)
+    {
+        _book.Join(member, now);
+        _items.NoteMember(member.Name, isGone: false, now);
+    }
 
-    void ISwimObserver.MemberGone(Member member, Instant now) => _book.MarkGone(member, now);
+    void ISwimObserver.MemberGone(Member member, Instant now)
+    {
+        _book.MarkGone(member, now);
+        _items.NoteMember(member.Name, isGone: true, now);
+    }
 
-    void ISwimObserver.MemberUpdated(Member member, Instant now) => _book.Update(member, now);
+    void ISwimObserver.MemberUpdated(Member member, Instant now)
+    {
+        _book.Update(member, now);
+        _items.NoteMember(member.Name, isGone: false, now);
+    }
 
     void ISwimObserver.MemberConflict(Member existing, in NodeAddress claimed, Instant now)
     {
@@ -149,6 +161,8 @@ public sealed partial class SerfNode : ISwimObserver
                 when RunsAnswer.Read(body, out ulong token, out ReadOnlySpan<byte> from) is { } report:
                 _runs.Hear(report, token, from, now);
                 return true;
+            case >= SerfMessageType.ItemQuestion and <= SerfMessageType.DoneReceipt:
+                return _items.Hear((SerfMessageType)message[0], body, now);
             case SerfMessageType.Relay:
                 return _answers.Forward(body, now);
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query

@@ -51,6 +51,7 @@ public sealed partial class SerfNode
     private readonly JoinCalls _joins;
     private readonly LeaveCall _leave;
     private readonly RunDesk _runs;
+    private readonly ItemDesk _items;
     private readonly WaitingCalls _forceLeaves;
     private readonly WaitingCalls _tagChanges;
     private readonly OwnTags _tags;
@@ -92,9 +93,11 @@ public sealed partial class SerfNode
         _equal = new EqualEvents(_node);
         _gaps = new EventGaps(_node, _history, trim, _members);
         _stored = NewStored(store);
+        _items = new ItemDesk(_node, _history, _members, _stored?.Writer);
+        _stored?.Unsent.Retimed = _items.Retime;
         _early = new EarlyEvents(_node, _history, _outbox, _stored?.Unsent);
         _events = new EventIntake(
-            _node, _history, _early, _gaps, trim, _members, _outbox, _outlet, _equal, _stored);
+            _node, _history, _early, _gaps, trim, _members, _outbox, _outlet, _equal, _stored, _items);
         _replay = new EventReplay(_node, _history, _events, _early, _gaps, _members, _lost, _stored);
         _comparison = new ClusterComparison(_node, _history, _members, _intents, _replay, _queryClock);
 
@@ -124,13 +127,16 @@ public sealed partial class SerfNode
         [
             _leave, _book, _intents, _search, failedPings, _rejoin, _seeds, _outbox, trim, _gaps, _equal,
             _outlet, longEvents, introductions, _forceLeaves, _tagChanges, _joins, _openQueries, _answers,
-            _runs, .. _stored?.Parts ?? [],
+            _runs, _items, .. _stored?.Parts ?? [],
         ];
         SetClocks(memberClock, snapshot);
     }
 
     /// <summary>The node still tries for the first time to reach the peers of its last run.</summary>
     public bool IsRejoining => _rejoin.IsFirstRound;
+
+    /// <summary>The work queue, for the host's <c>one:</c> handlers.</summary>
+    public IItemDesk Items => _items;
 
     /// <summary>The gossip layer. The host hands packets and streams to it directly.</summary>
     public SwimNode Swim => _node.Swim;
@@ -236,6 +242,7 @@ public sealed partial class SerfNode
         _outbox.Start(now);
         Swim.Start(now);
         _stored?.CatchUp.Start(now);
+        _items.Start(now);
         _search.Start(now);
         _seeds.Start(now);
         if (_node.Snapshot?.KnownPeers is { Count: > 0 } peers)
@@ -297,6 +304,14 @@ public sealed partial class SerfNode
     public void BeginJoin(
         IReadOnlyList<JoinTarget> targets, bool ignoreOld, CallEnded ended, Instant now) =>
         _joins.Begin(targets, ignoreOld, ended, now);
+
+    /// <summary>
+    /// Takes no more items, and waits until the handlers have finished theirs and other members know that.
+    /// Call this before a leave or a shutdown, or other nodes begin these items again.
+    /// </summary>
+    /// <param name="ended">Runs at once on a node without <c>one:</c> handlers.</param>
+    public void FinishItems(TimeSpan limit, Action<Instant> ended, Instant now) =>
+        _items.BeginEnd(limit, ended, now);
 
     public void BeginLeave(CallEnded ended, Instant now) => _leave.Begin(ended, now);
 

@@ -352,6 +352,7 @@ public record struct RunsRecord(
         (RunState.Unknown, "unknown"), (RunState.NoHandler, "no-handler"), (RunState.Merged, "merged"),
         (RunState.Waiting, "waiting"), (RunState.Ended, "ended"), (RunState.Silent, "silent"),
         (RunState.Down, "down"), (RunState.Foreign, "foreign"), (RunState.NotRun, "not-run"),
+        (RunState.Queued, "queued"), (RunState.Elsewhere, "elsewhere"), (RunState.Taken, "taken"),
     ];
 
     public RunsRecord(ByteString node, EventReport report)
@@ -421,6 +422,7 @@ public record struct HistoryRecord(HistoryEntry Entry) : IRecord
         HistoryEntry entry = Entry ?? _end;
         Entry = entry with
         {
+            IsAgain = fields.Flag(9, "Again"u8, entry.IsAgain, isOptional: true),
             At = fields.Number(0, "At"u8, entry.At),
             Command = fields.Text(7, "Command"u8, entry.Command),
             Detail = fields.Text(6, "Detail"u8, entry.Detail),

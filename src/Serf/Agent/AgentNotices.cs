@@ -28,6 +28,9 @@ internal enum AgentNoticeKind : byte
     /// Handlers have received all events that waited for them, and have ended if the agent waits for that.
     /// </summary>
     HandlersDrained,
+
+    /// <summary>No handler has an item of the work queue, or the time for that is over.</summary>
+    ItemsFinished,
 }
 
 /// <summary>One event for the main thread of the agent.</summary>

@@ -46,6 +46,10 @@ internal sealed record AgentOptions
     /// <summary>Output lines, in this order.</summary>
     public required IReadOnlyList<string> Warnings { get; init; }
 
+    /// <summary>There is a <c>one:</c> handler.</summary>
+    public bool TakesItems =>
+        new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Filter.IsForItems);
+
     public HandlerRetries HandlerRetries => new(
         Get(Settings.HandlerRetries), Get(Settings.HandlerRetryOrder), Get(Settings.HandlerAgeMax));
 
@@ -189,7 +193,7 @@ internal sealed record AgentOptions
             config.Add(Settings.EventStore, machine.Variable(EventStoreVariable) ?? "");
         }
 
-        return new AgentOptions
+        AgentOptions options = new()
         {
             Config = config,
             Tags = ToTags(config.Get(Settings.Tags)),
@@ -197,6 +201,39 @@ internal sealed record AgentOptions
             Mdns = mdns,
             Warnings = warnings,
         };
+        options.CheckItems();
+        return options;
+    }
+
+    private void CheckItems()
+    {
+        const string Start = "Invalid event script: a one: handler ";
+        if (!TakesItems)
+        {
+            return;
+        }
+
+        if (Get(Settings.EventStore).Length == 0)
+        {
+            // In memory a rolling restart would lose the items that wait.
+            throw new SerfException(Start + "needs an event store")
+            {
+                Hint = "Set event_store to a directory, such as -event-store=/var/lib/serf/events",
+            };
+        }
+
+        // Other members ask only those whose metadata shows the release.
+        if (Get(Settings.DisableEagerGossip))
+        {
+            throw Settings.DisableEagerGossip.Refuse(Start + "does not work with disable_eager_gossip");
+        }
+
+        byte[] meta = TagsCodec.Encode(Tags, Get(Settings.Protocol));
+        if (!TagsCodec.HasMap(meta) || ProgramRelease.Parse(ProgramVersion.Text).AddTo(meta) == meta)
+        {
+            throw new SerfException(
+                Start + "needs protocol version 3 or later, and tags of at most 507 bytes");
+        }
     }
 
     private static MdnsSettings CheckedMdns(AgentConfig config, AgentMachine machine)

@@ -63,7 +63,12 @@ internal sealed partial class SerfAgent : IClientAgent
         _joins.Begin(texts, replay, ended);
     }
 
-    void IClientAgent.Leave(CallEnded ended) => Leave(MonotonicClock.Now, (error, count, now) =>
+    void IClientAgent.Leave(CallEnded ended) => _node.FinishItems(
+        TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax),
+        now => LeaveAndEnd(ended, now),
+        MonotonicClock.Now);
+
+    private void LeaveAndEnd(CallEnded ended, Instant start) => Leave(start, (error, count, now) =>
     {
         ended(error, count, now);
 

@@ -22,7 +22,7 @@ internal sealed partial class SerfAgent
         _log.Write(LogLevel.Info, Describe(happened));
         int runCount = _handlers.IsEmpty && _store is null
             ? 0
-            : _handlers.Invoke(new HandlerInvocation(happened, _node.Name, _node.LocalMember.Tags));
+            : _handlers.Invoke(InvocationOf(happened));
         bool isStreamed = false;
 
         // By index, because a session may remove itself during the call.
@@ -38,11 +38,17 @@ internal sealed partial class SerfAgent
     {
         if (happened.Position != EventStore.NoPosition)
         {
-            _handlers.Merging(happened);
+            _handlers.Merging(InvocationOf(happened));
         }
 
         _runs.Merging(happened);
         NoteEvent(happened);
+    }
+
+    void ISerfEffects.ItemEnded(HistoryEntry done)
+    {
+        NoteEntry(done);
+        _http?.Feeds.Take(done);
     }
 
     void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member) => _http?.Feeds.Take(kind, member);
@@ -120,6 +126,9 @@ internal sealed partial class SerfAgent
                 break;
         }
     }
+
+    private HandlerInvocation InvocationOf(SerfEvent happened) =>
+        new(happened, _node.Name, _node.LocalMember.Tags);
 
     private void NoteEvent(UserEvent happened)
     {

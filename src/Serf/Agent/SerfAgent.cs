@@ -113,11 +113,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _address = new AgentAddress(
             network, _effects, _node, log, keys.Exist, address => _joins.ChangeAddress(address));
         _handlers = new HandlerRunner(this);
-        _runs = new RunBook(
-            _handlers,
-            _past,
-            happened => new HandlerInvocation(happened, _node.Name, _node.LocalMember.Tags),
-            work => _loop.Post(_ => work()));
+        _runs = new RunBook(_handlers, _past, InvocationOf, work => _loop.Post(_ => work()));
         _history = new HistoryBook(_past);
         _loop.Add(_history);
         if (_store is not null)
@@ -255,6 +251,10 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     /// <inheritdoc cref="AgentJoins.StartDiscovery"/>
     public void StartDiscovery() => _joins.StartDiscovery(_advertise, _entropy);
 
+    /// <summary>Main thread: lets the handlers finish their items. A notice reports the end.</summary>
+    public void FinishItems(TimeSpan limit) => _loop.Post(now =>
+        _node.FinishItems(limit, _ => _notices.Post(new AgentNotice(AgentNoticeKind.ItemsFinished)), now));
+
     /// <summary>Main thread: begins to leave. A notice reports the end.</summary>
     public void BeginLeave() => _loop.Post(now => Leave(now, (error, _, _) => _notices.Post(error is null
         ? new AgentNotice(AgentNoticeKind.LeaveFinished)
@@ -390,6 +390,9 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         });
 
     void IHandlerObserver.RunOnDisk(Action work) => _store!.Run(work);
+
+    void IHandlerObserver.RunAtDesk(Action<IItemDesk, Instant> work) =>
+        _loop.Post(now => work(_node.Items, now));
 
     void IHandlerObserver.Drained() => _notices.Post(new AgentNotice(AgentNoticeKind.HandlersDrained));
 

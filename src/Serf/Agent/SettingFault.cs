@@ -22,7 +22,8 @@ internal static class SettingFault
     public static SerfException ExplainHandler(
         SerfException refusal, string specification, AgentConfig config) => new(refusal.Message)
     {
-        Hint = config.Hint(Settings.EventHandlers, specification, HandlerHint.Of(specification)),
+        Hint =
+            config.Hint(Settings.EventHandlers, specification, refusal.Hint ?? HandlerHint.Of(specification)),
     };
 
     // Does not show the key: one that is nearly right is still a secret.
@@ -104,7 +105,7 @@ internal static class HandlerHint
     private const string MemberEvents = "member-join,member-leave,member-failed,member-update,member-reap";
 
     private static readonly string[] _types =
-        [.. MemberEvents.Split(','), "user", "query", HandlerRule.OnceWord];
+        [.. MemberEvents.Split(','), "user", "query", "one", HandlerRule.OnceWord];
 
     private static readonly Dictionary<string, string> _others = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -136,12 +137,17 @@ internal static class HandlerHint
 
         foreach (string word in events.Split(','))
         {
-            if (IsType(word))
+            if (IsType(word) && word != "one")
             {
                 continue;
             }
 
             string bare = word.Trim();
+            if (bare is "one" or "one:")
+            {
+                return "one:NAME";
+            }
+
             if (IsType(bare))
             {
                 return bare;
@@ -151,7 +157,7 @@ internal static class HandlerHint
             string name = bare[type.Length..];
             if ((_others.GetValueOrDefault(type) ?? NearestName.Of(type, _types)) is { } meant)
             {
-                return meant is "user" or "query" ? meant + name : meant;
+                return meant is "user" or "query" or "one" ? meant + name : meant;
             }
 
             // The equals sign may belong to a command without events.

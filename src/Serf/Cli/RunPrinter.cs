@@ -20,6 +20,7 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
 
     private readonly SortedDictionary<string, EventReport> _reports = new(StringComparer.Ordinal);
     private readonly HashSet<string> _printed = [];
+    private bool _isItem;
 
     /// <summary>Reads records until the end.</summary>
     /// <returns>The exit status.</returns>
@@ -51,6 +52,7 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
             RunState.Down => "down",
             RunState.Silent => "no answer",
             RunState.Waiting => "not finished",
+            RunState.Taken => "has the item, not finished",
             RunState.Unknown => "does not know the event",
             RunState.NotRun => "no handler has run for it",
             _ => null,
@@ -85,6 +87,7 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
             Print(node, report);
         }
 
+        _isItem |= report.State is RunState.Queued or RunState.Taken or RunState.Elsewhere;
         ShowCount();
         return true;
     }
@@ -137,6 +140,15 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         if (shortfall is not null && expectation != new Expectation(100, IsShare: true))
         {
             context.Error.Write($"Error: {shortfall}\n");
+        }
+
+        if (counted == 0 && _isItem)
+        {
+            bool isQueued = Count(static report => report.State == RunState.Queued) > 0;
+            context.Error.Write(isQueued
+                ? "Error: the item still waits for a free node\n"
+                : "Error: no living node has a result of the item; see 'serf history'\n");
+            return 1;
         }
 
         if (counted == 0 && !isInterrupted)

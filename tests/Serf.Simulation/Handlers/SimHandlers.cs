@@ -70,7 +70,7 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
     public void Merge(UserEvent happened)
     {
         _end = Math.Max(_end, happened.Position + 1);
-        Pass(() => _runs.Merging(happened));
+        Pass(() => _runs.Merging(Invocation(happened)));
     }
 
     /// <summary>The agent ends in order.</summary>

@@ -11,7 +11,8 @@ namespace Serf.Cluster;
 /// </summary>
 internal sealed class EventIntake(
     NodeContext node, EventHistory history, EarlyEvents early, EventGaps gaps, EventTrim trim,
-    IMemberView members, Outbox outbox, EventOutlet outlet, EqualEvents equal, StoredDelivery? stored)
+    IMemberView members, Outbox outbox, EventOutlet outlet, EqualEvents equal, StoredDelivery? stored,
+    ItemDesk items)
 {
     // A stored event gets its time and its origin after its size was checked. None takes more bytes than
     // these.
@@ -57,7 +58,7 @@ internal sealed class EventIntake(
                 lifetime,
                 (sent, unwritten) =>
                 {
-                    Spread(sent);
+                    Spread(sent, now);
                     node.Later(_ => ended(
                         sent?.LamportTime ?? 0,
                         unwritten is null ? null : new EventRefusal(EventRefusalKind.Unwritten, unwritten)));
@@ -81,13 +82,14 @@ internal sealed class EventIntake(
             timeMin,
             (sent, fault) =>
             {
-                Spread(sent);
+                Spread(sent, now);
                 if (sent is null)
                 {
                     node.Log.Write(LogLevel.Err, $"serf: Event {id} could not be sent again: {fault}");
                 }
                 else
                 {
+                    items.Equal.NoteSentAgain(id, sent.Id, (int)(timeMin - id.Time), now);
                     node.Later(at => renamed(sent.Id, at));
                 }
             },
@@ -215,7 +217,7 @@ internal sealed class EventIntake(
         Origin = origin,
     };
 
-    private void Spread(UserEvent? written)
+    private void Spread(UserEvent? written, Instant now)
     {
         if (written is not null && !history.IsContacted)
         {
@@ -225,6 +227,7 @@ internal sealed class EventIntake(
         {
             history.Offer(written);
             outbox.AddEvent(written);
+            items.Giver.NoteSent(written, now);
         }
     }
 

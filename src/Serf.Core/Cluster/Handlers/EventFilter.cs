@@ -15,10 +15,14 @@ public sealed record EventFilter(string Type, ByteString Name)
     private const string Everything = "*";
     private const string User = "user";
     private const string Query = "query";
+    private const string One = "one";
 
     /// <summary>Whether <see cref="Type"/> is one of the words.</summary>
     public bool IsValid => Type is Everything or User or Query
         or "member-join" or "member-leave" or "member-failed" or "member-update" or "member-reap";
+
+    /// <summary>The word is <c>one:NAME</c>, which only handlers have: one node runs each event.</summary>
+    public bool IsForItems => Type == One && !Name.IsEmpty;
 
     /// <summary><c>TYPE</c>, or <c>TYPE:NAME</c>.</summary>
     public override string ToString() => Name.IsEmpty ? Type : Type + ":" + Name;
@@ -51,7 +55,7 @@ public sealed record EventFilter(string Type, ByteString Name)
     public bool Matches(SerfEvent happened) => happened switch
     {
         _ when Type == Everything => true,
-        UserEvent user => Type == User && (Name.IsEmpty || Name == user.Name),
+        UserEvent user => (Type == User || Type == One) && (Name.IsEmpty || Name == user.Name),
         QueryEvent query => Type == Query && (Name.IsEmpty || Name == query.Name),
         _ => Type == happened.Kind.Label(),
     };
@@ -62,6 +66,11 @@ public sealed record EventFilter(string Type, ByteString Name)
         if (word.StartsWith("user:"u8))
         {
             return new(User, ByteString.Copy(word["user:".Length..]));
+        }
+
+        if (word.StartsWith("one:"u8) && word.Length > "one:".Length)
+        {
+            return new(One, ByteString.Copy(word["one:".Length..]));
         }
 
         return word.StartsWith("query:"u8)

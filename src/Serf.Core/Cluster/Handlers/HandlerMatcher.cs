@@ -16,12 +16,12 @@ public sealed class HandlerMatcher
     /// <param name="hasStore">User events may come out of an event store.</param>
     public HandlerMatcher(IReadOnlyList<HandlerRule> handlers, bool hasStore)
     {
-        Dictionary<(string, bool), List<EventFilter>> filters = [];
+        Dictionary<(string, bool, bool), List<EventFilter>> filters = [];
         foreach (HandlerRule handler in handlers)
         {
-            if (!filters.TryGetValue((handler.Command, handler.IsWorker), out List<EventFilter>? own))
+            if (!filters.TryGetValue(handler.Group, out List<EventFilter>? own))
             {
-                filters.Add((handler.Command, handler.IsWorker), own = []);
+                filters.Add(handler.Group, own = []);
             }
 
             own.Add(handler.Filter);

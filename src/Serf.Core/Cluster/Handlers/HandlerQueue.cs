@@ -48,6 +48,9 @@ public sealed class HandlerQueue
     /// <summary>The command keeps running, and gets one event after the other.</summary>
     public bool IsWorker { get; init; }
 
+    /// <summary>All filters are <c>one:NAME</c>. A command that also has others is two handlers.</summary>
+    public bool TakesItems { get; init; }
+
     /// <summary>The program of a worker, as <see cref="IHandlerHost"/> keeps it; null until it has got an
     /// event.</summary>
     public object? Worker { get; set; }

@@ -16,6 +16,9 @@ public sealed record HandlerRule(
     /// <summary>The word among the filters that gives <see cref="IsOnce"/>.</summary>
     public const string OnceWord = "no-repeat";
 
+    /// <summary>Rules with the same value make one handler.</summary>
+    public (string Command, bool IsWorker, bool TakesItems) Group => (Command, IsWorker, Filter.IsForItems);
+
     /// <summary>Parses <c>[FILTERS=]COMMAND</c>. Each filter gives a handler.</summary>
     /// <exception cref="SerfException">
     /// <c>Invalid event script: Event 'bogus' invoking 'foo.sh'</c>
@@ -31,9 +34,19 @@ public sealed record HandlerRule(
         List<HandlerRule> handlers = [];
         foreach (EventFilter filter in EventFilter.ParseList(ByteText.ToBytes(filters)))
         {
-            if (!filter.IsValid)
+            if (!filter.IsValid && !filter.IsForItems)
             {
                 throw new SerfException($"Invalid event script: Event '{filter}' invoking '{command}'");
+            }
+
+            if (isOnce && filter.IsForItems)
+            {
+                throw new SerfException(
+                    $"Invalid event script: '{filter}' cannot have {OnceWord}: "
+                    + "another node begins an item again if its node dies")
+                {
+                    Hint = $"{filters}={command}",
+                };
             }
 
             handlers.Add(new(filter, command, isWorker, isOnce));

@@ -69,14 +69,23 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
     }
 
     /// <summary>
-    /// An event of the store is merged with others of its name before it is given to handlers.
+    /// An event of the store is merged with others of its name before it is given to handlers. Items are
+    /// never merged, so their handlers take the event now.
     /// </summary>
-    public void Merging(UserEvent happened)
+    public void Merging(HandlerInvocation invocation)
     {
+        UserEvent happened = (UserEvent)invocation.Event;
         NotePosition(happened);
         foreach (HandlerQueue queue in Table.Queues)
         {
-            queue.Stored?.Merging(happened);
+            if (queue.TakesItems)
+            {
+                queue.Stored?.Accept(invocation);
+            }
+            else
+            {
+                queue.Stored?.Merging(happened);
+            }
         }
     }
 
@@ -239,11 +248,12 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         }
     }
 
-    /// <summary>Puts handlers in line whose next run was put off until now.</summary>
+    /// <summary>Puts handlers in line whose next run was put off until now, and lets free ones ask for
+    /// items. Call this after each turn.</summary>
     /// <returns>When the next one is ready; <see cref="long.MaxValue"/> for never.</returns>
     public long ActivateDue()
     {
-        long next = long.MaxValue;
+        long next = ShareItems();
         if (LeavesStored || host.IsEnding)
         {
             return next;
@@ -294,6 +304,22 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
             queue.IsActive = true;
             Ready.Enqueue(queue);
         }
+    }
+
+    private long ShareItems()
+    {
+        long next = long.MaxValue;
+        foreach (HandlerQueue queue in Table.Queues)
+        {
+            if (queue is { TakesItems: true, Stored: { } stored })
+            {
+                bool canStart = !queue.IsActive && (queue.IsWorker || _processCount < ProcessCountMax);
+                next = Math.Min(next, stored.ShareItems(canStart, LeavesStored || host.IsEnding));
+                ReadStored(queue);
+            }
+        }
+
+        return next;
     }
 
     private void NotePosition(SerfEvent happened)
@@ -373,7 +399,9 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         Table.Save(source.Checkpoint);
         if (outcome.IsCut)
         {
-            string pause = LeavesStored ? "for the next start" : source.Pause;
+            string pause = queue.TakesItems ? "for a free node"
+                : LeavesStored ? "for the next start"
+                : source.Pause;
             observer.Report(
                 LogLevel.Err,
                 $"agent: Error invoking script '{queue.Command}': {outcome.Failure} for event "

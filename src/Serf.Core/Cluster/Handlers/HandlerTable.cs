@@ -49,19 +49,23 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
     {
         List<HandlerQueue> previous = [.. _queues];
         _queues.Clear();
-        Dictionary<(string, bool), HandlerQueue> known = [];
+        Dictionary<(string, bool, bool), HandlerQueue> known = [];
         foreach (HandlerQueue queue in previous)
         {
             queue.BeginChange();
-            known.TryAdd((queue.Command, queue.IsWorker), queue);
+            known.TryAdd((queue.Command, queue.IsWorker, queue.TakesItems), queue);
         }
 
         foreach (HandlerRule handler in handlers)
         {
-            if (!known.TryGetValue((handler.Command, handler.IsWorker), out HandlerQueue? queue))
+            if (!known.TryGetValue(handler.Group, out HandlerQueue? queue))
             {
-                queue = new HandlerQueue(handler.Command, queueDepthMax) { IsWorker = handler.IsWorker };
-                known.Add((handler.Command, handler.IsWorker), queue);
+                queue = new HandlerQueue(handler.Command, queueDepthMax)
+                {
+                    IsWorker = handler.IsWorker,
+                    TakesItems = handler.Filter.IsForItems,
+                };
+                known.Add(handler.Group, queue);
             }
 
             if (queue.Filters.Count == 0)
@@ -97,26 +101,29 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
         SaveCheckpoints();
     }
 
-    /// <returns>The number of handlers for an event, and whether one of them has not finished it, as far as
-    /// the event store shows.</returns>
-    public (int Count, bool IsPending) Describe(UserEvent happened)
+    /// <summary>How far the handlers are with an event, as far as the event store shows.</summary>
+    public EventHandling Describe(UserEvent happened)
     {
-        int count = 0;
-        bool isPending = false;
+        EventHandling handling = default;
         foreach (HandlerQueue queue in _queues)
         {
-            if (queue.Filters.Exists(filter => filter.Matches(happened)))
+            if (!queue.Filters.Exists(filter => filter.Matches(happened)))
             {
-                count++;
-
-                // An event is pending until the result of its run has been reported.
-                isPending |= happened.Position != EventStore.NoPosition
-                    && (queue.Stored?.IsOpen(happened.Position) == true
-                        || (queue.Running is UserEvent running && running.Position == happened.Position));
+                continue;
             }
+
+            // An event is pending until the result of its run has been reported.
+            bool isPending = happened.Position != EventStore.NoPosition
+                && (queue.Stored?.IsOpen(happened.Position) == true
+                    || (queue.Running is UserEvent running && running.Position == happened.Position));
+            handling = new EventHandling(
+                handling.Count + 1,
+                handling.ItemCount + (queue.TakesItems ? 1 : 0),
+                handling.IsPending || isPending,
+                handling.IsTaken || (queue.TakesItems && queue.Stored?.Has(happened.Position) == true));
         }
 
-        return (count, isPending);
+        return handling;
     }
 
     /// <param name="isWanted">Returns whether the handler with this command is meant.</param>
@@ -161,6 +168,7 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
         _queues.Remove(queue);
         if (queue.Stored is { } stored)
         {
+            stored.Remove();
             _unusedCheckpoints.Add(stored.Checkpoint);
         }
     }
@@ -206,7 +214,10 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
                 edited.Stored = null;
             }
 
-            queue.Stored = taken ?? new StoredQueue(host, Checkpoints.Create(queue.Key), end, CutPause);
+            queue.Stored = taken ?? new StoredQueue(host, Checkpoints.Create(queue.Key), end, CutPause)
+            {
+                Desk = queue.TakesItems ? observer.RunAtDesk : null,
+            };
             queue.Stored.Filters = queue.Filters;
             queue.Stored.IsOnce = queue.IsOnce;
             queue.Stored.Checkpoint.Key = queue.Key;
@@ -261,3 +272,10 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
         Checkpoints.SetAside(keys);
     }
 }
+
+/// <summary>The handlers of a node for one event.</summary>
+/// <param name="Count">Handlers whose filters match.</param>
+/// <param name="ItemCount">Those of them for which the event is an item.</param>
+/// <param name="IsPending">One of them has not finished the event.</param>
+/// <param name="IsTaken">This node has the item.</param>
+public readonly record struct EventHandling(int Count, int ItemCount, bool IsPending, bool IsTaken);

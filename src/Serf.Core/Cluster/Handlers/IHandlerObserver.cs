@@ -39,6 +39,12 @@ public interface IHandlerObserver
     /// for it if this uses another thread.</summary>
     void RunOnDisk(Action work) => work();
 
+    /// <summary>Does work with the work queue on the node's thread, later and in the order of the
+    /// calls.</summary>
+    void RunAtDesk(Action<IItemDesk, Instant> work)
+    {
+    }
+
     /// <summary>Takes the answer to a query: the output of a successful run.</summary>
     void Respond(QueryEvent query, byte[] output);
 

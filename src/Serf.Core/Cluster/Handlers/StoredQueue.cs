@@ -8,7 +8,7 @@ namespace Serf.Cluster;
 /// The user events of one handler on their way out of the event store. Some of them wait in memory; a handler
 /// that is behind reads the rest from the store.
 /// </summary>
-public sealed class StoredQueue
+public sealed partial class StoredQueue
 {
     // Maximum events that are retried while later ones go on. With more, the later ones wait.
     private const int RetriesMax = 16;
@@ -114,7 +114,7 @@ public sealed class StoredQueue
     public long CountWaiting(ulong end)
     {
         long unread = IsBehind && end > Cursor ? (long)(end - Cursor) : 0;
-        return _waiting.Count + _retries.Count + unread;
+        return _waiting.Count + _retries.Count + _offered.Count + unread;
     }
 
     /// <summary>The position of the first event that the handler needs, as far as that is known.</summary>
@@ -127,7 +127,7 @@ public sealed class StoredQueue
     /// <summary>There is room for more events out of the store.</summary>
     public bool WantsEvents =>
         IsBehind && !IsOpening && !IsRemoved && !IsReading
-        && _waiting.Count <= Limits.StoredQueueCountMax / 4 && _size <= Limits.StoredQueueSizeMax / 4;
+        && Quarters <= (Desk is null ? 1 : 3);
 
     /// <summary>
     /// When the next run may begin, in the milliseconds of <see cref="IHandlerHost.Now"/>.
@@ -157,7 +157,12 @@ public sealed class StoredQueue
     // Events wait in the store until the handler is configured again. Meanwhile its last run may go on.
     private bool IsRemoved => Filters.Count == 0;
 
-    private bool IsFull => _waiting.Count >= Limits.StoredQueueCountMax || _size >= Limits.StoredQueueSizeMax;
+    private bool IsFull => Quarters >= 4;
+
+    // How full the memory for events is. That for items is filled sooner: other nodes may have most of them.
+    private double Quarters => 4 * Math.Max(
+        (double)(_waiting.Count + _offered.Count) / Limits.StoredQueueCountMax,
+        (double)_size / Limits.StoredQueueSizeMax);
 
     /// <summary>Begins where the handler was.</summary>
     /// <param name="progress">As the file has it; anything else for a new handler.</param>
@@ -313,6 +318,7 @@ public sealed class StoredQueue
 
         ulong position = PositionOf(invocation);
         _running = position;
+        _unbegun.Remove(position);
         OpenEvent found = Progress.Open.GetValueOrDefault(position);
         _cutAge = found.CutAge;
         MustSync = !found.IsRunning && (IsOnce || (!_hasBegun && position < _firstEnd));
@@ -337,7 +343,10 @@ public sealed class StoredQueue
 
     /// <summary>A run has ended.</summary>
     /// <returns>False if the event is tried again.</returns>
-    public bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries)
+    public bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries) =>
+        Desk is null ? EndRun(invocation, outcome, retries) : EndItem(invocation, outcome, retries);
+
+    private bool EndRun(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries)
     {
         long now = _host.Now;
         _running = null;
@@ -382,6 +391,12 @@ public sealed class StoredQueue
     /// <param name="next">The position of the next event.</param>
     public void Skip(ulong next)
     {
+        if (Desk is not null)
+        {
+            SkipItems(next);
+            return;
+        }
+
         _waiting.Clear();
         _retries.Clear();
         _resumed.Clear();
@@ -451,6 +466,14 @@ public sealed class StoredQueue
     private void Resume(HandlerInvocation invocation, bool keepsOrder)
     {
         ulong position = PositionOf(invocation);
+        if (Desk is not null)
+        {
+            // Another node may have begun it again meanwhile.
+            Progress.Wait(position);
+            Offer(invocation);
+            return;
+        }
+
         long at = Progress.Open.GetValueOrDefault(position) is { IsRunning: false, CutAge: > 0 }
             ? EndOfCutPause(position)
             : 0;
@@ -474,7 +497,14 @@ public sealed class StoredQueue
         }
 
         Progress.Take(happened.Position);
-        Enqueue(invocation);
+        if (Desk is null)
+        {
+            Enqueue(invocation);
+        }
+        else
+        {
+            Offer(invocation);
+        }
     }
 
     private void Enqueue(HandlerInvocation invocation)

@@ -46,6 +46,9 @@ internal sealed class ClusterMember(ByteString name)
     /// <summary>How the search for missing events goes on with the member; null before any.</summary>
     public EventQuestions? Questions { get; set; }
 
+    /// <summary>The member in the work queue; null until this node has had to do with items.</summary>
+    public QueuePeer? Queue { get; set; }
+
     /// <summary>
     /// The member has an event store, or may have one because it runs Serf.Native. A node without the eager
     /// mark does not show its release.

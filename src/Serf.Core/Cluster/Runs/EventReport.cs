@@ -25,6 +25,15 @@ public enum RunState : byte
     /// over.</summary>
     NotRun = 5,
 
+    /// <summary>The event is an item that this node could run. No node has finished it.</summary>
+    Queued = 6,
+
+    /// <summary>The event is an item that this node has not run, and will not.</summary>
+    Elsewhere = 7,
+
+    /// <summary>The event is an item, and this node has it.</summary>
+    Taken = 8,
+
     /// <summary>The node is alive and has not answered.</summary>
     Silent = 16,
 
@@ -41,13 +50,26 @@ public enum RunState : byte
 public sealed record EventReport(
     RunState State, IReadOnlyList<HandlerResult> Results, bool KeepsEvents = false)
 {
+    /// <summary>Only <c>one:</c> handlers of the node are for the event.</summary>
+    public bool IsItem { get; init; }
+
     /// <summary>Nothing more will happen by itself.</summary>
     public bool IsFinal =>
         State is RunState.NoHandler or RunState.Merged or RunState.Ended or RunState.NotRun
-            or RunState.Foreign;
+            or RunState.Foreign or RunState.Elsewhere;
 
     /// <summary>The node should have run a handler.</summary>
-    public bool IsCounted => State is not (RunState.NoHandler or RunState.Merged or RunState.Foreign);
+    public bool IsCounted => State is not
+        (RunState.NoHandler or RunState.Merged or RunState.Foreign or RunState.Queued or RunState.Elsewhere);
+
+    /// <summary>The report for a member that does not know the work queue.</summary>
+    public EventReport WithoutItem => this with
+    {
+        IsItem = false,
+        State = State is RunState.Queued or RunState.Taken ? RunState.Waiting
+            : State == RunState.Elsewhere ? RunState.NoHandler
+            : State,
+    };
 
     /// <summary>The last run of every handler.</summary>
     public List<HandlerResult> LastResults

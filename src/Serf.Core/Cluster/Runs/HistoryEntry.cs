@@ -3,15 +3,18 @@ using System.Globalization;
 
 namespace Serf.Cluster;
 
-/// <summary>One line of the history: an event, the run of a handler, or a change of a member.</summary>
+/// <summary>One line of the history: an event, the run of a handler, the end of an item, or a change of a
+/// member.</summary>
 /// <param name="At">Milliseconds since 1970.</param>
-/// <param name="Kind"><c>event</c>, <c>run</c>, <c>gap</c>, or the type of a member event, such as
-/// <c>member-failed</c>.</param>
+/// <param name="Kind"><c>event</c>, <c>run</c>, <c>done</c>, <c>gap</c>, or the type of a member event, such
+/// as <c>member-failed</c>.</param>
 /// <param name="Name">The name of the event or the member; empty for a run out of the event store.</param>
 /// <param name="Id">The ID of the event; the default for a member.</param>
 /// <param name="Payload">Null for none.</param>
-/// <param name="Sender">The hash of the sender's name (<see cref="EventOrigin.HashOf"/>), or 0.</param>
-/// <param name="Detail">The reason of a change, or of a failed run; empty for success.</param>
+/// <param name="Sender">The hash of the sender's name (<see cref="EventOrigin.HashOf"/>), or 0. For
+/// <c>done</c>, that of the node that has ended the item.</param>
+/// <param name="Detail">The reason of a change, or of a failed run; empty for success. For <c>done</c>, the
+/// outcome.</param>
 /// <param name="Command">The handler of a run.</param>
 public sealed record HistoryEntry(
     long At, string Kind, string Name, EventId Id = default, byte[]? Payload = null, uint Sender = 0,
@@ -19,7 +22,14 @@ public sealed record HistoryEntry(
 {
     public const string Event = "event";
     public const string Run = "run";
+    public const string Done = "done";
     public const string Gap = "gap";
+
+    /// <summary>The item of a <c>done</c> entry had run before.</summary>
+    public bool IsAgain { get; init; }
+
+    public static HistoryEntry Of(ItemMark mark, bool isAgain) =>
+        new(mark.At, Done, "", mark.Id, Sender: mark.Node, Detail: mark.OutcomeText) { IsAgain = isAgain };
 
     public static HistoryEntry Of(UserEvent happened, long now) => new(
         happened.AcceptedAt != 0 ? happened.AcceptedAt : now,

@@ -116,7 +116,8 @@ internal sealed class RunDesk(
         {
             using ByteBuffer message = new();
             message.WriteByte((byte)SerfMessageType.RunsAnswer);
-            RunsAnswer.Write(token, Node.Name.Span, report, outputSizeMax, message);
+            EventReport known = member.Release.SharesWork ? report : report.WithoutItem;
+            RunsAnswer.Write(token, Node.Name.Span, known, outputSizeMax, message);
             if (message.Length <= Node.Options.QueryResponseSizeMax)
             {
                 Node.Swim.SendUserMessage(address, message.Written, checksum: false);
@@ -226,7 +227,14 @@ internal sealed class RunDesk(
             bool isAlive = member is { Status: MemberStatus.Alive };
             EventReport last = watch.LastOf(name)
                 ?? new EventReport(RunState.Silent, [], member is { KeepsEvents: true });
-            watch.Sink.Reported(name, isAlive ? last : last with { State = RunState.Down });
+
+            // An item needs no particular node.
+            bool isSpare = watch.IsItem && (last.IsItem || last.State is RunState.Silent or RunState.Unknown);
+            watch.Sink.Reported(
+                name,
+                isSpare && !(isAlive && last.IsItem) ? last with { State = RunState.Elsewhere, Results = [] }
+                    : isAlive ? last
+                    : last with { State = RunState.Down });
         }
 
         watch.Sink.Ended();
@@ -262,6 +270,9 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
 
     /// <summary>Until then, a node that is no member may become one.</summary>
     public Instant JoinsUntil { get; init; }
+
+    /// <summary>Some node has reported the event as an item.</summary>
+    public bool IsItem { get; private set; }
 
     public void Add(ByteString name) => _reports.Add(name, null);
 
@@ -304,6 +315,7 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
         }
 
         _reports[name] = report;
+        IsItem |= report.IsItem;
         return true;
     }
 

@@ -52,13 +52,15 @@ public readonly ref struct RunsRequest
 public static class RunsAnswer
 {
     private const byte KeepsEvents = 0x80;
+    private const byte IsItem = 0x40;
 
     public static void Write(
         ulong token, ReadOnlySpan<byte> node, EventReport report, int outputSizeMax, ByteBuffer output)
     {
         Varint.Write(token, output);
         Varint.WriteText(node, output);
-        output.WriteByte((byte)((byte)report.State | (report.KeepsEvents ? KeepsEvents : 0)));
+        int flags = (report.KeepsEvents ? KeepsEvents : 0) | (report.IsItem ? IsItem : 0);
+        output.WriteByte((byte)((byte)report.State | flags));
 
         // The reader refuses an answer with more results. The newest ones count.
         int start = Math.Max(report.Results.Count - Limits.RunResultCountMax, 0);
@@ -83,6 +85,10 @@ public static class RunsAnswer
 
         return parts.IsDamaged || !parts.Rest.IsEmpty
             ? null
-            : new EventReport((RunState)(state & ~KeepsEvents), results, (state & KeepsEvents) != 0);
+            : new EventReport(
+                (RunState)(state & ~(KeepsEvents | IsItem)), results, (state & KeepsEvents) != 0)
+            {
+                IsItem = (state & IsItem) != 0,
+            };
     }
 }

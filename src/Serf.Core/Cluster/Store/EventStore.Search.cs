@@ -30,6 +30,18 @@ public sealed partial class EventStore
         return found;
     }
 
+    /// <summary>Visits the done marks of the items of a block of Lamport times, in their order.</summary>
+    /// <param name="block">See <see cref="BlockSums.BlockOf"/>.</param>
+    public void VisitMarks(ulong block, Action<ItemMark> visit) =>
+        _chunks.Visit(block, block, (in StoreRecord record, ulong _) =>
+        {
+            if (record.Kind == StoreRecord.DoneKind && StoreNotes.ReadMark(record, out bool _) is { } mark
+                && BlockSums.BlockOf(mark.Id.Time) == block)
+            {
+                visit(mark);
+            }
+        });
+
     /// <summary>The store holds the event that the sender of another one has sent before it.</summary>
     public bool HoldsPrevious(EventOrigin origin)
     {

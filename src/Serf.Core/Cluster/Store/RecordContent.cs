@@ -39,6 +39,11 @@ internal readonly record struct RecordContent(
             return new RecordContent(noted, AcceptedAt: 0, IsEvent: false, IsKnown: false);
         }
 
+        if (record.Kind == StoreRecord.DoneKind && StoreNotes.ReadMark(record, out _) is { } mark)
+        {
+            return new RecordContent(mark.Id, AcceptedAt: 0, IsEvent: false, IsKnown: false);
+        }
+
         VarintReader parts = new(record.Body);
         if (record.Kind == StoreRecord.TimeKind)
         {

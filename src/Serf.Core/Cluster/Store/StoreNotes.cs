@@ -3,7 +3,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Records beside the events of a store: how handlers have run, and how members have changed
+/// Records beside the events of a store: how handlers have run, items have ended and members have changed
 /// (<c>docs/event-store.md#records</c>).
 /// </summary>
 public static class StoreNotes
@@ -29,6 +29,25 @@ public static class StoreNotes
         StoreRecord.End(start, output);
     }
 
+    /// <summary>Adds the record of a done mark.</summary>
+    /// <param name="isAgain">The item has a mark of an earlier run.</param>
+    internal static void Write(ItemMark mark, bool isAgain, ByteBuffer output)
+    {
+        int start = StoreRecord.Begin(StoreRecord.DoneKind, output);
+        mark.Write(output);
+        output.WriteByte(isAgain ? (byte)1 : (byte)0);
+        StoreRecord.End(start, output);
+    }
+
+    /// <returns>Null for a record of another kind.</returns>
+    internal static ItemMark? ReadMark(in StoreRecord record, out bool isAgain)
+    {
+        VarintReader parts = new(record.Kind == StoreRecord.DoneKind ? record.Body : default);
+        ItemMark mark = ItemMark.Read(ref parts, ItemOutcome.Retimed);
+        isAgain = parts.Fixed(sizeof(byte)) != 0;
+        return parts.IsDamaged ? null : mark;
+    }
+
     /// <param name="id">The event that the run was for.</param>
     /// <param name="result">Has what <see cref="HandlerResult.Read"/> takes.</param>
     internal static bool TryRead(in StoreRecord record, out EventId id, out VarintReader result)
@@ -50,6 +69,10 @@ public static class StoreNotes
         if (TryRead(record, out EventId id, out VarintReader parts))
         {
             entry = HistoryEntry.Of(id, HandlerResult.Read(ref parts));
+        }
+        else if (ReadMark(record, out bool isAgain) is { Outcome: not ItemOutcome.Retimed } mark)
+        {
+            return HistoryEntry.Of(mark, isAgain);
         }
         else if (record.Kind == StoreRecord.MemberKind)
         {

@@ -35,6 +35,9 @@ internal readonly ref struct StoreRecord
     /// <summary>An event of the store as peers get it: under another time.</summary>
     public const byte SentKind = 7;
 
+    /// <summary>An item of the work queue has ended on some node.</summary>
+    public const byte DoneKind = 8;
+
     /// <summary>
     /// Most bytes of kind and body together. The limit bounds what a damaged size can cost.
     /// </summary>

@@ -186,6 +186,14 @@ internal sealed class StoreWriter : NodePart
     public void Arrive(ulong since) =>
         Run((store, _) => store.Arrive(since) is { } fault ? _ => Report(fault) : null);
 
+    /// <summary>Writes records of <see cref="StoreNotes"/>. They are synced as soon as events are.</summary>
+    /// <param name="refused">Runs if they are lost.</param>
+    public void AddNotes(byte[] records, Instant now, Action refused)
+    {
+        _tidyAt = Instant.Min(_tidyAt, now + TidyInterval);
+        Run((store, _) => store.AddNotes(records) is null ? null : _ => refused());
+    }
+
     public void SetHistories(List<History> histories)
     {
         Histories = histories;

@@ -45,6 +45,9 @@ internal sealed class UnsentEvents(
     /// </summary>
     public bool ArePast { get; set; }
 
+    /// <summary>Gets the IDs of an event that is about to be sent under another Lamport time.</summary>
+    public Action<EventId, EventId, Instant>? Retimed { get; set; }
+
     /// <summary>This node's events are sent from the store, and not when they are written.</summary>
     public bool IsHolding { get; private set; } = true;
 
@@ -118,7 +121,7 @@ internal sealed class UnsentEvents(
         for (int count = 0; count < CountMax && hasOther && _read.Count > 0 && HasRoom; count++)
         {
             (UserEvent stored, UserEvent sent) = _read.Dequeue();
-            Send(stored, sent);
+            Send(stored, sent, now);
         }
 
         if (_read.Count > 0 || !hasOther)
@@ -186,11 +189,12 @@ internal sealed class UnsentEvents(
         DueAt = now + Pause;
     }
 
-    private void Send(UserEvent stored, UserEvent sent)
+    private void Send(UserEvent stored, UserEvent sent, Instant now)
     {
         if (IsRenamed((stored, sent)))
         {
             equal.NoteOwn(sent.Id);
+            Retimed?.Invoke(stored.Id, sent.Id, now);
         }
 
         LastTime = sent.LamportTime;

@@ -6,11 +6,11 @@ using Serf.Primitives;
 
 namespace Serf.Agent.Handlers;
 
-/// <summary>Something for the thread of the handlers. One of the values is set.</summary>
-/// <param name="Merging">An event of the store that will be merged with others of its name before it is given
-/// to handlers.</param>
+/// <summary>Something for the thread of the handlers. It has an event or work.</summary>
+/// <param name="IsMerging">The event is in the store, and will be merged with others of its name before it is
+/// given to handlers.</param>
 internal readonly record struct HandlerMessage(
-    HandlerInvocation? Invocation = null, UserEvent? Merging = null, Action? Work = null);
+    HandlerInvocation? Invocation = null, bool IsMerging = false, Action? Work = null);
 
 /// <summary>
 /// Passes messages of other threads to the thread of the handlers, which sleeps while there is nothing.
@@ -68,7 +68,7 @@ internal sealed unsafe class HandlerInbox : IDisposable
     /// <summary>Passes an event, unless there is no room. On the node's thread.</summary>
     public void Post(in HandlerMessage message)
     {
-        SerfEvent happened = message.Merging ?? message.Invocation!.Event;
+        SerfEvent happened = message.Invocation!.Event;
         bool isStored = false;
         if (happened is UserEvent { Position: not EventStore.NoPosition } stored)
         {
@@ -113,7 +113,7 @@ internal sealed unsafe class HandlerInbox : IDisposable
         _first = next;
         if (message.Work is null)
         {
-            Interlocked.Add(ref _size, -HandlerQueue.Weigh(message.Merging ?? message.Invocation!.Event));
+            Interlocked.Add(ref _size, -HandlerQueue.Weigh(message.Invocation!.Event));
         }
 
         return true;

@@ -90,7 +90,8 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
             ReportLosses(now);
             ReportDrained();
             Show(now);
-            Wait(hasMore ? 0 : Timeout(now));
+            int timeout = Timeout(now);
+            Wait(hasMore ? 0 : timeout);
             Serve(Environment.TickCount64);
         }
 
@@ -103,17 +104,17 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         int count = 0;
         for (; count < MessageCountMax && _inbox.TryTake(out HandlerMessage message); count++)
         {
-            if (message.Invocation is { } invocation)
+            if (message.Invocation is not { } invocation)
             {
-                Runs.Accept(invocation);
+                message.Work!();
             }
-            else if (message.Merging is { } merging)
+            else if (message.IsMerging)
             {
-                Runs.Merging(merging);
+                Runs.Merging(invocation);
             }
             else
             {
-                message.Work!();
+                Runs.Accept(invocation);
             }
 
             _hasNews = true;

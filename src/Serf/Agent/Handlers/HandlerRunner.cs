@@ -107,7 +107,8 @@ internal sealed class HandlerRunner : IDisposable
     /// An event of the store is merged with others of its name before it is given to handlers. On the node's
     /// thread.
     /// </summary>
-    public void Merging(UserEvent happened) => Pass(new HandlerMessage(Merging: happened));
+    public void Merging(HandlerInvocation invocation) =>
+        Pass(new HandlerMessage(invocation, IsMerging: true));
 
     /// <summary>Takes events that were read for a handler. Any thread.</summary>
     /// <inheritdoc cref="HandlerRuns.Fill"/>
@@ -182,8 +183,7 @@ internal sealed class HandlerRunner : IDisposable
         if (_matcher.IsEmpty)
         {
             // Nobody wakes the thread for them.
-            if ((message.Merging ?? message.Invocation!.Event) is UserEvent
-                { Position: not EventStore.NoPosition } stored)
+            if (message.Invocation!.Event is UserEvent { Position: not EventStore.NoPosition } stored)
             {
                 _inbox.End = Math.Max(_inbox.End, stored.Position + 1);
                 _unseen ??= stored.Position;

@@ -10,9 +10,9 @@ namespace Serf.Agent.Http;
 /// One client that follows events (<c>docs/http.md#events</c>). It misses none of them: a client that is too
 /// slow, or that was away, gets them from the event store, and the whole list of members in place of changes.
 /// </summary>
-/// <param name="wantsRuns">The client also gets the results of this node's handlers.</param>
+/// <param name="results">The kinds of <see cref="HistoryEntry"/> that the client also gets.</param>
 internal sealed class EventFeed(
-    HttpSession session, EventFeeds feeds, List<EventFilter> filters, bool wantsRuns) : IHttpFeed
+    HttpSession session, EventFeeds feeds, List<EventFilter> filters, List<string> results) : IHttpFeed
 {
     // Two nodes may have got the events of one moment in a different order. After a reconnect, this many
     // events before the client's last one are therefore checked again.
@@ -107,7 +107,7 @@ internal sealed class EventFeed(
 
     public void Take(HistoryEntry run)
     {
-        if (wantsRuns && session.HasRoom)
+        if (results.Contains(run.Kind) && session.HasRoom)
         {
             session.Send(feeds.PieceOf(run));
         }

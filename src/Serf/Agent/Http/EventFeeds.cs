@@ -101,11 +101,21 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         return EndPiece(default);
     }
 
-    /// <summary>A record with the run of a handler. Valid until the next call.</summary>
+    /// <summary>
+    /// A record with the run of a handler, or the end of an item. Valid until the next call.
+    /// </summary>
     public ReadOnlySpan<byte> PieceOf(HistoryEntry run)
     {
-        BeginPiece("run", run.At);
+        BeginPiece(run.Kind, run.At);
         _json.Text("id"u8, run.Id.ToString());
+        if (run.Kind == HistoryEntry.Done)
+        {
+            _json.Text("node"u8, NameOf(run.Sender).Span);
+            _json.Text("outcome"u8, run.Detail);
+            _json.Key("again"u8).Bool(run.IsAgain);
+            return EndPiece(default);
+        }
+
         _json.Text("command"u8, run.Command);
         _json.Text("failure"u8, run.Detail);
         _json.Number("milliseconds"u8, (long)run.Duration.TotalMilliseconds);
@@ -138,7 +148,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         BeginPiece("user", happened.SentAt != 0 ? happened.SentAt : cameAt);
         _json.Text("id"u8, id);
         WorkerLine.WriteMessage(happened.Name, happened.LamportTime, happened.Payload, _json);
-        if (SenderOf(happened.Origin) is { IsEmpty: false } sender)
+        if (NameOf(happened.Origin.Sender) is { IsEmpty: false } sender)
         {
             _json.Text("sender"u8, sender.Span);
         }
@@ -178,11 +188,11 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
     }
 
     // An event has the hash of its sender's name only.
-    private ByteString SenderOf(in EventOrigin origin)
+    private ByteString NameOf(uint hash)
     {
-        if (!origin.IsKnown || _senders.TryGetValue(origin.Sender, out ByteString name))
+        if (_senders.TryGetValue(hash, out ByteString name) || hash == 0)
         {
-            return origin.IsKnown ? _senders[origin.Sender] : default;
+            return name;
         }
 
         _senders.Clear();
@@ -192,8 +202,8 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         }
 
         // A sender that is no member stays unknown until it joins, and is not looked for with each event.
-        name = _senders.GetValueOrDefault(origin.Sender);
-        _senders[origin.Sender] = name;
+        name = _senders.GetValueOrDefault(hash);
+        _senders[hash] = name;
         return name;
     }
 }

@@ -14,9 +14,6 @@ internal sealed class HttpCalls(IClientAgent agent, EventFeeds feeds)
 {
     private const string EventStreamType = "text/event-stream";
 
-    // The type for results of handlers. The agent has no event filter of this name.
-    private const string Runs = "run";
-
     private readonly JsonBytes _json = new();
 
     public HttpRefusal? ListMembers(HttpSession session, HttpParameters parameters)
@@ -70,7 +67,8 @@ internal sealed class HttpCalls(IClientAgent agent, EventFeeds feeds)
             ?? parameters.Take("recent", Limits.HistoryCountMax, ref recentCount)
             ?? parameters.Rest();
         List<EventFilter> filters = [.. EventFilter.ParseList(types.Span)];
-        bool wantsRuns = filters.RemoveAll(static filter => filter.Type == Runs) > 0;
+        List<string> results = [HistoryEntry.Run, HistoryEntry.Done];
+        results.RemoveAll(kind => filters.RemoveAll(filter => filter.Type == kind) == 0);
         EventFilter? wrong = filters.Find(static filter => !filter.IsValid || filter.Type == "query");
         EventId last = default;
         if (!lastEvent.IsEmpty && !EventId.TryParse(ByteText.FromBytes(lastEvent), out last))
@@ -83,7 +81,7 @@ internal sealed class HttpCalls(IClientAgent agent, EventFeeds feeds)
             : new HttpRefusal(503, "too many clients follow events");
         if (refusal is null)
         {
-            EventFeed feed = new(session, feeds, filters, wantsRuns);
+            EventFeed feed = new(session, feeds, filters, results);
             if (session.Begin(EventStreamType, feed))
             {
                 feed.Start(lastEvent.IsEmpty ? null : last, withMembers, recentCount);

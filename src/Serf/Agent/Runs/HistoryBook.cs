@@ -117,6 +117,9 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
         // The store may have an earlier time for an event than its delivery.
         private readonly long _startedAt = DateTimeOffset.UtcNow.AddMinutes(-1).ToUnixTimeMilliseconds();
 
+        // Events that have the wanted name.
+        private readonly RecentSet<EventId> _events = new(Limits.HistoryKeyCountMax);
+
         // Null after the past was read. New entries wait until then, because the past may have them too.
         private PastEntries? _past = new();
 
@@ -136,14 +139,13 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
 
         public void TakePast(HistoryEntry entry)
         {
-            if (!IsNamed(entry) && !(entry.Kind == HistoryEntry.Run && _past!.Events.Contains(entry.Id)))
+            if (!IsNamed(entry))
             {
                 return;
             }
 
-            // Runs in the store name their event by its ID only.
             bool isNew = entry.Kind != HistoryEntry.Event || Request.Name.Length == 0
-                || _past!.Events.Add(entry.Id);
+                || _events.Add(entry.Id);
             if (isNew && entry.At >= Request.Since)
             {
                 Sink.Take(entry);
@@ -210,6 +212,7 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
                 return;
             }
 
+            _ = entry.Kind == HistoryEntry.Event && Request.Name.Length > 0 && _events.Add(entry.Id);
             if (TryReport())
             {
                 Sink.Take(entry);
@@ -220,8 +223,10 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
             }
         }
 
+        // Done marks, and runs in the store, name their event by its ID only.
         private bool IsNamed(HistoryEntry entry) => Request.Name.Length == 0
-            || (entry.Kind is HistoryEntry.Event or HistoryEntry.Run && entry.Name == Request.Name);
+            || (entry.Kind is HistoryEntry.Event or HistoryEntry.Run && entry.Name == Request.Name)
+            || (entry.Kind is HistoryEntry.Run or HistoryEntry.Done && _events.Contains(entry.Id));
 
         // The store has another time for an event than its delivery. The ID alone identifies an event.
         private static (EventId, long, string, string) KeyOf(HistoryEntry entry) => entry.Kind switch
@@ -235,9 +240,6 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
     /// <summary>Entries that a reader must remember while it reads the past.</summary>
     private sealed class PastEntries
     {
-        /// <summary>Events that have the wanted name.</summary>
-        public RecentSet<EventId> Events { get; } = new(Limits.HistoryKeyCountMax);
-
         /// <summary>Entries that the client has got.</summary>
         public RecentSet<(EventId, long, string, string)> Seen { get; } = new(Limits.HistoryKeyCountMax);
 

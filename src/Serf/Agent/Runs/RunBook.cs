@@ -145,10 +145,10 @@ internal sealed class RunBook(
     // Only the thread of the handlers knows which of them still have to run.
     private void Look(Entry entry, ulong retry, Action<EventReport> found) => handlers.Do(runs =>
     {
-        (int handlerCount, bool isPending) = runs.Table.Describe(entry.Event);
+        EventHandling handling = runs.Table.Describe(entry.Event);
         post(() =>
         {
-            EventReport report = Describe(entry, handlerCount, isPending);
+            EventReport report = Describe(entry, handling);
             if (retry == 0 || retry == entry.LastRetry || report.State != RunState.Ended || report.IsSuccess)
             {
                 found(report);
@@ -183,13 +183,22 @@ internal sealed class RunBook(
         }
     }
 
-    private EventReport Describe(Entry entry, int handlerCount, bool isPending)
+    private EventReport Describe(Entry entry, EventHandling handling)
     {
         entry.AskedAt = Environment.TickCount64;
         bool isWaiting = entry.RepeatCount > 0
-            || (entry.IsStored ? isPending : entry.OverCount < (entry.RunCount ?? int.MaxValue));
+            || (entry.IsStored ? handling.IsPending : entry.OverCount < (entry.RunCount ?? int.MaxValue));
+        if (handling.ItemCount > 0 && handling.ItemCount == handling.Count)
+        {
+            RunState item = handling.IsTaken || entry.RepeatCount > 0 ? RunState.Taken
+                : isWaiting ? RunState.Queued
+                : entry.Results is [.., { IsOver: true }] ? RunState.Ended
+                : RunState.Elsewhere;
+            return new EventReport(item, [.. entry.Results], past.IsDurable) { IsItem = true };
+        }
+
         RunState state = entry.State != RunState.Unknown ? entry.State
-            : entry.Results.Count == 0 && (entry.IsStored ? handlerCount : entry.RunCount) == 0
+            : entry.Results.Count == 0 && (entry.IsStored ? handling.Count : entry.RunCount) == 0
             ? RunState.NoHandler
             : isWaiting ? RunState.Waiting
             : entry.Results.Count == 0 ? RunState.NotRun

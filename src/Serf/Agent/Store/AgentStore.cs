@@ -93,8 +93,8 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
 
     public void Add(HistoryEntry entry)
     {
-        // Runs are written with their output, by the other method.
-        if (entry.Kind != HistoryEntry.Run)
+        // Runs are written with their output, by the other method. The node writes done marks itself.
+        if (entry.Kind is not (HistoryEntry.Run or HistoryEntry.Done))
         {
             Note(record => StoreNotes.Write(entry, record));
         }

@@ -148,6 +148,10 @@ internal sealed class AgentLifecycle(
             if (notice.Kind is AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate)
             {
                 agent.Handlers.LeaveStored();
+                if (!TryFinishItems(agent, options))
+                {
+                    return Failure;
+                }
             }
 
             switch (notice.Kind)
@@ -216,12 +220,7 @@ internal sealed class AgentLifecycle(
         agent.StopNode();
         bool isFirst = orphans is { IsFirst: true };
 
-        // Container engines kill process 1 after ten seconds, and all others with it. Handlers get their
-        // signal before that, at the end of the agent.
-        int limit = agent.HasStore && !isFirst
-            ? Limits.StoredHandlerEndMillisecondsMax
-            : Limits.HandlerDrainMillisecondsMax;
-        Instant end = MonotonicClock.Now + TimeSpan.FromMilliseconds(limit);
+        Instant end = MonotonicClock.Now + HandlerEndTime(agent);
 
         // Handlers survive the agent, as in the original, unless it is process 1. With an event store the run
         // would be repeated after the next start.
@@ -231,6 +230,36 @@ internal sealed class AgentLifecycle(
             isAwaited = !notice.IsSignal && notice.Kind != AgentNoticeKind.HandlersDrained;
         }
     }
+
+    /// <summary>
+    /// Waits for the runs of <c>one:</c> handlers while the node is still a member. Afterwards other nodes
+    /// would begin their items again.
+    /// </summary>
+    /// <returns>False if another signal has ended the wait.</returns>
+    private bool TryFinishItems(SerfAgent agent, AgentOptions options)
+    {
+        if (!options.TakesItems)
+        {
+            return true;
+        }
+
+        agent.FinishItems(HandlerEndTime(agent));
+        AgentNotice notice;
+        do
+        {
+            notice = _notices.Take();
+        }
+        while (notice.Kind is not (AgentNoticeKind.ItemsFinished or AgentNoticeKind.Shutdown)
+            && !notice.IsSignal);
+        return !notice.IsSignal;
+    }
+
+    // Container engines kill process 1 after ten seconds, and all others with it. Handlers get their signal
+    // before that, at the end of the agent.
+    private TimeSpan HandlerEndTime(SerfAgent agent) => TimeSpan.FromMilliseconds(
+        agent.HasStore && orphans is not { IsFirst: true }
+            ? Limits.StoredHandlerEndMillisecondsMax
+            : Limits.HandlerDrainMillisecondsMax);
 
     // Orphans are searched for at intervals. With a handler for SIGCHLD in process 1 the runtime would
     // collect every child, and with it the exit statuses of event handlers.
@@ -278,6 +307,13 @@ internal sealed class AgentLifecycle(
             AgentCommand.LogHint(exception, log);
             log.Console.Error(exception.Message);
             log.Console.Error("Failed to reload configs");
+            return current;
+        }
+
+        if (options.TakesItems && !agent.HasStore)
+        {
+            log.Console.Error(
+                "Failed to reload configs: one: handlers need an event store, and so a restart");
             return current;
         }
 

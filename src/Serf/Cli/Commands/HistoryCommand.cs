@@ -93,6 +93,12 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             return true;
         }
 
+        if (report.State is RunState.Queued or RunState.Elsewhere)
+        {
+            string state = report.State == RunState.Queued ? "could take the item" : "has not run the item";
+            context.Output.Write(VisibleText.Of($"{node}: {state}") + "\n");
+        }
+
         foreach (string line in RunPrinter.Lines(node, report))
         {
             context.Output.Write(VisibleText.Of(line) + "\n");
@@ -134,6 +140,8 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             HistoryEntry.Event => $"{entry.Name}{payload}{sender} ({entry.Id})",
             HistoryEntry.Run =>
                 $"{entry.Command}: {status} after {RunPrinter.Shown(entry.Duration)} ({entry.Id})",
+            HistoryEntry.Done => $"by {name ?? "a former member"}: {entry.Detail}"
+                + $"{(entry.IsAgain ? ", done twice" : "")} ({entry.Id})",
             _ => entry.Detail.Length == 0 ? entry.Name : $"{entry.Name}: {entry.Detail}",
         };
         return $"{at}  {entry.Kind,-13}  {VisibleText.Of(text)}";
@@ -145,7 +153,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         json.BeginObject();
         json.Text("time"u8, WorkerLine.TimeText(entry.At));
         json.Text("kind"u8, entry.Kind);
-        if (entry.Kind != HistoryEntry.Run)
+        if (entry.Kind is not (HistoryEntry.Run or HistoryEntry.Done))
         {
             json.Text("name"u8, entry.Name);
         }
@@ -165,6 +173,11 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
                 json.Text("command"u8, entry.Command);
                 json.Text("failure"u8, entry.Detail);
                 json.Number("milliseconds"u8, (long)entry.Duration.TotalMilliseconds);
+                break;
+            case HistoryEntry.Done:
+                json.Text("node"u8, _names.GetValueOrDefault(entry.Sender, ""));
+                json.Text("outcome"u8, entry.Detail);
+                json.Key("again"u8).Bool(entry.IsAgain);
                 break;
             default:
                 json.Text("reason"u8, entry.Detail);

@@ -202,6 +202,8 @@ internal static class MessageReadings
             SerfMessageType.StorePiece => ("storePiece", ReadOwn(type, body, reading)),
             SerfMessageType.RunsRequest => ("runsRequest", ReadOwn(type, body, reading)),
             SerfMessageType.RunsAnswer => ("runsAnswer", ReadOwn(type, body, reading)),
+            >= SerfMessageType.ItemQuestion and <= SerfMessageType.DoneReceipt =>
+                ItemReadings.Read(type, body, reading),
             _ => ((string?)null, (string?)null),
         };
         reading.Error = reading.Name is null ? $"no Serf message has type {message[0]}"

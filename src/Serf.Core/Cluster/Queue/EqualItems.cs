@@ -1,0 +1,78 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Equal items of several senders with one Lamport time have one ID, and all senders but one send theirs
+/// again (<see cref="EqualEvents"/>). By then each of them may have given the first ID out. Such a sender
+/// holds its new item back: if the first ID has run once for each sender, the new item has run, too.
+/// </summary>
+/// <param name="finish">Ends an item for all nodes.</param>
+internal sealed class EqualItems(
+    NodeContext node, QueuePeers peers, DoneBook book, ItemGiver giver, Action<ItemMark, Instant> finish)
+    : NodePart(node)
+{
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(200);
+
+    // Equal items take about equally long. After the first has ended, the others get as much time again, and
+    // this much more.
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
+
+    private readonly List<Twin> _twins = [];
+
+    /// <summary>This node sends an event again.</summary>
+    /// <param name="rivalCount">Senders whose events come before it.</param>
+    public void NoteSentAgain(EventId first, EventId again, int rivalCount, Instant now) =>
+        book.With([first, again], now, at =>
+        {
+            if ((giver.IsGiven(first) || book.Find(first) is not null)
+                && _twins.Count < Limits.RenamedEventCountMax)
+            {
+                _twins.Add(new Twin(first, again, rivalCount, at));
+                giver.Lease(again, peers.Self, Instant.Never);
+                DueAt = Instant.Min(DueAt, at);
+            }
+            else
+            {
+                giver.Withdraw(first);
+            }
+        });
+
+    /// <summary>The item is held back: not even this node may take it.</summary>
+    public bool Holds(EventId id) => _twins.Count > 0 && _twins.Exists(twin => twin.Again == id);
+
+    public override void Advance(Instant now)
+    {
+        DueAt = _twins.Count == 0 ? Instant.Never : now + _interval;
+        foreach (Twin twin in _twins.ToArray())
+        {
+            book.With([twin.First, twin.Again], now, at => Look(twin, at));
+        }
+    }
+
+    private void Look(Twin twin, Instant now)
+    {
+        ItemMark[] runs = Array.FindAll(book.MarksOf(twin.First), static mark => mark.IsRun);
+        if (book.Find(twin.First) is not null || giver.HolderOf(twin.First, now) is null)
+        {
+            twin.EndAt = Instant.Min(twin.EndAt, now + (now - twin.Since) + _patience);
+        }
+
+        bool hasRun = runs.Length > twin.RivalCount;
+        if ((hasRun || twin.EndAt <= now) && _twins.Remove(twin))
+        {
+            giver.Withdraw(twin.Again);
+            if (hasRun)
+            {
+                finish(runs[twin.RivalCount] with { Id = twin.Again }, now);
+            }
+        }
+    }
+
+    private sealed record Twin(EventId First, EventId Again, int RivalCount, Instant Since)
+    {
+        public Instant EndAt { get; set; } = Instant.Never;
+    }
+}

@@ -1,0 +1,196 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Gives out the items that this node has sent since its start, each to the first node that asks
+/// (<c>docs/protocol/queue.md#asking-the-sender</c>). Nothing here outlives the agent: an item that its
+/// sender does not give out is claimed from all members.
+/// </summary>
+internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(node)
+{
+    /// <summary>
+    /// How long an item counts as taken after it was given out, or after its holder has said that it still
+    /// has it. Longer than <see cref="ItemRound.Lifetime"/>, so that no claim that is under way can miss both
+    /// the sender's knowledge and the holder's.
+    /// </summary>
+    public static readonly TimeSpan LeaseTime = TimeSpan.FromSeconds(3);
+
+    // Time for a node that was called to ask. After that twice as many others are called.
+    private static readonly TimeSpan _callPatience = TimeSpan.FromMilliseconds(10);
+
+    // Items that were given out or claimed, until they are done.
+    private readonly Dictionary<EventId, (QueuePeer? Holder, Instant Until)> _leases = [];
+
+    // By the hash of an event's name.
+    private readonly Dictionary<uint, Line> _lines = [];
+    private readonly List<Line> _calling = [];
+
+    // Only events from this Lamport time on are given out; null before the first one.
+    private ulong? _firstTime;
+    private ulong _lastTime;
+
+    public override Instant Deadline => Earliest(_calling, static line => line.CallAt);
+
+    /// <summary>This node sends an event. It may be an item.</summary>
+    public void NoteSent(UserEvent sent, Instant now)
+    {
+        _firstTime ??= sent.LamportTime;
+        _lastTime = Math.Max(_lastTime, sent.LamportTime);
+        Line line = LineOf(EventOrigin.HashOf(sent.Name.Span));
+        line.LastTime = sent.LamportTime;
+        if (line.Waiting.Count > 0 && line.Unasked.Count < Limits.StoredQueueCountMax)
+        {
+            line.Unasked.Add(sent.Id);
+            Call(line, 1, now);
+        }
+    }
+
+    /// <summary>The events so far are not given out any more.</summary>
+    public void Forget()
+    {
+        _leases.Clear();
+        _firstTime = _firstTime is null ? null : _lastTime + 1;
+    }
+
+    /// <summary>Answers a node that wants an item of this one. The item is not done.</summary>
+    /// <param name="isWanted">False if the node has got as many as it wants.</param>
+    public ItemState Give(EventId id, QueuePeer asker, bool isWanted, Instant now)
+    {
+        QueuePeer? holder = HolderOf(id, now);
+        if (holder != asker && (holder is not null || !IsFresh(id)))
+        {
+            return holder is null ? ItemState.Free : ItemState.Taken;
+        }
+
+        if (isWanted)
+        {
+            Lease(id, asker, now + LeaseTime);
+        }
+
+        return isWanted ? ItemState.Yours : ItemState.Open;
+    }
+
+    /// <returns>Null unless a living node has the item, as far as this one knows.</returns>
+    public QueuePeer? HolderOf(EventId id, Instant now) =>
+        _leases.GetValueOrDefault(id) is ({ IsAlive: true } holder, Instant until) && now < until
+            ? holder
+            : null;
+
+    /// <summary>The item was given out or claimed, and is not done.</summary>
+    public bool IsGiven(EventId id) => _leases.ContainsKey(id);
+
+    /// <summary>Notes that a node has an item, or without a holder, that the item is not given out.</summary>
+    public void Lease(EventId id, QueuePeer? holder, Instant until)
+    {
+        if (_leases.Count >= Limits.ItemLeaseCountMax)
+        {
+            Forget();
+        }
+
+        _leases[id] = (holder, until);
+    }
+
+    /// <summary>A node claims the item from all members, and this one has agreed.</summary>
+    public void Withdraw(EventId id)
+    {
+        if (IsFresh(id) || IsGiven(id))
+        {
+            Lease(id, null, default);
+        }
+    }
+
+    /// <summary>The item is done. From now on its mark keeps it from being given out.</summary>
+    public void End(EventId id)
+    {
+        _leases.Remove(id);
+        _calling.ForEach(line => line.Unasked.Remove(id));
+    }
+
+    /// <summary>A node has asked for items. If there is nothing left for it, it waits for a call.</summary>
+    /// <param name="isServed">It has got an item, or can get one.</param>
+    /// <returns>The number of nodes that wait; 0 if this one does not.</returns>
+    public int NoteAsked(ItemQuestion question, QueuePeer asker, bool isServed)
+    {
+        Line line = LineOf(question.Name);
+        line.Waiting.Remove(asker);
+        if (isServed || !question.Ids.Exists(id => id.Time >= line.LastTime))
+        {
+            return 0;
+        }
+
+        line.Waiting.Add(asker);
+        return line.Waiting.Count;
+    }
+
+    public override void Advance(Instant now)
+    {
+        foreach (Line line in _calling.FindAll(line => line.CallAt <= now))
+        {
+            _calling.Remove(line);
+            line.Unasked.RemoveAll(id => !IsFresh(id));
+            if (line.Unasked.Count > 0 && line.Waiting.Count > 0)
+            {
+                Call(line, 2 * line.CallCount, now);
+            }
+            else
+            {
+                line.Unasked.Clear();
+            }
+        }
+    }
+
+    private bool IsFresh(EventId id) => id.Time >= _firstTime && id.Time <= _lastTime && !IsGiven(id);
+
+    // Nodes that wait in a line that is forgotten ask again by themselves, as after a restart of this node.
+    private Line LineOf(uint name)
+    {
+        if (!_lines.TryGetValue(name, out Line? line))
+        {
+            if (_lines.Count >= Limits.ItemNameCountMax)
+            {
+                _lines.Clear();
+            }
+
+            _lines.Add(name, line = new Line(name) { LastTime = _lastTime });
+        }
+
+        return line;
+    }
+
+    // Those that have waited longest are called first, so that all nodes get work.
+    private void Call(Line line, int count, Instant now)
+    {
+        line.Waiting.RemoveAll(static peer => !peer.IsAlive);
+        ItemCall call = new(line.Name, line.Unasked.Find(IsFresh).Time);
+        List<QueuePeer> called = line.Waiting[..Math.Min(count, line.Waiting.Count)];
+        line.Waiting.RemoveRange(0, called.Count);
+        called.ForEach(peer => peers.Send(peer, call));
+        if (!_calling.Contains(line))
+        {
+            (line.CallCount, line.CallAt) = (count, now + _callPatience);
+            _calling.Add(line);
+        }
+    }
+
+    /// <summary>The free nodes that wait for items of one name.</summary>
+    private sealed class Line(uint name)
+    {
+        public uint Name { get; } = name;
+
+        /// <summary>No event of this name has a later Lamport time.</summary>
+        public ulong LastTime { get; set; }
+
+        public List<QueuePeer> Waiting { get; } = [];
+
+        /// <summary>Items for which nodes were called.</summary>
+        public List<EventId> Unasked { get; } = [];
+
+        public int CallCount { get; set; }
+
+        /// <summary>When more nodes are called, if nobody has taken the items.</summary>
+        public Instant CallAt { get; set; }
+    }
+}

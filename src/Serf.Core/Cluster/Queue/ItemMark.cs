@@ -1,0 +1,76 @@
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>How an item has ended.</summary>
+public enum ItemOutcome : byte
+{
+    Ok = 0,
+
+    /// <summary>The last try of its handler has failed.</summary>
+    Failed = 1,
+
+    /// <summary>A user has passed over it.</summary>
+    Skipped = 2,
+
+    /// <summary>It was too old when its turn came.</summary>
+    Expired = 3,
+
+    /// <summary>It has not ended: other nodes know it under another Lamport time. Only its sender has this
+    /// mark.</summary>
+    Retimed = 4,
+}
+
+/// <summary>A done mark: an item needs no further run on any node.</summary>
+/// <param name="Node">The node that has ended it, see <see cref="EventOrigin.HashOf"/>.</param>
+/// <param name="At">Milliseconds since 1970. For <see cref="ItemOutcome.Retimed"/>, the new Lamport
+/// time.</param>
+public readonly record struct ItemMark(EventId Id, ItemOutcome Outcome, uint Node, long At)
+{
+    /// <summary>A handler has run for the item.</summary>
+    public bool IsRun => Outcome is ItemOutcome.Ok or ItemOutcome.Failed;
+
+    /// <summary>The word for the outcome in the history and over HTTP.</summary>
+    public string OutcomeText => Outcome switch
+    {
+        ItemOutcome.Ok => "ok",
+        ItemOutcome.Failed => "failed",
+        ItemOutcome.Skipped => "skipped",
+        _ => "expired",
+    };
+
+    internal static EventId ReadId(ref VarintReader parts) =>
+        new(parts.Number(Limits.LamportTimeMax - 1), parts.Fixed(sizeof(ulong)));
+
+    internal static void WriteId(EventId id, ByteBuffer output)
+    {
+        Varint.Write(id.Time, output);
+        Varint.WriteFixed(id.Hash, sizeof(ulong), output);
+    }
+
+    /// <param name="last">Later outcomes are damage.</param>
+    internal static ItemMark Read(ref VarintReader parts, ItemOutcome last = ItemOutcome.Expired) =>
+        ReadEnd(ReadId(ref parts), ref parts, last);
+
+    /// <summary>Reads what <see cref="WriteEnd"/> has written.</summary>
+    internal static ItemMark ReadEnd(
+        EventId id, ref VarintReader parts, ItemOutcome last = ItemOutcome.Expired) => new(
+        id,
+        (ItemOutcome)parts.Number((ulong)last),
+        (uint)parts.Fixed(sizeof(uint)),
+        (long)parts.Number(long.MaxValue));
+
+    internal void Write(ByteBuffer output)
+    {
+        WriteId(Id, output);
+        WriteEnd(output);
+    }
+
+    /// <summary>Writes all but the ID.</summary>
+    internal void WriteEnd(ByteBuffer output)
+    {
+        output.WriteByte((byte)Outcome);
+        Varint.WriteFixed(Node, sizeof(uint), output);
+        Varint.Write((ulong)At, output);
+    }
+}

@@ -1,0 +1,193 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Wire;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// A message of the work queue (<c>docs/protocol/queue.md#messages</c>). Each begins with the name of the
+/// member that sends it.
+/// </summary>
+public abstract record ItemMessage
+{
+    internal abstract SerfMessageType Type { get; }
+
+    /// <returns>Null if the message is damaged.</returns>
+    public static ItemMessage? Read(
+        SerfMessageType type, ReadOnlySpan<byte> body, out ReadOnlySpan<byte> from)
+    {
+        VarintReader parts = new(body);
+        from = parts.Text();
+        ItemMessage? message = type switch
+        {
+            SerfMessageType.ItemQuestion => ItemQuestion.Read(ref parts),
+            SerfMessageType.ItemAnswer => ItemAnswer.Read(ref parts),
+            SerfMessageType.ItemCall => new ItemCall((uint)parts.Fixed(sizeof(uint)), parts.Number()),
+            SerfMessageType.DoneMarks => DoneMarks.Read(ref parts),
+            SerfMessageType.DoneReceipt => new DoneReceipt(parts.Number()),
+            _ => null,
+        };
+        return parts.IsDamaged || !parts.Rest.IsEmpty ? null : message;
+    }
+
+    /// <summary>Writes the whole message, with its type.</summary>
+    public void Write(ReadOnlySpan<byte> from, ByteBuffer output)
+    {
+        output.WriteByte((byte)Type);
+        Varint.WriteText(from, output);
+        WriteBody(output);
+    }
+
+    private protected abstract void WriteBody(ByteBuffer output);
+}
+
+/// <summary>The purpose of an <see cref="ItemQuestion"/>.</summary>
+public enum ItemWish : byte
+{
+    /// <summary>To the sender of the items: "give me some of these".</summary>
+    Take = 0,
+
+    /// <summary>To any member: "I take the first of these, unless you know of a reason against it".</summary>
+    Claim = 1,
+
+    /// <summary>To the sender of the items: "I still have these". It gets no answer.</summary>
+    Keep = 2,
+}
+
+/// <summary>Asks a member about items of one name.</summary>
+/// <param name="Token">The answer repeats it.</param>
+/// <param name="Count">How many of the items the member that asks wants; 0 if it only looks.</param>
+/// <param name="Name">The hash of the items' name.</param>
+public sealed record ItemQuestion(ulong Token, ItemWish Wish, int Count, uint Name, List<EventId> Ids)
+    : ItemMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.ItemQuestion;
+
+    internal static ItemQuestion Read(ref VarintReader parts)
+    {
+        ItemQuestion question = new(
+            parts.Number(),
+            (ItemWish)parts.Number((ulong)ItemWish.Keep),
+            (int)parts.Number(Limits.ItemsPerMessageMax),
+            (uint)parts.Fixed(sizeof(uint)),
+            []);
+        while (!parts.Rest.IsEmpty && question.Ids.Count < Limits.ItemsPerMessageMax)
+        {
+            question.Ids.Add(ItemMark.ReadId(ref parts));
+        }
+
+        return question;
+    }
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.Write(Token, output);
+        output.WriteByte((byte)Wish);
+        Varint.Write((ulong)Count, output);
+        Varint.WriteFixed(Name, sizeof(uint), output);
+        Ids.ForEach(id => ItemMark.WriteId(id, output));
+    }
+}
+
+/// <summary>The knowledge of one member about one item.</summary>
+public enum ItemState : byte
+{
+    /// <summary>The member knows of no node that has the item, and does not give it out.</summary>
+    Free = 0,
+
+    /// <summary>The sender gives the item to the node that asks.</summary>
+    Yours = 1,
+
+    /// <summary>Another node has it, or is about to.</summary>
+    Taken = 2,
+
+    Done = 3,
+
+    /// <summary>The sender gives it to the next node that wants it.</summary>
+    Open = 4,
+}
+
+/// <summary>The answer to an <see cref="ItemQuestion"/>.</summary>
+/// <param name="WaitingCount">If it is not 0, the sender calls when it has a new item, and so many nodes wait
+/// for its call.</param>
+/// <param name="Items">One for each item of the question. The mark is that of a done item, without its
+/// ID.</param>
+public sealed record ItemAnswer(ulong Token, int WaitingCount, List<(ItemState State, ItemMark Mark)> Items)
+    : ItemMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.ItemAnswer;
+
+    internal static ItemAnswer Read(ref VarintReader parts)
+    {
+        ItemAnswer answer = new(parts.Number(), (int)parts.Number(int.MaxValue), []);
+        while (!parts.Rest.IsEmpty && answer.Items.Count < Limits.ItemsPerMessageMax)
+        {
+            ItemState state = (ItemState)parts.Number((ulong)ItemState.Open);
+            answer.Items.Add(
+                (state, state == ItemState.Done ? ItemMark.ReadEnd(default, ref parts) : default));
+        }
+
+        return answer;
+    }
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.Write(Token, output);
+        Varint.Write((ulong)WaitingCount, output);
+        foreach ((ItemState state, ItemMark mark) in Items)
+        {
+            output.WriteByte((byte)state);
+            if (state == ItemState.Done)
+            {
+                mark.WriteEnd(output);
+            }
+        }
+    }
+}
+
+/// <summary>A sender has a new item for a node that waits.</summary>
+/// <param name="Name">The hash of the item's name.</param>
+/// <param name="Time">Its Lamport time. Earlier items of that name are given out.</param>
+public sealed record ItemCall(uint Name, ulong Time) : ItemMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.ItemCall;
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.WriteFixed(Name, sizeof(uint), output);
+        Varint.Write(Time, output);
+    }
+}
+
+/// <summary>Items that have ended.</summary>
+/// <param name="Token">The receipt repeats it.</param>
+public sealed record DoneMarks(ulong Token, List<ItemMark> Marks) : ItemMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.DoneMarks;
+
+    internal static DoneMarks Read(ref VarintReader parts)
+    {
+        DoneMarks marks = new(parts.Number(), []);
+        while (!parts.Rest.IsEmpty && marks.Marks.Count < Limits.ItemsPerMessageMax)
+        {
+            marks.Marks.Add(ItemMark.Read(ref parts));
+        }
+
+        return marks;
+    }
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.Write(Token, output);
+        Marks.ForEach(mark => mark.Write(output));
+    }
+}
+
+/// <summary>The answer to <see cref="DoneMarks"/>.</summary>
+public sealed record DoneReceipt(ulong Token) : ItemMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.DoneReceipt;
+
+    private protected override void WriteBody(ByteBuffer output) => Varint.Write(Token, output);
+}

@@ -1,0 +1,45 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// One question about items, to one member or to all. It is repeated until they have answered.
+/// </summary>
+/// <param name="items">As in the question.</param>
+/// <param name="target">Null for all members.</param>
+internal sealed class ItemRound(
+    ItemTaker taker, ItemQuestion question, List<OpenItem> items, QueuePeer? target, Instant now)
+{
+    /// <summary>Later answers do not count: what they say may have changed.</summary>
+    public static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(1);
+
+    private TimeSpan _pause = TimeSpan.FromMilliseconds(20);
+
+    public ItemTaker Taker { get; } = taker;
+
+    public ItemQuestion Question { get; } = question;
+
+    public List<OpenItem> Items { get; } = items;
+
+    public QueuePeer? Target { get; } = target;
+
+    /// <summary>The members whose answers are missing.</summary>
+    public HashSet<QueuePeer> Awaited { get; } = [];
+
+    public Instant BegunAt { get; } = now;
+
+    public Instant EndAt => BegunAt + Lifetime;
+
+    public Instant RepeatAt { get; private set; } = now;
+
+    /// <summary>The items that the round is still about.</summary>
+    public List<OpenItem> Left => Items.FindAll(item => item.Round == this);
+
+    public void Postpone(Instant now)
+    {
+        RepeatAt = Instant.Min(now + _pause, EndAt);
+        _pause *= 2;
+    }
+}

@@ -1,0 +1,108 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>A member that knows the messages of the work queue. It may be this node.</summary>
+internal sealed class QueuePeer(ClusterMember member)
+{
+    // A living member that leaves questions unanswered for this time is not waited for: a firewall may drop
+    // the packets between two nodes that reach each other through a third.
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
+
+    // After a longer pause between two questions the time of silence begins anew.
+    private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(5);
+
+    private Instant _silentSince = Instant.Never;
+    private Instant _askedAt;
+
+    public ClusterMember Member { get; } = member;
+
+    /// <summary>See <see cref="EventOrigin.HashOf"/>.</summary>
+    public uint Hash { get; } = EventOrigin.HashOf(member.Name.Span);
+
+    /// <summary>A member that is leaving may still have items, and knows marks.</summary>
+    public bool IsAlive => Member is
+    {
+        Status: MemberStatus.Alive or MemberStatus.Leaving, IsErased: false, Release.SharesWork: true,
+    };
+
+    /// <summary>How far the member has got the done marks of this node; null before the first ones.</summary>
+    public MarkCursor? Marks { get; set; }
+
+    public bool IsSilent(Instant now) => _silentSince + _patience <= now && now <= _askedAt + _pauseMax;
+
+    public void NoteAsked(Instant now)
+    {
+        _silentSince = _silentSince == Instant.Never || now > _askedAt + _pauseMax ? now : _silentSince;
+        _askedAt = now;
+    }
+
+    public void NoteAnswer() => _silentSince = Instant.Never;
+}
+
+/// <summary>The members that take part in the work queue, and the way to them.</summary>
+internal sealed class QueuePeers(NodeContext node, IMemberView members)
+{
+    private readonly Dictionary<uint, QueuePeer> _byHash = [];
+    private List<QueuePeer>? _all;
+    private List<QueuePeer>? _alive;
+
+    /// <summary>Takes the messages that this node sends to itself.</summary>
+    public Action<ItemMessage, QueuePeer, Instant>? Loopback { get; set; }
+
+    public QueuePeer Self => Of(members.Find(node.Name.Span)!);
+
+    /// <summary>When this node has first heard of another living one.</summary>
+    public Instant MetAt { get; private set; } = Instant.Never;
+
+    /// <summary>Those that are alive, this node included, in the order of their names.</summary>
+    public List<QueuePeer> Alive => _alive ??= All.FindAll(static peer => peer.IsAlive);
+
+    private List<QueuePeer> All
+    {
+        get
+        {
+            if (_all is null)
+            {
+                _all = new List<ClusterMember>(members.All).ConvertAll(Of);
+                _byHash.Clear();
+                _all.ForEach(peer => _byHash.TryAdd(peer.Hash, peer));
+            }
+
+            return _all;
+        }
+    }
+
+    public void NoteChange(ByteString name, Instant now)
+    {
+        (_all, _alive) = (null, null);
+        MetAt = name == node.Name ? MetAt : Instant.Min(MetAt, now);
+    }
+
+    /// <returns>Null for a stranger, and for a member that is gone. They get no answer: a node that others do
+    /// not ask must take no item.</returns>
+    public QueuePeer? FindAlive(ReadOnlySpan<byte> name) =>
+        members.Find(name) is { } member && Of(member) is { IsAlive: true } peer ? peer : null;
+
+    /// <summary>Finds a member of any status and release by the hash of its name.</summary>
+    public QueuePeer? Find(uint hash) => All.Count > 0 ? _byHash.GetValueOrDefault(hash) : null;
+
+    public void Send(QueuePeer peer, ItemMessage message)
+    {
+        if (peer.Member.Name == node.Name)
+        {
+            node.Later(now => Loopback!(message, peer, now));
+            return;
+        }
+
+        node.Scratch.Clear();
+        message.Write(node.Name.Span, node.Scratch);
+
+        // With a checksum, because one wrong bit could end an item that nobody has run.
+        node.Swim.SendUserMessage(peer.Member.Address, node.Scratch.Written, checksum: true);
+    }
+
+    private static QueuePeer Of(ClusterMember member) => member.Queue ??= new QueuePeer(member);
+}
