@@ -12,8 +12,9 @@ internal static class MemoryCopies
 {
     private const string Place = "/dev/shm";
 
+    // Not named after the process: runs in process spaces of their own all have the same number.
     private static readonly Lazy<DirectoryInfo> _folder = new(
-        () => Directory.CreateDirectory(Path.Combine(Place, $"serf-compare-{Environment.ProcessId}")));
+        () => Directory.CreateDirectory(Path.Combine(Place, $"serf-compare-{Guid.NewGuid():N}")));
 
     /// <summary>Whether programs in memory may run here.</summary>
     public static bool ArePossible { get; } = File.ReadLines("/proc/self/mounts")
