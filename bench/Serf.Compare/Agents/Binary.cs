@@ -17,6 +17,7 @@ internal sealed class Binary
         Path = MemoryCopies.Of(System.IO.Path.GetFullPath(path), label);
         CommandResult version = Command.Run(TimeSpan.FromSeconds(10), Path, "version");
         Version = version.Output.Split('\n')[0].Trim();
+        IsNative = version.Output.Contains("Serf.Native", StringComparison.Ordinal);
     }
 
     /// <summary>The name in the table.</summary>
@@ -25,4 +26,7 @@ internal sealed class Binary
     public string Path { get; }
 
     public string Version { get; }
+
+    /// <summary>It is a build of this program, and not HashiCorp Serf.</summary>
+    public bool IsNative { get; }
 }

@@ -10,7 +10,7 @@ using Serf.Compare.Rpc;
 namespace Serf.Compare.Measures;
 
 /// <summary>
-/// The event store, which only the first program has: confirmed events a second beside a NATS server with JetStream,
+/// The event store, which HashiCorp Serf lacks: confirmed events a second beside a NATS server with JetStream,
 /// events that a worker handles, and a node that has missed a million events.
 /// </summary>
 internal sealed class StoredEvents : Measure
@@ -21,7 +21,10 @@ internal sealed class StoredEvents : Measure
 
     private static readonly TimeSpan _limit = TimeSpan.FromMinutes(3);
     private static readonly Figure _published = new("events sent and confirmed as stored, one agent", "1/s");
-    private static readonly Figure _nats = new("the same with NATS JetStream, one server", "1/s");
+    private static readonly Figure _publishedCost = new("the same: processor time of the agent for each", "µs");
+    private static readonly Figure _nats = new("messages confirmed by NATS JetStream, one server", "1/s");
+    private static readonly Figure _handledCost = new("the same: processor time of the agent for each event", "µs");
+    private static readonly Figure _fetchedCost = new("the same: processor time of both agents", "s");
 
     private static readonly Figure _handled =
         new("events handled by a worker", "1/s", new Goal(GoalKind.AtLeast, 20_000));
@@ -34,11 +37,12 @@ internal sealed class StoredEvents : Measure
 
     public override string Name => "store";
 
-    public override IReadOnlyList<Figure> Figures => [_published, _nats, _handled, _fetched, _memory];
+    public override IReadOnlyList<Figure> Figures =>
+        [_published, _publishedCost, _nats, _handled, _handledCost, _fetched, _fetchedCost, _memory];
 
     public override void Run(Binary binary, Round round)
     {
-        if (binary == round.Peer)
+        if (!binary.IsNative)
         {
             return;
         }
@@ -62,6 +66,7 @@ internal sealed class StoredEvents : Measure
         using (Node plain = new(binary, 0, StoreFlag(folder, "published")))
         {
             round.Add(_published, PublishedCount / Publish(plain, PublishedCount).TotalSeconds);
+            round.Add(_publishedCost, plain.Process.ProcessorTime.TotalMicroseconds / PublishedCount);
         }
 
         using Node node = new(binary, 0, StoreFlag(folder, "handled"), Worker);
@@ -70,6 +75,7 @@ internal sealed class StoredEvents : Measure
         Publish(node, HandledCount);
         Await("the worker is done", () => client.WaitingEvents() == 0);
         round.Add(_handled, HandledCount / Stopwatch.GetElapsedTime(start).TotalSeconds);
+        round.Add(_handledCost, node.Process.ProcessorTime.TotalMicroseconds / HandledCount);
     }
 
     private static void MeasureNats(DirectoryInfo folder, Round round)
@@ -105,6 +111,7 @@ internal sealed class StoredEvents : Measure
         }
 
         Publish(first, MissedCount);
+        TimeSpan spent = first.Process.ProcessorTime;
         using Node late = new(binary, 1, second);
         using RpcClient listener = late.Open();
         long most = before;
@@ -114,6 +121,7 @@ internal sealed class StoredEvents : Measure
             return listener.FetchedEvents() >= MissedCount;
         });
         round.Add(_fetched, Stopwatch.GetElapsedTime(late.StartedAt).TotalSeconds);
+        round.Add(_fetchedCost, (first.Process.ProcessorTime - spent + late.Process.ProcessorTime).TotalSeconds);
         round.Add(_memory, (most - before) / Memory.Mebibyte);
     }
 
