@@ -24,12 +24,18 @@ public sealed partial class SimHost
 
     void ISerfEffects.Merging(UserEvent happened)
     {
-        if (happened.Position != EventStore.NoPosition)
+        if (_agent is not null)
+        {
+            _agent.Take(happened, isMerging: true);
+        }
+        else if (happened.Position != EventStore.NoPosition)
         {
             _world.Events.DeliverStored(this, happened, isMerging: true);
             Store!.Handlers!.Merge(happened);
         }
     }
+
+    void ISerfEffects.ItemEnded(HistoryEntry done) => _agent?.NoteMark(done);
 
     private (EventStore Store, IStoreRunner Runner)? OpenStore()
     {

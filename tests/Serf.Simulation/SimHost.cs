@@ -17,6 +17,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     private const ulong EarlierSalt = 0xEA11_1E12_EA11_1E12;
 
     private readonly SimWorld _world;
+    private readonly ISimAgent? _agent;
     private readonly Queue<Action> _backlog = new();
     private readonly SortedDictionary<long, SimStream> _streams = [];
     private readonly Dictionary<Member, (MemberState State, NodeAddress Address)> _seen =
@@ -37,9 +38,10 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     private ulong _joinFloor;
 
     public SimHost(SimWorld world, int slot, NodeAddress address, Tags tags, ulong seed, SimDisk? disk = null,
-        ByteString name = default, SimStore? store = null)
+        ByteString name = default, SimStore? store = null, ISimAgent? agent = null)
     {
         _world = world;
+        _agent = agent;
         Slot = slot;
         Address = address;
         Name = name.IsEmpty ? NameOf(slot) : name;
@@ -49,14 +51,15 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
             options.IsHostile ? Limits.BroadcastCountMax : options.NodeCount, options.Serf.QueueDepthMax);
         _snapshot = Restore(disk, options.RejoinAfterLeave);
         Store = store;
+        SerfOptions serf = options.Serf with
+        {
+            Tags = tags,
+            ExpectsPeers = slot != 0 || world.Now > SimWorld.Origin,
+            ReplaysOnJoin = !options.IgnoresOld,
+            Release = new SimChance(seed ^ EarlierSalt).Happens(options.Earlier) ? default : options.Serf.Release,
+        };
         Serf = new SerfNode(
-            options.Serf with
-            {
-                Tags = tags,
-                ExpectsPeers = slot != 0 || world.Now > SimWorld.Origin,
-                ReplaysOnJoin = !options.IgnoresOld,
-                Release = new SimChance(seed ^ EarlierSalt).Happens(options.Earlier) ? default : options.Serf.Release,
-            },
+            agent?.Adjust(serf) ?? serf,
             options.Swim with
             {
                 Name = Name,
@@ -68,7 +71,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
             this,
             seed,
             _snapshot,
-            OpenStore());
+            agent is null ? OpenStore() : agent.OpenStore(this));
         CheckPlace(disk);
     }
 
@@ -125,12 +128,14 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
             _world.Now);
     });
 
-    public void Leave()
+    public void Leave() => Leave(() => _world.Chaos.Left(this));
+
+    /// <param name="left">Runs when the leave is through.</param>
+    public void Leave(Action left)
     {
         IsLeaving = true;
         _self.Leave();
-        Enter(() => Serf.BeginLeave(
-            (_, _, _) => _world.Schedule(TimeSpan.Zero, () => _world.Chaos.Left(this)), _world.Now));
+        Enter(() => Serf.BeginLeave((_, _, _) => _world.Schedule(TimeSpan.Zero, left), _world.Now));
     }
 
     public void SetTags(Tags tags) => Enter(() =>
@@ -248,6 +253,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
             throw new SimFailureException($"a packet of {packet.Length} bytes was sent");
         }
 
+        _agent?.NotePacket(packet);
         _world.Network.Send(this, target, packet);
         return true;
     }
@@ -281,6 +287,12 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
 
     void ISerfEffects.Deliver(SerfEvent happened)
     {
+        if (happened is UserEvent own && _agent is not null)
+        {
+            _agent.Take(own, isMerging: false);
+            return;
+        }
+
         if (happened is UserEvent stored && Store is not null)
         {
             CheckFirstStore(stored);

@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Numerics;
 using Serf.Cluster;
 using Serf.Primitives;
+using Serf.Simulation.Items;
 using Serf.Swim;
 
 namespace Serf.Simulation;
@@ -109,6 +110,9 @@ public sealed class SimOptions
 
     /// <summary>Nodes have event stores; null in most worlds.</summary>
     public SimStoreOptions? Stores { get; init; }
+
+    /// <summary>The world is about the work queue; null in all others.</summary>
+    public ItemOptions? Items { get; init; }
 
     /// <summary>Nodes keep a snapshot, and come back from it.</summary>
     public bool HasSnapshots { get; init; }
@@ -247,7 +251,7 @@ public sealed class SimOptions
         };
     }
 
-    public override string ToString() => string.Create(
+    public override string ToString() => Items is not null ? Items.Describe(this) : string.Create(
         CultureInfo.InvariantCulture,
         $"nodes={NodeCount} keys={Keys?.ToString() ?? "none"} probe={Swim.ProbeInterval.TotalSeconds}s chaos={Chaos.TotalSeconds:F1}s "
         + $"loss={Loss:F3} duplication={Duplication:F3} delay={Delay:F3} reordering={Reordering:F3} "

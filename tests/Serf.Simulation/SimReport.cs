@@ -1,6 +1,7 @@
 using System;
 using System.Globalization;
 using System.Text;
+using Serf.Simulation.Items;
 
 namespace Serf.Simulation;
 
@@ -8,6 +9,7 @@ namespace Serf.Simulation;
 public sealed class SimReport
 {
     private readonly long[] _counts = new long[Enum.GetValues<Sight>().Length];
+    private readonly long[] _itemCounts = new long[Enum.GetValues<ItemSight>().Length];
 
     public int WorldCount { get; set; }
 
@@ -39,6 +41,10 @@ public sealed class SimReport
 
     public void See(Sight sight) => _counts[(int)sight]++;
 
+    public long this[ItemSight sight] => _itemCounts[(int)sight];
+
+    public void See(ItemSight sight) => _itemCounts[(int)sight]++;
+
     public void Add(SimReport other)
     {
         WorldCount += other.WorldCount;
@@ -53,6 +59,11 @@ public sealed class SimReport
         for (int index = 0; index < _counts.Length; index++)
         {
             _counts[index] += other._counts[index];
+        }
+
+        for (int index = 0; index < _itemCounts.Length; index++)
+        {
+            _itemCounts[index] += other._itemCounts[index];
         }
     }
 
@@ -69,6 +80,11 @@ public sealed class SimReport
             + $"rest after {RestShareMax:P0}, "
             + $"queries in calm missed {MissedCount} of {AskedCount} nodes");
         foreach (Sight sight in Enum.GetValues<Sight>())
+        {
+            text.AppendLine(CultureInfo.InvariantCulture, $"  {sight,-28} {this[sight],12}");
+        }
+
+        foreach (ItemSight sight in this[ItemSight.ItemSent] > 0 ? Enum.GetValues<ItemSight>() : [])
         {
             text.AppendLine(CultureInfo.InvariantCulture, $"  {sight,-28} {this[sight],12}");
         }

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 using Serf.Simulation.Checkers;
+using Serf.Simulation.Items;
 
 namespace Serf.Simulation;
 
@@ -29,7 +30,7 @@ public sealed class SimWorld
     {
         _seed = seed;
         Chance = new SimChance(seed);
-        Options = options ?? SimOptions.Draw(Chance, seed);
+        Options = options ?? ItemOptions.Draw(Chance, seed) ?? SimOptions.Draw(Chance, seed);
         _hosts = new SimHost?[Options.NodeCount];
         Network = new SimNetwork(this);
         Queries = new SimQueries(this);
@@ -74,7 +75,9 @@ public sealed class SimWorld
         string? failure = null;
         try
         {
-            failure = Options.DuelFirstCount > 0 ? RunDuel() : RunChaos();
+            failure = Options.Items is { } items ? new ItemWorld(this, items).Run()
+                : Options.DuelFirstCount > 0 ? RunDuel()
+                : RunChaos();
         }
         catch (Exception exception)
         {

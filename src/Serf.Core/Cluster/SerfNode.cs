@@ -187,6 +187,9 @@ public sealed partial class SerfNode
     internal (int Intents, int Events, int Queries) QueueDepths =>
         (_outbox.IntentCount, _outbox.EventCount, _outbox.QueryCount);
 
+    /// <inheritdoc cref="ItemDesk.Tables"/>
+    internal ItemTables ItemTables => _items.Tables;
+
     /// <summary>Sums over the members and intents that this node knows.</summary>
     internal StatusSums StatusSums => _members.Sums;
 

@@ -26,6 +26,8 @@ internal sealed class DoneBook(NodeContext node, StoreWriter? writer)
     /// <summary>The node has had an item, or has heard of one.</summary>
     public bool IsUsed { get; private set; }
 
+    public int WorkCount => _waiting.Count;
+
     public bool IsIdle => _waiting.Count == 0;
 
     /// <summary>So much work waits for the disk that messages of peers must be dropped.</summary>

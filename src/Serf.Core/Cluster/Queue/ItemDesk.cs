@@ -5,6 +5,9 @@ using Serf.Wire;
 
 namespace Serf.Cluster;
 
+/// <summary>Sizes of the tables of the work queue. All are empty when no item is open.</summary>
+internal readonly record struct ItemTables(int Open, int Held, int Rounds, int Leases, int Work);
+
 /// <summary>
 /// The work queue of a node (<c>docs/protocol/queue.md</c>). It takes the calls of handlers and the messages
 /// of members, answers questions about items, and ends items. <see cref="ItemSeeker"/> asks the questions.
@@ -47,6 +50,10 @@ internal sealed class ItemDesk : NodePart, IItemDesk
     public ItemGiver Giver { get; }
 
     public EqualItems Equal { get; }
+
+    /// <summary>How much unfinished work the parts remember.</summary>
+    public ItemTables Tables =>
+        new(_open.Count, _open.Held.Count, _seeker.RoundCount, Giver.LeaseCount, _book.WorkCount);
 
     // The node asks for this after each packet, and most nodes never see an item.
     public override Instant Deadline => !_book.IsUsed ? DueAt : Instant.Min(

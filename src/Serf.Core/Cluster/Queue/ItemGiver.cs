@@ -32,6 +32,8 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
     private ulong? _firstTime;
     private ulong _lastTime;
 
+    public int LeaseCount => _leases.Count;
+
     public override Instant Deadline => Earliest(_calling, static line => line.CallAt);
 
     /// <summary>This node sends an event. It may be an item.</summary>

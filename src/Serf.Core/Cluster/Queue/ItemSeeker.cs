@@ -41,6 +41,8 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
     /// <summary>The agent is about to end, and takes no more items.</summary>
     public bool IsClosed { get; private set; }
 
+    public int RoundCount => _rounds.Count;
+
     public override Instant Deadline =>
         Instant.Min(Instant.Min(DueAt, _keepAt), Earliest(_rounds, static round => round.RepeatAt));
 

@@ -61,6 +61,8 @@ internal sealed class OpenItems(NodeContext node)
 {
     private readonly Dictionary<EventId, OpenItem> _items = [];
 
+    public int Count => _items.Count;
+
     public List<ItemTaker> Takers { get; } = [];
 
     /// <summary>The items that handlers of this node have.</summary>

@@ -1,0 +1,22 @@
+using System;
+using Serf.Cluster;
+
+namespace Serf.Simulation;
+
+/// <summary>The program around a <see cref="SimHost"/> in a world that has its own stores and handlers.</summary>
+public interface ISimAgent
+{
+    SerfOptions Adjust(SerfOptions options);
+
+    /// <returns>Null for a node without an event store.</returns>
+    (EventStore Store, IStoreRunner Runner)? OpenStore(SimHost host);
+
+    /// <summary>The node delivers a user event, or holds it back to merge it with others.</summary>
+    void Take(UserEvent happened, bool isMerging);
+
+    /// <inheritdoc cref="ISerfEffects.ItemEnded"/>
+    void NoteMark(HistoryEntry done);
+
+    /// <summary>The node sends a packet.</summary>
+    void NotePacket(ReadOnlySpan<byte> packet);
+}

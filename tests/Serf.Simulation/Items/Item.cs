@@ -1,0 +1,45 @@
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Simulation.Items;
+
+/// <summary>An item as the checker knows it. Its payload is its number.</summary>
+/// <param name="senders">Two for equal items, which are to run twice.</param>
+internal sealed class Item(int number, ItemAgent[] senders, Instant sentAt)
+{
+    public const string Name = "queue";
+
+    public int Number { get; } = number;
+
+    public ItemAgent[] Senders { get; } = senders;
+
+    public Instant SentAt { get; } = sentAt;
+
+    public int ConfirmedCount { get; set; }
+
+    public Instant ConfirmedAt { get; set; }
+
+    /// <summary>Those in which a run has begun.</summary>
+    public List<ItemTurn> Turns { get; } = [];
+
+    public override string ToString() => $"item {Number}";
+}
+
+/// <summary>One node has an item: from the moment it gets it until the item ends or goes back.</summary>
+internal sealed record ItemTurn(Item Item, ItemAgent Agent, Instant GivenAt)
+{
+    /// <summary>By slot, why the node did not count on another one then; null where it did.</summary>
+    public required ItemSight?[] Rifts { get; init; }
+
+    /// <summary>The living nodes that knew a done mark by then.</summary>
+    public required List<ItemAgent> Witnesses { get; init; }
+
+    public int RunCount { get; set; }
+
+    public bool IsRunning { get; set; }
+
+    /// <summary>The last run has ended, and the agent has noted that.</summary>
+    public bool IsDone { get; set; }
+
+    public Instant ReturnedAt { get; set; } = Instant.Never;
+}

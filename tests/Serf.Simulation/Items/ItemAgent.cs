@@ -1,0 +1,230 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Wire;
+
+namespace Serf.Simulation.Items;
+
+/// <summary>One life of an agent in a world of the work queue: its node, its event store, and how it ends.</summary>
+internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
+{
+    private static readonly TimeSpan _diskTime = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan _diskStall = TimeSpan.FromMilliseconds(700);
+
+    private readonly SimWorld _world;
+    private readonly ItemWorld _items;
+    private readonly bool _expectsPeers;
+    private readonly ItemLane _disk;
+    private readonly ItemLane _replies;
+    private readonly ItemHandlers? _handlers;
+    private EventStore? _store;
+    private Instant _frozenAt;
+
+    public ItemAgent(SimWorld world, ItemWorld items, ItemMachine machine, bool expectsPeers)
+    {
+        (_world, _items, Machine, _expectsPeers, StartedAt) = (world, items, machine, expectsPeers, world.Now);
+        NodeAddress address = NodeAddress.FromIPv4(0x0A000001 + (uint)machine.Slot, 7946);
+        Host = new SimHost(world, machine.Slot, address, Tags.Empty, world.Chance.Seed(), machine.Snapshot, agent: this);
+        _disk = new ItemLane(world, Host, _diskTime, _diskStall);
+        _replies = new ItemLane(world, Host, _diskTime / 4, _diskTime);
+        _handlers = machine.HasHandlers ? new ItemHandlers(world, items, this, _store!) : null;
+        RecallMarks();
+    }
+
+    public ItemMachine Machine { get; }
+
+    public SimHost Host { get; }
+
+    public Instant StartedAt { get; }
+
+    public Instant EndedAt { get; private set; } = Instant.Never;
+
+    public Instant PowerLostAt { get; private set; } = Instant.Never;
+
+    public bool IsKilled { get; private set; }
+
+    /// <summary>It has got its signal.</summary>
+    public bool IsEnding { get; private set; }
+
+    /// <summary>The handlers have an item or wait for one.</summary>
+    public bool IsBusy => _handlers?.IsBusy == true;
+
+    public override string ToString() => Machine.ToString();
+
+    public List<UserEvent> StoredEvents() => _store is null ? [] : SimStore.ReadAll(_store);
+
+    public bool WasFrozenSince(Instant since) => _frozenAt >= since;
+
+    public bool HasTold(Item item) => _items.Knowers(item).Any(other => other != Machine);
+
+    public void Note(string text) => _world.Log?.Invoke(Host, LogLevel.Debug, $"simulation: {text}");
+
+    public void Send(Item item)
+    {
+        Note($"sends {item}");
+        Host.BeginUserEvent(ByteString.FromText(Item.Name), ItemChecker.PayloadOf(item), _world.Chance.Below(2) == 0, fault =>
+        {
+            item.ConfirmedCount += fault is null ? 1 : 0;
+            item.ConfirmedAt = _world.Now;
+        });
+    }
+
+    public void Reload() => Host.Enter(() => _handlers!.Configure());
+
+    public void Freeze(TimeSpan time)
+    {
+        Note($"is frozen for {time.TotalSeconds:F3}s");
+        _frozenAt = _world.Now + time;
+        Host.Pause();
+        _world.Schedule(time, Host.Resume);
+    }
+
+    /// <summary>Ends as the agent does after a signal.</summary>
+    /// <param name="ended">Runs when the process is gone.</param>
+    public void End(bool leaves, Action ended)
+    {
+        Note(leaves ? "is about to leave" : "is about to stop");
+        IsEnding = true;
+        Instant since = _world.Now;
+        TimeSpan limit = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
+        _handlers?.LeaveStored();
+        Host.Enter(() => Host.Serf.FinishItems(limit, _ => _world.Schedule(TimeSpan.Zero, () => Host.Enter(Finished)), _world.Now));
+
+        void Finished()
+        {
+            Host.Require(_items.Checker.End(this, _handlers?.Turns ?? [], since));
+            if (leaves)
+            {
+                Host.Leave(() => Stop(ended));
+            }
+            else
+            {
+                _world.Schedule(TimeSpan.Zero, () => Stop(ended));
+            }
+        }
+    }
+
+    public void Kill(bool isPowerLost)
+    {
+        Note(isPowerLost ? "loses power" : "is killed");
+        IsKilled = true;
+        Remove(isSilent: isPowerLost);
+        Machine.Snapshot?.Crash(isPowerLost);
+        if (isPowerLost)
+        {
+            PowerLostAt = _world.Now;
+            Machine.Disk?.LosePower();
+            Machine.Processes.LosePower();
+            Machine.Checkpoints.LosePower();
+        }
+    }
+
+    public void Run(StoreWork work) => _disk.Post(() =>
+    {
+        if (work(_store!, SimStore.TimeOf(_world.Now)) is { } reply)
+        {
+            _replies.Post(() => reply(_world.Now));
+        }
+    });
+
+    SerfOptions ISimAgent.Adjust(SerfOptions options) => options with
+    {
+        ExpectsPeers = _expectsPeers,
+        Release = Machine.SharesWork ? options.Release : new ProgramRelease(1, 1, 0),
+    };
+
+    (EventStore Store, IStoreRunner Runner)? ISimAgent.OpenStore(SimHost host)
+    {
+        if (Machine.Disk is null)
+        {
+            return null;
+        }
+
+        _store = StoreOpening.Open(Machine.Disk, new StoreOptions { Node = host.Name }, host);
+        return (_store, this);
+    }
+
+    void ISimAgent.Take(UserEvent happened, bool isMerging)
+    {
+        if (_world.Log is not null)
+        {
+            Note($"gets {_items.Checker.Find(happened.Id)} as {happened.Id} at {happened.Position}");
+        }
+
+        _handlers?.Take(happened, isMerging);
+    }
+
+    void ISimAgent.NoteMark(HistoryEntry done)
+    {
+        Item item = _items.Checker.Find(done.Id);
+        Note($"knows that {item} is done as {done.Id}");
+        Machine.Marks.TryAdd(item, _world.Now);
+        _items.NoteKnower(item, Machine);
+    }
+
+    void ISimAgent.NotePacket(ReadOnlySpan<byte> packet)
+    {
+        if (_items.IsAtRest || _world.Log is not null)
+        {
+            new PacketReader([]).Read(packet, this);
+        }
+    }
+
+    void IPacketSink.Accept(MessageType type, ReadOnlySpan<byte> body)
+    {
+        if (type == MessageType.User && ItemMessage.Read((SerfMessageType)body[0], body[1..], out _) is { } message)
+        {
+            Note(message switch
+            {
+                ItemQuestion question => $"asks {question.Token:x} {question.Wish} {question.Count}: "
+                    + string.Join(", ", question.Ids.Select(_items.Checker.Find)),
+                ItemAnswer answer => $"answers {answer.Token:x}: {string.Join(", ", answer.Items.Select(one => one.State))}",
+                _ => $"sends {message.Type}",
+            });
+            Host.Require(_items.IsAtRest ? $"it sends {message.Type} at rest" : null);
+        }
+    }
+
+    void IPacketSink.Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part) => Host.Require($"it sends a packet with {fault}");
+
+    // Marks of earlier lives count as far as the store has them.
+    private void RecallMarks()
+    {
+        Machine.Marks.Clear();
+        for (ulong block = 0; _store is not null && block <= BlockSums.BlockOf(_store.TimeMax); block++)
+        {
+            _store.VisitMarks(block, mark =>
+            {
+                if (mark.IsRun)
+                {
+                    Machine.Marks.TryAdd(_items.Checker.Find(mark.Id), _world.Now);
+                }
+            });
+        }
+    }
+
+    private void Stop(Action ended)
+    {
+        if (Host.IsStopped)
+        {
+            return;
+        }
+
+        Note("has ended");
+        Host.Serf.Shutdown(_world.Now);
+        Machine.Snapshot?.Finish();
+        _handlers?.Finish();
+        _disk.Drain();
+        _ = _store?.Sync();
+        Remove(isSilent: _world.Chance.Below(2) == 0);
+        ended();
+    }
+
+    private void Remove(bool isSilent)
+    {
+        _world.Remove(Host, isSilent);
+        (Machine.Agent, EndedAt) = (null, _world.Now);
+    }
+}

@@ -1,0 +1,184 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.Linq;
+using System.Text;
+using Serf.Cluster;
+using Serf.Primitives;
+
+namespace Serf.Simulation.Items;
+
+/// <summary>
+/// The promises of the work queue. An item that begins again, or never ends, needs an excuse that concerns this item
+/// and the nodes that had it. Gentle worlds have none for a second run.
+/// </summary>
+internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachine[] machines, ItemLinks links)
+{
+    // A mark that comes during a claim may come after its node has answered.
+    private static readonly TimeSpan _claimTime = TimeSpan.FromSeconds(1);
+
+    // The store syncs each second, and the disk may be slow.
+    private static readonly TimeSpan _syncTime = TimeSpan.FromSeconds(2);
+
+    private readonly List<Item> _items = [];
+    private readonly Dictionary<ulong, Item> _byHash = [];
+
+    public Item Add(params ItemAgent[] senders)
+    {
+        Item item = new(_items.Count, senders, world.Now);
+        _items.Add(item);
+        _byHash.Add(EventId.Of(0, Encoding.ASCII.GetBytes(Item.Name), PayloadOf(item)).Hash, item);
+        return item;
+    }
+
+    public static byte[] PayloadOf(Item item) => Encoding.ASCII.GetBytes(item.Number.ToString(CultureInfo.InvariantCulture));
+
+    public Item Find(EventId id) => _byHash[id.Hash];
+
+    /// <summary>A node gets an item.</summary>
+    public ItemTurn Give(Item item, ItemAgent agent)
+    {
+        int slot = agent.Machine.Slot;
+        links.Look();
+        ItemSight?[] rifts = [.. machines.Select(other => other.Slot == slot ? null : links.RiftOf(slot, other.Slot))];
+        List<ItemAgent> witnesses = [];
+        foreach (ItemMachine other in machines)
+        {
+            // A node that has only just started is not alive yet in the eyes of the others.
+            if (other.Agent is { } living && other.Marks.TryGetValue(item, out Instant at) && at + _claimTime <= world.Now
+                && (other.Slot == slot || rifts[other.Slot] is not null || !links.AreApart(slot, other.Slot)))
+            {
+                witnesses.Add(living);
+            }
+        }
+
+        return new ItemTurn(item, agent, world.Now) { Rifts = rifts, Witnesses = witnesses };
+    }
+
+    /// <summary>A run begins.</summary>
+    public string? Begin(ItemTurn turn)
+    {
+        Item item = turn.Item;
+        if (turn.IsRunning || turn.IsDone || turn.ReturnedAt != Instant.Never)
+        {
+            return $"{item} runs on a node that does not have it";
+        }
+
+        turn.IsRunning = true;
+        world.Report.See(++turn.RunCount == 1 ? ItemSight.ItemRun : ItemSight.ItemRetry);
+        if (turn.RunCount > 1)
+        {
+            return null;
+        }
+
+        List<ItemSight?> excuses = item.Turns.ConvertAll(earlier => Excuse(earlier, turn));
+        if (excuses.Count(static excuse => excuse is null) >= item.Senders.Length)
+        {
+            ItemTurn earlier = item.Turns[excuses.LastIndexOf(null)];
+            return $"{item} of {string.Join<ItemAgent>(" and ", item.Senders)} begins again, although {earlier.Agent} "
+                + $"{(earlier.IsDone ? "has done" : "has")} it since {(earlier.GivenAt - SimWorld.Origin).TotalSeconds:F3}s";
+        }
+
+        if (item.Turns.Count >= item.Senders.Length)
+        {
+            world.Report.See(excuses.FindLast(static excuse => excuse is not null)!.Value);
+        }
+
+        item.Turns.Add(turn);
+        return null;
+    }
+
+    /// <summary>An agent has waited for its items, and now leaves or stops.</summary>
+    /// <param name="since">When it began to wait.</param>
+    public string? End(ItemAgent agent, IEnumerable<ItemTurn> turns, Instant since)
+    {
+        int slot = agent.Machine.Slot;
+        bool hasPeer = machines.Any(other => other.Slot != slot && other is { SharesWork: true, Agent: { } living }
+            && living.StartedAt + _syncTime < since && !links.AreApart(slot, other.Slot) && !links.IsTroubled(slot, other.Slot));
+        foreach (ItemTurn turn in turns)
+        {
+            if (turn.IsRunning && !agent.WasFrozenSince(since))
+            {
+                return $"it ends while it runs {turn.Item}";
+            }
+
+            if (turn.IsDone && hasPeer && !agent.WasFrozenSince(since) && !agent.HasTold(turn.Item))
+            {
+                return $"it ends, and no other node knows that {turn.Item} is done";
+            }
+        }
+
+        return null;
+    }
+
+    /// <summary>The cluster is calm, and no handler has work.</summary>
+    /// <param name="counts">The excuses go into the report.</param>
+    /// <returns>An item that should have run, or null.</returns>
+    public string? Unrun(bool counts)
+    {
+        HashSet<Item>? stored = null;
+        foreach (Item item in _items)
+        {
+            int doneCount = item.Turns.Count(static turn => turn.IsDone);
+            if (doneCount >= item.ConfirmedCount)
+            {
+                continue;
+            }
+
+            stored ??= [.. machines.SelectMany(machine => machine.Agent?.StoredEvents() ?? []).Select(one => Find(one.Id))];
+            ItemSight? excuse = doneCount > 0 ? (options.IsGentle && IsUndisturbed(item) ? null : ItemSight.UnrunTwin)
+                : stored.Contains(item) ? (HadHandler(item) ? null : ItemSight.UnrunWithoutHandler)
+                : item.Senders.All(static sender => sender.Machine.Disk is null) ? ItemSight.UnrunWithoutStore
+                : item.Senders.Any(sender => sender.Machine.Agent is null || sender.PowerLostAt < item.ConfirmedAt + _syncTime)
+                ? ItemSight.UnrunWithItsSender
+                : null;
+            if (excuse is null || (options.IsGentle && doneCount == 0 && IsUndisturbed(item) && HadHandler(item)))
+            {
+                return $"{item} of {string.Join<ItemAgent>(" and ", item.Senders)} has run {doneCount} times";
+            }
+
+            if (counts)
+            {
+                world.Report.See(excuse.Value);
+            }
+        }
+
+        return null;
+    }
+
+    private static bool IsUndisturbed(Item item) => item.Senders.All(sender => sender.EndedAt > item.ConfirmedAt + _syncTime);
+
+    private bool HadHandler(Item item) =>
+        machines.Any(machine => machine is { HasHandlers: true, Agent: not null } && machine.SettledAt <= item.SentAt);
+
+    private ItemSight? Excuse(ItemTurn earlier, ItemTurn later)
+    {
+        if (earlier.ReturnedAt <= later.GivenAt && !earlier.IsDone && !earlier.IsRunning)
+        {
+            return ItemSight.AgainAfterFailedRun;
+        }
+
+        bool hasEnded = earlier.Agent.EndedAt <= later.GivenAt;
+        if (options.IsGentle)
+        {
+            return null;
+        }
+
+        if (hasEnded && !earlier.IsDone)
+        {
+            return earlier.Agent.IsKilled || earlier.Agent.WasFrozenSince(earlier.GivenAt) ? ItemSight.AgainAfterDeath : null;
+        }
+
+        List<ItemAgent> witnesses = hasEnded ? later.Witnesses : [earlier.Agent, .. later.Witnesses];
+        if (witnesses.Count == 0)
+        {
+            return ItemSight.AgainAsNobodyKnew;
+        }
+
+        // A sender gives an item out without asking anybody. It must have missed the other claim.
+        return witnesses.TrueForAll(witness => later.Rifts[witness.Machine.Slot] is not null)
+            ? later.Rifts[witnesses[0].Machine.Slot]
+            : later.Item.Senders.Select(sender => earlier.Rifts[sender.Machine.Slot]).FirstOrDefault(static rift => rift is not null)
+                ?? (later.GivenAt < earlier.GivenAt + _claimTime ? earlier.Rifts[later.Agent.Machine.Slot] : null);
+    }
+}

@@ -1,0 +1,237 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Simulation.Handlers;
+
+namespace Serf.Simulation.Items;
+
+/// <summary>
+/// The thread of the <c>one:</c> handlers in one life of an agent. It stands between them and the node's work queue, and
+/// tells the checker which items they get and give back.
+/// </summary>
+internal sealed class ItemHandlers : IHandlerHost, IHandlerObserver, IItemDesk
+{
+    private static readonly TimeSpan _messageTime = TimeSpan.FromMilliseconds(0.5);
+    private static readonly TimeSpan _messageStall = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _longRun = TimeSpan.FromSeconds(12);
+    private static readonly TimeSpan _saveInterval = TimeSpan.FromSeconds(3);
+
+    private readonly SimWorld _world;
+    private readonly ItemWorld _items;
+    private readonly ItemAgent _agent;
+    private readonly ItemLane _inbox;
+    private readonly ItemLane _desk;
+    private readonly HandlerRuns _runs;
+    private readonly Dictionary<IItemHandler, Watch> _watches = [];
+    private Instant _wakeAt = Instant.Never;
+    private ulong _end;
+
+    public ItemHandlers(SimWorld world, ItemWorld items, ItemAgent agent, EventStore store)
+    {
+        (_world, _items, _agent, _end) = (world, items, agent, store.End);
+        _inbox = new ItemLane(world, agent.Host, _messageTime, _messageStall);
+        _desk = new ItemLane(world, agent.Host, _messageTime, _messageStall);
+        _runs = new HandlerRuns(this, this, queueDepthMax: 64) { ProcessCountMax = 2, StoredEnd = _end, Retries = Machine.Retries };
+        _runs.Table.Checkpoints = Machine.Checkpoints;
+        store.FirstNeeded = () => _runs.Table.FirstNeeded;
+        Configure();
+        PlanSave();
+    }
+
+    /// <summary>All of this life.</summary>
+    public List<ItemTurn> Turns { get; } = [];
+
+    public bool IsBusy => _runs.Count > 0 || _runs.Table.Queues.Any(queue => queue.Stored?.CountWaiting(_end) > 0);
+
+    public long Now => (_world.Now - SimWorld.Origin).Ticks / TimeSpan.TicksPerMillisecond;
+
+    public long WallTime => SimStore.TimeOf(_world.Now);
+
+    public bool IsEnding { get; private set; }
+
+    private ItemMachine Machine => _agent.Machine;
+
+    private IItemDesk Desk => _agent.Host.Serf.Items;
+
+    public void Configure()
+    {
+        (List<HandlerRule> rules, ulong end) = (Machine.Rules(), _end);
+        _agent.Note($"has the handlers {string.Join(", ", rules.Select(rule => rule.Command))}");
+        Post(() => _runs.Configure(rules, end));
+    }
+
+    public void Take(UserEvent happened, bool isMerging)
+    {
+        _end = Math.Max(_end, happened.Position + 1);
+        Action<HandlerInvocation> take = isMerging ? _runs.Merging : _runs.Accept;
+        Post(() => take(Invocation(happened)));
+    }
+
+    public void LeaveStored() => Post(() => _runs.LeavesStored = true);
+
+    /// <summary>The agent ends in order.</summary>
+    public void Finish()
+    {
+        IsEnding = true;
+        _inbox.Drain();
+        _runs.End();
+        _runs.Table.Close();
+    }
+
+    public void Post(Action work) => _inbox.Post(() =>
+    {
+        work();
+        Turn();
+    });
+
+    string IHandlerHost.TimeText(long moment) => moment.ToString(CultureInfo.InvariantCulture);
+
+    IHandlerSurvivor? IHandlerHost.FindSurvivor(int process, ulong start, bool isWorker) => Machine.Processes.Find(process, start);
+
+    void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation)
+    {
+        SimChance chance = _world.Chance;
+        if (_world.Chaos.IsOn && chance.Happens(_items.Options.FailingRuns / 10))
+        {
+            _runs.Complete(queue, invocation, new RunOutcome("fork/exec: no memory", IsAttempt: false));
+            return;
+        }
+
+        ItemTurn turn = _watches[invocation.Source!].Turns[((UserEvent)invocation.Event).Position];
+        _agent.Note($"begins {turn.Item}");
+        _agent.Host.Require(_items.Checker.Begin(turn));
+        bool isLong = _world.Chaos.IsOn && chance.Happens(_items.Options.LongRuns);
+        TimeSpan time = chance.Between(TimeSpan.Zero, isLong ? _longRun : _items.Options.RunTime);
+        RunOutcome outcome = new(chance.Happens(_items.Options.FailingRuns) ? "exit status 1" : null) { Duration = time };
+        SimProcess process = Machine.Processes.Start(_world.Now + time);
+        _runs.NoteProcess(invocation.Source!, process.Process, process.StartedAt);
+        _world.Schedule(time, () =>
+        {
+            Machine.Processes.End(process);
+            Post(() => _runs.Complete(queue, invocation, outcome));
+        });
+    }
+
+    void IHandlerObserver.Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
+    {
+        if (outcome.IsAttempt)
+        {
+            ItemTurn turn = _watches[invocation.Source!].Turns[((UserEvent)invocation.Event).Position];
+            _agent.Note($"ends {turn.Item}: {outcome.Failure ?? "ok"}{(isOver ? "" : ", to be tried again")}");
+            (turn.IsRunning, turn.IsDone) = (false, isOver);
+        }
+    }
+
+    void IHandlerObserver.Report(LogLevel level, string text) => ((ILog)_agent.Host).Write(level, text);
+
+    void IHandlerObserver.Respond(QueryEvent query, byte[] output) => _agent.Host.Require("a one: handler answers a query");
+
+    void IHandlerObserver.Drained() => _agent.Note("has drained its handlers");
+
+    void IHandlerObserver.RunOnDisk(Action work) => _agent.Run((store, time) =>
+    {
+        _ = store.Sync();
+        work();
+        return null;
+    });
+
+    void IHandlerObserver.ReadStored(StoredQueue queue, ulong position) => ((IStoreRunner)_agent).ReadFrom(
+        position, (events, next, lostCount) => Post(() => _runs.Fill(queue, [.. events.Select(Invocation)], next, lostCount)));
+
+    void IHandlerObserver.RunAtDesk(Action<IItemDesk, Instant> work) => _desk.Post(() => work(this, _world.Now));
+
+    void IItemDesk.Offer(IItemHandler handler, UserEvent item, Instant now)
+    {
+        Watch watch = WatchOf(handler);
+        watch.Items[item.Position] = _items.Checker.Find(item.Id);
+        watch.Turns.GetValueOrDefault(item.Position)?.ReturnedAt = now;
+        Desk.Offer(watch, item, now);
+    }
+
+    void IItemDesk.Want(IItemHandler handler, int count, Instant now) => Desk.Want(WatchOf(handler), count, now);
+
+    void IItemDesk.Finish(EventId id, ItemOutcome outcome, Instant now) => Desk.Finish(id, outcome, now);
+
+    void IItemDesk.Remove(IItemHandler handler, Instant now)
+    {
+        foreach (ItemTurn turn in WatchOf(handler).Turns.Values)
+        {
+            turn.ReturnedAt = Instant.Min(turn.ReturnedAt, now);
+        }
+
+        Desk.Remove(WatchOf(handler), now);
+    }
+
+    private Watch WatchOf(IItemHandler handler) => _watches.GetValueOrDefault(handler) ?? (_watches[handler] = new Watch(this, handler));
+
+    private HandlerInvocation Invocation(UserEvent happened) => new(happened, _agent.Host.Name, _agent.Host.Serf.Tags);
+
+    private void PlanSave() => _world.Schedule(_saveInterval, () => _agent.Host.Enter(() =>
+    {
+        Post(_runs.Table.SaveCheckpoints);
+        PlanSave();
+    }));
+
+    private void Turn()
+    {
+        if (IsEnding)
+        {
+            return;
+        }
+
+        Instant wakeAt = Instant.Never;
+        foreach (HandlerQueue queue in _runs.Table.Queues)
+        {
+            if (queue.Stored is { Survivor: SimProcess process } stored)
+            {
+                if (Machine.Processes.IsThere(process))
+                {
+                    wakeAt = Instant.Min(wakeAt, Instant.Max(process.EndAt, _world.Now) + _messageTime);
+                }
+                else
+                {
+                    stored.EndSurvivor(failure: null);
+                }
+            }
+        }
+
+        long next;
+        do
+        {
+            _ = _runs.StartReady();
+            next = _runs.ActivateDue();
+        }
+        while (next <= Now && _runs.Ready.Count > 0 && _runs.Count < _runs.ProcessCountMax);
+
+        wakeAt = next == long.MaxValue ? wakeAt : Instant.Min(wakeAt, _world.Now + TimeSpan.FromMilliseconds(Math.Max(next - Now, 1)));
+        if (wakeAt != Instant.Never && (wakeAt < _wakeAt || _wakeAt <= _world.Now))
+        {
+            _wakeAt = wakeAt;
+            _world.ScheduleAt(wakeAt, () => _agent.Host.Enter(Turn));
+        }
+    }
+
+    /// <summary>A handler as the work queue sees it. Its items are known by their positions.</summary>
+    private sealed class Watch(ItemHandlers owner, IItemHandler handler) : IItemHandler
+    {
+        public Dictionary<ulong, Item> Items { get; } = [];
+
+        public Dictionary<ulong, ItemTurn> Turns { get; } = [];
+
+        public void Give(List<ulong> positions)
+        {
+            foreach (ulong position in positions)
+            {
+                owner._agent.Note($"takes {Items[position]}");
+                owner.Turns.Add(Turns[position] = owner._items.Checker.Give(Items[position], owner._agent));
+            }
+
+            handler.Give(positions);
+        }
+
+        public void Close(List<ulong> positions) => handler.Close(positions);
+    }
+}

@@ -1,0 +1,74 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Simulation.Handlers;
+
+namespace Serf.Simulation.Items;
+
+/// <summary>The files, processes and configuration of one node, through all lives of its agent.</summary>
+internal sealed class ItemMachine
+{
+    // How often the command of each handler was edited.
+    private readonly int[] _versions;
+
+    public ItemMachine(SimWorld world, int slot, bool isFounder)
+    {
+        SimChance chance = world.Chance;
+        Slot = slot;
+        int kind = isFounder ? chance.Below(6) : chance.Below(10);
+        SharesWork = kind != 9;
+        Disk = kind == 8 || (kind == 9 && chance.Below(2) == 0) ? null : new ItemDisk(chance);
+        _versions = new int[kind >= 8 || (kind == 0 && slot > 0) ? 0 : kind == 1 ? 2 : 1];
+        Snapshot = world.Options.HasSnapshots ? new SimDisk(world) : null;
+        Processes = new SimProcesses(world);
+        Retries = new HandlerRetries(chance.Below(3), KeepsOrder: chance.Below(2) == 0, TimeSpan.Zero);
+    }
+
+    public int Slot { get; }
+
+    /// <summary>False for a release that does not know the work queue.</summary>
+    public bool SharesWork { get; }
+
+    /// <summary>Null without an event store.</summary>
+    public ItemDisk? Disk { get; }
+
+    public SimDisk? Snapshot { get; }
+
+    public SimProcesses Processes { get; }
+
+    public SimCheckpoints Checkpoints { get; } = new(static () => null, static () => false);
+
+    public HandlerRetries Retries { get; }
+
+    public bool HasHandlers => _versions.Length > 0;
+
+    /// <summary>The first handler is not configured at present.</summary>
+    public bool IsHandlerRemoved { get; set; }
+
+    /// <summary>Null while the node is down.</summary>
+    public ItemAgent? Agent { get; set; }
+
+    public int LifeCount { get; set; }
+
+    /// <summary>From here on the node is a member, and its files show that after any failure.</summary>
+    public Instant SettledAt { get; set; } = Instant.Never;
+
+    /// <summary>Since when the node has a done mark of an item.</summary>
+    public Dictionary<Item, Instant> Marks { get; } = [];
+
+    public void EditHandler() => _versions[^1]++;
+
+    public List<HandlerRule> Rules()
+    {
+        List<HandlerRule> rules = [];
+        for (int index = IsHandlerRemoved ? 1 : 0; index < _versions.Length; index++)
+        {
+            rules.AddRange(HandlerRule.Parse($"one:{Item.Name}=work{index} {_versions[index]}"));
+        }
+
+        return rules;
+    }
+
+    public override string ToString() => SimHost.NameOf(Slot).ToString();
+}

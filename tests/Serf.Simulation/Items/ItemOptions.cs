@@ -1,0 +1,100 @@
+using System;
+using System.Globalization;
+using Serf.Cluster;
+using Serf.Swim;
+
+namespace Serf.Simulation.Items;
+
+/// <summary>The settings of a world of the work queue, beside those of its network. Rates are per second.</summary>
+public sealed record ItemOptions
+{
+    public const ulong FirstSeed = 3_000_000;
+    public const ulong LastSeed = 3_999_999;
+
+    /// <summary>Nodes only join, leave and restart in order, and packets get lost. No item may run twice.</summary>
+    public required bool IsGentle { get; init; }
+
+    /// <summary>The first nodes. They have stores, and the others join later.</summary>
+    public required int FounderCount { get; init; }
+
+    public required double Items { get; init; }
+
+    /// <summary>So many items are sent at once, one time.</summary>
+    public required int Backlog { get; init; }
+
+    /// <summary>Most runs take up to this time.</summary>
+    public required TimeSpan RunTime { get; init; }
+
+    /// <summary>Probability that a run takes some seconds.</summary>
+    public required double LongRuns { get; init; }
+
+    /// <summary>Probability that a run fails.</summary>
+    public required double FailingRuns { get; init; }
+
+    /// <summary>Two nodes send equal items at the same time.</summary>
+    public required double Twins { get; init; }
+
+    public required double Reloads { get; init; }
+
+    /// <summary>All nodes restart at once, one time.</summary>
+    public required bool RestartsAll { get; init; }
+
+    /// <returns>Null for the seed of another kind of world.</returns>
+    public static SimOptions? Draw(SimChance chance, ulong seed)
+    {
+        if (seed is < FirstSeed or > LastSeed)
+        {
+            return null;
+        }
+
+        bool isGentle = chance.Below(3) == 0;
+        double rough = isGentle ? 0 : 1;
+        int founderCount = (isGentle ? 3 : 2) + chance.Below(3);
+        int backlog = chance.Below(40) == 0 ? 1200 + chance.Below(1000) : chance.Below(3) * chance.Below(40);
+        double latency = chance.Between(0.0001, 0.002);
+        return new SimOptions
+        {
+            NodeCount = founderCount + chance.Below(4),
+            Swim = SwimOptions.Lan with { Compression = false },
+            Serf = new SerfOptions { Release = new ProgramRelease(1, 11, 0), HasSeeds = true },
+            Chaos = TimeSpan.FromSeconds(chance.Between(20, 45)),
+            LatencyMin = TimeSpan.FromSeconds(latency),
+            LatencyMax = TimeSpan.FromSeconds(latency + chance.Between(0, 0.005)),
+            IgnoresOld = chance.Below(4) != 0,
+            HasSnapshots = chance.Below(2) == 0,
+            NotesLag = true,
+            Loss = chance.Swarm(0.02, isGentle ? 0.15 : 0.3),
+            Duplication = chance.Swarm(0.01, 0.2),
+            Reordering = chance.Swarm(0.02, 0.3),
+            Delay = chance.Swarm(0.005, isGentle ? 0.02 : 0.1),
+            Leaves = chance.Swarm(0.1, 0.4) + (isGentle ? 0.1 : 0),
+            OneWayCuts = rough * chance.Swarm(0.05, 0.4),
+            Partitions = rough * chance.Swarm(0.04, 0.1),
+            Pauses = rough * chance.Swarm(0.05, 0.2),
+            Crashes = rough * chance.Swarm(0.1, 0.4),
+            PowerFailures = chance.Between(0, 1),
+            Items = new ItemOptions
+            {
+                IsGentle = isGentle,
+                FounderCount = founderCount,
+                Items = chance.Between(0.5, 8),
+                Backlog = backlog,
+                RunTime = TimeSpan.FromMilliseconds(backlog > 1000 ? 2 << (2 * chance.Below(3)) : 2 << (3 * chance.Below(4))),
+                LongRuns = backlog > 1000 ? 0.001 : chance.Swarm(0.01, 0.05),
+                FailingRuns = chance.Swarm(0.02, backlog > 1000 ? 0.03 : 0.2),
+                Twins = chance.Swarm(0.05, 0.3),
+                Reloads = chance.Swarm(0.1, 0.5),
+                RestartsAll = chance.Below(5) == 0,
+            },
+        };
+    }
+
+    public string Describe(SimOptions world) => string.Create(
+        CultureInfo.InvariantCulture,
+        $"nodes={FounderCount}/{world.NodeCount} gentle={IsGentle} chaos={world.Chaos.TotalSeconds:F1}s items={Items:F1} "
+        + $"backlog={Backlog} run={RunTime.TotalMilliseconds}ms long={LongRuns:F3} failing={FailingRuns:F3} "
+        + $"twins={Twins:F3} reloads={Reloads:F3} restart-all={RestartsAll} loss={world.Loss:F3} "
+        + $"delay={world.Delay:F3} cuts={world.OneWayCuts:F3} partitions={world.Partitions:F3} "
+        + $"pauses={world.Pauses:F3} crashes={world.Crashes:F3} leaves={world.Leaves:F3} "
+        + $"snapshots={world.HasSnapshots} ignore-old={world.IgnoresOld}");
+}

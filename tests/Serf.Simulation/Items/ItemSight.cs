@@ -1,0 +1,51 @@
+namespace Serf.Simulation.Items;
+
+/// <summary>What the worlds of the work queue count.</summary>
+public enum ItemSight
+{
+    GentleWorld,
+    ItemSent,
+    ItemSentInGentleWorld,
+    ItemSentWithoutStore,
+    ItemSentBeforeContact,
+    ItemSentByTwo,
+    ItemBacklog,
+    ItemRun,
+    ItemRetry,
+    NodeKilled,
+    NodePowerLost,
+    NodeLeft,
+    NodeStopped,
+    NodeFrozen,
+    NodesAllRestarted,
+    LinksCut,
+    HandlerEdited,
+    HandlerRemoved,
+
+    /// <summary>Its run had failed, and its node gave it back before the next try.</summary>
+    AgainAfterFailedRun,
+
+    /// <summary>The node that had it has died.</summary>
+    AgainAfterDeath,
+
+    /// <summary>It was done, and no living node knew that.</summary>
+    AgainAsNobodyKnew,
+
+    /// <summary>A cut or a frozen node made the nodes concerned give each other up.</summary>
+    AgainAfterCut,
+
+    /// <summary>One of the nodes concerned took another for failed although their link was whole.</summary>
+    AgainAfterFalseVerdict,
+
+    /// <summary>No node had a handler when it was sent.</summary>
+    UnrunWithoutHandler,
+
+    /// <summary>No store has it: its sender lost power at once, or never came back.</summary>
+    UnrunWithItsSender,
+
+    /// <summary>No store has it: its sender had none, and was cut off or has ended.</summary>
+    UnrunWithoutStore,
+
+    /// <summary>Of two equal items only one has run: a sender was disturbed before it had heard the other.</summary>
+    UnrunTwin,
+}

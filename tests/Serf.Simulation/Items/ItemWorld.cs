@@ -1,0 +1,407 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Primitives;
+
+namespace Serf.Simulation.Items;
+
+/// <summary>
+/// A small cluster whose <c>one:</c> handlers work while nodes come, go and fail. Calm follows, in which all items must
+/// end, and then rest.
+/// </summary>
+internal sealed class ItemWorld
+{
+    private static readonly TimeSpan _second = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _settling = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan _calmMax = TimeSpan.FromMinutes(6);
+
+    // The last marks are confirmed within this time. For as long again nothing may be sent.
+    private static readonly TimeSpan _restTime = TimeSpan.FromSeconds(6);
+
+    private readonly SimWorld _world;
+    private readonly SimChance _chance;
+    private readonly ItemMachine[] _machines;
+    private readonly ItemLinks _links;
+    private readonly Dictionary<Item, List<ItemMachine>> _knowers = [];
+
+    // Nodes that have started, and have not tried to join yet.
+    private readonly HashSet<ItemAgent> _loners = [];
+
+    // Nodes that are down, and will start again.
+    private int _startCount;
+
+    // In a gentle world the next node ends after this.
+    private Instant _steadyAt;
+
+    public ItemWorld(SimWorld world, ItemOptions options)
+    {
+        (_world, _chance, Options) = (world, world.Chance, options);
+        _machines = [.. Enumerable.Range(0, world.Options.NodeCount).Select(slot => new ItemMachine(world, slot, slot < options.FounderCount))];
+        _links = new ItemLinks(world);
+        Checker = new ItemChecker(world, options, _machines, _links);
+        world.FoundDead = (judge, name) =>
+        {
+            if (Agents.FirstOrDefault(agent => agent.Host.Name == name) is { } judged)
+            {
+                _links.NoteVerdict(judge.Slot, judged.Machine.Slot);
+            }
+        };
+    }
+
+    public ItemOptions Options { get; }
+
+    public ItemChecker Checker { get; }
+
+    /// <summary>No message of the work queue may be sent.</summary>
+    public bool IsAtRest { get; private set; }
+
+    private IEnumerable<ItemAgent> Agents => _machines.Select(machine => machine.Agent).OfType<ItemAgent>();
+
+    /// <summary>The nodes that have ever had a done mark of an item.</summary>
+    public List<ItemMachine> Knowers(Item item) => _knowers.GetValueOrDefault(item) ?? (_knowers[item] = []);
+
+    public void NoteKnower(Item item, ItemMachine machine) => Knowers(item).Add(machine);
+
+    /// <returns>Null, or what went wrong.</returns>
+    public string? Run()
+    {
+        SimOptions options = _world.Options;
+        if (Options.IsGentle)
+        {
+            See(ItemSight.GentleWorld);
+        }
+
+        foreach (ItemMachine machine in _machines)
+        {
+            TimeSpan wait = machine.Slot < Options.FounderCount ? _second * machine.Slot / 10 : _settling + Within(options.Chaos / 2);
+            _world.Schedule(wait, () => Start(machine));
+        }
+
+        Watch();
+        _world.RunUntil(_world.Now + _settling);
+        Repeat(Options.Items, () => Send(Draw(), 1));
+        Repeat(Options.Twins, SendTwins);
+        Repeat(Options.Reloads, Reload);
+        Repeat(options.Leaves, EndOne);
+        Repeat(options.Crashes, KillOne);
+        Repeat(options.Pauses, Freeze);
+        Repeat(options.OneWayCuts, CutOneWay);
+        Repeat(options.Partitions, Partition);
+        _world.Schedule(Within(options.Chaos), () => Send(Draw(), Options.Backlog));
+        _world.Schedule(Within(options.Chaos), RestartAll);
+        _world.RunUntil(_world.Now + options.Chaos);
+        return RunCalm();
+    }
+
+    private string? RunCalm()
+    {
+        _world.Chaos.Skip();
+        _world.Network.Heal();
+        foreach (ItemMachine machine in _machines.Where(machine => machine.IsHandlerRemoved))
+        {
+            machine.IsHandlerRemoved = false;
+            machine.Agent?.Reload();
+        }
+
+        Instant end = _world.Now + _calmMax;
+        for (Instant busyAt = _world.Now; _world.Now < busyAt + _restTime;)
+        {
+            _world.RunUntil(_world.Now + _second);
+            if (Unfinished() is { } work)
+            {
+                busyAt = _world.Now;
+                if (end < _world.Now)
+                {
+                    return work;
+                }
+            }
+        }
+
+        IsAtRest = true;
+        _world.RunUntil(_world.Now + _restTime);
+        return Checker.Unrun(counts: true);
+    }
+
+    private string? Unfinished()
+    {
+        int count = Agents.Count();
+        foreach (ItemAgent agent in Agents)
+        {
+            ItemTables tables = agent.Host.Serf.ItemTables;
+            string? work = agent.IsEnding || agent.Host.IsPaused || agent.Host.Serf.Swim.AliveCount != count ? "is not calm"
+                : agent.IsBusy ? $"has open items: {tables}"
+                : tables != default ? $"keeps {tables}"
+                : null;
+            if (work is not null)
+            {
+                return $"{agent} {work}";
+            }
+        }
+
+        return _startCount > 0 ? "a node is about to start" : Checker.Unrun(counts: false);
+    }
+
+    private void Watch()
+    {
+        _links.Look();
+        foreach (ItemAgent agent in Agents)
+        {
+            ItemTables tables = agent.Host.Serf.ItemTables;
+
+            // Each of two handlers reads on until it is full, and one read may bring a whole chunk.
+            bool isLarge = tables.Open > 4 * Limits.StoredQueueCountMax || tables.Held > 2 * Limits.ItemsPerMessageMax
+                || tables.Rounds > 2 * (_machines.Length + 1) || tables.Leases > Limits.ItemLeaseCountMax;
+            agent.Host.Require(isLarge ? $"it keeps {tables}" : null);
+            if (agent.Machine.SettledAt == Instant.Never && agent.Host is { HasJoined: true, IsPaused: false }
+                && agent.Host.Serf.Swim.AliveCount > 1 && !agent.IsEnding)
+            {
+                _world.Schedule(_second * 2, () => agent.Machine.SettledAt = agent.Host is { IsStopped: false, IsPaused: false }
+                    ? Instant.Min(agent.Machine.SettledAt, _world.Now)
+                    : agent.Machine.SettledAt);
+            }
+        }
+
+        _world.Schedule(ItemLinks.Interval, Watch);
+    }
+
+    private void Start(ItemMachine machine)
+    {
+        bool isFirst = machine.LifeCount++ == 0;
+        bool isLoner = isFirst && machine.Slot >= Options.FounderCount && _chance.Below(2) == 0;
+        bool expectsPeers = !isFirst || (isLoner ? _chance.Below(3) == 0 : machine.Slot > 0);
+        ItemAgent agent = machine.Agent = new ItemAgent(_world, this, machine, expectsPeers);
+        agent.Note($"starts, store={machine.Disk is not null} shares={machine.SharesWork} expects-peers={expectsPeers}");
+        _world.Put(agent.Host);
+        agent.Host.Start();
+        agent.Host.HasJoined = isFirst && machine.Slot == 0;
+        _links.Look();
+        if (isLoner)
+        {
+            _loners.Add(agent);
+            Send(agent, 1 + _chance.Below(8));
+            _world.Schedule(Within(_second * 8), () => Join(agent));
+        }
+        else if (expectsPeers)
+        {
+            Join(agent);
+        }
+    }
+
+    private void Join(ItemAgent agent)
+    {
+        List<JoinTarget> targets = [.. _chance.Shuffled([.. Agents]).Where(other => other != agent && !_loners.Contains(other))
+            .Take(3).Select(other => new JoinTarget(other.Host.Address.ToString(), other.Host.Address, null))];
+        if (targets.Count > 0)
+        {
+            _loners.Remove(agent);
+            agent.Host.Join(targets);
+        }
+        else if (!agent.Host.IsStopped)
+        {
+            _world.Schedule(_second, () => Join(agent));
+        }
+    }
+
+    private void StartLater(ItemMachine machine, TimeSpan wait)
+    {
+        _startCount++;
+        _world.Schedule(wait, () =>
+        {
+            _startCount--;
+            Start(machine);
+            _steadyAt = _world.Now + _settling;
+        });
+    }
+
+    // Half of all restarts are quicker than any verdict. The last of the late nodes may stay away.
+    private void Restart(ItemMachine machine)
+    {
+        if (machine.Slot < Math.Max(Options.FounderCount, _machines.Length - 1) || _chance.Below(2) == 0)
+        {
+            StartLater(machine, Within(_chance.Below(2) == 0 ? _second : _second * 15));
+        }
+    }
+
+    private void Send(ItemAgent? agent, int count)
+    {
+        if (agent is null)
+        {
+            return;
+        }
+
+        if (count > Limits.StoredQueueCountMax)
+        {
+            See(ItemSight.ItemBacklog);
+        }
+
+        for (int index = 0; index < count; index++)
+        {
+            agent.Send(Checker.Add(agent));
+            See(ItemSight.ItemSent);
+            See(ItemSight.ItemSentInGentleWorld, Options.IsGentle);
+            See(ItemSight.ItemSentWithoutStore, agent.Machine.Disk is null);
+            See(ItemSight.ItemSentBeforeContact, _loners.Contains(agent));
+        }
+    }
+
+    // Only senders with a store notice each other.
+    private void SendTwins()
+    {
+        if (_chance.Shuffled([.. Agents.Where(agent => IsSteady(agent) && agent.Machine is { Disk: not null, SharesWork: true })])
+            is [{ } first, { } second, ..])
+        {
+            See(ItemSight.ItemSentByTwo);
+            Item item = Checker.Add(first, second);
+            first.Send(item);
+            second.Send(item);
+        }
+    }
+
+    private void Reload()
+    {
+        if (Draw() is { Machine: { HasHandlers: true } machine } agent)
+        {
+            if (machine.IsHandlerRemoved || _chance.Below(2) == 0)
+            {
+                machine.IsHandlerRemoved = !machine.IsHandlerRemoved;
+                See(ItemSight.HandlerRemoved, machine.IsHandlerRemoved);
+            }
+            else
+            {
+                See(ItemSight.HandlerEdited);
+                machine.EditHandler();
+            }
+
+            agent.Reload();
+        }
+    }
+
+    // In a gentle world one node is away at a time, so that each mark is known to a living one.
+    private bool MayEnd() => !Options.IsGentle
+        || (_startCount == 0 && _steadyAt <= _world.Now && !Agents.Any(static agent => agent.IsEnding));
+
+    private void EndOne()
+    {
+        if (MayEnd() && Draw() is { } agent && !_loners.Contains(agent))
+        {
+            End(agent, () => Restart(agent.Machine));
+        }
+    }
+
+    private void End(ItemAgent agent, Action ended)
+    {
+        bool leaves = _chance.Below(2) == 0;
+        See(leaves ? ItemSight.NodeLeft : ItemSight.NodeStopped);
+        agent.End(leaves, ended);
+    }
+
+    private void KillOne()
+    {
+        if (Draw() is { } agent)
+        {
+            Kill(agent, _chance.Happens(_world.Options.PowerFailures));
+            Restart(agent.Machine);
+        }
+    }
+
+    private void Kill(ItemAgent agent, bool isPowerLost)
+    {
+        See(isPowerLost ? ItemSight.NodePowerLost : ItemSight.NodeKilled);
+        agent.Kill(isPowerLost);
+    }
+
+    private void RestartAll()
+    {
+        if (!Options.RestartsAll || !MayEnd())
+        {
+            return;
+        }
+
+        See(ItemSight.NodesAllRestarted);
+        int way = Options.IsGentle ? 0 : _chance.Below(3);
+        foreach (ItemAgent agent in Agents.Where(static agent => agent is { IsEnding: false, Host.IsPaused: false }).ToList())
+        {
+            if (way == 0)
+            {
+                End(agent, () => StartLater(agent.Machine, Within(_second * 3)));
+            }
+            else
+            {
+                Kill(agent, isPowerLost: way == 2);
+                StartLater(agent.Machine, Within(_second * 3));
+            }
+        }
+    }
+
+    private void Freeze()
+    {
+        if (Draw() is { } agent)
+        {
+            See(ItemSight.NodeFrozen);
+            agent.Freeze(Within(_chance.Below(2) == 0 ? _second * 4 : _second * 20));
+            _links.Look();
+        }
+    }
+
+    private void CutOneWay()
+    {
+        int from = _chance.Below(_machines.Length);
+        int to = _chance.Below(_machines.Length);
+        Cut((one, other) => one == from && other == to);
+    }
+
+    private void Partition()
+    {
+        bool[] sides = [.. _machines.Select(_ => _chance.Below(3) == 0)];
+        Cut((one, other) => sides[one] != sides[other]);
+    }
+
+    private void Cut(Func<int, int, bool> isCut)
+    {
+        See(ItemSight.LinksCut);
+        TimeSpan time = Within(_chance.Below(2) == 0 ? _second * 4 : _second * 30);
+        foreach (ItemMachine from in _machines)
+        {
+            foreach (ItemMachine to in _machines.Where(to => to != from && isCut(from.Slot, to.Slot)))
+            {
+                from.Agent?.Note($"does not reach {to} for {time.TotalSeconds:F3}s");
+                _world.Network.Cut(from.Slot, to.Slot, _world.Now + time);
+            }
+        }
+
+        _links.Look();
+    }
+
+    private bool IsSteady(ItemAgent agent) =>
+        agent is { IsEnding: false, Host.IsPaused: false } && agent.Machine.SettledAt <= _world.Now
+        && agent.StartedAt + _settling < _world.Now;
+
+    private ItemAgent? Draw() =>
+        _machines[_chance.Below(_machines.Length)].Agent is { IsEnding: false, Host.IsPaused: false } agent ? agent : null;
+
+    private TimeSpan Within(TimeSpan time) => _chance.Between(TimeSpan.Zero, time);
+
+    private void See(ItemSight sight, bool isSeen = true)
+    {
+        if (isSeen)
+        {
+            _world.Report.See(sight);
+        }
+    }
+
+    private void Repeat(double rate, Action act)
+    {
+        if (rate > 0)
+        {
+            _world.Schedule(Within(_second * 2 / rate), () =>
+            {
+                if (_world.Chaos.IsOn)
+                {
+                    act();
+                    Repeat(rate, act);
+                }
+            });
+        }
+    }
+}
