@@ -84,11 +84,14 @@ public sealed partial class StoredQueue : IItemHandler
     {
         foreach (ulong position in positions)
         {
-            // Another node may have done an item that this one has, after a network failure.
-            if (TakeOffered(position) is not null
-                || (Progress.Open.ContainsKey(position) && TakeWaiting(other => other == position).Count > 0))
+            if (TakeOffered(position) is not null)
             {
                 Progress.End(position);
+            }
+            else if (Progress.Open.ContainsKey(position))
+            {
+                // Another node has done an item that this one has. It goes back unless it is running.
+                TakeWaiting(other => other == position).ForEach(Offer);
             }
         }
     });

@@ -7,7 +7,8 @@ namespace Serf.Cluster;
 /// <summary>
 /// Equal items of several senders with one Lamport time have one ID, and all senders but one send theirs
 /// again (<see cref="EqualEvents"/>). By then each of them may have given the first ID out. Such a sender
-/// holds its new item back: if the first ID has run once for each sender, the new item has run, too.
+/// holds its new item back while any node has the first ID. If that has run once for each sender, the new
+/// item has run, too.
 /// </summary>
 /// <param name="finish">Ends an item for all nodes.</param>
 internal sealed class EqualItems(
@@ -16,11 +17,10 @@ internal sealed class EqualItems(
 {
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(200);
 
-    // Equal items take about equally long. After the first has ended, the others get as much time again, and
-    // this much more.
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
-
     private readonly List<Twin> _twins = [];
+
+    /// <summary>No item is held back.</summary>
+    public bool IsIdle => _twins.Count == 0;
 
     /// <summary>This node sends an event again.</summary>
     /// <param name="rivalCount">Senders whose events come before it.</param>
@@ -30,15 +30,19 @@ internal sealed class EqualItems(
             if ((giver.IsGiven(first) || book.Find(first) is not null)
                 && _twins.Count < Limits.RenamedEventCountMax)
             {
-                _twins.Add(new Twin(first, again, rivalCount, at));
+                _twins.Add(new Twin(first, again, rivalCount) { EndAt = at + ItemGiver.LeaseTime });
                 giver.Lease(again, peers.Self, Instant.Never);
                 DueAt = Instant.Min(DueAt, at);
             }
             else
             {
-                giver.Withdraw(first);
+                giver.Withdraw(first, at);
             }
         });
+
+    /// <summary>A node still has an item. Its run may be the one that counts for a held item.</summary>
+    public void NoteKept(EventId id, Instant now) =>
+        _twins.Find(twin => twin.First == id)?.EndAt = now + ItemGiver.LeaseTime;
 
     /// <summary>The item is held back: not even this node may take it.</summary>
     public bool Holds(EventId id) => _twins.Count > 0 && _twins.Exists(twin => twin.Again == id);
@@ -55,15 +59,10 @@ internal sealed class EqualItems(
     private void Look(Twin twin, Instant now)
     {
         ItemMark[] runs = Array.FindAll(book.MarksOf(twin.First), static mark => mark.IsRun);
-        if (book.Find(twin.First) is not null || giver.HolderOf(twin.First, now) is null)
-        {
-            twin.EndAt = Instant.Min(twin.EndAt, now + (now - twin.Since) + _patience);
-        }
-
         bool hasRun = runs.Length > twin.RivalCount;
         if ((hasRun || twin.EndAt <= now) && _twins.Remove(twin))
         {
-            giver.Withdraw(twin.Again);
+            giver.Withdraw(twin.Again, now);
             if (hasRun)
             {
                 finish(runs[twin.RivalCount] with { Id = twin.Again }, now);
@@ -71,8 +70,8 @@ internal sealed class EqualItems(
         }
     }
 
-    private sealed record Twin(EventId First, EventId Again, int RivalCount, Instant Since)
+    private sealed record Twin(EventId First, EventId Again, int RivalCount)
     {
-        public Instant EndAt { get; set; } = Instant.Never;
+        public Instant EndAt { get; set; }
     }
 }

@@ -94,6 +94,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
             EventId id = _book.SharedId(stored);
             if (_book.Find(id) is not null)
             {
+                _open.Release(taker, id);
                 _open.Close(taker, item.Position);
                 return;
             }
@@ -121,6 +122,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
     {
         ItemMark mark =
             new(_book.SharedId(id), outcome, _peers.Self.Hash, Math.Max(Node.Effects.WallTime, 0));
+        _open.Release(taker: null, mark.Id);
         if (mark.IsRun || _book.Find(mark.Id) is null)
         {
             Announce(mark, at);
@@ -137,7 +139,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
     public void BeginEnd(TimeSpan limit, Action<Instant> ended, Instant now)
     {
         _seeker.Close();
-        if (_open.Takers.Count == 0)
+        if (_open.Takers.Count == 0 && Equal.IsIdle)
         {
             ended(now);
             return;
@@ -179,7 +181,8 @@ internal sealed class ItemDesk : NodePart, IItemDesk
 
     private void TryEnd(Instant now)
     {
-        _idleSince = _open.Held.Count == 0 && _book.IsIdle ? Instant.Min(_idleSince, now) : Instant.Never;
+        bool isIdle = _open.Held.Count == 0 && _book.IsIdle && Equal.IsIdle;
+        _idleSince = isIdle ? Instant.Min(_idleSince, now) : Instant.Never;
         (int all, int behind) = _marks.CountPeers();
         bool isOver =
             _idleSince + (behind == 0 ? default : behind < all ? _allPatience : _anyPatience) <= now;
@@ -206,11 +209,10 @@ internal sealed class ItemDesk : NodePart, IItemDesk
                 _book.With([], now, at => _seeker.Take(call, from, at));
                 break;
             case DoneMarks done:
-                // A new node has no use for those of events before its arrival.
-                List<ItemMark> marks = done.Marks.FindAll(mark => mark.Id.Time >= _history.TimeMin);
-                _book.With(marks.ConvertAll(static mark => mark.Id), now, at =>
+                // Also those of items before this node's arrival: their node may leave on this receipt.
+                _book.With(done.Marks.ConvertAll(static mark => mark.Id), now, at =>
                 {
-                    marks.ForEach(mark => End(mark, at));
+                    done.Marks.ForEach(mark => End(mark, at));
                     _peers.Send(from, new DoneReceipt(done.Token));
                 });
                 break;
@@ -250,6 +252,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
             ItemMark? mark = _book.Find(id);
             if (question.Wish == ItemWish.Keep)
             {
+                Equal.NoteKept(id, now);
                 if (mark is null && !Equal.Holds(id))
                 {
                     Giver.Lease(id, asker, now + ItemGiver.LeaseTime);
@@ -290,7 +293,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
 
         if (isClaimed)
         {
-            Giver.Withdraw(id);
+            Giver.Withdraw(id, now);
             if (own is not null)
             {
                 _seeker.PutOff(own, asker, now);

@@ -21,6 +21,9 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
     // Time for a node that was called to ask. After that twice as many others are called.
     private static readonly TimeSpan _callPatience = TimeSpan.FromMilliseconds(10);
 
+    // A lease that has been over for this time is dropped: the mark of its item may never reach this node.
+    private static readonly TimeSpan _staleTime = TimeSpan.FromMinutes(1);
+
     // Items that were given out or claimed, until they are done.
     private readonly Dictionary<EventId, (QueuePeer? Holder, Instant Until)> _leases = [];
 
@@ -34,7 +37,7 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
 
     public int LeaseCount => _leases.Count;
 
-    public override Instant Deadline => Earliest(_calling, static line => line.CallAt);
+    public override Instant Deadline => Instant.Min(DueAt, Earliest(_calling, static line => line.CallAt));
 
     /// <summary>This node sends an event. It may be an item.</summary>
     public void NoteSent(UserEvent sent, Instant now)
@@ -93,14 +96,15 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
         }
 
         _leases[id] = (holder, until);
+        DueAt = Instant.Min(DueAt, until + _staleTime);
     }
 
     /// <summary>A node claims the item from all members, and this one has agreed.</summary>
-    public void Withdraw(EventId id)
+    public void Withdraw(EventId id, Instant now)
     {
         if (IsFresh(id) || IsGiven(id))
         {
-            Lease(id, null, default);
+            Lease(id, null, now);
         }
     }
 
@@ -129,6 +133,11 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
 
     public override void Advance(Instant now)
     {
+        if (DueAt <= now)
+        {
+            DropStale(now);
+        }
+
         foreach (Line line in _calling.FindAll(line => line.CallAt <= now))
         {
             _calling.Remove(line);
@@ -142,6 +151,21 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
                 line.Unasked.Clear();
             }
         }
+    }
+
+    // Without its lease an item would look new, so it and all before it are not given out any more.
+    private void DropStale(Instant now)
+    {
+        foreach ((EventId id, (_, Instant until)) in _leases)
+        {
+            if (until + _staleTime <= now)
+            {
+                _leases.Remove(id);
+                _firstTime = IsFresh(id) ? id.Time + 1 : _firstTime;
+            }
+        }
+
+        DueAt = _leases.Count == 0 ? Instant.Never : now + _staleTime;
     }
 
     private bool IsFresh(EventId id) => id.Time >= _firstTime && id.Time <= _lastTime && !IsGiven(id);

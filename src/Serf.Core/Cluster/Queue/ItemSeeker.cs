@@ -372,10 +372,17 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
             List<OpenItem> same = held.FindAll(item => item.Sender == first.Sender);
             same = same[..Math.Min(same.Count, Limits.ItemsPerMessageMax)];
             held.RemoveAll(same.Contains);
+            List<EventId> ids = same.ConvertAll(static item => item.Id);
+            ItemQuestion kept = new(Token: 0, ItemWish.Keep, Count: 0, Name: 0, ids);
             if (peers.Find(first.Sender) is { IsAlive: true } sender)
             {
-                List<EventId> ids = same.ConvertAll(static item => item.Id);
-                peers.Send(sender, new ItemQuestion(Token: 0, ItemWish.Keep, Count: 0, Name: 0, ids));
+                peers.Send(sender, kept);
+            }
+
+            // An item that is done and still runs here may have two senders (EqualItems).
+            if (ids.FindAll(id => open.Find(id) is null) is { Count: > 0 } done)
+            {
+                peers.Alive.ForEach(peer => peers.Send(peer, kept with { Ids = done }));
             }
         }
     }

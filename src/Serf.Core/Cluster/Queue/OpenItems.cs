@@ -119,7 +119,17 @@ internal sealed class OpenItems(NodeContext node)
         }
     }
 
-    /// <summary>The item is done.</summary>
+    /// <summary>A handler has ended or dropped an item.</summary>
+    /// <param name="taker">Null for any handler.</param>
+    public void Release(ItemTaker? taker, EventId id)
+    {
+        if (Held.Find(item => item.Id == id && (taker is null || item.Holder == taker)) is { } held)
+        {
+            Release(held);
+        }
+    }
+
+    /// <summary>The item is done. A handler that has it keeps it until its own run has ended.</summary>
     public void Close(EventId id)
     {
         if (!_items.Remove(id, out OpenItem? item))
@@ -127,7 +137,6 @@ internal sealed class OpenItems(NodeContext node)
             return;
         }
 
-        Release(item);
         item.Round = null;
         foreach (ItemTaker taker in Takers)
         {
@@ -165,14 +174,10 @@ internal sealed class OpenItems(NodeContext node)
     public void Remove(ItemTaker taker)
     {
         Takers.Remove(taker);
+        Held.FindAll(item => item.Holder == taker).ForEach(Release);
         foreach (OpenItem item in taker.Items.Values)
         {
             item.Round = item.Round?.Taker == taker ? null : item.Round;
-            if (item.Holder == taker)
-            {
-                Release(item);
-            }
-
             if (!Takers.Exists(other => other.Items.ContainsKey(item.Position)))
             {
                 _items.Remove(item.Id);

@@ -78,6 +78,9 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members)
     public void NoteChange(ByteString name, Instant now)
     {
         (_all, _alive) = (null, null);
+
+        // A member that was silent while it was down must be waited for when it is back.
+        members.Find(name.Span)?.Queue?.NoteAnswer();
         MetAt = name == node.Name ? MetAt : Instant.Min(MetAt, now);
     }
 
