@@ -72,6 +72,12 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
         }
 
         List<ItemSight?> excuses = item.Turns.ConvertAll(earlier => Excuse(earlier, turn));
+        if (item is { Senders.Length: > 1, Turns.Count: > 1 } && !options.IsGentle && (item.Senders.Any(static sender => sender.IsKilled)
+            || item.Turns.Exists(earlier => WereSendersTroubled(item, earlier.Agent))))
+        {
+            excuses[^1] ??= ItemSight.AgainAsTwin;
+        }
+
         if (excuses.Count(static excuse => excuse is null) >= item.Senders.Length)
         {
             ItemTurn earlier = item.Turns[excuses.LastIndexOf(null)];
@@ -94,7 +100,8 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
     {
         int slot = agent.Machine.Slot;
         bool hasPeer = machines.Any(other => other.Slot != slot && other is { SharesWork: true, Agent: { } living }
-            && living.StartedAt + _syncTime < since && !links.AreApart(slot, other.Slot) && !links.IsTroubled(slot, other.Slot));
+            && living.StartedAt + _syncTime < since && !links.AreApart(slot, other.Slot)
+            && !links.WereTroubled(slot, other.Slot, since + -_syncTime));
         foreach (ItemTurn turn in turns)
         {
             if (turn.IsRunning && !agent.WasFrozenSince(since))
@@ -126,7 +133,7 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
             }
 
             stored ??= [.. machines.SelectMany(machine => machine.Agent?.StoredEvents() ?? []).Select(one => Find(one.Id))];
-            ItemSight? excuse = doneCount > 0 ? (options.IsGentle && IsUndisturbed(item) ? null : ItemSight.UnrunTwin)
+            ItemSight? excuse = doneCount > 0 ? (IsUndisturbed(item) && !WereSendersTroubled(item, item.Senders[0]) ? null : ItemSight.UnrunTwin)
                 : stored.Contains(item) ? (HadHandler(item) ? null : ItemSight.UnrunWithoutHandler)
                 : item.Senders.All(static sender => sender.Machine.Disk is null) ? ItemSight.UnrunWithoutStore
                 : item.Senders.Any(sender => sender.Machine.Agent is null || sender.PowerLostAt < item.ConfirmedAt + _syncTime)
@@ -147,6 +154,9 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
     }
 
     private static bool IsUndisturbed(Item item) => item.Senders.All(sender => sender.EndedAt > item.ConfirmedAt + _syncTime);
+
+    private bool WereSendersTroubled(Item item, ItemAgent other) =>
+        item.Senders.Any(sender => links.WereTroubled(sender.Machine.Slot, other.Machine.Slot, item.SentAt));
 
     private bool HadHandler(Item item) =>
         machines.Any(machine => machine is { HasHandlers: true, Agent: not null } && machine.SettledAt <= item.SentAt);

@@ -51,8 +51,9 @@ internal sealed class ItemLinks(SimWorld world)
     /// <summary>One of the two does not count on the other, or did not a moment ago.</summary>
     public bool AreApart(int first, int second) => world.Now < Between(first, second).ApartUntil;
 
-    /// <summary>Their link was cut, or one was frozen or taken for failed, a short while ago.</summary>
-    public bool IsTroubled(int first, int second) => world.Now < Between(first, second).CauseUntil;
+    /// <summary>Their link was cut, or one was frozen or taken for failed, at some time from this one on.</summary>
+    public bool WereTroubled(int first, int second, Instant since) =>
+        first != second && since + _verdictTime <= Between(first, second).CauseUntil + Interval;
 
     /// <returns>Null unless a fault has parted the two.</returns>
     public ItemSight? RiftOf(int first, int second) => AreApart(first, second) ? Between(first, second).Cause : null;

@@ -37,6 +37,9 @@ public enum ItemSight
     /// <summary>One of the nodes concerned took another for failed although their link was whole.</summary>
     AgainAfterFalseVerdict,
 
+    /// <summary>It was sent by two nodes, and one of them was killed or did not hear the nodes that had it.</summary>
+    AgainAsTwin,
+
     /// <summary>No node had a handler when it was sent.</summary>
     UnrunWithoutHandler,
 
