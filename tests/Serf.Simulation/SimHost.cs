@@ -14,6 +14,8 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     // Packets that a socket's receive buffer holds while the process is paused.
     private const int BacklogPacketCountMax = 256;
 
+    private const int ItemCallCountMax = 16;
+
     private const ulong EarlierSalt = 0xEA11_1E12_EA11_1E12;
 
     private readonly SimWorld _world;
@@ -374,6 +376,13 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         Run(() =>
         {
             Serf.Advance(_world.Now);
+
+            // A node asks itself about its own items, a message at a time. A backlog takes several calls.
+            for (int call = 0; _agent is not null && call < ItemCallCountMax && Serf.NextDeadline <= _world.Now; call++)
+            {
+                Serf.Advance(_world.Now);
+            }
+
             if (Serf.NextDeadline <= _world.Now)
             {
                 throw new SimFailureException("work is left after an advance");

@@ -99,7 +99,8 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
     public string? End(ItemAgent agent, IEnumerable<ItemTurn> turns, Instant since)
     {
         int slot = agent.Machine.Slot;
-        bool hasPeer = machines.Any(other => other.Slot != slot && other is { SharesWork: true, Agent: { } living }
+        links.Look();
+        bool hasPeer = machines.Any(other => other.Slot != slot && other is { SharesWork: true, Agent: { Host.IsLeaving: false } living }
             && living.StartedAt + _syncTime < since && !links.AreApart(slot, other.Slot)
             && !links.WereTroubled(slot, other.Slot, since + -_syncTime));
         foreach (ItemTurn turn in turns)
