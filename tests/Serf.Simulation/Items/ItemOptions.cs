@@ -11,6 +11,9 @@ public sealed record ItemOptions
     public const ulong FirstSeed = 3_000_000;
     public const ulong LastSeed = 3_999_999;
 
+    /// <summary>The most packets that a gentle world loses.</summary>
+    public const double GentleLossMax = 0.15;
+
     /// <summary>Nodes only join, leave and restart in order, and packets get lost. No item may run twice.</summary>
     public required bool IsGentle { get; init; }
 
@@ -63,7 +66,7 @@ public sealed record ItemOptions
             IgnoresOld = chance.Below(4) != 0,
             HasSnapshots = chance.Below(2) == 0,
             NotesLag = true,
-            Loss = chance.Swarm(0.02, isGentle ? 0.15 : 0.3),
+            Loss = chance.Swarm(0.02, isGentle ? GentleLossMax : 0.3),
             Duplication = chance.Swarm(0.01, 0.2),
             Reordering = chance.Swarm(0.02, 0.3),
             Delay = chance.Swarm(0.005, isGentle ? 0.02 : 0.1),

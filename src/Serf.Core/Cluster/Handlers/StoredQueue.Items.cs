@@ -23,6 +23,7 @@ public sealed partial class StoredQueue : IItemHandler
     private long _givenAt;
     private int _batchCount = 1;
     private bool _isWanting;
+    private bool _isGone;
 
     /// <summary>
     /// Does work with the work queue on the node's thread. Null unless the events are items.
@@ -62,8 +63,19 @@ public sealed partial class StoredQueue : IItemHandler
     /// <summary>The handler is gone for good.</summary>
     public void Remove()
     {
-        _offered.Clear();
-        Desk?.Invoke((desk, at) => desk.Remove(this, at));
+        if (Desk is null)
+        {
+            return;
+        }
+
+        // A run of the command before an edit may be in progress. Its item stays here until it ends.
+        _isGone = true;
+        TakeWaiting(static _ => true).ForEach(Offer);
+        if (_running is null)
+        {
+            _offered.Clear();
+            Desk((desk, at) => desk.Remove(this, at));
+        }
     }
 
     void IItemHandler.Give(List<ulong> positions) => _host.Post(() =>

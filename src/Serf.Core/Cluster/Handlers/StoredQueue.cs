@@ -343,8 +343,17 @@ public sealed partial class StoredQueue
 
     /// <summary>A run has ended.</summary>
     /// <returns>False if the event is tried again.</returns>
-    public bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries) =>
-        Desk is null ? EndRun(invocation, outcome, retries) : EndItem(invocation, outcome, retries);
+    public bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries)
+    {
+        bool isOver =
+            Desk is null ? EndRun(invocation, outcome, retries) : EndItem(invocation, outcome, retries);
+        if (_isGone)
+        {
+            Remove();
+        }
+
+        return isOver;
+    }
 
     private bool EndRun(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries)
     {
