@@ -76,7 +76,7 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
             && (world.Options.Loss > ItemOptions.GentleLossMax || item.Senders.Any(static sender => sender.IsKilled)
                 || item.Turns.Exists(earlier => WereSendersTroubled(item, earlier.Agent))))
         {
-            excuses[^1] ??= ItemSight.AgainAsTwin;
+            excuses = excuses.ConvertAll<ItemSight?>(static excuse => excuse ?? ItemSight.AgainAsTwin);
         }
 
         if (excuses.Count(static excuse => excuse is null) >= item.Senders.Length)

@@ -22,7 +22,7 @@ public sealed record ItemOptions
 
     public required double Items { get; init; }
 
-    /// <summary>So many items are sent at once, one time.</summary>
+    /// <summary>The number of items that are sent at once, one time.</summary>
     public required int Backlog { get; init; }
 
     /// <summary>Most runs take up to this time.</summary>

@@ -1,6 +1,6 @@
 namespace Serf.Simulation.Items;
 
-/// <summary>What the worlds of the work queue count.</summary>
+/// <summary>The things that the worlds of the work queue count.</summary>
 public enum ItemSight
 {
     GentleWorld,
@@ -37,7 +37,7 @@ public enum ItemSight
     /// <summary>One of the nodes concerned took another for failed although their link was whole.</summary>
     AgainAfterFalseVerdict,
 
-    /// <summary>It was sent by two nodes, and one of them was killed or did not hear the nodes that had it.</summary>
+    /// <summary>It was sent by two nodes, and one of them was killed, cut off from a node that had it, or under heavy loss.</summary>
     AgainAsTwin,
 
     /// <summary>No node had a handler when it was sent.</summary>
@@ -49,6 +49,6 @@ public enum ItemSight
     /// <summary>No store has it: its sender had none, and was cut off or has ended.</summary>
     UnrunWithoutStore,
 
-    /// <summary>Of two equal items only one has run: a sender was disturbed before it had heard the other.</summary>
+    /// <summary>Only one of two equal items has run: a sender was disturbed before it had heard the other.</summary>
     UnrunTwin,
 }

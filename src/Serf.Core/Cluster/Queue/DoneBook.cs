@@ -30,7 +30,7 @@ internal sealed class DoneBook(NodeContext node, StoreWriter? writer)
 
     public bool IsIdle => _waiting.Count == 0;
 
-    /// <summary>So much work waits for the disk that messages of peers must be dropped.</summary>
+    /// <summary>Too much work waits for the disk: messages of peers must be dropped.</summary>
     public bool IsOverloaded => _waiting.Count >= Limits.ItemWorkCountMax;
 
     /// <summary>
