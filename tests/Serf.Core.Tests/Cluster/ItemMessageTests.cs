@@ -1,0 +1,106 @@
+using System;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Wire;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster;
+
+/// <summary>The bytes of the work queue: other releases read them, on the wire and in the event store.</summary>
+public sealed class ItemMessageTests
+{
+    // Lamport time 300 and a hash; then "failed", a node, and the time 1000.
+    private const string Id = "ac02" + "0807060504030201";
+    private const string End = "01" + "ddccbbaa" + "e807";
+    private const string From = "026e31";
+
+    private static readonly EventId _id = new(300, 0x0102030405060708);
+    private static readonly ItemMark _mark = new(_id, ItemOutcome.Failed, 0xAABBCCDD, 1000);
+
+    private static readonly (ItemMessage Message, string Hex)[] _samples =
+    [
+        (new ItemQuestion(7, ItemWish.Claim, 2, 0x11223344, [_id]), "cc" + From + "07" + "01" + "02" + "44332211" + Id),
+        (
+            new ItemAnswer(7, 3, [(ItemState.Yours, default), (ItemState.Done, _mark with { Id = default })]),
+            "cd" + From + "07" + "03" + "01" + "03" + End),
+        (new ItemCall(0x11223344, 300), "ce" + From + "44332211" + "ac02"),
+        (new DoneMarks(7, [_mark]), "cf" + From + "07" + Id + End),
+        (new DoneReceipt(7), "d0" + From + "07"),
+    ];
+
+    public static TheoryData<int> Samples => [.. Enumerable.Range(0, _samples.Length)];
+
+    [Theory]
+    [MemberData(nameof(Samples))]
+    public void A_message_has_these_bytes_and_reads_back(int sample)
+    {
+        (ItemMessage message, string hex) = _samples[sample];
+        byte[] bytes = Convert.FromHexString(hex);
+
+        ItemMessage? read = ItemMessage.Read((SerfMessageType)bytes[0], bytes.AsSpan(1), out ReadOnlySpan<byte> from);
+
+        Assert.Equal(hex, Convert.ToHexStringLower(Write(message)));
+        Assert.Equal("n1"u8, from);
+        Assert.Equal(bytes, Write(read!));
+    }
+
+    [Theory]
+    [MemberData(nameof(Samples))]
+    public void A_message_without_its_last_byte_or_with_one_more_is_refused(int sample)
+    {
+        byte[] bytes = Convert.FromHexString(_samples[sample].Hex);
+
+        Assert.Null(Read(bytes[..^1]));
+        Assert.Null(Read([.. bytes, 0x80]));
+    }
+
+    [Theory]
+    [InlineData("cc" + From + "07" + "03" + "02" + "44332211" + Id)] // an unknown wish
+    [InlineData("cc" + From + "07" + "00" + "31" + "44332211" + Id)] // 49 items are wanted
+    [InlineData("cc" + From + "07" + "00" + "01" + "44332211" + "ffffffffffffffffff01" + "0807060504030201")] // no Lamport time
+    [InlineData("cd" + From + "07" + "00" + "05")] // an unknown state
+    [InlineData("cf" + From + "07" + Id + "04" + "ddccbbaa" + "e807")] // a mark that only a store may have
+    [InlineData("d0" + "056e31")] // the name is cut
+    public void A_value_out_of_range_is_refused(string hex) => Assert.Null(Read(Convert.FromHexString(hex)));
+
+    [Fact]
+    public void The_longest_messages_fit_into_a_packet_and_longer_ones_are_refused()
+    {
+        EventId id = new(Limits.LamportTimeMax - 1, 1);
+        ItemMark mark = new(id, ItemOutcome.Ok, 1, At: 4_000_000_000_000);
+        ItemMessage[] Of(int count) =>
+        [
+            new ItemQuestion(ulong.MaxValue, ItemWish.Take, 1, 1, [.. Enumerable.Repeat(id, count)]),
+            new ItemAnswer(ulong.MaxValue, 1, [.. Enumerable.Repeat((ItemState.Done, mark), count)]),
+            new DoneMarks(uint.MaxValue, [.. Enumerable.Repeat(mark with { Id = new EventId(uint.MaxValue, 1) }, count)]),
+        ];
+
+        Assert.All(Of(Limits.ItemsPerMessageMax), message => Assert.NotNull(Read(Write(message))));
+        Assert.All(Of(Limits.ItemsPerMessageMax), message => Assert.InRange(Write(message).Length, 1, Limits.PacketBudget - 200));
+        Assert.All(Of(Limits.ItemsPerMessageMax + 1), message => Assert.Null(Read(Write(message))));
+    }
+
+    [Fact]
+    public void A_done_record_has_these_bytes_and_reads_back()
+    {
+        using ByteBuffer output = new();
+        StoreNotes.Write(_mark, isAgain: true, output);
+        ReadOnlySpan<byte> bytes = output.Written;
+
+        // Size, checksum and kind; the mark; "again".
+        Assert.Equal("13000000" + "9fc936d6" + "08" + Id + End + "01", Convert.ToHexStringLower(bytes));
+        Assert.True(StoreRecord.TryRead(ref bytes, out StoreRecord record));
+        Assert.Equal(_mark, StoreNotes.ReadMark(record, out bool isAgain));
+        Assert.True(isAgain);
+    }
+
+    private static ItemMessage? Read(byte[] bytes) => ItemMessage.Read((SerfMessageType)bytes[0], bytes.AsSpan(1), out _);
+
+    private static byte[] Write(ItemMessage message)
+    {
+        using ByteBuffer output = new();
+        message.Write("n1"u8, output);
+        return output.Written.ToArray();
+    }
+}
