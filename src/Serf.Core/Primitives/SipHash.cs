@@ -1,7 +1,6 @@
 using System;
 using System.Buffers.Binary;
 using System.Numerics;
-using System.Runtime.CompilerServices;
 
 namespace Serf.Primitives;
 
@@ -32,10 +31,13 @@ internal readonly struct SipHash(ulong key0, ulong key1)
 
     private static ulong Last(ReadOnlySpan<byte> rest)
     {
-        Span<byte> word = stackalloc byte[8];
-        word.Clear();
-        rest.CopyTo(word);
-        return BinaryPrimitives.ReadUInt64LittleEndian(word);
+        ulong word = 0;
+        for (int index = rest.Length - 1; index >= 0; index--)
+        {
+            word = (word << 8) | rest[index];
+        }
+
+        return word;
     }
 
     private ref struct State(ulong key0, ulong key1)
@@ -59,40 +61,33 @@ internal readonly struct SipHash(ulong key0, ulong key1)
             }
         }
 
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        public void Add(ulong word)
+        public void Add(ulong word, int roundCount = 2)
         {
-            _d ^= word;
-            Round();
-            Round();
-            _a ^= word;
+            // Local variables stay in registers during the rounds. Fields would not.
+            (ulong a, ulong b, ulong c, ulong d) = (_a, _b, _c, _d ^ word);
+            for (int round = 0; round < roundCount; round++)
+            {
+                a += b;
+                b = BitOperations.RotateLeft(b, 13) ^ a;
+                a = BitOperations.RotateLeft(a, 32);
+                c += d;
+                d = BitOperations.RotateLeft(d, 16) ^ c;
+                a += d;
+                d = BitOperations.RotateLeft(d, 21) ^ a;
+                c += b;
+                b = BitOperations.RotateLeft(b, 17) ^ c;
+                c = BitOperations.RotateLeft(c, 32);
+            }
+
+            (_a, _b, _c, _d) = (a ^ word, b, c, d);
         }
 
         public ulong End(ulong word)
         {
             Add(word);
             _c ^= 0xff;
-            for (int round = 0; round < 4; round++)
-            {
-                Round();
-            }
-
+            Add(0, roundCount: 4);
             return _a ^ _b ^ _c ^ _d;
-        }
-
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        private void Round()
-        {
-            _a += _b;
-            _b = BitOperations.RotateLeft(_b, 13) ^ _a;
-            _a = BitOperations.RotateLeft(_a, 32);
-            _c += _d;
-            _d = BitOperations.RotateLeft(_d, 16) ^ _c;
-            _a += _d;
-            _d = BitOperations.RotateLeft(_d, 21) ^ _a;
-            _c += _b;
-            _b = BitOperations.RotateLeft(_b, 17) ^ _c;
-            _c = BitOperations.RotateLeft(_c, 32);
         }
     }
 }

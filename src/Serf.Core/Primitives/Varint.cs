@@ -1,4 +1,5 @@
 using System;
+using System.Buffers.Binary;
 
 namespace Serf.Primitives;
 
@@ -23,10 +24,8 @@ internal static class Varint
     /// <summary>Writes a number of a fixed size, the lowest byte first.</summary>
     public static void WriteFixed(ulong value, int size, ByteBuffer output)
     {
-        for (int index = 0; index < size; index++)
-        {
-            output.WriteByte((byte)(value >> (8 * index)));
-        }
+        BinaryPrimitives.WriteUInt64LittleEndian(output.GetSpan(sizeof(ulong)), value);
+        output.Advance(size);
     }
 
     /// <summary>Writes bytes, and their number before them.</summary>

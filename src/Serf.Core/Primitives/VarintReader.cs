@@ -18,19 +18,26 @@ internal ref struct VarintReader(ReadOnlySpan<byte> source)
     {
         ReadOnlySpan<byte> rest = Rest;
         ulong value = 0;
-        int size = 0;
-        bool isWhole = false;
-        for (; !isWhole && size < rest.Length && size < Varint.SizeMax; size++)
+        for (int index = 0; index < rest.Length; index++)
         {
-            value |= (rest[size] & 0x7FUL) << (7 * size);
-            isWhole = rest[size] < 0x80;
+            // The last byte has room for one bit.
+            byte part = rest[index];
+            value |= (part & 0x7FUL) << (7 * index);
+            if (value > max || (index == Varint.SizeMax - 1 && part > 1))
+            {
+                break;
+            }
+
+            if (part < 0x80)
+            {
+                Rest = rest[(index + 1)..];
+                return value;
+            }
         }
 
-        // The last byte has room for one bit.
-        bool isTooLarge = value > max || (size == Varint.SizeMax && rest[size - 1] > 1);
-        IsDamaged |= !isWhole || isTooLarge;
-        Rest = IsDamaged ? default : rest[size..];
-        return IsDamaged ? 0 : value;
+        IsDamaged = true;
+        Rest = default;
+        return 0;
     }
 
     /// <summary>Takes a number of a fixed size, the lowest byte first.</summary>
