@@ -32,12 +32,7 @@ internal sealed class EqualEvents(NodeContext node) : NodePart(node)
     public override Instant Deadline => Earliest(_rivals, static rivals => rivals.DueAt);
 
     /// <summary>This node sends an event.</summary>
-    public void NoteOwn(EventId id)
-    {
-        _own.Add(id.Mixed);
-        _heard.Add(id.Mixed);
-        _heard.Add(KeyOf(id, _self));
-    }
+    public void NoteOwn(EventId id) => _own.Add(id.Mixed);
 
     /// <summary>An event has arrived by gossip.</summary>
     /// <returns>The node had an equal event of that time, but not from this sender.</returns>
@@ -49,9 +44,21 @@ internal sealed class EqualEvents(NodeContext node) : NodePart(node)
         }
 
         EventId id = EventId.Of(message.LamportTime, message.Name, message.Payload);
-        if (verdict == EventVerdict.New)
+        bool isOwn = _own.Contains(id.Mixed);
+        if (isOwn && sender == _self)
+        {
+            return false;
+        }
+
+        if (isOwn || verdict == EventVerdict.New)
         {
             _heard.Add(id.Mixed);
+        }
+
+        // Not before a rival shows up: most events have none.
+        if (isOwn)
+        {
+            _heard.Add(KeyOf(id, _self));
         }
 
         if (!_heard.Contains(id.Mixed) || !_heard.Add(KeyOf(id, sender)))
@@ -59,7 +66,7 @@ internal sealed class EqualEvents(NodeContext node) : NodePart(node)
             return false;
         }
 
-        if (sender < _self && _own.Contains(id.Mixed))
+        if (isOwn && sender < _self)
         {
             NoteRival(id, now);
         }
