@@ -101,8 +101,6 @@ internal sealed class ClusterWorld(ulong seed)
 /// <summary>One node of the world, which keeps all it is told.</summary>
 internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
 {
-    private static readonly TimeSpan _diskTime = TimeSpan.FromMicroseconds(50);
-
     private long _lastCall;
 
     public SerfHost(
@@ -134,16 +132,19 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
 
     public EventStore? Store { get; }
 
+    /// <summary>Change it only while the store has no work.</summary>
+    public TimeSpan DiskTime { get; set; } = TimeSpan.FromMicroseconds(50);
+
     public long WallTime => 1_800_000_000_000 + (World.Now.Nanoseconds / 1_000_000);
 
     /// <summary>
     /// The disk takes a moment, and so does the way back. Nothing is done after the end of the process.
     /// </summary>
-    public void Run(StoreWork work) => World.Schedule(_diskTime, () =>
+    public void Run(StoreWork work) => World.Schedule(DiskTime, () =>
     {
         if (!Stopped && work(Store!, WallTime) is { } reply)
         {
-            World.Schedule(_diskTime, () =>
+            World.Schedule(DiskTime, () =>
             {
                 if (!Stopped)
                 {

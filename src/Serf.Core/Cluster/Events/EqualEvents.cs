@@ -76,10 +76,10 @@ internal sealed class EqualEvents(NodeContext node) : NodePart(node)
 
     public override void Advance(Instant now)
     {
-        foreach (Rivals due in _rivals.FindAll(rivals => rivals.DueAt <= now))
+        List<Rivals> dues = _rivals.FindAll(rivals => rivals.DueAt <= now);
+        _rivals.RemoveAll(rivals => rivals.DueAt <= now);
+        foreach (Rivals due in dues)
         {
-            _rivals.Remove(due);
-
             // A message that comes later must not make it a third event.
             _own.Remove(due.Id.Mixed);
             SendAgain?.Invoke(due.Id, due.Id.Time + due.Count, now);
@@ -97,7 +97,7 @@ internal sealed class EqualEvents(NodeContext node) : NodePart(node)
             Rivals last = _rivals[index];
             _rivals[index] = new Rivals(id, last.Count + 1, last.DueAt + _interval);
         }
-        else if (_rivals.Count < Limits.RenamedEventCountMax)
+        else if (_rivals.Count < Limits.EqualEventKeyCountMax)
         {
             _rivals.Add(new Rivals(id, 1, now + _patience));
         }

@@ -160,7 +160,9 @@ internal sealed class StoredDelivery
         EventId id, ulong timeMin, Action<UserEvent?, string?> written, Instant now)
     {
         EventId stored = Unsent.StoredId(id);
-        Writer.Run((store, _) =>
+
+        // The rival's event may have come while this one still waits for the disk.
+        Writer.Follow((_, _) => Writer.Run((store, _) =>
         {
             UserEvent? sent = store.Find(stored, []);
             return at =>
@@ -174,7 +176,7 @@ internal sealed class StoredDelivery
                 Send(
                     sent.Name, sent.Payload, sent.Coalesce, sent.Origin.Lifetime, written, at, timeMin);
             };
-        });
+        }));
     }
 
     private ulong LastTime() => Math.Max(_unwritten.Count > 0 ? _unwritten.Max : 0, LastWrittenTime());

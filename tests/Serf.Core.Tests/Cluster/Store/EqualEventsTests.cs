@@ -39,6 +39,42 @@ public class EqualEventsTests
         }
     }
 
+    [Theory]
+    [InlineData(2, 200, 0.05)]
+    [InlineData(2, 1000, 0.05)]
+    [InlineData(3, 1000, 0.05)]
+    [InlineData(2, 200, 100)]
+    [InlineData(3, 200, 100)]
+    public void Bursts_arrive_whole_also_if_one_disk_is_slow(int senderCount, int eventCount, double diskMilliseconds)
+    {
+        ClusterWorld world = Joined(senderCount + 1, 7);
+        List<SerfHost> senders = world.Hosts[1..];
+
+        // This one sends its events again.
+        senders.MaxBy(host => EventOrigin.HashOf(host.Serf.Name.Span))!.DiskTime =
+            TimeSpan.FromMilliseconds(diskMilliseconds);
+        for (int number = 0; number < eventCount; number++)
+        {
+            senders.ForEach(host => host.BeginEvent("tick", ""));
+        }
+
+        world.Run(10);
+        Assert.All(world.Hosts, host => Assert.Equal(senderCount * eventCount, host.CountOf("user tick")));
+    }
+
+    [Theory]
+    [InlineData(0, 1)]
+    [InlineData(1, 1)]
+    [InlineData(2, 2)]
+    public void Only_the_senders_need_event_stores(int storeCount, int expected)
+    {
+        ClusterWorld world = Joined(3, 8, storeCount);
+        world.Hosts[0].BeginEvent("tick", "");
+        world.Hosts[1].BeginEvent("tick", "");
+        world.Run(5);
+        Assert.All(world.Hosts, host => Assert.Equal(expected, host.CountOf("user tick")));
+    }
+
     [Fact]
     public void Events_of_one_sender_keep_their_order()
     {
@@ -89,12 +125,12 @@ public class EqualEventsTests
         Assert.All(books, book => Assert.Equal(sent.ToHashSet(), book.Asked));
     }
 
-    private static ClusterWorld Joined(int count, ulong seed)
+    private static ClusterWorld Joined(int count, ulong seed, int storeCount = int.MaxValue)
     {
         ClusterWorld world = new(seed);
         for (int number = 0; number < count; number++)
         {
-            SerfHost host = world.Add($"n{number}", _options, store: new MemoryFolder());
+            SerfHost host = world.Add($"n{number}", _options, store: number < storeCount ? new MemoryFolder() : null);
             if (number > 0)
             {
                 host.Join([world.Hosts[0]]);
