@@ -21,7 +21,7 @@ internal static class Program
         new EventLatency(30), new EventLatency(10), new EventRate(), new EventCost(), new EventBurst(), new Handlers(),
         new IdleAgent(), new FortyAgents(), new Start(), new Formation(), new Query(), new Deaths(), new Pauses(),
         new FalseAlarms(), new Leave(), new DatagramCost(), new Flood(), new ManyMembers(),
-        new MixedCluster(), new FileSize(), new StoredEvents(),
+        new MixedCluster(), new FileSize(), new StoredEvents(), new WorkQueue(),
     ];
 
     private static int Main(string[] words)

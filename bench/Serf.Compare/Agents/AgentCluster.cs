@@ -19,7 +19,7 @@ internal sealed class AgentCluster : IDisposable
     /// <param name="binaries">The program of each node.</param>
     /// <param name="flags">More flags for every agent.</param>
     public AgentCluster(IReadOnlyList<Binary> binaries, params string[] flags)
-        : this(binaries, limitSeconds: 60, "-join", binaries.Count, flags)
+        : this(binaries, limitSeconds: 60, "-join", binaries.Count, _ => flags)
     {
     }
 
@@ -27,17 +27,17 @@ internal sealed class AgentCluster : IDisposable
     /// <param name="limitSeconds">How long the agents may take until they see each other.</param>
     /// <param name="join">The flag by which they join the first one.</param>
     /// <param name="groupSize">The number that starts at once. The next follow when these answer.</param>
-    /// <param name="flags">More flags for every agent.</param>
+    /// <param name="flags">More flags for the agent of each number.</param>
     public AgentCluster(
-        IReadOnlyList<Binary> binaries, int limitSeconds, string join, int groupSize, params string[] flags)
+        IReadOnlyList<Binary> binaries, int limitSeconds, string join, int groupSize, Func<int, string[]> flags)
     {
         try
         {
-            _nodes.Add(new Node(binaries[0], 0, flags));
+            _nodes.Add(new Node(binaries[0], 0, flags(0)));
             _clients.Add(_nodes[0].Open());
             for (int number = 1; number < binaries.Count; number++)
             {
-                _nodes.Add(new Node(binaries[number], number, [$"{join}={_nodes[0].Gossip}", .. flags]));
+                _nodes.Add(new Node(binaries[number], number, [$"{join}={_nodes[0].Gossip}", .. flags(number)]));
                 if (number % groupSize == 0 || number == binaries.Count - 1)
                 {
                     _clients.AddRange(_nodes.Skip(_clients.Count).ToList().Select(node => node.Open(limitSeconds)));

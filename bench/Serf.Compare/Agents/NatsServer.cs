@@ -23,6 +23,10 @@ internal sealed class NatsServer : IDisposable
 
     private NatsServer(ChildProcess process) => _process = process;
 
+    public static string Endpoint => $"{Address}:{Node.RpcPort}";
+
+    public TimeSpan ProcessorTime => _process.ProcessorTime;
+
     /// <param name="flags">More flags for the server.</param>
     /// <returns>Null if the server is not installed.</returns>
     public static NatsServer? TryStart(params string[] flags) => File.Exists(Program)

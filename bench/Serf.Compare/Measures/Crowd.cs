@@ -38,8 +38,8 @@ internal sealed class Crowd(int nodeCount, int peerCount) : Measure
         int count = binary == round.Peer ? peerCount : nodeCount;
         round.Add(_count, count);
         using AgentCluster cluster = new(
-            [.. Enumerable.Repeat(binary, count)], LimitSeconds, "-retry-join", GroupSize, Alarms.Flag,
-            "-retry-interval=2s");
+            [.. Enumerable.Repeat(binary, count)], LimitSeconds, "-retry-join", GroupSize,
+            _ => [Alarms.Flag, "-retry-interval=2s"]);
         TimeSpan starts = Stopwatch.GetElapsedTime(cluster.Nodes[0].StartedAt, cluster.Nodes[^1].StartedAt);
         round.Add(_formed, (starts + cluster.FormedAfter).TotalSeconds);
 
