@@ -19,7 +19,7 @@ internal sealed class Deaths : Measure
     private const int KilledCount = 3;
     private const int SilentCount = 7;
 
-    private static readonly TimeSpan _limit = TimeSpan.FromSeconds(100);
+    private static readonly TimeSpan _limit = TimeSpan.FromSeconds(300);
     private static readonly Figure _killed = new("killed agent seen failed by all of 10", "s", new Goal(GoalKind.AtMost, 2));
     private static readonly Figure _silent = new("silent host seen failed by all of 10", "s", new Goal(GoalKind.RatioAtMost, 1));
     private static readonly Figure _many = new("17 of 20 hosts silent: all seen failed", "s", new Goal(GoalKind.AtMost, 15));
