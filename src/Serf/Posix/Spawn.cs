@@ -84,8 +84,10 @@ internal static unsafe class Spawn
     /// <param name="environment">As for <see cref="Shell"/>.</param>
     public static int Program(string command, byte** environment, int input, int output, out int process)
     {
+        // The shell makes way for a single program, but must stay for a loop, a list or an assignment.
+        bool isSingle = !command.AsSpan().ContainsAny(";&|(\n") && !command.Split(' ')[0].Contains('=');
         string[] words = command.AsSpan().ContainsAny(_shellCharacters)
-            ? ["/bin/sh", "-c", "exec " + command]
+            ? ["/bin/sh", "-c", isSingle ? "exec " + command : command]
             : command.Split(' ', StringSplitOptions.RemoveEmptyEntries);
         return Program(words, environment, input, output, ownGroup: true, out process);
     }

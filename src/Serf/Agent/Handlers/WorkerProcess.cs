@@ -181,6 +181,8 @@ internal sealed unsafe class WorkerProcess
     {
         if (_process != 0)
         {
+            // The process leads a group, and may be a shell whose child does the work.
+            _ = Libc.SendSignal(-_process, Libc.SignalKill);
             _ = Libc.SendSignal(_process, Libc.SignalKill);
         }
     }
