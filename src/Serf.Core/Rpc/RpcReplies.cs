@@ -265,12 +265,13 @@ public record struct HandlerList(IReadOnlyList<HandlerState> Handlers, long Even
 /// Empty otherwise.</param>
 public record struct HandlerState(
     string Events, string Command, bool IsWorker, bool IsRunning, long Waiting, long Position,
-    string LastStatus, string Pause = "") : IRecord
+    string LastStatus, string Pause = "", string Item = "") : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Command = fields.Text(1, "Command"u8, Command);
         Events = fields.Text(0, "Events"u8, Events);
+        Item = fields.Text(8, "Item"u8, Item);
         LastStatus = fields.Text(6, "LastStatus"u8, LastStatus);
         Pause = fields.Text(7, "Pause"u8, Pause);
         Position = fields.Number(5, "Position"u8, Position);

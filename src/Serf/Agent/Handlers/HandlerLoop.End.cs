@@ -74,7 +74,8 @@ internal sealed partial class HandlerLoop
             queue.CountWaiting(runs.StoredEnd),
             queue.Stored is null ? -1 : (long)queue.Stored.Checkpoint.Progress.Next,
             queue.LastStatus,
-            queue.Stored?.Pause ?? ""));
+            queue.Stored?.Pause ?? "",
+            queue is { TakesItems: true, Running: UserEvent item } ? item.Id.ToString() : ""));
     }
 
     /// <inheritdoc cref="HandlerRunner.BeginDrain"/>

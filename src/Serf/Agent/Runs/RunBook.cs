@@ -197,7 +197,9 @@ internal sealed class RunBook(
             return new EventReport(item, [.. entry.Results], past.IsDurable) { IsItem = true };
         }
 
-        RunState state = entry.State != RunState.Unknown ? entry.State
+        // An event that waits to be merged need not be waited for if no handler will get it.
+        RunState state = entry.State == RunState.Waiting && handling.Count == 0 ? RunState.NoHandler
+            : entry.State != RunState.Unknown ? entry.State
             : entry.Results.Count == 0 && (entry.IsStored ? handling.Count : entry.RunCount) == 0
             ? RunState.NoHandler
             : isWaiting ? RunState.Waiting

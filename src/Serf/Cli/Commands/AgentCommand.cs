@@ -38,6 +38,8 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
           TYPE=COMMAND             Runs for member-join, member-leave, member-failed,
                                    member-update, member-reap, user or query.
           user:NAME=COMMAND        Runs for user events of this name.
+          one:NAME=COMMAND         Runs each user event of this name on one node only:
+                                   a work queue. Needs -event-store.
           query:NAME=COMMAND       Runs for queries of this name.
           A,B=COMMAND              Runs for A and B. "*" stands for every event.
           A,no-repeat=COMMAND      Never runs twice for an event of type A.

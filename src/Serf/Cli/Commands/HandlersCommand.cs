@@ -22,7 +22,8 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
 
           -skip=COMMAND             Pass over all events that wait for this command, as
                                     the list shows it. A run in progress goes on,
-                                    and a process of an earlier agent is ignored.
+                                    and a process of an earlier agent is ignored. Items
+                                    of a one: handler are passed over on all nodes.
                                     Default: none.
           -format=text|json         How to print the result. Default: text.
         {{ConnectionHelp}}
@@ -71,7 +72,8 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
                 handler.Command,
                 handler.Waiting.ToString(CultureInfo.InvariantCulture),
                 handler.Position < 0 ? "-" : handler.Position.ToString(CultureInfo.InvariantCulture),
-                handler.IsRunning ? last + ", running now"
+                handler.Item.Length > 0 ? $"{last}, running now: {handler.Item}"
+                    : handler.IsRunning ? last + ", running now"
                     : handler.Pause.Length > 0 ? $"{last}, waits {handler.Pause}"
                     : last,
             ]);
@@ -95,8 +97,8 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
                 .Key("position"u8);
             (handler.Position < 0 ? json.Literal("null"u8) : json.Number(handler.Position))
                 .Text("last_status"u8, handler.LastStatus)
-                .Text("pause"u8, handler.Pause)
-                .EndObject();
+                .Text("pause"u8, handler.Pause);
+            (handler.Item.Length > 0 ? json.Text("item"u8, handler.Item) : json).EndObject();
         }
 
         return json.EndArray();
