@@ -183,6 +183,18 @@ public sealed class QueueTests : QueueTest
         Assert.Contains(reason, result.Output + result.Error, StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Tags_that_would_hide_the_release_are_refused()
+    {
+        Agent agent = Helpers(1)[0];
+        Send(agent, "a", 1);
+        Await("end", 1);
+
+        CliResult result = agent.Cli("tags", "-set", "a=" + new string('x', 503));
+
+        Assert.Contains("limit of 507 bytes", result.Output + result.Error, StringComparison.Ordinal);
+    }
+
     [PeerFact]
     public void Items_of_an_original_run_once_and_it_gets_no_message_of_the_queue()
     {
@@ -243,6 +255,30 @@ public sealed class QueueFaultTests : QueueTest
         Send(agents[1], "b", 1);
 
         AssertEachRanOnce(33, agents);
+    }
+
+    [Fact]
+    public void A_run_that_outlasts_the_leave_is_ended_before_another_node_begins_it()
+    {
+        string script = Write("long.sh", $"echo $$ > '{PathOf("process")}'; exec sleep 600");
+        Agent slow = Life("n0", null, $"-event-handler=one:queue=sh {script}");
+        Agent other = Life("n1", slow, Handler);
+        AwaitWhole(slow, other);
+        Send(slow, "hold", 2);
+        Await("begin", 1);
+        string process = AwaitRecorded("process", 1, Patience)[0];
+        Write("go", "");
+
+        slow.Process.Send(Signal.Interrupt);
+        Eventually.True(
+            "the signal arrives", Patience, () => slow.Process.Describe().Contains("Caught signal", StringComparison.Ordinal));
+        slow.Process.Send(Signal.Hangup);
+
+        Eventually.True("the item moves", Patience, () => Ledger("end").Count == 2, DescribeAll);
+        Assert.Contains("terminating it", slow.Process.Describe(), StringComparison.Ordinal);
+        Assert.DoesNotContain("sleep", CliResult.Of("cat", $"/proc/{process}/cmdline").Output, StringComparison.Ordinal);
+        other.AwaitStatuses("n0=left n1=alive", Patience);
+        Assert.DoesNotContain("failed (", other.Run("history"), StringComparison.Ordinal);
     }
 
     [Fact]

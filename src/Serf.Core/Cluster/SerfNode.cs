@@ -341,7 +341,8 @@ public sealed partial class SerfNode
     }
 
     /// <summary>Replaces the tags. A set that is too long fails at once and changes nothing.</summary>
-    public void BeginSetTags(Tags tags, CallEnded ended, Instant now) => _tags.BeginSet(tags, ended, now);
+    public void BeginSetTags(Tags tags, CallEnded ended, Instant now) =>
+        _tags.BeginSet(tags, _items.HasHandlers, ended, now);
 
     /// <summary>
     /// Makes every node change or list its keys, this one included. The call completes when all members that

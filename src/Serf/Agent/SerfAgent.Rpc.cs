@@ -63,7 +63,7 @@ internal sealed partial class SerfAgent : IClientAgent
         _joins.Begin(texts, replay, ended);
     }
 
-    void IClientAgent.Leave(CallEnded ended) => _node.FinishItems(
+    void IClientAgent.Leave(CallEnded ended) => FinishItems(
         TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax),
         now => LeaveAndEnd(ended, now),
         MonotonicClock.Now);

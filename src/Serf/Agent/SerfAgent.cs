@@ -32,6 +32,9 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     // Limit for sending the last answers to clients.
     private static readonly TimeSpan RpcFlushTimeout = TimeSpan.FromSeconds(1);
 
+    // Limit for the runs of items to end after their signal. SIGKILL follows after two seconds.
+    private static readonly TimeSpan ItemEndTimeout = TimeSpan.FromSeconds(3);
+
     private readonly AgentOptions _options;
     private readonly AgentLog _log;
     private readonly IMetrics _metrics;
@@ -253,7 +256,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
 
     /// <summary>Main thread: lets the handlers finish their items. A notice reports the end.</summary>
     public void FinishItems(TimeSpan limit) => _loop.Post(now =>
-        _node.FinishItems(limit, _ => _notices.Post(new AgentNotice(AgentNoticeKind.ItemsFinished)), now));
+        FinishItems(limit, _ => _notices.Post(new AgentNotice(AgentNoticeKind.ItemsFinished)), now));
 
     /// <summary>Main thread: begins to leave. A notice reports the end.</summary>
     public void BeginLeave() => _loop.Post(now => Leave(now, (error, _, _) => _notices.Post(error is null
@@ -412,6 +415,15 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _handlers.SetLimits(options.Get(Settings.HandlerTimeout), options.Get(Settings.HandlerConcurrency));
         _handlers.Configure(options.EventHandlers);
     }
+
+    private void FinishItems(TimeSpan limit, Action<Instant> ended, Instant start) => _node.FinishItems(
+        limit,
+        now =>
+        {
+            _handlers.EndItems();
+            _node.FinishItems(ItemEndTimeout, ended, now);
+        },
+        start);
 
     private void Leave(Instant now, CallEnded ended)
     {

@@ -141,7 +141,9 @@ public sealed class HandlerRunnerTests
 
         IReadOnlyList<string> lines = bed.RunOne(":", HandlerBed.User("e", new byte[1 << 20]));
 
-        Assert.Equal(["Err Error writing payload: write |1: broken pipe", Output], lines);
+        // A process that another test is starting can hold the pipe open until the handler has ended.
+        Assert.Matches(@"^Err Error writing payload: (write \|1: broken pipe|file already closed)$", lines[0]);
+        Assert.Equal([Output], lines.Skip(1));
     }
 
     [Fact]

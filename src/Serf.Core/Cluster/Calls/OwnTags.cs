@@ -30,9 +30,13 @@ internal sealed class OwnTags
         TagsCodec.Encode(tags, protocolVersion).Length > Limits.MetaSizeMax ? TooLong : null;
 
     /// <summary>Replaces the tags. A set that is too long fails at once and changes nothing.</summary>
-    public void BeginSet(Tags tags, CallEnded ended, Instant now)
+    /// <param name="needsRelease">Members must still see the release of this node.</param>
+    public void BeginSet(Tags tags, bool needsRelease, CallEnded ended, Instant now)
     {
-        string? fault = Fault(tags, _node.Options.ProtocolVersion);
+        string? fault = Fault(tags, _node.Options.ProtocolVersion)
+            ?? (needsRelease && !ProgramRelease.In(Encode(tags)).IsKnown
+                ? "Encoded length of tags exceeds limit of 507 bytes for a node with one: handlers"
+                : null);
         if (fault is null)
         {
             _node.Tags = tags;

@@ -25,6 +25,11 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
     /// <summary>The agent ends, and the next one continues with the events in the store.</summary>
     public bool LeavesStored { get; set; }
 
+    /// <summary>
+    /// The agent ends the runs of items. They have not failed: other nodes begin them again.
+    /// </summary>
+    public bool EndsItems { get; set; }
+
     /// <summary>The position behind the last stored event that was taken here.</summary>
     public ulong StoredEnd { get; set; }
 
@@ -314,7 +319,8 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
             if (queue is { TakesItems: true, Stored: { } stored })
             {
                 bool canStart = !queue.IsActive && (queue.IsWorker || _processCount < ProcessCountMax);
-                next = Math.Min(next, stored.ShareItems(canStart, LeavesStored || host.IsEnding));
+                next =
+                    Math.Min(next, stored.ShareItems(canStart, LeavesStored || EndsItems || host.IsEnding));
                 ReadStored(queue);
             }
         }
@@ -389,7 +395,8 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
             return true;
         }
 
-        if (host.IsEnding && outcome is { IsSuccess: false, IsFinal: false, IsAttempt: true })
+        bool isEnding = host.IsEnding || (EndsItems && queue.TakesItems);
+        if (isEnding && outcome is { IsSuccess: false, IsFinal: false, IsAttempt: true })
         {
             outcome = RunOutcome.Cut with { Duration = outcome.Duration, Output = outcome.Output };
         }

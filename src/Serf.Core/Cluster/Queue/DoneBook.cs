@@ -187,7 +187,7 @@ internal sealed class DoneBook(NodeContext node, StoreWriter? writer)
     {
         if (_notes.Length > 0)
         {
-            writer!.AddNotes(_notes.Written.ToArray(), now, () => Refused?.Invoke());
+            writer!.AddMarks(_notes.Written.ToArray(), now, () => Refused?.Invoke());
             _notes.Clear();
         }
     }

@@ -51,6 +51,9 @@ internal sealed class ItemDesk : NodePart, IItemDesk
 
     public EqualItems Equal { get; }
 
+    /// <summary>The host has <c>one:</c> handlers.</summary>
+    public bool HasHandlers => _open.Takers.Count > 0;
+
     /// <summary>How much unfinished work the parts remember.</summary>
     public ItemTables Tables =>
         new(_open.Count, _open.Held.Count, _seeker.RoundCount, Giver.LeaseCount, _book.WorkCount);
@@ -190,7 +193,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
         if (isOver || _endAt <= now)
         {
             Node.Later(_ended!);
-            (_ended, DueAt) = (null, Instant.Never);
+            (_ended, _endAt, DueAt) = (null, Instant.Never, Instant.Never);
         }
     }
 
@@ -202,7 +205,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
                 _book.With(question.Ids, now, at => Answer(question, from, at));
                 break;
             case ItemAnswer answer:
-                from.NoteAnswer();
+                from.NoteAnswer(answer.Token, now);
                 Take(answer, from, now);
                 break;
             case ItemCall call:

@@ -138,6 +138,7 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
         }
 
         round.Awaited.Remove(from);
+        from.EndSilence();
         bool isToSender = round.Question.Wish == ItemWish.Take;
         if (isToSender)
         {
@@ -335,7 +336,7 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
 
     private void Ask(QueuePeer peer, ItemQuestion question, Instant now)
     {
-        peer.NoteAsked(now);
+        peer.NoteAsked(question.Token, now);
         peers.Send(peer, question);
     }
 

@@ -17,6 +17,9 @@ internal sealed class QueuePeer(ClusterMember member)
     private Instant _silentSince = Instant.Never;
     private Instant _askedAt;
 
+    // The first question without an answer, until its round is over.
+    private (ulong Token, Instant Until) _awaited;
+
     public ClusterMember Member { get; } = member;
 
     /// <summary>See <see cref="EventOrigin.HashOf"/>.</summary>
@@ -33,13 +36,23 @@ internal sealed class QueuePeer(ClusterMember member)
 
     public bool IsSilent(Instant now) => _silentSince + _patience <= now && now <= _askedAt + _pauseMax;
 
-    public void NoteAsked(Instant now)
+    public void NoteAsked(ulong token, Instant now)
     {
+        _awaited = now < _awaited.Until ? _awaited : (token, now + ItemRound.Lifetime);
         _silentSince = _silentSince == Instant.Never || now > _askedAt + _pauseMax ? now : _silentSince;
         _askedAt = now;
     }
 
-    public void NoteAnswer() => _silentSince = Instant.Never;
+    /// <summary>A member whose answers all come too late is as silent as one that sends none.</summary>
+    public void NoteAnswer(ulong token, Instant now)
+    {
+        if (token == _awaited.Token && now < _awaited.Until)
+        {
+            EndSilence();
+        }
+    }
+
+    public void EndSilence() => (_silentSince, _awaited) = (Instant.Never, default);
 }
 
 /// <summary>The members that take part in the work queue, and the way to them.</summary>
@@ -80,7 +93,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members)
         (_all, _alive) = (null, null);
 
         // A member that was silent while it was down must be waited for when it is back.
-        members.Find(name.Span)?.Queue?.NoteAnswer();
+        members.Find(name.Span)?.Queue?.EndSilence();
         MetAt = name == node.Name ? MetAt : Instant.Min(MetAt, now);
     }
 

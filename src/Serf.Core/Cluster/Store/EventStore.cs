@@ -165,13 +165,15 @@ public sealed partial class EventStore
 
     /// <summary>Adds what <see cref="StoreNotes"/> has written.</summary>
     /// <returns>Null, or why it was not written.</returns>
-    public string? AddNotes(ReadOnlySpan<byte> records)
+    /// <param name="areMarks">They are done marks: without them, items could run again.</param>
+    public string? AddNotes(ReadOnlySpan<byte> records, bool areMarks = false)
     {
         // A segment without an event is never finished. Notes beyond its size are dropped, so that it does
-        // not grow for ever.
-        if (_segments[^1].Count == 0 && _segments[^1].Size >= _options.FileSize)
+        // not grow for ever. Marks get more room: a long queue is worked off without any new event.
+        long sizeMax = areMarks ? Limits.StoreFileSizeMax / 2 : _options.FileSize;
+        if (_segments[^1].Count == 0 && _segments[^1].Size >= sizeMax)
         {
-            return null;
+            return areMarks ? $"{_segments[^1].File} is full" : null;
         }
 
         _output.Clear();

@@ -186,12 +186,16 @@ internal sealed class StoreWriter : NodePart
     public void Arrive(ulong since) =>
         Run((store, _) => store.Arrive(since) is { } fault ? _ => Report(fault) : null);
 
-    /// <summary>Writes records of <see cref="StoreNotes"/>. They are synced as soon as events are.</summary>
+    /// <summary>Writes records of done marks. They are synced as soon as events are.</summary>
     /// <param name="refused">Runs if they are lost.</param>
-    public void AddNotes(byte[] records, Instant now, Action refused)
+    public void AddMarks(byte[] records, Instant now, Action refused)
     {
         _tidyAt = Instant.Min(_tidyAt, now + TidyInterval);
-        Run((store, _) => store.AddNotes(records) is null ? null : _ => refused());
+        Run((store, _) => store.AddNotes(records, areMarks: true) is not { } fault ? null : at =>
+        {
+            Node.Refusals.Write(at, LogLevel.Err, $"serf: Event store: done marks not written: {fault}");
+            refused();
+        });
     }
 
     public void SetHistories(List<History> histories)

@@ -86,6 +86,21 @@ internal sealed partial class HandlerLoop
         _drainsToTheEnd = toTheEnd;
     }
 
+    /// <inheritdoc cref="HandlerRunner.EndItems"/>
+    public void EndItems()
+    {
+        Runs.EndsItems = true;
+        _running.FindAll(static process => process.Queue.TakesItems)
+            .ForEach(static process => process.Expire(Environment.TickCount64));
+        foreach (HandlerQueue queue in Table.Queues)
+        {
+            if (queue is { TakesItems: true, Running: not null })
+            {
+                WorkerOf(queue)?.Close();
+            }
+        }
+    }
+
     private void ReportDrained()
     {
         if (_isDraining && !HasWork() && !_running.Exists(process => process.IsPastLimit))

@@ -35,7 +35,8 @@ internal sealed unsafe partial class HandlerProcess
     /// <summary>Whether the run has exceeded its limit.</summary>
     public bool IsPastLimit => _stage != LimitStage.Within;
 
-    private bool IsLimited => _timeoutMilliseconds > 0;
+    // The run of an item gets a limit when the agent leaves.
+    private bool IsLimited => _timeoutMilliseconds > 0 || Queue.TakesItems;
 
     // A run past its limit counts as failed, whatever its exit status is.
     private string? LimitError => IsPastLimit ? LimitText(_timeoutMilliseconds) : null;
@@ -86,13 +87,24 @@ internal sealed unsafe partial class HandlerProcess
         }
     }
 
+    /// <summary>Makes this moment the limit of the run.</summary>
+    public void Expire(long nowMilliseconds)
+    {
+        if (!IsPastLimit)
+        {
+            _timeoutMilliseconds = Math.Max(nowMilliseconds - _startedMilliseconds, 1);
+            _limitAtMilliseconds = nowMilliseconds;
+        }
+    }
+
     private static string Shown(long milliseconds) =>
         GoDuration.ToText(TimeSpan.FromMilliseconds(milliseconds));
 
     private void SetLimit(long timeoutMilliseconds, long nowMilliseconds)
     {
         _timeoutMilliseconds = timeoutMilliseconds;
-        _limitAtMilliseconds = IsLimited ? nowMilliseconds + timeoutMilliseconds : long.MaxValue;
+        _limitAtMilliseconds =
+            timeoutMilliseconds > 0 ? nowMilliseconds + timeoutMilliseconds : long.MaxValue;
         _stage = LimitStage.Within;
         _hasEnded = false;
     }

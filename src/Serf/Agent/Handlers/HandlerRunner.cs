@@ -150,6 +150,12 @@ internal sealed class HandlerRunner : IDisposable
     public void LeaveStored() => _inbox.Post(() => Loop.Runs.LeavesStored = true);
 
     /// <summary>
+    /// Ends the runs of items as their time limit would, so that none continues beside its repeat on another
+    /// node. Any thread.
+    /// </summary>
+    public void EndItems() => _inbox.Post(Loop.EndItems);
+
+    /// <summary>
     /// Starts no more handlers. The output of running ones is read until <see cref="Dispose"/>. Any thread.
     /// </summary>
     public void Close() => Loop.IsClosed = true;

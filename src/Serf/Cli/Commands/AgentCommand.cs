@@ -38,15 +38,13 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
           TYPE=COMMAND             Runs for member-join, member-leave, member-failed,
                                    member-update, member-reap, user or query.
           user:NAME=COMMAND        Runs for user events of this name.
-          one:NAME=COMMAND         Runs each user event of this name on one node only:
-                                   a work queue. Needs -event-store.
+          one:NAME=COMMAND         The same, but only one node runs each: a work queue.
           query:NAME=COMMAND       Runs for queries of this name.
           A,B=COMMAND              Runs for A and B. "*" stands for every event.
           A,no-repeat=COMMAND      Never runs twice for an event of type A.
 
-          The variable SERF_EVENT holds the type, SERF_USER_EVENT or SERF_QUERY_NAME the
-          name. Members or the payload come on standard input. The output of the command
-          answers a query.
+          SERF_EVENT has the type, SERF_USER_EVENT or SERF_QUERY_NAME the name. Members
+          or the payload come on standard input. The command's output answers a query.
 
         Examples:
 

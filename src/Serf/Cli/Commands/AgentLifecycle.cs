@@ -26,6 +26,7 @@ internal sealed class AgentLifecycle(
     private readonly AgentNotices _notices = new();
     private readonly ServiceNotifier? _manager = ServiceNotifier.FromEnvironment(context.Environment, log);
     private bool _isSettled;
+    private Instant _handlersEndAt = Instant.Never;
 
     /// <returns>The exit status.</returns>
     /// <exception cref="SerfException">The start has failed.</exception>
@@ -148,7 +149,7 @@ internal sealed class AgentLifecycle(
             if (notice.Kind is AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate)
             {
                 agent.Handlers.LeaveStored();
-                if (!TryFinishItems(agent, options))
+                if (!TryFinishItems(agent))
                 {
                     return Failure;
                 }
@@ -220,7 +221,10 @@ internal sealed class AgentLifecycle(
         agent.StopNode();
         bool isFirst = orphans is { IsFirst: true };
 
-        Instant end = MonotonicClock.Now + HandlerEndTime(agent);
+        // The time for items has been time for the other handlers, too.
+        Instant end = Instant.Max(
+            Instant.Min(_handlersEndAt, MonotonicClock.Now + HandlerEndTime(agent)),
+            MonotonicClock.Now + TimeSpan.FromMilliseconds(Limits.HandlerDrainMillisecondsMax));
 
         // Handlers survive the agent, as in the original, unless it is process 1. With an event store the run
         // would be repeated after the next start.
@@ -236,22 +240,25 @@ internal sealed class AgentLifecycle(
     /// would begin their items again.
     /// </summary>
     /// <returns>False if another signal has ended the wait.</returns>
-    private bool TryFinishItems(SerfAgent agent, AgentOptions options)
+    private bool TryFinishItems(SerfAgent agent)
     {
-        if (!options.TakesItems)
+        if (!agent.HasStore)
         {
             return true;
         }
 
+        _handlersEndAt = MonotonicClock.Now + HandlerEndTime(agent);
         agent.FinishItems(HandlerEndTime(agent));
-        AgentNotice notice;
-        do
+        while (true)
         {
-            notice = _notices.Take();
+            switch (_notices.Take().Kind)
+            {
+                case AgentNoticeKind.ItemsFinished or AgentNoticeKind.Shutdown:
+                    return true;
+                case AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate:
+                    return false;
+            }
         }
-        while (notice.Kind is not (AgentNoticeKind.ItemsFinished or AgentNoticeKind.Shutdown)
-            && !notice.IsSignal);
-        return !notice.IsSignal;
     }
 
     // Container engines kill process 1 after ten seconds, and all others with it. Handlers get their signal

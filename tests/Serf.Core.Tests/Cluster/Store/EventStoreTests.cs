@@ -250,6 +250,24 @@ public class EventStoreTests
         Assert.InRange(ReadAll(store).Count, 4990, 4999);
     }
 
+    [Fact]
+    public void Done_marks_are_kept_though_no_event_begins_a_new_file()
+    {
+        EventStore store = Open();
+        for (ulong hash = 0; hash < 20_000; hash++)
+        {
+            using ByteBuffer record = new();
+            StoreNotes.Write(new ItemMark(new EventId(1, hash), ItemOutcome.Ok, 7, Now), isAgain: false, record);
+            Assert.Null(store.AddNotes(record.Written, areMarks: true));
+        }
+
+        int count = 0;
+        Open().VisitMarks(0, _ => count++);
+
+        Assert.True(store.Size > 2 * Options.FileSize);
+        Assert.Equal(20_000, count);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
