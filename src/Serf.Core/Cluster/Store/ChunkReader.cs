@@ -50,6 +50,16 @@ internal sealed class ChunkReader(IStoreFolder folder, List<StoreSegment> segmen
         return _records.Written;
     }
 
+    /// <summary>
+    /// Visits the records of one block as <see cref="Visit"/> does, and also all notes of files that wait for
+    /// their repair. A power failure can leave the newest file in that state.
+    /// </summary>
+    public void VisitWithDamaged(ulong block, Visitor visit)
+    {
+        Visit(block, block, visit);
+        segments.ForEach(segment => segment.Damage?.VisitNotes(visit));
+    }
+
     /// <summary>Visits all records of the chunks that have some about events of a range of blocks.</summary>
     /// <param name="first">See <see cref="BlockSums.BlockOf"/>.</param>
     public void Visit(ulong first, ulong last, Visitor visit)

@@ -76,6 +76,19 @@ internal sealed class DamagedSegment
         }
     }
 
+    /// <summary>Visits the records that are no events.</summary>
+    public void VisitNotes(ChunkReader.Visitor visit)
+    {
+        foreach ((_, int start, int size) in _notes)
+        {
+            ReadOnlySpan<byte> note = _records.Written.Slice(start, size);
+            if (StoreRecord.TryRead(ref note, out StoreRecord record))
+            {
+                visit(record, EventStore.NoPosition);
+            }
+        }
+    }
+
     /// <summary>Takes an event if it belongs to the file.</summary>
     public bool TryTake(EventId id, ReadOnlySpan<byte> record)
     {

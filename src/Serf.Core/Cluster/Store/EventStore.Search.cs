@@ -33,7 +33,7 @@ public sealed partial class EventStore
     /// <summary>Visits the done marks of the items of a block of Lamport times, in their order.</summary>
     /// <param name="block">See <see cref="BlockSums.BlockOf"/>.</param>
     public void VisitMarks(ulong block, Action<ItemMark> visit) =>
-        _chunks.Visit(block, block, (in StoreRecord record, ulong _) =>
+        _chunks.VisitWithDamaged(block, (in StoreRecord record, ulong _) =>
         {
             if (record.Kind == StoreRecord.DoneKind && StoreNotes.ReadMark(record, out bool _) is { } mark
                 && BlockSums.BlockOf(mark.Id.Time) == block)

@@ -43,7 +43,7 @@ internal sealed class KnownEvents(ChunkReader chunks)
     private HashSet<ulong> Read(ulong block)
     {
         HashSet<ulong> events = [];
-        chunks.Visit(block, block, (in StoreRecord record, ulong _) =>
+        chunks.VisitWithDamaged(block, (in StoreRecord record, ulong _) =>
         {
             if (RecordContent.Of(record) is { IsKnown: true } content
                 && BlockSums.BlockOf(content.Id.Time) == block)
