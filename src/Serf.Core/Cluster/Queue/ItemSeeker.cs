@@ -197,7 +197,8 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
     // The node knows the members that it must ask, and they know that they must ask it.
     private bool IsReady(Instant now)
     {
-        bool isAlone = !history.IsContacted && now < _aloneAt;
+        // A peer that is about to end may have sent a state without any living member.
+        bool isAlone = (!history.IsContacted || peers.MetAt == Instant.Never) && now < _aloneAt;
         if (isAlone && !history.IsCatchingUp && !_isAloneLogged)
         {
             _isAloneLogged = true;

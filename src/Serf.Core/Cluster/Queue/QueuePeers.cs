@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>A member that knows the messages of the work queue. It may be this node.</summary>
-internal sealed class QueuePeer(ClusterMember member)
+internal sealed class QueuePeer(NodeContext node, ClusterMember member)
 {
     // A living member that leaves questions unanswered for this time is not waited for: a firewall may drop
     // the packets between two nodes that reach each other through a third.
@@ -16,6 +16,7 @@ internal sealed class QueuePeer(ClusterMember member)
 
     private Instant _silentSince = Instant.Never;
     private Instant _askedAt;
+    private uint _askedIncarnation;
 
     // The first question without an answer, until its round is over.
     private (ulong Token, Instant Until) _awaited;
@@ -34,13 +35,15 @@ internal sealed class QueuePeer(ClusterMember member)
     /// <summary>How far the member has got the done marks of this node; null before the first ones.</summary>
     public MarkCursor? Marks { get; set; }
 
-    public bool IsSilent(Instant now) => _silentSince + _patience <= now && now <= _askedAt + _pauseMax;
+    private uint Incarnation => node.Swim.Find(Member.Name.Span)?.Incarnation ?? 0;
+
+    public bool IsSilent(Instant now) => _silentSince + _patience <= now && IsSameSilence(now);
 
     public void NoteAsked(ulong token, Instant now)
     {
         _awaited = now < _awaited.Until ? _awaited : (token, now + ItemRound.Lifetime);
-        _silentSince = _silentSince == Instant.Never || now > _askedAt + _pauseMax ? now : _silentSince;
-        _askedAt = now;
+        _silentSince = _silentSince != Instant.Never && IsSameSilence(now) ? _silentSince : now;
+        (_askedAt, _askedIncarnation) = (now, Incarnation);
     }
 
     /// <summary>A member whose answers all come too late is as silent as one that sends none.</summary>
@@ -53,6 +56,11 @@ internal sealed class QueuePeer(ClusterMember member)
     }
 
     public void EndSilence() => (_silentSince, _awaited) = (Instant.Never, default);
+
+    // A member that was silent while it was down must be waited for when it is back. It returns with another
+    // incarnation, also if it was only suspected.
+    private bool IsSameSilence(Instant now) =>
+        now <= _askedAt + _pauseMax && Incarnation == _askedIncarnation;
 }
 
 /// <summary>The members that take part in the work queue, and the way to them.</summary>
@@ -91,9 +99,6 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members)
     public void NoteChange(ByteString name, Instant now)
     {
         (_all, _alive) = (null, null);
-
-        // A member that was silent while it was down must be waited for when it is back.
-        members.Find(name.Span)?.Queue?.EndSilence();
         MetAt = name == node.Name ? MetAt : Instant.Min(MetAt, now);
     }
 
@@ -120,5 +125,5 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members)
         node.Swim.SendUserMessage(peer.Member.Address, node.Scratch.Written, checksum: true);
     }
 
-    private static QueuePeer Of(ClusterMember member) => member.Queue ??= new QueuePeer(member);
+    private QueuePeer Of(ClusterMember member) => member.Queue ??= new QueuePeer(node, member);
 }
