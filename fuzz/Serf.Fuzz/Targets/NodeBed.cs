@@ -12,9 +12,9 @@ namespace Serf.Fuzz.Targets;
 /// <summary>
 /// A node in a small cluster, with a hash of all its effects. Five bits choose its layers for itself and
 /// <see cref="NodePeer"/>: keys, encryption version 0, a label, no compression, and accepting clear packets. The
-/// sixth gives it an event store.
+/// sixth gives it an event store, and a <c>one:</c> handler for events named <c>q</c>.
 /// </summary>
-internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink, ILog, IStoreRunner
+internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink, ILog, IStoreRunner, IItemHandler
 {
     /// <summary>The number of different layers.</summary>
     public const int LayersCount = 32;
@@ -40,6 +40,8 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
     private readonly NodePeer _peer;
     private readonly Queue<StreamId> _dialled = [];
     private readonly Queue<StoreWork> _storeWork = [];
+    private readonly Queue<Action> _itemWork = [];
+    private readonly Dictionary<ulong, EventId> _items = [];
     private readonly MemoryFolder _folder = new();
     private readonly EventStore? _store;
     private ulong _hash = 14695981039346656037;
@@ -54,6 +56,7 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
         _peer = _peers[layers] ??= new NodePeer(layers);
         _peer.LastPing = 0;
         _peer.LastRequest = 0;
+        _peer.LastToken = 0;
         _encryption = _peer.HasKeys ? new(FuzzKeys.Ring(0, 1), new FuzzKeys(1), _peer.Version)
         {
             VerifyIncoming = _peer.VerifiesIncoming,
@@ -73,7 +76,7 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
             UserCoalescePeriod = TimeSpan.Zero,
             UserEventSizeMax = Limits.UserEventSizeMax,
             HasSeeds = true,
-            Release = new ProgramRelease(1, 1, 0),
+            Release = new ProgramRelease(1, 11, 0),
             ReapInterval = TimeSpan.FromSeconds(2),
             ReconnectInterval = TimeSpan.FromSeconds(3),
             ReconnectTimeout = TimeSpan.FromSeconds(8),
@@ -89,6 +92,9 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
     }
 
     public long WallTime => Epoch + (_now.Nanoseconds / 1_000_000);
+
+    /// <inheritdoc cref="NodePeer.LastToken"/>
+    public ulong LastToken => _peer.LastToken;
 
     public ILog Log => this;
 
@@ -342,7 +348,9 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
             // The next life of the node opens what this one has written.
             WorkOnStore();
             EventStore again = OpenStore();
-            FuzzException.Check(again.End == _store.End && again.TimeMax == _store.TimeMax, "another store opens");
+
+            // A store that opens also counts the time of the node's arrival in its cluster.
+            FuzzException.Check(again.End == _store.End && again.TimeMax >= _store.TimeMax, "another store opens");
             Note((uint)again.End, default);
         }
 
@@ -374,7 +382,31 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
 
     public void CloseStream(StreamId stream) => Note((uint)stream.Value, default);
 
-    public void Deliver(SerfEvent happened) => Note((uint)happened.Kind, ByteText.ToBytes(happened.ToString()!));
+    public void Deliver(SerfEvent happened)
+    {
+        Note((uint)happened.Kind, ByteText.ToBytes(happened.ToString()!));
+        if (happened is UserEvent { Position: not EventStore.NoPosition } item && item.Name.Equals("q"u8))
+        {
+            _items[item.Position] = item.Id;
+            _itemWork.Enqueue(() =>
+            {
+                _node.Items.Offer(this, item, _now);
+                _node.Items.Want(this, 2, _now);
+            });
+        }
+    }
+
+    void IItemHandler.Give(List<ulong> positions) => positions.ForEach(position =>
+    {
+        FuzzException.Check(_items.Remove(position, out EventId id), "an item is given that is not open");
+        _itemWork.Enqueue(() =>
+        {
+            _node.Items.Finish(id, ItemOutcome.Ok, _now);
+            _node.Items.Want(this, 2, _now);
+        });
+    });
+
+    void IItemHandler.Close(List<ulong> positions) => positions.ForEach(position => _items.Remove(position));
 
     public void Write(LogLevel level, string text) => Note((uint)level, ByteText.ToBytes(text));
 
@@ -390,6 +422,16 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
         {
             work(_store!, WallTime)?.Invoke(_now);
             FuzzException.Check(++count < AdvanceCountMax, "the store never rests");
+        }
+
+        while (_itemWork.TryDequeue(out Action? call))
+        {
+            call();
+        }
+
+        if (_storeWork.Count > 0)
+        {
+            WorkOnStore();
         }
     }
 
@@ -411,7 +453,7 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
             Node = "abc"u8.Slice(peer, 1),
             Address = [10, 0, 0, (byte)(2 + peer)],
             Port = 7946,
-            Meta = peer == 0 ? [0xFF, 0x80, 0x93, 1, 1, 0, 0xC1] : [0xFF, 0x80],
+            Meta = peer == 0 ? [0xFF, 0x80, 0x93, 1, 11, 0, 0xC1] : [0xFF, 0x80],
             Versions = [1, 5, 2, 2, 5, 5],
         };
         byte[] packet = new byte[WireCodec.SizeOf(alive)];

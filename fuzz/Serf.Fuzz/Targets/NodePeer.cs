@@ -9,7 +9,7 @@ namespace Serf.Fuzz.Targets;
 /// <summary>
 /// Adds the layers of a <see cref="NodeBed"/> to messages, and reads the packets of its node. Five bits
 /// choose the layers. It encrypts with the second key of the node and decrypts with any. Between runs it
-/// keeps only <see cref="LastPing"/> and <see cref="LastRequest"/>.
+/// keeps only <see cref="LastPing"/>, <see cref="LastRequest"/> and <see cref="LastToken"/>.
 /// </summary>
 internal sealed class NodePeer : IPacketSink
 {
@@ -47,6 +47,9 @@ internal sealed class NodePeer : IPacketSink
 
     /// <summary>The token of the last request for events of the peer's store; 0 for none.</summary>
     public ulong LastRequest { get; set; }
+
+    /// <summary>The token of the last question about items, or of the last done marks; 0 for none.</summary>
+    public ulong LastToken { get; set; }
 
     /// <summary>Returns a buffer that is valid until the next call.</summary>
     public ReadOnlySpan<byte> Pack(ReadOnlySpan<byte> command)
@@ -89,6 +92,17 @@ internal sealed class NodePeer : IPacketSink
         if (type == MessageType.Ping && WireCodec.TryRead(body, out Ping ping) == ReadStatus.Ok)
         {
             LastPing = ping.SequenceNumber;
+        }
+
+        if (type == MessageType.User && body is [>= (byte)SerfMessageType.ItemQuestion and <= (byte)SerfMessageType.DoneReceipt, ..])
+        {
+            LastToken = ItemMessage.Read((SerfMessageType)body[0], body[1..], out _) switch
+            {
+                null => throw new FuzzException("the node sends a damaged message about items"),
+                ItemQuestion question => question.Token,
+                DoneMarks marks => marks.Token,
+                _ => LastToken,
+            };
         }
     }
 

@@ -34,7 +34,47 @@ internal sealed class NodeTarget : FuzzTarget
 
     public override IEnumerable<byte[]> Seeds() =>
         Scripts().Select((script, index) => (byte[])[(byte)(index % NodeBed.LayersCount), .. script])
-            .Concat(Stores().Select(script => (byte[])[NodeBed.StoreMark, .. script]));
+            .Concat(Stores().Select(script => (byte[])[NodeBed.StoreMark, .. script]))
+            .Concat(Items());
+
+    // The messages of the work queue: from a peer, and as answers to what the node asks about an item.
+    private static IEnumerable<byte[]> Items()
+    {
+        byte[] contact = [NodeBed.StoreMark, .. Step(1, [255, (byte)MessageType.PushPull, .. WholeState()])];
+        byte[] own = [.. contact, .. Step(18, "q"u8.ToArray()), .. Step(2, [4])];
+        foreach (byte[] message in ItemSamples.All())
+        {
+            yield return [0, .. Step(0, [(byte)MessageType.User, .. message]), .. Step(2, [40])];
+            yield return [.. own, .. Step(0, [(byte)MessageType.User, .. message]), .. Step(2, [40])];
+        }
+
+        yield return [.. own, .. ItemStep(new DoneReceipt(Script(own).LastToken)), .. Step(2, [40])];
+
+        // An event without an origin is claimed from all members.
+        UserEventMessage happened = new() { LamportTime = 4, Name = "q"u8 };
+        byte[] bytes = new byte[WireCodec.SizeOf(happened)];
+        WireCodec.Write(happened, bytes);
+        byte[] claim = [.. contact, .. Step(0, [(byte)MessageType.User, .. bytes]), .. Step(2, [50])];
+        ulong token = Script(claim).LastToken;
+        FuzzException.Check(token != 0, "the node claims no item");
+        foreach (ItemState state in Enum.GetValues<ItemState>())
+        {
+            yield return [.. claim, .. ItemStep(new ItemAnswer(token, 1, [(state, default)])), .. Step(2, [60])];
+        }
+    }
+
+    private static byte[] ItemStep(ItemMessage message) => Step(0, [(byte)MessageType.User, .. ItemSamples.Bytes(message)]);
+
+    private static byte[] WholeState()
+    {
+        SerfPushPull clocks = new() { LamportTime = 3, EventTime = 3, QueryTime = 3 };
+        byte[] state = new byte[WireCodec.SizeOf(clocks)];
+        WireCodec.Write(clocks, state);
+        PushPullHeader header = new() { UserStateSize = state.Length };
+        byte[] head = new byte[WireCodec.SizeOf(header)];
+        WireCodec.Write(header, head);
+        return [.. head, .. state];
+    }
 
     // A peer's state with the summary of its event store, and then its events, with times from possible to
     // impossible.
@@ -137,10 +177,7 @@ internal sealed class NodeTarget : FuzzTarget
         using ByteBuffer state = new();
         SerfPushPull clocks = new() { LamportTime = 3, EventTime = 3, QueryTime = 3 };
         state.Advance(WireCodec.Write(clocks, state.GetSpan(WireCodec.SizeOf(clocks))));
-        PushPullHeader header = new() { UserStateSize = state.Length };
-        byte[] head = new byte[WireCodec.SizeOf(header)];
-        WireCodec.Write(header, head);
-        byte[] whole = [.. head, .. state.Written];
+        byte[] whole = WholeState();
         byte[] contact = [.. Step(1, [255, (byte)MessageType.PushPull, .. whole]), .. Step(3, [65])];
 
         HashSums sums = new();
@@ -268,13 +305,10 @@ internal sealed class NodeTarget : FuzzTarget
     private static byte[] Step(byte kind, byte[] content) =>
         [kind, (byte)(content.Length >> 8), (byte)content.Length, .. content];
 
-    private static ulong Play(ReadOnlySpan<byte> script)
-    {
-        if (script.IsEmpty)
-        {
-            return 0;
-        }
+    private static ulong Play(ReadOnlySpan<byte> script) => script.IsEmpty ? 0 : Script(script).Finish();
 
+    private static NodeBed Script(ReadOnlySpan<byte> script)
+    {
         NodeBed bed = new(script[0]);
         script = script[1..];
         for (int count = 0; script.Length >= HeaderSize && count < StepCountMax; count++)
@@ -354,6 +388,6 @@ internal sealed class NodeTarget : FuzzTarget
             script = script[(HeaderSize + size)..];
         }
 
-        return bed.Finish();
+        return bed;
     }
 }

@@ -1,8 +1,11 @@
 using System;
 using System.Collections.Generic;
+using System.Linq;
 using System.Text.Json;
+using Serf.Cluster;
 using Serf.Fuzz.Engine;
 using Serf.Vectors;
+using Serf.Wire;
 
 namespace Serf.Fuzz.Targets;
 
@@ -22,15 +25,25 @@ internal sealed class SerfCodecTarget : FuzzTarget
         [.. ByType, "tags", "filterNode", "filterTag", "ackPayload", "coordinate"];
 
     public override IEnumerable<byte[]> Seeds() =>
-        ByMessage(_messages, "tags", "serf-messages.json", "serf-decode.json");
+        ByMessage(_messages, "tags", "serf-messages.json", "serf-decode.json").Concat(ItemSamples.All());
 
     public override void Run(ReadOnlySpan<byte> input)
     {
-        if (!input.IsEmpty)
+        if (input is [>= (byte)SerfMessageType.ItemQuestion and <= (byte)SerfMessageType.DoneReceipt, ..])
+        {
+            if (Rewrite(input) is { } once)
+            {
+                FuzzException.Check(Rewrite(once)?.SequenceEqual(once) == true, "a message about items reads back as another");
+            }
+        }
+        else if (!input.IsEmpty)
         {
             Fixpoint.Check(_messages[input[0] % _messages.Length], input[1..]);
         }
     }
+
+    private static byte[]? Rewrite(ReadOnlySpan<byte> input) =>
+        ItemMessage.Read((SerfMessageType)input[0], input[1..], out _) is { } message ? ItemSamples.Bytes(message) : null;
 
     /// <summary>
     /// Reads message bodies from two files of vectors and puts the number of the message in front.
