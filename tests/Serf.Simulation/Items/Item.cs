@@ -15,6 +15,9 @@ internal sealed class Item(int number, ItemAgent[] senders, Instant sentAt)
 
     public Instant SentAt { get; } = sentAt;
 
+    /// <summary>Its two senders could not count on each other when they sent it.</summary>
+    public bool WereSendersApart { get; set; }
+
     public int ConfirmedCount { get; set; }
 
     public Instant ConfirmedAt { get; set; }

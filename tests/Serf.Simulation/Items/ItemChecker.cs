@@ -27,6 +27,12 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
     {
         Item item = new(_items.Count, senders, world.Now);
         _items.Add(item);
+        if (senders is [{ Machine.Slot: int first }, { Machine.Slot: int second }])
+        {
+            bool wereApart = links.AreApart(first, second) || world.Options.Loss > ItemOptions.GentleLossMax;
+            world.Schedule(_syncTime, () => item.WereSendersApart = wereApart || links.WereTroubled(first, second, item.SentAt));
+        }
+
         _byHash.Add(EventId.Of(0, Encoding.ASCII.GetBytes(Item.Name), PayloadOf(item)).Hash, item);
         return item;
     }
@@ -135,7 +141,7 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
             }
 
             stored ??= [.. machines.SelectMany(machine => machine.Agent?.StoredEvents() ?? []).Select(one => Find(one.Id))];
-            ItemSight? excuse = doneCount > 0 ? (IsUndisturbed(item) && !WereSendersTroubled(item, item.Senders[0]) ? null : ItemSight.UnrunTwin)
+            ItemSight? excuse = doneCount > 0 ? (IsUndisturbed(item) && !item.WereSendersApart ? null : ItemSight.UnrunTwin)
                 : stored.Contains(item) ? (HadHandler(item) ? null : ItemSight.UnrunWithoutHandler)
                 : item.Senders.All(static sender => sender.Machine.Disk is null) ? ItemSight.UnrunWithoutStore
                 : item.Senders.Any(sender => sender.Machine.Agent is null || sender.PowerLostAt < item.ConfirmedAt + _syncTime)
@@ -155,7 +161,8 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
         return null;
     }
 
-    private static bool IsUndisturbed(Item item) => item.Senders.All(sender => sender.EndedAt > item.ConfirmedAt + _syncTime);
+    private static bool IsUndisturbed(Item item) =>
+        item.Senders.All(sender => sender.Host.HasJoined && sender.EndedAt > item.ConfirmedAt + _syncTime);
 
     private bool WereSendersTroubled(Item item, ItemAgent other) =>
         item.Senders.Any(sender => links.WereTroubled(sender.Machine.Slot, other.Machine.Slot, item.SentAt));
@@ -188,9 +195,16 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
         }
 
         // A sender gives an item out without asking anybody. It must have missed the other claim.
-        return witnesses.TrueForAll(witness => later.Rifts[witness.Machine.Slot] is not null)
+        ItemSight? rift = witnesses.TrueForAll(witness => later.Rifts[witness.Machine.Slot] is not null)
             ? later.Rifts[witnesses[0].Machine.Slot]
-            : later.Item.Senders.Select(sender => earlier.Rifts[sender.Machine.Slot]).FirstOrDefault(static rift => rift is not null)
-                ?? (later.GivenAt < earlier.GivenAt + _claimTime ? earlier.Rifts[later.Agent.Machine.Slot] : null);
+            : RiftToSender(earlier);
+
+        // Both have asked at the same time, and one of them has left out the node that knew of both.
+        return rift ?? (later.GivenAt < earlier.GivenAt + _claimTime
+            ? earlier.Rifts[later.Agent.Machine.Slot] ?? RiftToSender(later)
+            : null);
     }
+
+    private static ItemSight? RiftToSender(ItemTurn turn) =>
+        turn.Item.Senders.Select(sender => turn.Rifts[sender.Machine.Slot]).FirstOrDefault(static rift => rift is not null);
 }
