@@ -27,6 +27,9 @@ public sealed class ItemWorldTests
 
     [Theory]
     [InlineData(3_000_826UL)] // a handler is edited and then removed during its run
+    [InlineData(3_001_084UL)] // a power failure damages the file that has the new times of early events
+    [InlineData(3_001_523UL)] // a silent member returns before it was taken for failed
+    [InlineData(3_001_852UL)] // a node starts, and reaches only a peer that has left
     public void A_world_that_needs_a_rare_rule_keeps_the_promises(ulong seed) => Assert.Null(new SimWorld(seed).Run().Failure);
 
     [Fact]
