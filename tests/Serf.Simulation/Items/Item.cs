@@ -15,8 +15,8 @@ internal sealed class Item(int number, ItemAgent[] senders, Instant sentAt)
 
     public Instant SentAt { get; } = sentAt;
 
-    /// <summary>Its two senders could not count on each other when they sent it.</summary>
-    public bool WereSendersApart { get; set; }
+    /// <summary>Gossip may not have told its two senders of each other.</summary>
+    public bool MayMissTwin { get; set; }
 
     public int ConfirmedCount { get; set; }
 

@@ -29,8 +29,8 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
         _items.Add(item);
         if (senders is [{ Machine.Slot: int first }, { Machine.Slot: int second }])
         {
-            bool wereApart = links.AreApart(first, second) || world.Options.Loss > ItemOptions.GentleLossMax;
-            world.Schedule(_syncTime, () => item.WereSendersApart = wereApart || links.WereTroubled(first, second, item.SentAt));
+            bool isUnsure = links.AreApart(first, second) || world.Options.Loss > 0;
+            world.Schedule(_syncTime, () => item.MayMissTwin = isUnsure || links.WereTroubled(first, second, item.SentAt));
         }
 
         _byHash.Add(EventId.Of(0, Encoding.ASCII.GetBytes(Item.Name), PayloadOf(item)).Hash, item);
@@ -131,7 +131,7 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
     /// <returns>An item that should have run, or null.</returns>
     public string? Unrun(bool counts)
     {
-        HashSet<Item>? stored = null;
+        ILookup<Item, EventId>? stored = null;
         foreach (Item item in _items)
         {
             int doneCount = item.Turns.Count(static turn => turn.IsDone);
@@ -140,8 +140,8 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
                 continue;
             }
 
-            stored ??= [.. machines.SelectMany(machine => machine.Agent?.StoredEvents() ?? []).Select(one => Find(one.Id))];
-            ItemSight? excuse = doneCount > 0 ? (IsUndisturbed(item) && !item.WereSendersApart ? null : ItemSight.UnrunTwin)
+            stored ??= machines.SelectMany(machine => machine.Agent?.StoredEvents() ?? []).Select(one => one.Id).Distinct().ToLookup(Find);
+            ItemSight? excuse = doneCount > 0 ? (stored[item].Count() == 1 && (item.MayMissTwin || !IsUndisturbed(item)) ? ItemSight.UnrunTwin : null)
                 : stored.Contains(item) ? (HadHandler(item) ? null : ItemSight.UnrunWithoutHandler)
                 : item.Senders.All(static sender => sender.Machine.Disk is null) ? ItemSight.UnrunWithoutStore
                 : item.Senders.Any(sender => sender.Machine.Agent is null || sender.PowerLostAt < item.ConfirmedAt + _syncTime)

@@ -49,6 +49,6 @@ public enum ItemSight
     /// <summary>No store has it: its sender had none, and was cut off or has ended.</summary>
     UnrunWithoutStore,
 
-    /// <summary>Only one of two equal items has run: a sender was disturbed before it had heard the other.</summary>
+    /// <summary>Two equal items have stayed one event: a sender did not hear the other, or ended first.</summary>
     UnrunTwin,
 }
