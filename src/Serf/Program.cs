@@ -36,6 +36,7 @@ internal static class Program
         new(
             "monitor", "Print the agent's log and the cluster's events as they come",
             static flags => new MonitorCommand(flags)),
+        new("once", "Run a command on only one node of the cluster", static flags => new OnceCommand(flags)),
         new(
             "query", "Ask the cluster a question and collect the answers",
             static flags => new QueryCommand(flags)),

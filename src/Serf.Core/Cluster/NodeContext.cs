@@ -47,6 +47,9 @@ internal sealed class NodeContext
     /// <summary>Null when the node keeps no snapshot.</summary>
     public SnapshotLog? Snapshot { get; init; }
 
+    /// <summary>Null when the node cannot store votes. Set once, before any part is used.</summary>
+    public VoterRoll? Voters { get; set; }
+
     public LifecycleState State { get; set; }
 
     /// <summary>The node's own tags.</summary>

@@ -163,6 +163,8 @@ public sealed partial class SerfNode : ISwimObserver
                 return true;
             case >= SerfMessageType.ItemQuestion and <= SerfMessageType.DoneReceipt:
                 return _items.Hear((SerfMessageType)message[0], body, now);
+            case SerfMessageType.VoteRequest or SerfMessageType.VoteAnswer:
+                return TryHandleVote((SerfMessageType)message[0], body);
             case SerfMessageType.Relay:
                 return _answers.Forward(body, now);
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query

@@ -108,6 +108,7 @@ public sealed partial class SerfNode
         _queries = new QueryDesk(_node, _queryClock, _members, _openQueries, _queryInbox, _outbox);
         _keys = new KeyOperations(_node, _members, _queries);
         _runs = new RunDesk(_node, _members, _earlyIntents, _lost, _peers);
+        _once = new OnceDesk(_node, _members, _earlyIntents);
         _vote = new NameVote(_node, _members, _queries, _peers, Shutdown);
 
         Dialer dialer = new(_node, _peers, _book, _intents);
@@ -127,7 +128,7 @@ public sealed partial class SerfNode
         [
             _leave, _book, _intents, _search, failedPings, _rejoin, _seeds, _outbox, trim, _gaps, _equal,
             _outlet, longEvents, introductions, _forceLeaves, _tagChanges, _joins, _openQueries, _answers,
-            _runs, _items, .. _stored?.Parts ?? [],
+            _runs, _once, _items, .. _stored?.Parts ?? [],
         ];
         SetClocks(memberClock, snapshot);
     }

@@ -80,6 +80,9 @@ public interface IClientAgent
     /// <param name="sink">The sink of <see cref="FollowRuns"/> or <see cref="ReadHistory"/>.</param>
     void AbandonRecords(object sink);
 
+    /// <inheritdoc cref="SerfNode.BeginOnce"/>
+    string? Once(in OnceOrder order, OnceClient client) => "this agent does not vote";
+
     HandlerList Handlers();
 
     /// <summary>Passes over the events that wait for a handler.</summary>

@@ -69,4 +69,5 @@ public static class RpcCommands
     public static readonly RpcCommand<FollowRunsRequest> Runs = new("runs", RpcAnswerForm.Opening);
     public static readonly RpcCommand<HistoryRequest> History = new("history", RpcAnswerForm.Opening);
     public static readonly RpcCommand<RotateKeysRequest> RotateKeys = new("rotate-keys", RpcAnswerForm.Body);
+    public static readonly RpcCommand<OnceRequest> Once = new("once", RpcAnswerForm.Body);
 }

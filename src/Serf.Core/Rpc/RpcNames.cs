@@ -20,6 +20,11 @@ public static class RpcNames
     public const string Missing = "missing";
     public const string Asked = "asked";
 
+    /// <summary>Outcomes of <c>once</c>.</summary>
+    public const string Won = "won";
+    public const string Taken = "taken";
+    public const string NoMajority = "no-majority";
+
     public const string UnsupportedCommand = "Unsupported command";
     public const string HandshakeRequired = "Handshake required";
     public const string AuthenticationRequired = "Authentication required";

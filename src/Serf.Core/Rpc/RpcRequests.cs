@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 using Serf.Wire;
@@ -173,6 +174,18 @@ public record struct ChangeKeysRequest(ByteString Key) : IRecord
 public record struct RotateKeysRequest(bool IsForced) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => IsForced = fields.Flag(0, "Force"u8, IsForced);
+}
+
+/// <summary>Body of <c>once</c>. The fields are those of <see cref="Cluster.OnceOrder"/>.</summary>
+public record struct OnceRequest(ByteString Key, int VoterCountMin, TimeSpan Keep, TimeSpan Timeout) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Keep = fields.Duration(2, "Keep"u8, Keep);
+        Key = fields.Text(0, "Key"u8, Key);
+        VoterCountMin = fields.Number(1, "Of"u8, VoterCountMin);
+        Timeout = fields.Duration(3, "Timeout"u8, Timeout);
+    }
 }
 
 /// <summary>Body of <c>get-coordinate</c>.</summary>

@@ -72,6 +72,7 @@ public sealed partial class RpcSession
         { RpcCommands.Runs, static (session, request) => session.FollowRuns(request) },
         { RpcCommands.History, static (session, request) => session.ReadHistory(request) },
         { RpcCommands.RotateKeys, static (session, request) => session.RotateKeys(request.IsForced) },
+        { RpcCommands.Once, static (session, request) => session.Once(request) },
     };
 
     private delegate ReadStatus CommandWork(RpcSession session, ReadOnlySpan<byte> body);
@@ -133,6 +134,27 @@ public sealed partial class RpcSession
         ulong sequence = _header.Sequence;
         _agent.RotateKeys(isForced, (error, lines) => Send(
             error, sequence, new RotateKeysReply(lines.ConvertAll(ByteString.FromText))));
+    }
+
+    private void Once(OnceRequest request)
+    {
+        ulong sequence = _header.Sequence;
+        OnceOrder order = new(request.Key, request.VoterCountMin, request.Keep, request.Timeout);
+        if (_agent.Once(order, new OnceClient(() => !_isClosed, End)) is { } error)
+        {
+            Reply(error, new OnceReply("", ""));
+        }
+
+        void End(OnceResult result)
+        {
+            string outcome = result.Outcome switch
+            {
+                OnceOutcome.Won => RpcNames.Won,
+                OnceOutcome.Taken => RpcNames.Taken,
+                _ => RpcNames.NoMajority,
+            };
+            Send(null, sequence, new OnceReply(outcome, result.Detail));
+        }
     }
 
     private void FilterMembers(MembersFilteredRequest request)

@@ -10,8 +10,8 @@ namespace Serf.Rpc;
 /// <summary>
 /// Server side of one RPC connection: handshake, authentication, dispatch, streams
 /// (<c>docs/protocol/rpc.md</c>). The commands of a connection run one after another. Only
-/// <c>publish</c>, <c>rotate-keys</c> and an event that waits for the disk do not hold up later commands.
-/// Stream records may come between the replies.
+/// <c>publish</c>, <c>rotate-keys</c>, <c>once</c> and an event that waits for the disk do not hold up later
+/// commands. Stream records may come between the replies.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "Closed gives all back")]
 public sealed partial class RpcSession : IClientSession

@@ -290,6 +290,8 @@ public enum SerfMessageType : byte
     ItemCall = 206,
     DoneMarks = 207,
     DoneReceipt = 208,
+    VoteRequest = 210,
+    VoteAnswer = 211,
 }
 
 /// <summary>

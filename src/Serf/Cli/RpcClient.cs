@@ -157,6 +157,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     public string Publish(EventRequest request) =>
         Read<PublishReply>(Call(RpcCommands.Publish, request)).Id;
 
+    public OnceReply Once(OnceRequest request) => Read<OnceReply>(Call(RpcCommands.Once, request));
+
     public HandlerList Handlers() => Read<HandlerList>(Call(RpcCommands.Handlers));
 
     /// <returns>The number of events that were passed over.</returns>

@@ -14,6 +14,9 @@ internal static unsafe class Spawn
     // Bytes for an opaque structure of any C library (glibc: 336 and 80). A signal set has 128.
     private const int OpaqueSize = 1024;
     private const int SignalSetSize = 128;
+
+    // The first byte of a signal set without the signals 1 to 3.
+    private const byte AllButFirstThree = 0xf8;
     private static readonly SearchValues<char> _shellCharacters =
         SearchValues.Create("|&;<>()$`\\\"'*?[]#~=%{}\n\t!");
 
@@ -96,8 +99,10 @@ internal static unsafe class Spawn
     /// <param name="words">The program and its arguments.</param>
     /// <param name="environment">As for <see cref="Shell"/>.</param>
     /// <param name="ownGroup">As for <see cref="Shell"/>.</param>
+    /// <param name="keepsIgnored">SIGHUP, SIGINT and SIGQUIT stay ignored if they are, as by nohup.</param>
     public static int Program(
-        ReadOnlySpan<string> words, byte** environment, int input, int output, bool ownGroup, out int process)
+        ReadOnlySpan<string> words, byte** environment, int input, int output, bool ownGroup, out int process,
+        bool keepsIgnored = false)
     {
         process = 0;
         if (words.IsEmpty)
@@ -117,7 +122,8 @@ internal static unsafe class Spawn
 
             arguments[words.Length] = 0;
             byte** list = (byte**)arguments;
-            return Start(list[0], list, environment, input, output, errors: -1, ownGroup, out process);
+            return Start(
+                list[0], list, environment, input, output, errors: -1, ownGroup, out process, keepsIgnored);
         }
         finally
         {
@@ -132,7 +138,7 @@ internal static unsafe class Spawn
     /// <param name="errors">Becomes standard error; -1 to keep that of this process.</param>
     private static int Start(
         byte* program, byte** arguments, byte** environment, int input, int output, int errors, bool ownGroup,
-        out int process)
+        out int process, bool keepsIgnored = false)
     {
         int started = 0;
         ulong* opaque = stackalloc ulong[((2 * OpaqueSize) + SignalSetSize) / sizeof(ulong)];
@@ -147,6 +153,7 @@ internal static unsafe class Spawn
         // sigfillset would leave out two signals of the C library, and a child would start with those
         // ignored.
         new Span<byte>(signals, SignalSetSize).Fill(0xff);
+        signals[0] = keepsIgnored ? AllButFirstThree : signals[0];
         _ = Libc.SpawnAttributesSetSignalDefault(attributes, signals);
         new Span<byte>(signals, SignalSetSize).Clear();
         _ = Libc.SpawnAttributesSetSignalMask(attributes, signals);

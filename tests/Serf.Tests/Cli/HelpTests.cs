@@ -25,7 +25,7 @@ public sealed class HelpTests
         Assert.Equal(
             [
                 "agent", "completion", "decode", "event", "force-leave", "handlers", "history", "info", "join", "keygen", "keys", "leave",
-                "members", "monitor", "query", "reachability", "rtt", "settings", "tags", "top", "version", "wait",
+                "members", "monitor", "once", "query", "reachability", "rtt", "settings", "tags", "top", "version", "wait",
                 "watch",
             ],
             names);
@@ -112,6 +112,7 @@ public sealed class HelpTests
     [InlineData("leave", "shut down")]
     [InlineData("members", "-detailed|-role=|Deprecated|-status=|-tag=|match the whole value")]
     [InlineData("monitor", "recent|-log-level=|does not show itself")]
+    [InlineData("once", "at most|majority|event store|exit code|-every=|-of=")]
     [InlineData("query", "-node=|-tag=|-timeout=|-no-ack|-relay-factor=|-format=")]
     [InlineData("reachability", "-verbose")]
     [InlineData("rtt", "NODE [NODE]|not by addresses|own")]

@@ -197,7 +197,13 @@ internal sealed class IntentBook(
             Node.Snapshot?.Forget(peer.Name);
         }
 
-        return name.Length is > 0 and <= Limits.NameSizeMax && early.Offer(name, kind, time, now);
+        bool isNews = name.Length is > 0 and <= Limits.NameSizeMax && early.Offer(name, kind, time, now);
+        if (isNews && kind == IntentKind.Leave)
+        {
+            Node.Voters?.Book.SetVoter(ByteString.Copy(name), isVoter: false);
+        }
+
+        return isNews;
     }
 
     private void SendJoin(ulong time, Instant now)

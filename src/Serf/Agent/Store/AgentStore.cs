@@ -25,18 +25,21 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     // Records that wait for the disk. One write takes all of them.
     private readonly ByteBuffer _notes = new();
 
-    private AgentStore(StoreFolder folder, EventStore store, CheckpointFolder checkpoints)
+    private AgentStore(StoreFolder folder, EventStore store, CheckpointFolder checkpoints, ILog log)
     {
         _folder = folder;
         Events = store;
         _thread = new Thread(Work) { Name = "events", IsBackground = true };
         Checkpoints = checkpoints;
+        Votes = VoteFile.Open(folder.PathOf("votes"), this, log);
     }
 
     /// <summary>Used by the thread only, once <see cref="Start"/> was called.</summary>
     public EventStore Events { get; }
 
     public CheckpointFolder Checkpoints { get; }
+
+    public VoteBook Votes { get; }
 
     public bool IsDurable => true;
 
@@ -68,7 +71,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
                 log.Write(LogLevel.Err, $"serf: Event store: {file} was deleted, and was written again");
                 store.RestoreHead();
             };
-            return new AgentStore(folder, store, new CheckpointFolder(path, store.End, log));
+            return new AgentStore(folder, store, new CheckpointFolder(path, store.End, log), log);
         }
         catch (SerfException exception)
         {

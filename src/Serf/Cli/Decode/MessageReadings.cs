@@ -200,6 +200,8 @@ internal static class MessageReadings
             SerfMessageType.Relay => ("relay", ReadRelay(body, reading, depth)),
             SerfMessageType.StoreRequest => ("storeRequest", ReadOwn(type, body, reading)),
             SerfMessageType.StorePiece => ("storePiece", ReadOwn(type, body, reading)),
+            SerfMessageType.VoteRequest => ("voteRequest", ReadOwn(type, body, reading)),
+            SerfMessageType.VoteAnswer => ("voteAnswer", ReadOwn(type, body, reading)),
             SerfMessageType.RunsRequest => ("runsRequest", ReadOwn(type, body, reading)),
             SerfMessageType.RunsAnswer => ("runsAnswer", ReadOwn(type, body, reading)),
             >= SerfMessageType.ItemQuestion and <= SerfMessageType.DoneReceipt =>
@@ -340,6 +342,8 @@ internal static class MessageReadings
                 new("Size", (long)piece.RawSize),
                 new("PackedSize", (long)piece.Packed.Length),
             ],
+            SerfMessageType.VoteRequest => VoteReadings.Request(body),
+            SerfMessageType.VoteAnswer => VoteReadings.Answer(body),
             SerfMessageType.RunsRequest when RunsRequest.TryRead(body, out RunsRequest request) =>
             [
                 new("Token", request.Token),

@@ -157,6 +157,18 @@ public sealed class MessageReadingTests
         {"message":"runsAnswer","fields":{"Token":5,"Node":"n1","State":"ended","KeepsEvents":true,"Results":[
         {"Command":"run","Attempt":1,"Failure":"","Milliseconds":5,"EndedAt":7,"Over":true,"Output":"6f6b"}]}}
         """)]
+    [InlineData(
+        "d2" + "016b" + "0207020709026e31" + "3c" + "026e32",
+        """
+        {"message":"voteRequest","fields":{"Key":"k","PromisedRound":2,"PromisedCall":7,"AcceptedRound":2,
+        "AcceptedCall":7,"WinnerCall":9,"Winner":"n1","KeepSeconds":60,"Node":"n2"}}
+        """)]
+    [InlineData(
+        "d3" + "07" + "020700000000" + "05" + "026e33",
+        """
+        {"message":"voteAnswer","fields":{"Call":7,"PromisedRound":2,"PromisedCall":7,"AcceptedRound":0,
+        "AcceptedCall":0,"WinnerCall":0,"Winner":"","Voters":5,"Node":"n3"}}
+        """)]
     public void Messages_of_this_program_alone_are_read(string hex, string expected)
     {
         string wanted = expected.Replace("\n", "", StringComparison.Ordinal);
