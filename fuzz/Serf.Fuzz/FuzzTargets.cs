@@ -36,6 +36,7 @@ internal static class FuzzTargets
         ("snapshot", new SnapshotTarget()),
         ("file", new JsonFileTarget()),
         ("store", new StoreTarget()),
+        ("votes", new VoteTarget()),
     ];
 
     public static FuzzTarget Find(string name) => All.Single(entry => entry.Name == name).Target;

@@ -12,6 +12,7 @@ internal static class Program
     private const string Usage =
         "usage: serf-sim -seed N [-log]\n"
         + "       serf-sim -seeds A..B [-jobs N] [-trace]\n"
+        + "       serf-sim -once A..B\n"
         + "       serf-sim -nodes N [-converged] [-seed N] [-loss P] [-killed] [-deaths N] [-work MICROSECONDS]\n"
         + "                        [-profile lan|wan|local] [-svg FILE]\n"
         + "       serf-sim -failures NODES [-seeds COUNT] [-jobs N] [-only killed,silent,...] [-suspicion N] [-log SEED]\n";
@@ -19,7 +20,9 @@ internal static class Program
     private static int Main(string[] arguments)
     {
         CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
-        return Array.IndexOf(arguments, "-failures") >= 0 ? FailureCommand.Run(arguments) ?? Misused()
+        return arguments is ["-once", string range] && TryParseRange(range, out (ulong First, ulong Last) seeds)
+                ? Once.OnceWorld.RunMany(seeds.First, seeds.Last)
+            : Array.IndexOf(arguments, "-failures") >= 0 ? FailureCommand.Run(arguments) ?? Misused()
             : Array.IndexOf(arguments, "-nodes") < 0 ? RunSeeds(arguments)
             : ScaleCommand.Run(arguments) ?? Misused();
     }
