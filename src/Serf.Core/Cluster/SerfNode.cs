@@ -82,7 +82,6 @@ public sealed partial class SerfNode
         LongEvents longEvents = new(_node, _peers, _members);
         _outbox = new Outbox(_node, _members, longEvents);
         _outlet = new EventOutlet(_node, memberClock);
-
         RecentNews news = new(_node);
         _book = new MemberBook(_node, _members, _earlyIntents, _lost, news, _outlet, _outbox);
         _intents = new IntentBook(_node, memberClock, _members, _earlyIntents, _lost, news, _book, _outbox);
@@ -122,7 +121,6 @@ public sealed partial class SerfNode
         _tagChanges = new WaitingCalls(_node, "timeout waiting for update broadcast");
         _tags = new OwnTags(_node, _tagChanges);
         _coordinates = options.DisableCoordinates ? null : new CoordinateBook(_node, _members);
-
         _book.Followers = (introductions, _openQueries);
         _parts =
         [
