@@ -62,6 +62,9 @@ public sealed class VoteBook
     /// <summary>Why the last vote was not stored; null if it was.</summary>
     public string? Fault { get; private set; }
 
+    /// <summary>The last write has failed, so the file lacks something.</summary>
+    public bool IsUnsaved { get; private set; }
+
     private long Now => _wallTime() / 1000;
 
     public Vote Find(ByteString key) =>
@@ -105,6 +108,9 @@ public sealed class VoteBook
         _waiting.Add(() => stored(vote));
         Flush();
     }
+
+    /// <summary>Writes the file again if the last write has failed.</summary>
+    public void Retry() => Flush(retries: true);
 
     private static void WriteRecord(byte kind, ReadOnlySpan<byte> body, ByteBuffer output)
     {
@@ -164,7 +170,7 @@ public sealed class VoteBook
     }
 
     // One write is in progress at a time. The next one takes all that has come meanwhile.
-    private void Flush()
+    private void Flush(bool retries = false)
     {
         if (_isWriting)
         {
@@ -173,7 +179,7 @@ public sealed class VoteBook
 
         List<Action> waiting = _waiting;
         _waiting = [];
-        if (_unwritten.Count == 0 && (Fault is null || waiting.Count == 0))
+        if (_unwritten.Count == 0 && !(IsUnsaved && (retries || waiting.Count > 0)))
         {
             waiting.ForEach(static answer => answer());
             return;
@@ -186,7 +192,7 @@ public sealed class VoteBook
         _isWriting = true;
         _write(bytes, replaces, fault =>
         {
-            (_isWriting, Fault) = (false, fault);
+            (_isWriting, Fault, IsUnsaved) = (false, fault, fault is not null);
             _room = fault is null ? _room : 0;
             (fault is null ? waiting : []).ForEach(static answer => answer());
             Flush();

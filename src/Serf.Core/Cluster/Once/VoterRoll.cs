@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
@@ -10,7 +11,12 @@ namespace Serf.Cluster;
 internal sealed class VoterRoll(NodeContext node, VoteBook book, IMemberView members, RecentIntents early)
     : NodePart(node)
 {
+    private static readonly TimeSpan _retryPause = TimeSpan.FromSeconds(5);
+
     private Instant _startedAt = Instant.Never;
+    private Instant _retryAt;
+
+    public override Instant Deadline => book.IsUnsaved ? Instant.Min(DueAt, _retryAt) : DueAt;
 
     public VoteBook Book => book;
 
@@ -43,10 +49,14 @@ internal sealed class VoterRoll(NodeContext node, VoteBook book, IMemberView mem
         return names;
     }
 
-    /// <summary>Forgets voters that are long gone. Only the larger side of a cut may do that.</summary>
+    /// <summary>
+    /// Repeats a write that has failed, and forgets voters that are long gone. Only the larger side of a cut
+    /// may forget.
+    /// </summary>
     public override void Advance(Instant now)
     {
-        DueAt = Instant.Never;
+        (DueAt, _retryAt) = (Instant.Never, now + _retryPause);
+        book.Retry();
         if (now - _startedAt <= Node.Options.ReconnectTimeout)
         {
             return;

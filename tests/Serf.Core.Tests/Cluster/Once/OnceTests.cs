@@ -68,6 +68,20 @@ public sealed class OnceTests
         Assert.Equal(OnceOutcome.Won, Call(machines[0], "key").Outcome);
     }
 
+    [Fact]
+    public void A_voter_that_has_joined_while_the_disk_was_full_is_stored_when_there_is_room()
+    {
+        OnceMachine first = Form(2)[0];
+        first.DiskFault = "no space left on device";
+        _ = Form(1);
+        first.DiskFault = null;
+        _network.Run(10);
+        first.Kill();
+        first.Start();
+
+        Assert.Equal(2, first.Process!.Votes!.Voters.Count);
+    }
+
     [Theory]
     [InlineData(OnceMachineKind.WithoutStore)]
     [InlineData(OnceMachineKind.EarlierRelease)]
