@@ -153,6 +153,7 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
             Note($"gets {_items.Checker.Find(happened.Id)} as {happened.Id} at {happened.Position}");
         }
 
+        _items.NoteWork();
         _handlers?.Take(happened, isMerging);
     }
 

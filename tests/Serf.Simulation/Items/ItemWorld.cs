@@ -33,6 +33,7 @@ internal sealed class ItemWorld
 
     // In a gentle world the next node ends after this.
     private Instant _steadyAt;
+    private Instant _busyAt;
 
     public ItemWorld(SimWorld world, ItemOptions options)
     {
@@ -54,12 +55,15 @@ internal sealed class ItemWorld
     public ItemChecker Checker { get; }
 
     /// <summary>No message of the work queue may be sent.</summary>
-    public bool IsAtRest { get; private set; }
+    public bool IsAtRest => !_world.Chaos.IsOn && _busyAt + _restTime <= _world.Now;
 
     private IEnumerable<ItemAgent> Agents => _machines.Select(machine => machine.Agent).OfType<ItemAgent>();
 
     /// <summary>The nodes that have ever had a done mark of an item.</summary>
     public List<ItemMachine> Knowers(Item item) => _knowers.GetValueOrDefault(item) ?? (_knowers[item] = []);
+
+    /// <summary>The cluster is not at rest. A node may fetch a missed item long after all others have finished.</summary>
+    public void NoteWork() => _busyAt = _world.Now;
 
     public void NoteKnower(Item item, ItemMachine machine) => Knowers(item).Add(machine);
 
@@ -105,12 +109,12 @@ internal sealed class ItemWorld
         }
 
         Instant end = _world.Now + _calmMax;
-        for (Instant busyAt = _world.Now; _world.Now < busyAt + _restTime;)
+        for (NoteWork(); _world.Now < _busyAt + (_restTime * 2);)
         {
             _world.RunUntil(_world.Now + _second);
             if (Unfinished() is { } work)
             {
-                busyAt = _world.Now;
+                NoteWork();
                 if (end < _world.Now)
                 {
                     return work;
@@ -118,8 +122,6 @@ internal sealed class ItemWorld
             }
         }
 
-        IsAtRest = true;
-        _world.RunUntil(_world.Now + _restTime);
         return Checker.Unrun(counts: true);
     }
 
