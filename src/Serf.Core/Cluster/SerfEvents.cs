@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
+using Serf.Wire;
 
 namespace Serf.Cluster;
 
@@ -53,14 +54,31 @@ public sealed class MemberEvent(SerfEventKind kind, IReadOnlyList<MemberInfo> me
 
 /// <summary>A custom event.</summary>
 /// <param name="lamportTime">The time of the event clock.</param>
+/// <param name="wireName">See <see cref="WireName"/>.</param>
 /// <param name="payload">Null for none.</param>
 /// <param name="coalesce">The event may be merged with others of its name.</param>
-public sealed class UserEvent(ulong lamportTime, ByteString name, byte[]? payload, bool coalesce)
+public sealed class UserEvent(ulong lamportTime, ByteString wireName, byte[]? payload, bool coalesce)
     : SerfEvent(SerfEventKind.User)
 {
+    private bool _isSelected;
+
     public ulong LamportTime { get; } = lamportTime;
 
-    public ByteString Name { get; } = name;
+    /// <summary>
+    /// The name as it travels, is stored and is merged by: with the target, if there is one.
+    /// </summary>
+    public ByteString WireName { get; } = wireName;
+
+    /// <summary>The name for handlers and clients.</summary>
+    public ByteString Name { get; } = EventTarget.NameIn(wireName);
+
+    /// <summary>The nodes whose handlers run for the event; null for all.</summary>
+    public EventTarget? Target => Name.Length == WireName.Length ? null : field ??= EventTarget.In(WireName);
+
+    /// <summary>
+    /// Handlers and streams of this node get the event. With a target that needs <see cref="CheckTarget"/>.
+    /// </summary>
+    public bool IsForThisNode => Name.Length == WireName.Length || _isSelected;
 
     public byte[]? Payload { get; } = payload;
 
@@ -94,7 +112,10 @@ public sealed class UserEvent(ulong lamportTime, ByteString name, byte[]? payloa
     public long SentAt => Origin.SentAt != 0 ? Origin.SentAt : AcceptedAt;
 
     /// <summary>The same on every node.</summary>
-    public EventId Id => EventId.Of(LamportTime, Name.Span, Payload);
+    public EventId Id => EventId.Of(LamportTime, WireName.Span, Payload);
+
+    /// <summary>Compares the target with this node, before other threads get the event.</summary>
+    public void CheckTarget(ByteString node, Tags tags) => _isSelected = Target?.Selects(node, tags) == true;
 
     public override string ToString() => "user-event: " + Name;
 }

@@ -393,6 +393,12 @@ public sealed partial class SerfNode
         Instant now) =>
         _runs.Watch(id, follows, retry, outputSizeMax, limit, sink, now);
 
+    /// <summary>A member waits for the results of some event, and wants <see cref="NoteRuns"/>.</summary>
+    public bool AreRunsAwaited => _runs.Answers.IsAwaited;
+
+    /// <summary>The handlers have got an event, or one of them has ended.</summary>
+    public void NoteRuns(EventId id, Instant now) => _runs.Answers.NoteNews(id, now);
+
     public void AbandonRunWatch(IRunSink sink) => _runs.Abandon(sink);
 
     /// <summary>Answers a query, at most once.</summary>

@@ -134,6 +134,19 @@ public static partial class Limits
     /// <summary>Events whose handlers are followed at the same time.</summary>
     public const int RunWatchCountMax = 256;
 
+    /// <summary>
+    /// Nodes that are asked for results at one moment. Their answers fit into a small receive buffer.
+    /// </summary>
+    public const int RunBurstCountMax = 64;
+
+    /// <summary>
+    /// Output of a run while a larger cluster is waited for: the answer fits into a packet.
+    /// </summary>
+    public const int RunBurstOutputSizeMax = 512;
+
+    /// <summary>Tag filters of one event. Every node compiles them for each such event.</summary>
+    public const int TargetTagCountMax = 8;
+
     /// <summary>Events and changes of members that the history holds in memory.</summary>
     public const int HistoryCountMax = 1000;
 

@@ -66,6 +66,7 @@ public static class RpcCommands
 
     /// <summary>Sends an event. The answer has its ID.</summary>
     public static readonly RpcCommand<EventRequest> Publish = new("publish", RpcAnswerForm.Body);
+    public static readonly RpcCommand<PublishToRequest> PublishTo = new("publish-to", RpcAnswerForm.Body);
     public static readonly RpcCommand<FollowRunsRequest> Runs = new("runs", RpcAnswerForm.Opening);
     public static readonly RpcCommand<HistoryRequest> History = new("history", RpcAnswerForm.Opening);
     public static readonly RpcCommand<RotateKeysRequest> RotateKeys = new("rotate-keys", RpcAnswerForm.Body);

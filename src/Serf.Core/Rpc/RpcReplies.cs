@@ -356,7 +356,8 @@ internal struct StreamRecord(SerfEvent happened, ulong id) : IRecord
 /// </summary>
 /// <param name="State">Empty at the end.</param>
 public record struct RunsRecord(
-    ByteString Node, string State, bool KeepsEvents, IReadOnlyList<ResultRecord> Results) : IRecord
+    ByteString Node, string State, bool KeepsEvents, IReadOnlyList<ResultRecord> Results, string Nearest = "")
+    : IRecord
 {
     private static readonly (RunState State, string Name)[] _states =
     [
@@ -371,7 +372,8 @@ public record struct RunsRecord(
             node,
             NameOf(report.State),
             report.KeepsEvents,
-            new List<HandlerResult>(report.Results).ConvertAll(static result => new ResultRecord(result)))
+            new List<HandlerResult>(report.Results).ConvertAll(static result => new ResultRecord(result)),
+            report.Nearest)
     {
     }
 
@@ -387,12 +389,17 @@ public record struct RunsRecord(
             : new EventReport(
                 Array.Find(_states, entry => entry.Name == name).State,
                 new List<ResultRecord>(Results).ConvertAll(static record => record.Result),
-                KeepsEvents);
+                KeepsEvents) { Nearest = Nearest ?? "" };
     }
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         KeepsEvents = fields.Flag(2, "KeepsEvents"u8, KeepsEvents);
+        if (fields.Includes(Nearest is { Length: > 0 }))
+        {
+            Nearest = fields.Text(4, "Nearest"u8, Nearest ?? "");
+        }
+
         Node = fields.Text(0, "Node"u8, Node);
         Results = fields.Records(3, "Results"u8, Results);
         State = fields.Text(1, "State"u8, State);
@@ -443,6 +450,8 @@ public record struct HistoryRecord(HistoryEntry Entry) : IRecord
             Name = fields.Text(2, "Name"u8, entry.Name),
             Payload = fields.Bytes(4, "Payload"u8, entry.Payload),
             Sender = fields.Number(5, "Sender"u8, entry.Sender),
+            Target =
+                fields.Includes(entry.Target.Length > 0) ? fields.Text(10, "Target"u8, entry.Target) : "",
         };
     }
 

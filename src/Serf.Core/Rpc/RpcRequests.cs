@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Wire;
 
@@ -35,6 +36,9 @@ public record struct AuthRequest(ByteString Token) : IRecord
 public record struct EventRequest(
     ByteString Name, byte[]? Payload, bool Coalesce, uint Lifetime = 0) : IRecord
 {
+    /// <summary>The nodes that the event is for; null for all. See <see cref="PublishToRequest"/>.</summary>
+    public EventTarget? Target { get; init; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Coalesce = fields.Flag(2, "Coalesce"u8, Coalesce);
@@ -43,6 +47,32 @@ public record struct EventRequest(
             Lifetime = fields.Number(3, "Lifetime"u8, Lifetime);
         }
 
+        Name = fields.Text(0, "Name"u8, Name);
+        Payload = fields.Bytes(1, "Payload"u8, Payload);
+    }
+}
+
+/// <summary>
+/// Body of <c>publish-to</c>. It is a command of its own, because an agent that ignored the filters would run
+/// the event everywhere.
+/// </summary>
+public record struct PublishToRequest(
+    ByteString Name, byte[]? Payload, bool Coalesce, uint Lifetime, IReadOnlyList<ByteString> FilterNodes,
+    Tags FilterTags) : IRecord
+{
+    public static int EntryCountMax => Limits.RpcListCountMax;
+
+    public readonly EventRequest Event => new(Name, Payload, Coalesce, Lifetime)
+    {
+        Target = new EventTarget(FilterNodes ?? [], FilterTags ?? Tags.Empty),
+    };
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Coalesce = fields.Flag(2, "Coalesce"u8, Coalesce);
+        FilterNodes = fields.Texts(4, "FilterNodes"u8, FilterNodes);
+        FilterTags = fields.Tags(5, "FilterTags"u8, FilterTags);
+        Lifetime = fields.Number(3, "Lifetime"u8, Lifetime);
         Name = fields.Text(0, "Name"u8, Name);
         Payload = fields.Bytes(1, "Payload"u8, Payload);
     }

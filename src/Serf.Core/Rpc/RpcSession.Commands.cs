@@ -69,6 +69,7 @@ public sealed partial class RpcSession
                 request.Command)
         },
         { RpcCommands.Publish, static (session, request) => session.Publish(request) },
+        { RpcCommands.PublishTo, static (session, request) => session.Publish(request.Event) },
         { RpcCommands.Runs, static (session, request) => session.FollowRuns(request) },
         { RpcCommands.History, static (session, request) => session.ReadHistory(request) },
         { RpcCommands.RotateKeys, static (session, request) => session.RotateKeys(request.IsForced) },

@@ -49,16 +49,34 @@ internal sealed partial class SerfAgent
     {
         NoteEntry(done);
         _http?.Feeds.Take(done);
+        _node.NoteRuns(done.Id, MonotonicClock.Now);
     }
 
     void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member) => _http?.Feeds.Take(kind, member);
 
-    void IClientAgent.Publish(EventRequest request, Action<EventId, EventRefusal?> sent) =>
+    void IClientAgent.Publish(EventRequest request, Action<EventId, EventRefusal?> sent)
+    {
+        if (request.Target is { } target)
+        {
+            EventRefusal? unfit = _joins.Obstacle is { } obstacle
+                ? new EventRefusal(EventRefusalKind.Overload, RpcNames.NotJoined + obstacle)
+                : EventRefusal.Invalid(
+                    target.Check([.. _node.Members(), .. _node.FailedBefore(MonotonicClock.Now)]));
+            if (unfit is not null)
+            {
+                sent(default, unfit);
+                return;
+            }
+
+            request.Name = target.AddTo(request.Name);
+        }
+
         Send(request, (time, refusal) =>
         {
             NoteRefusal(refusal);
             sent(EventId.Of(time, request.Name.Span, request.Payload), refusal);
         });
+    }
 
     string? IClientAgent.FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IRunSink sink)
     {
@@ -112,10 +130,11 @@ internal sealed partial class SerfAgent
                     _ =>
                     {
                         _runs.Ended(invocation, result);
+                        _node.NoteRuns(run.Id, MonotonicClock.Now);
                         NoteEntry(run);
                         _http?.Feeds.Take(run);
                     },
-                    isPatient: !_history.IsFollowed && _http is null);
+                    isPatient: !_history.IsFollowed && _http is null && !_runs.IsAsked);
                 if (invocation.IsStored)
                 {
                     // On this thread, because runs also end after the node's. The store comes last: RunBook
@@ -130,6 +149,13 @@ internal sealed partial class SerfAgent
     private HandlerInvocation InvocationOf(SerfEvent happened) =>
         new(happened, _node.Name, _node.LocalMember.Tags);
 
+    // The node has checked the targets of live events only.
+    private HandlerInvocation StoredInvocationOf(UserEvent happened)
+    {
+        happened.CheckTarget(_node.Name, _node.Tags);
+        return InvocationOf(happened);
+    }
+
     private void NoteEvent(UserEvent happened)
     {
         _eventCount++;
@@ -141,6 +167,10 @@ internal sealed partial class SerfAgent
         }
 
         _http?.Feeds.Take(happened, position);
+        if (_node.AreRunsAwaited)
+        {
+            _node.NoteRuns(happened.Id, MonotonicClock.Now);
+        }
     }
 
     private void NoteEntry(HistoryEntry entry)

@@ -116,7 +116,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _address = new AgentAddress(
             network, _effects, _node, log, keys.Exist, address => _joins.ChangeAddress(address));
         _handlers = new HandlerRunner(this);
-        _runs = new RunBook(_handlers, _past, InvocationOf, work => _loop.Post(_ => work()));
+        _runs = new RunBook(_handlers, _past, StoredInvocationOf, work => _loop.Post(_ => work()));
         _history = new HistoryBook(_past);
         _loop.Add(_history);
         if (_store is not null)
@@ -381,16 +381,8 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
 
     void IHandlerObserver.ReadStored(StoredQueue queue, ulong position) =>
         _store!.Read(position, (events, next, lostCount) =>
-        {
-            Tags tags = _node.Tags;
-            List<HandlerInvocation> invocations = new(events.Count);
-            foreach (UserEvent happened in events)
-            {
-                invocations.Add(new HandlerInvocation(happened, _node.Name, tags));
-            }
-
-            _handlers.Fill(queue, invocations, next, lostCount);
-        });
+            _handlers.Fill(
+                queue, new List<UserEvent>(events).ConvertAll(StoredInvocationOf), next, lostCount));
 
     void IHandlerObserver.RunOnDisk(Action work) => _store!.Run(work);
 

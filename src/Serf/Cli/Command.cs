@@ -41,10 +41,14 @@ internal abstract class Command(FlagSet flags)
     /// <see cref="RpcClientException"/> that the command does not catch.</summary>
     protected string Failure { get; set; } = "";
 
+    /// <summary>The command line after the name of the command.</summary>
+    protected string[] Words { get; private set; } = [];
+
     /// <summary>A command that reads the arguments in another way replaces this method.</summary>
     /// <returns>The exit status.</returns>
     public virtual int Run(ReadOnlySpan<string> arguments, CliContext context)
     {
+        Words = [.. arguments];
         try
         {
             return Flags.Parse(arguments) is { } error ? throw Misuse(error) : Run(context);

@@ -7,6 +7,12 @@ namespace Serf.Cli;
 /// </summary>
 internal readonly record struct Expectation(int Number, bool IsShare)
 {
+    /// <summary>All nodes must succeed.</summary>
+    public static Expectation All => new(100, IsShare: true);
+
+    /// <summary>Members that are down from the start do not count.</summary>
+    public bool IsOfLiving { get; init; }
+
     /// <returns>Null if the flag is not given.</returns>
     /// <exception cref="CommandException">The value is neither a number nor a percentage.</exception>
     public static Expectation? Parse(Flag<string> flag)
@@ -17,11 +23,16 @@ internal readonly record struct Expectation(int Number, bool IsShare)
         }
 
         string text = flag.Value;
+        if (text == "alive")
+        {
+            return All with { IsOfLiving = true };
+        }
+
         bool isShare = text.EndsWith('%');
         return int.TryParse(isShare ? text[..^1] : text, NumberStyles.None, null, out int number)
             && (!isShare || number <= 100)
             ? new Expectation(number, isShare)
-            : throw new CommandException($"Invalid value for -expect: '{text}'. Examples: 5, 90%");
+            : throw new CommandException($"Invalid value for -expect: '{text}'. Examples: 5, 90%, alive");
     }
 
     /// <param name="counted">The nodes that should have succeeded; null if that is not known.</param>

@@ -154,8 +154,14 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     }
 
     /// <returns>The ID of the event.</returns>
-    public string Publish(EventRequest request) =>
-        Read<PublishReply>(Call(RpcCommands.Publish, request)).Id;
+    public string Publish(EventRequest request)
+    {
+        (ByteString name, byte[]? payload, bool coalesce, uint lifetime) = request;
+        RpcAnswer answer = request.Target is { } target
+            ? Call(RpcCommands.PublishTo, new(name, payload, coalesce, lifetime, target.Nodes, target.Tags))
+            : Call(RpcCommands.Publish, request);
+        return Read<PublishReply>(answer).Id;
+    }
 
     public OnceReply Once(OnceRequest request) => Read<OnceReply>(Call(RpcCommands.Once, request));
 

@@ -20,7 +20,16 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
 
     private readonly SortedDictionary<string, EventReport> _reports = new(StringComparer.Ordinal);
     private readonly HashSet<string> _printed = [];
+
+    // Nodes that were down before they had got the event.
+    private readonly HashSet<string> _absent = [];
     private bool _isItem;
+
+    /// <summary>The name of the event; null if it is not known.</summary>
+    public string? Name { get; init; }
+
+    /// <summary>Nodes that should answer, for the line of progress.</summary>
+    public List<string> Expected { get; init; } = [];
 
     /// <summary>Reads records until the end.</summary>
     /// <returns>The exit status.</returns>
@@ -29,6 +38,20 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         context.Output.Write(isJson ? "" : $"Event {id}\n");
         bool isOver = client.Follow<RunsRecord>(Take);
         return Total(expectation, isInterrupted: !isOver);
+    }
+
+    /// <summary>Reads records until the end, and prints no total.</summary>
+    public BatchResult FollowBatch(RpcClient client)
+    {
+        context.Output.Write(isJson ? "" : $"Event {id}\n");
+        bool isOver = client.Follow<RunsRecord>(Take);
+        PrintRest();
+        context.Output.Write(isJson ? "" : _erase);
+        return new BatchResult(
+            Count(static report => report.IsSuccess),
+            Nodes(static report => report.IsCounted && !report.IsSuccess),
+            IsInterrupted: !isOver,
+            NoHandler());
     }
 
     /// <summary>A line for each run of a handler, or one for a node without any.</summary>
@@ -81,6 +104,11 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         }
 
         string node = record.Node.ToString();
+        if (report.State == RunState.Down && !_reports.ContainsKey(node))
+        {
+            _absent.Add(node);
+        }
+
         _reports[node] = report;
         if (report.IsFinal)
         {
@@ -117,27 +145,57 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         {
             int ended = Count(static report => report.State == RunState.Ended);
             int failed = ended - Count(static report => report.IsSuccess);
-            int counted = Count(static report => report.IsCounted);
-            context.Output.Write($"{_erase}{ended} of {counted} nodes done, {failed} failed");
+            List<string> silent = Expected.FindAll(node => !_reports.ContainsKey(node));
+            int counted = Count(static report => report.IsCounted) + silent.Count;
+            List<string> missing =
+                [.. Nodes(static report => report.IsCounted && !report.IsFinal), .. silent];
+            string names =
+                missing.Count == 0 ? "" : VisibleText.Of($"; waiting for {NameList.Of(missing, 3)}");
+            context.Output.Write($"{_erase}{ended} of {counted} nodes done, {failed} failed{names}");
         }
     }
 
     private int Count(Predicate<EventReport> isCounted) =>
         new List<EventReport>(_reports.Values).FindAll(isCounted).Count;
 
-    private int Total(Expectation expectation, bool isInterrupted)
+    private List<string> Nodes(Predicate<EventReport> isWanted) =>
+        new List<string>(_reports.Keys).FindAll(node => isWanted(_reports[node]));
+
+    private void PrintRest()
     {
         foreach ((string node, EventReport report) in _reports)
         {
             Print(node, report);
         }
+    }
 
+    /// <returns>Null, or the error if every living node has answered that it has no handler.</returns>
+    private string? NoHandler()
+    {
+        List<EventReport> living = new List<EventReport>(_reports.Values).FindAll(
+            static report => report.State != RunState.Down);
+        if (living.Count == 0 || living.Exists(static report => report.State != RunState.NoHandler))
+        {
+            return null;
+        }
+
+        List<string> names = living.ConvertAll(static report => report.Nearest);
+        names.RemoveAll(static name => name.Length == 0);
+        string? nearest = Name is null ? null : NearestName.Of(Name, names);
+        string meant = nearest is null ? "" : $"; did you mean '{nearest}'?";
+        return VisibleText.Of(
+            $"no node has a handler for {(Name is null ? "this event" : $"'{Name}'")}{meant}");
+    }
+
+    private int Total(Expectation expectation, bool isInterrupted)
+    {
+        PrintRest();
         int succeeded = Count(static report => report.IsSuccess);
-        int counted = Count(static report => report.IsCounted);
+        int counted = Count(static report => report.IsCounted) - (expectation.IsOfLiving ? _absent.Count : 0);
         string? shortfall = expectation.Check(succeeded, counted, "succeeded");
         context.Output.Write(isJson ? "" : $"{_erase}{succeeded} of {counted} nodes succeeded\n");
 
-        if (shortfall is not null && expectation != new Expectation(100, IsShare: true))
+        if (shortfall is not null && expectation != Expectation.All)
         {
             context.Error.Write($"Error: {shortfall}\n");
         }
@@ -148,6 +206,12 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
             context.Error.Write(isQueued
                 ? "Error: the item still waits for a free node\n"
                 : "Error: no living node has a result of the item; see 'serf history'\n");
+            return 1;
+        }
+
+        if (!isInterrupted && expectation.Number > 0 && NoHandler() is { } error)
+        {
+            context.Error.Write($"Error: {error}\n");
             return 1;
         }
 

@@ -65,6 +65,35 @@ public sealed class RunDeskTests
         Assert.Equal("n0=Ended n1=Ended new=Ended", sink.ToString());
     }
 
+    [Fact]
+    public void The_end_of_a_run_is_reported_without_a_further_question()
+    {
+        ClusterWorld world = ClusterWorld.Joined(2, seed: 1, _ours);
+        Book slow = new() { State = RunState.Waiting };
+        world.Hosts[1].Runs = slow;
+        Sink sink = Watch(world, world.Hosts[0]);
+
+        // The next question is due after 3.5 s.
+        world.Run(2.6);
+        slow.State = RunState.Ended;
+        world.Hosts[1].Serf.NoteRuns(new EventId(1, 2), world.Now);
+        world.Run(0.4);
+
+        Assert.Equal("n0=Ended n1=Ended", sink.ToString());
+    }
+
+    [Fact]
+    public void Only_the_nodes_of_a_target_are_asked()
+    {
+        ClusterWorld world = ClusterWorld.Joined(3, seed: 1, _ours);
+        Book other = new();
+        world.Hosts[0].Runs = new Book { Target = new EventTarget([ByteString.FromText("n2")], Serf.Wire.Tags.Empty) };
+        world.Hosts[1].Runs = other;
+
+        Assert.Equal("n2=Ended", Ask(world, world.Hosts[0]));
+        Assert.Equal(0, other.AskedCount);
+    }
+
     private static void Restart(ClusterWorld world, int index)
     {
         SerfHost old = world.Hosts[index];
@@ -90,8 +119,17 @@ public sealed class RunDeskTests
 
     private sealed class Book : IRunBook
     {
-        public void Find(EventId id, ulong retry, Action<EventReport> found) =>
-            found(new EventReport(RunState.Ended, []));
+        public RunState State { get; set; } = RunState.Ended;
+
+        public EventTarget? Target { get; init; }
+
+        public int AskedCount { get; private set; }
+
+        public void Find(EventId id, ulong retry, Action<EventReport> found)
+        {
+            AskedCount++;
+            found(new EventReport(State, []) { Target = Target });
+        }
     }
 
     private sealed class Sink : IRunSink

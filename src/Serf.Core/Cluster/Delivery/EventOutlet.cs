@@ -55,6 +55,7 @@ internal sealed class EventOutlet : NodePart
 
     public void Emit(UserEvent happened, Instant now)
     {
+        happened.CheckTarget(Node.Name, Node.Tags);
         Node.Metrics.Add(Metric.UserEvents, 1);
         Node.Metrics.Add(Metric.UserEventsByName, happened.Name.Span, 1);
         Node.Snapshot?.RecordUserEvent(happened.LamportTime, now);

@@ -76,7 +76,7 @@ internal sealed class EarlyEvents(NodeContext node, EventHistory history, Outbox
         while (_held.TryDequeue(out UserEvent? early))
         {
             UserEvent sent = isBehind
-                ? new UserEvent(history.Clock.Take(), early.Name, early.Payload, early.Coalesce)
+                ? new UserEvent(history.Clock.Take(), early.WireName, early.Payload, early.Coalesce)
                 : early;
 
             // The buffer gets the event under its new time, so that its echo is not delivered here again.

@@ -56,5 +56,5 @@ internal sealed class EventHistory(EventBuffer buffer)
         clusterTime - (replays ? ulong.Min(clusterTime, Limits.PeerEventTimeCount) : 0);
 
     public EventVerdict Offer(UserEvent happened) =>
-        Buffer.Offer(happened.LamportTime, happened.Name.Span, happened.Payload, Clock.Time, out _);
+        Buffer.Offer(happened.LamportTime, happened.WireName.Span, happened.Payload, Clock.Time, out _);
 }

@@ -121,7 +121,7 @@ internal sealed class Outbox : NodePart
         UserEventMessage message = new()
         {
             LamportTime = happened.LamportTime,
-            Name = happened.Name.Span,
+            Name = happened.WireName.Span,
             Payload = happened.Payload,
             Coalesce = happened.Coalesce,
             Origin = happened.Origin.IsKnown ? happened.Origin.ToBytes() : default,

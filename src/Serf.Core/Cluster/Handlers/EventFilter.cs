@@ -52,7 +52,12 @@ public sealed record EventFilter(string Type, ByteString Name)
         }
     }
 
-    public bool Matches(SerfEvent happened) => happened switch
+    /// <summary>The filter takes the event, and the event is for this node.</summary>
+    public bool Matches(SerfEvent happened) =>
+        happened is not UserEvent { IsForThisNode: false } && Names(happened);
+
+    /// <summary>The filter takes the event, whichever nodes it is for.</summary>
+    public bool Names(SerfEvent happened) => happened switch
     {
         _ when Type == Everything => true,
         UserEvent user => (Type == User || Type == One) && (Name.IsEmpty || Name == user.Name),

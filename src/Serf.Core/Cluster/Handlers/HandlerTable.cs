@@ -123,7 +123,20 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
                 handling.IsTaken || (queue.TakesItems && queue.Stored?.Has(happened.Position) == true));
         }
 
-        return handling;
+        return handling.Count > 0 ? handling : handling with { Nearest = NearestTo(happened.Name) };
+    }
+
+    private string? NearestTo(ByteString name)
+    {
+        List<string> names = [];
+        foreach (HandlerQueue queue in _queues)
+        {
+            names.AddRange(queue.Filters
+                .FindAll(filter => filter.Type is "user" or "one" && filter.Name != name)
+                .ConvertAll(static filter => filter.Name.ToString()));
+        }
+
+        return NearestName.Of(name.ToString(), names);
     }
 
     /// <param name="isWanted">Returns whether the handler with this command is meant.</param>
@@ -278,4 +291,6 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
 /// <param name="ItemCount">Those of them for which the event is an item.</param>
 /// <param name="IsPending">One of them has not finished the event.</param>
 /// <param name="IsTaken">This node has the item.</param>
-public readonly record struct EventHandling(int Count, int ItemCount, bool IsPending, bool IsTaken);
+/// <param name="Nearest">Without a handler: a similar name that has one, or null.</param>
+public readonly record struct EventHandling(
+    int Count, int ItemCount, bool IsPending, bool IsTaken, string? Nearest = null);

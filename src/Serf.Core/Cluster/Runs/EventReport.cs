@@ -62,9 +62,16 @@ public sealed record EventReport(
     public bool IsCounted => State is not
         (RunState.NoHandler or RunState.Merged or RunState.Foreign or RunState.Queued or RunState.Elsewhere);
 
-    /// <summary>The report for a member that does not know the work queue.</summary>
-    public EventReport WithoutItem => this with
+    /// <summary>The node has no handler for the event, but one for this similar name. Mostly empty.</summary>
+    public string Nearest { get; init; } = "";
+
+    /// <summary>The nodes that the event is for; null for all. Other nodes do not get this.</summary>
+    public EventTarget? Target { get; init; }
+
+    /// <summary>The report for a member of a release before 1.11.</summary>
+    public EventReport ForEarlierRelease => this with
     {
+        Nearest = "",
         IsItem = false,
         State = State is RunState.Queued or RunState.Taken ? RunState.Waiting
             : State == RunState.Elsewhere ? RunState.NoHandler

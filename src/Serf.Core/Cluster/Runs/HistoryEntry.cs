@@ -28,6 +28,9 @@ public sealed record HistoryEntry(
     /// <summary>The item of a <c>done</c> entry had run before.</summary>
     public bool IsAgain { get; init; }
 
+    /// <summary>The nodes that an event is for; empty for all.</summary>
+    public string Target { get; init; } = "";
+
     public static HistoryEntry Of(ItemMark mark, bool isAgain) =>
         new(mark.At, Done, "", mark.Id, Sender: mark.Node, Detail: mark.OutcomeText) { IsAgain = isAgain };
 
@@ -37,7 +40,10 @@ public sealed record HistoryEntry(
         happened.Name.ToString(),
         happened.Id,
         happened.Payload,
-        happened.Origin.Sender);
+        happened.Origin.Sender)
+    {
+        Target = happened.Target?.ToString() ?? "",
+    };
 
     /// <summary>Entries that a reader has missed, because it was too slow.</summary>
     public static HistoryEntry OfGap(long count, long now) => new(

@@ -1,15 +1,13 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
-using Serf.Swim;
 using Serf.Wire;
 
 namespace Serf.Cluster;
 
 /// <summary>
-/// Asks all members how their handlers have run for one event, again and again until all have ended, and
-/// answers the same question of other members (<c>docs/protocol/extensions.md#results</c>). A node keeps no
-/// record of the members that ask, so a restart cannot lose one.
+/// Asks all members how their handlers have run for one event, again and again until all have ended
+/// (<c>docs/protocol/extensions.md#results</c>).
 /// </summary>
 internal sealed class RunDesk(
     NodeContext node, IMemberView members, RecentIntents early, LostPeers lost, PeerCalls peers)
@@ -22,10 +20,12 @@ internal sealed class RunDesk(
 
     private readonly List<RunWatch> _watches = [];
     private readonly Dictionary<EventId, EventId> _renamed = [];
-    private int _answerCount;
+
+    public RunAnswers Answers => field ??= new RunAnswers(Node, members, peers, HearOwn);
 
     public override Instant Deadline =>
-        Earliest(_watches, static watch => Instant.Min(watch.NextAt, watch.End));
+        Instant.Min(
+            Answers.Deadline, Earliest(_watches, static watch => Instant.Min(watch.NextAt, watch.End)));
 
     /// <param name="id">The event.</param>
     /// <param name="follows">Asks until all handlers have ended; else until every node has answered.</param>
@@ -49,7 +49,11 @@ internal sealed class RunDesk(
         {
             Follows = follows,
             Retry = retry,
-            OutputSizeMax = outputSizeMax,
+
+            // Longer answers would each need a connection.
+            OutputSizeMax = follows && members.Count > Limits.RunBurstCountMax
+                ? Math.Min(outputSizeMax, Limits.RunBurstOutputSizeMax)
+                : outputSizeMax,
             End = now + limit,
             NextAt = now,
             JoinsUntil = now + JoinTime,
@@ -102,32 +106,10 @@ internal sealed class RunDesk(
     public void Hear(in RunsRequest request)
     {
         // Only members get answers. Otherwise a forged request could direct them at a victim.
-        if (Node.Effects.Runs is not { } runs || members.Find(request.Node) is not { } member
-            || _answerCount >= Limits.RunAnswerCountMax)
+        if (members.Find(request.Node) is { } member)
         {
-            return;
+            Answers.Answer(member, request.Token, request.Id, request.Retry, request.OutputSizeMax);
         }
-
-        _answerCount++;
-
-        (ulong token, int outputSizeMax, NodeAddress address) =
-            (request.Token, request.OutputSizeMax, member.Address);
-        runs.Find(request.Id, request.Retry, report => Node.Later(now =>
-        {
-            using ByteBuffer message = new();
-            message.WriteByte((byte)SerfMessageType.RunsAnswer);
-            EventReport known = member.Release.SharesWork ? report : report.WithoutItem;
-            RunsAnswer.Write(token, Node.Name.Span, known, outputSizeMax, message);
-            if (message.Length <= Node.Options.QueryResponseSizeMax)
-            {
-                Node.Swim.SendUserMessage(address, message.Written, checksum: false);
-                _answerCount--;
-            }
-            else if (peers.Send(address, message.Written, now, (_, _) => _answerCount--) == StreamId.None)
-            {
-                _answerCount--;
-            }
-        }));
     }
 
     /// <summary>A member has answered.</summary>
@@ -142,6 +124,11 @@ internal sealed class RunDesk(
 
     public override void Advance(Instant now)
     {
+        if (Answers.Deadline <= now)
+        {
+            Answers.Advance(now);
+        }
+
         foreach (RunWatch watch in _watches.ToArray())
         {
             if (watch.End <= now)
@@ -150,14 +137,20 @@ internal sealed class RunDesk(
             }
             else if (watch.NextAt <= now)
             {
-                AskAll(watch, now);
+                Ask(watch, now);
             }
         }
     }
 
-    private void AskAll(RunWatch watch, Instant now)
+    // This node is asked first, because it knows the event's target. The others follow in small groups, so
+    // that their answers do not arrive all at once.
+    private void Ask(RunWatch watch, Instant now)
     {
-        watch.Postpone(now);
+        if (watch.Unasked.Count == 0)
+        {
+            (watch.IsBegun ? watch.Open() : [Node.Name]).ForEach(watch.Unasked.Enqueue);
+        }
+
         using ByteBuffer message = new();
         message.WriteByte((byte)SerfMessageType.RunsRequest);
         new RunsRequest
@@ -168,8 +161,9 @@ internal sealed class RunDesk(
             OutputSizeMax = watch.OutputSizeMax,
             Node = Node.Name.Span,
         }.Write(message);
-        foreach (ByteString name in watch.Open())
+        for (int count = Math.Min(watch.Unasked.Count, Limits.RunBurstCountMax); count > 0; count--)
         {
+            ByteString name = watch.Unasked.Dequeue();
             if (members.Find(name.Span) is not { Status: MemberStatus.Alive } member)
             {
                 continue;
@@ -177,9 +171,7 @@ internal sealed class RunDesk(
 
             if (name == Node.Name)
             {
-                ulong token = watch.Token;
-                Node.Effects.Runs?.Find(
-                    watch.Id, watch.Retry, report => Node.Later(at => Hear(report, token, name.Span, at)));
+                Answers.Answer(member, watch.Token, watch.Id, watch.Retry, watch.OutputSizeMax);
             }
             else if (member.Release == default)
             {
@@ -191,7 +183,21 @@ internal sealed class RunDesk(
             }
         }
 
+        watch.Postpone(now);
         EndIfComplete(watch, now);
+    }
+
+    private void HearOwn(EventReport report, ulong token, Instant now)
+    {
+        if (_watches.Find(watch => watch.Token == token) is { HasOwnReport: false } watch)
+        {
+            watch.HasOwnReport = true;
+            watch.NextAt = now;
+            watch.KeepOnly(name =>
+                report.Target?.Selects(name, members.Find(name.Span)?.Tags ?? Tags.Empty) != false);
+        }
+
+        Hear(report, token, Node.Name.Span, now);
     }
 
     private void Take(RunWatch watch, ByteString name, EventReport report, Instant now)
@@ -247,6 +253,9 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
     private static readonly TimeSpan _pauseMin = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(1);
 
+    // Between two groups of nodes.
+    private static readonly TimeSpan _burstPause = TimeSpan.FromMilliseconds(5);
+
     private readonly Dictionary<ByteString, EventReport?> _reports = new(ByteString.Comparer);
     private TimeSpan _pause = _pauseMin;
 
@@ -274,7 +283,19 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
     /// <summary>Some node has reported the event as an item.</summary>
     public bool IsItem { get; private set; }
 
+    /// <summary>This node itself has been asked.</summary>
+    public bool IsBegun { get; private set; }
+
+    public bool HasOwnReport { get; set; }
+
+    /// <summary>Nodes that are still to be asked in the present round.</summary>
+    public Queue<ByteString> Unasked { get; } = new();
+
     public void Add(ByteString name) => _reports.Add(name, null);
+
+    public void KeepOnly(Predicate<ByteString> isWanted) => new List<ByteString>(_reports.Keys)
+        .FindAll(name => !isWanted(name))
+        .ForEach(name => _reports.Remove(name));
 
     /// <summary>Follows another event from now on.</summary>
     /// <param name="token">Answers about the first event do not have it.</param>
@@ -330,7 +351,16 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
 
     public void Postpone(Instant now)
     {
-        NextAt = now + _pause;
+        if (Unasked.Count > 0 || !IsBegun)
+        {
+            NextAt = now + (IsBegun ? _burstPause : _pauseMin);
+            IsBegun = true;
+            return;
+        }
+
+        // In a large cluster a round costs more, and is needed only for lost packets and earlier releases.
+        TimeSpan least = TimeSpan.FromMilliseconds(_reports.Count);
+        NextAt = now + (_pause > least ? _pause : least);
         _pause = _pause < _pauseMax / 2 ? _pause * 2 : _pauseMax;
     }
 }

@@ -53,14 +53,20 @@ public static class RunsAnswer
 {
     private const byte KeepsEvents = 0x80;
     private const byte IsItem = 0x40;
+    private const byte HasNearest = 0x20;
 
     public static void Write(
         ulong token, ReadOnlySpan<byte> node, EventReport report, int outputSizeMax, ByteBuffer output)
     {
         Varint.Write(token, output);
         Varint.WriteText(node, output);
-        int flags = (report.KeepsEvents ? KeepsEvents : 0) | (report.IsItem ? IsItem : 0);
+        int flags = (report.KeepsEvents ? KeepsEvents : 0) | (report.IsItem ? IsItem : 0)
+            | (report.Nearest.Length > 0 ? HasNearest : 0);
         output.WriteByte((byte)((byte)report.State | flags));
+        if (report.Nearest.Length > 0)
+        {
+            Varint.WriteText(ByteText.ToBytes(report.Nearest), output);
+        }
 
         // The reader refuses an answer with more results. The newest ones count.
         int start = Math.Max(report.Results.Count - Limits.RunResultCountMax, 0);
@@ -77,6 +83,7 @@ public static class RunsAnswer
         token = parts.Number();
         node = parts.Text();
         byte state = (byte)parts.Fixed(sizeof(byte));
+        string nearest = (state & HasNearest) != 0 ? ByteText.FromBytes(parts.Text()) : "";
         List<HandlerResult> results = [];
         while (!parts.Rest.IsEmpty && results.Count < Limits.RunResultCountMax)
         {
@@ -86,9 +93,10 @@ public static class RunsAnswer
         return parts.IsDamaged || !parts.Rest.IsEmpty
             ? null
             : new EventReport(
-                (RunState)(state & ~(KeepsEvents | IsItem)), results, (state & KeepsEvents) != 0)
+                (RunState)(state & ~(KeepsEvents | IsItem | HasNearest)), results, (state & KeepsEvents) != 0)
             {
                 IsItem = (state & IsItem) != 0,
+                Nearest = nearest,
             };
     }
 }

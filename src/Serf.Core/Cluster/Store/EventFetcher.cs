@@ -64,7 +64,7 @@ internal sealed class EventFetcher(
                 && node.Accepts(happened, history.Clock.Time, now))
             {
                 events.Add(happened.ToEvent(EventStore.NoPosition, name));
-                name = events[^1].Name;
+                name = events[^1].WireName;
             }
         }
 

@@ -72,7 +72,7 @@ internal readonly ref struct EventRecord
             happened.Origin.Write(output);
         }
 
-        Varint.WriteText(happened.Name.Span, output);
+        Varint.WriteText(happened.WireName.Span, output);
         output.Write(happened.Payload);
         StoreRecord.End(start, output);
     }

@@ -215,7 +215,7 @@ public sealed partial class EventStore
             if (next >= position)
             {
                 events.Add(happened.ToEvent(next, name));
-                name = events[^1].Name;
+                name = events[^1].WireName;
             }
 
             next++;

@@ -272,7 +272,7 @@ internal sealed class StoreWriter : NodePart
         for (int size = 0; count < _waiting.Count && size < sizeMax; count++)
         {
             UserEvent next = _waiting[count].Event;
-            size += next.Name.Length + (next.Payload?.Length ?? 0) + Limits.EventOverhead;
+            size += next.WireName.Length + (next.Payload?.Length ?? 0) + Limits.EventOverhead;
         }
 
         List<Kept> batch = _waiting;

@@ -174,7 +174,7 @@ internal sealed class StoredDelivery
                 }
 
                 Send(
-                    sent.Name, sent.Payload, sent.Coalesce, sent.Origin.Lifetime, written, at, timeMin);
+                    sent.WireName, sent.Payload, sent.Coalesce, sent.Origin.Lifetime, written, at, timeMin);
             };
         }));
     }
@@ -191,7 +191,7 @@ internal sealed class StoredDelivery
         ulong last = LastWrittenTime();
         return sent.Origin.PreviousTime <= last
             ? sent
-            : new UserEvent(sent.LamportTime, sent.Name, sent.Payload, sent.Coalesce)
+            : new UserEvent(sent.LamportTime, sent.WireName, sent.Payload, sent.Coalesce)
             {
                 Origin = sent.Origin with { PreviousTime = last },
             };

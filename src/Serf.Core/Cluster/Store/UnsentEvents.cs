@@ -220,7 +220,7 @@ internal sealed class UnsentEvents(
     {
         EventOrigin origin = stored.Origin;
         ulong named = previous > 0 || time != stored.LamportTime ? previous : origin.PreviousTime;
-        return new UserEvent(time, stored.Name, stored.Payload, stored.Coalesce)
+        return new UserEvent(time, stored.WireName, stored.Payload, stored.Coalesce)
         {
             Origin = origin with { Sender = sender, PreviousTime = named },
         };

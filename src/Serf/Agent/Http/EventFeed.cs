@@ -240,7 +240,7 @@ internal sealed class EventFeed(
     {
         for (int index = 0; index < filters.Count; index++)
         {
-            if (filters[index].Matches(happened))
+            if (filters[index].Names(happened))
             {
                 session.Send(feeds.PieceOf(happened, cameAt));
                 return;

@@ -153,6 +153,11 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
             _json.Text("sender"u8, sender.Span);
         }
 
+        if (happened.Target is { } target)
+        {
+            _json.Text("target"u8, target.ToString());
+        }
+
         EndPiece(Encoding.ASCII.GetBytes(id));
         _written = happened;
         return _piece.Written;

@@ -108,7 +108,9 @@ internal sealed class HttpCalls(IClientAgent agent, EventFeeds feeds)
         bool coalesce = true;
         TimeSpan expires = TimeSpan.Zero;
         TimeSpan wait = TimeSpan.Zero;
-        HttpRefusal? refusal = parameters.Take("coalesce", ref coalesce)
+        List<ByteString> nodes = parameters.TakeAll("node");
+        HttpRefusal? refusal = parameters.Take("tag", out Tags tags)
+            ?? parameters.Take("coalesce", ref coalesce)
             ?? parameters.Take("expires", ref expires)
             ?? parameters.Take("wait", ref wait)
             ?? parameters.Rest();
@@ -128,7 +130,9 @@ internal sealed class HttpCalls(IClientAgent agent, EventFeeds feeds)
         session.Hold(held);
         uint lifetime = (uint)Math.Min(Math.Ceiling(expires.TotalSeconds), uint.MaxValue);
         byte[]? payload = body.IsEmpty ? null : body.ToArray();
-        agent.Publish(new EventRequest(name, payload, coalesce, lifetime), (id, refused) =>
+        EventTarget? target = nodes.Count + tags.Count > 0 ? new(nodes, tags) : null;
+        EventRequest request = new(name, payload, coalesce, lifetime) { Target = target };
+        agent.Publish(request, (id, refused) =>
         {
             string sent = $$"""{"id":"{{id}}"}""" + "\n";
             if (held.IsGone)

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Threading;
 using Serf.Agent.Handlers;
 using Serf.Agent.Store;
 using Serf.Cluster;
@@ -30,6 +31,11 @@ internal sealed class RunBook(
     // Events that may be merged with others of their name.
     private readonly Dictionary<ByteString, List<Entry>> _merging = new(ByteString.Comparer);
 
+    private long _askedAt = -AskedMilliseconds;
+
+    /// <summary>Somebody may be waiting for the end of a run. Any thread.</summary>
+    public bool IsAsked => Volatile.Read(ref _askedAt) + AskedMilliseconds > Environment.TickCount64;
+
     /// <summary>Describes the end of a run. Any thread.</summary>
     public static HandlerResult ResultOf(
         HandlerInvocation run, string command, in RunOutcome outcome, bool isOver)
@@ -51,9 +57,9 @@ internal sealed class RunBook(
         Entry entry = Add(happened);
         entry.IsWhole = true;
         entry.State = RunState.Waiting;
-        if (!_merging.TryGetValue(happened.Name, out List<Entry>? same))
+        if (!_merging.TryGetValue(happened.WireName, out List<Entry>? same))
         {
-            _merging.Add(happened.Name, same = []);
+            _merging.Add(happened.WireName, same = []);
         }
 
         same.Add(entry);
@@ -64,7 +70,7 @@ internal sealed class RunBook(
     /// <returns>False if it was <see cref="Merging"/> before.</returns>
     public bool Delivered(UserEvent happened, int runCount)
     {
-        if (runCount == 0 && !happened.Coalesce && handlers.IsEmpty)
+        if (runCount == 0 && !happened.Coalesce && handlers.IsEmpty && happened.Target is null)
         {
             return true;
         }
@@ -72,7 +78,8 @@ internal sealed class RunBook(
         Entry entry = Add(happened);
         entry.IsWhole = true;
         entry.RunCount = runCount;
-        bool isNew = !_merging.TryGetValue(happened.Name, out List<Entry>? same) || !EndMerging(entry, same);
+        bool isNew = !_merging.TryGetValue(happened.WireName, out List<Entry>? same)
+            || !EndMerging(entry, same);
         Settle(entry);
         return isNew;
     }
@@ -95,7 +102,7 @@ internal sealed class RunBook(
 
         if (same.Count == 0)
         {
-            _merging.Remove(happened.Name);
+            _merging.Remove(happened.WireName);
         }
 
         return true;
@@ -114,6 +121,7 @@ internal sealed class RunBook(
 
     public void Find(EventId id, ulong retry, Action<EventReport> found)
     {
+        Volatile.Write(ref _askedAt, Environment.TickCount64);
         if (_entries.TryGetValue(id, out Entry? entry) && entry.IsWhole)
         {
             Look(entry, retry, found);
@@ -131,7 +139,8 @@ internal sealed class RunBook(
                 return;
             }
 
-            Entry known = Add(happened);
+            // An event out of the store does not know yet whether it is for this node.
+            Entry known = Add((UserEvent)invocation(happened).Event);
             known.Complete(results);
             Settle(known);
             Look(known, retry, found);
@@ -148,7 +157,11 @@ internal sealed class RunBook(
         EventHandling handling = runs.Table.Describe(entry.Event);
         post(() =>
         {
-            EventReport report = Describe(entry, handling);
+            EventReport report = Describe(entry, handling) with
+            {
+                Target = entry.Event.Target,
+                Nearest = NameOf(handling.Nearest ?? ""),
+            };
             if (retry == 0 || retry == entry.LastRetry || report.State != RunState.Ended || report.IsSuccess)
             {
                 found(report);

@@ -38,7 +38,7 @@ internal sealed class RecentEvents : IPastEvents
             if (next++ >= position)
             {
                 events.Add(new UserEvent(
-                    happened.LamportTime, happened.Name, happened.Payload, happened.Coalesce)
+                    happened.LamportTime, happened.WireName, happened.Payload, happened.Coalesce)
                 {
                     Origin = happened.Origin,
                     AcceptedAt = at,

@@ -1,5 +1,7 @@
 using System;
+using System.Collections.Generic;
 using System.Threading;
+using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Rpc;
 using Serf.Wire;
@@ -11,12 +13,18 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(5);
 
+    // Bytes of an event of the default size that are left for its name, its payload and its target.
+    private const int EventRoom = 470;
+
     private readonly Flag<bool> _coalesce = flags.AddBool("coalesce", true);
     private readonly Flag<TimeSpan> _expires = flags.AddDuration("expires");
     private readonly Flag<string> _wait = flags.AddOptionalText("wait");
     private readonly Flag<string> _expect = flags.AddText("expect");
     private readonly Flag<string> _retry = flags.AddText("retry");
     private readonly Flag<string> _format = flags.AddText("format", "text");
+    private readonly Flag<List<string>> _nodes = flags.AddList("node");
+    private readonly Flag<List<string>> _tags = flags.AddList("tag");
+    private readonly Rollout _rollout = new(flags);
 
     public override string Help => $$"""
         Usage: serf event [options] NAME [PAYLOAD]
@@ -35,12 +43,18 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     off where every single event counts, such as items
                                     for a queue. Default: true.
           -expect=NUMBER            With -wait: succeed if so many nodes do, or such a
-                                    share of them: 5 or 90%. Default: 100%.
+                                    share of them: 5 or 90%. "alive" is all but those
+                                    that are down. Default: 100%.
           -expires=TIME             No handler runs for the event after this time, such
                                     as 10m: a node that comes back later passes over
                                     it. Default: no limit.
           -format=text|json         With -wait: how to print results; json has one
                                     object a line. Default: text.
+          -node=NODE                Only this node runs its handlers. May be repeated.
+                                    Default: all nodes.
+          -tag=KEY=EXPRESSION       Only nodes whose tag matches anywhere in its value.
+                                    May be repeated: all must match. Default: all nodes.
+        {{Rollout.Help}}
           -retry=ID                 Instead of sending an event, run this one again on
                                     the nodes where it has failed, and wait.
                                     Default: none.
@@ -55,9 +69,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
           $ serf event -wait deploy 1a2b3c4
 
-          Succeed if 90 % of the nodes do:
+          Deploy it on three web servers at a time, and stop at the first failure:
 
-          $ serf event -wait=10m -expect=90% deploy 1a2b3c4
+          $ serf event -tag=role=web -batch=3 deploy 1a2b3c4
 
           Add an item to a queue, then a payload that looks like a flag:
 
@@ -83,25 +97,61 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         Expectation? expectation = Expectation.Parse(_expect);
         TimeSpan patience = Patience();
-        if (!isRetry && !_wait.IsSet)
+        EventTarget target = new(_nodes.Value.ConvertAll(ByteString.FromText), Tags.From(ReadPairs(_tags)));
+        bool isRollout = _rollout.IsWanted();
+        if ((isRetry && (isRollout || !target.IsEverybody)) || (isRollout && expectation is not null))
         {
-            return expectation is null ? Send(context) : throw Misuse("-expect needs -wait.");
+            throw Misuse(
+                isRetry ? "-retry takes no -node, -tag or -batch." : "-batch takes -failures, not -expect.");
+        }
+
+        if (!isRetry && !isRollout && !_wait.IsSet)
+        {
+            return expectation is null ? Send(context, target) : throw Misuse("-expect needs -wait.");
         }
 
         using RpcClient client =
             Connect(context, isRetry ? "Error running event again: " : "Error sending event: ");
         using Interrupt interrupt = new(client.Interrupt);
         AwaitCluster(context, client, patience);
-        string id = isRetry ? _retry.Value : client.Publish(Request());
-        RunPrinter printer = new(context, isJson, isRetry, id);
+        if (isRollout)
+        {
+            // An event for other nodes follows only when this one has ended, so there is nothing to merge.
+            EventRequest request = Request(target) with { Coalesce = false };
+            return _rollout.Run(
+                context,
+                ["event", .. Words],
+                Rollout.Select(client.Members(), target),
+                EventRoom - request.Name.Length - (request.Payload?.Length ?? 0),
+                names => Begin(context, client, request with { Target = new(names, Tags.Empty) }, isJson)
+                    .FollowBatch(client));
+        }
+
+        return Begin(context, client, isRetry ? null : Request(target), isJson)
+            .Follow(client, expectation ?? Expectation.All);
+    }
+
+    /// <summary>Sends the event, and asks for its results.</summary>
+    /// <param name="request">Null to run the event of <c>-retry</c> again.</param>
+    private RunPrinter Begin(CliContext context, RpcClient client, EventRequest? request, bool isJson)
+    {
+        List<RpcMember> expected = request is not null && context.IsTerminal ? client.Members() : [];
+        expected.RemoveAll(member =>
+            !Rollout.IsAlive(member) || request?.Target?.Selects(member.Name, member.Tags) == false);
+        Failure = request is null ? Failure : "Error sending event: ";
+        string id = request is { } sent ? client.Publish(sent) : _retry.Value;
         Failure = "Error waiting for event: ";
         client.Call(RpcCommands.Runs, new FollowRunsRequest(
             id,
             Follow: true,
-            isRetry,
-            patience.Ticks * TimeSpan.NanosecondsPerTick,
+            Retry: request is null,
+            Patience().Ticks * TimeSpan.NanosecondsPerTick,
             RunPrinter.OutputSizeMax));
-        return printer.Follow(client, expectation ?? new Expectation(100, IsShare: true));
+        return new RunPrinter(context, isJson, isRetry: request is null, id)
+        {
+            Name = request?.Name.ToString(),
+            Expected = expected.ConvertAll(static member => member.Name.ToString()),
+        };
     }
 
     // An agent that has just started does not know yet who must run the handlers.
@@ -128,21 +178,32 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         }
     }
 
-    private int Send(CliContext context)
+    private int Send(CliContext context, EventTarget target)
     {
         using RpcClient client = Connect(context, "Error sending event: ");
-        client.Call(RpcCommands.Event, Request());
+        if (target.IsEverybody)
+        {
+            client.Call(RpcCommands.Event, Request(target));
+        }
+        else
+        {
+            client.Publish(Request(target));
+        }
+
         string merged = _coalesce.Value ? "true" : "false";
         context.Output.Write(
             "Event '" + Flags.Arguments[0] + "' dispatched! Coalescing enabled: " + merged + "\n");
         return 0;
     }
 
-    private EventRequest Request() => new(
+    private EventRequest Request(EventTarget target) => new(
         ByteString.FromText(Flags.Arguments[0]),
         Flags.Arguments.Length == 2 ? ByteText.ToBytes(Flags.Arguments[1]) : null,
         _coalesce.Value,
-        (uint)Math.Min(Math.Ceiling(_expires.Value.TotalSeconds), uint.MaxValue));
+        (uint)Math.Min(Math.Ceiling(_expires.Value.TotalSeconds), uint.MaxValue))
+    {
+        Target = target.IsEverybody ? null : target,
+    };
 
     private TimeSpan Patience()
     {

@@ -134,10 +134,11 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             "yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
         string payload = entry.Payload is null ? "" : " " + ByteText.FromBytes(entry.Payload);
         string sender = _names.TryGetValue(entry.Sender, out string? name) ? $", from {name}" : "";
+        string target = entry.Target.Length > 0 ? $", for {entry.Target}" : "";
         string status = entry.Detail.Length == 0 ? "ok" : "failed: " + entry.Detail;
         string text = entry.Kind switch
         {
-            HistoryEntry.Event => $"{entry.Name}{payload}{sender} ({entry.Id})",
+            HistoryEntry.Event => $"{entry.Name}{payload}{sender}{target} ({entry.Id})",
             HistoryEntry.Run =>
                 $"{entry.Command}: {status} after {RunPrinter.Shown(entry.Duration)} ({entry.Id})",
             HistoryEntry.Done => $"by {name ?? "a former member"}: {entry.Detail}"
@@ -168,6 +169,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             case HistoryEntry.Event:
                 json.Text("payload"u8, entry.Payload ?? []);
                 json.Text("sender"u8, _names.GetValueOrDefault(entry.Sender, ""));
+                _ = entry.Target.Length > 0 ? json.Text("target"u8, entry.Target) : json;
                 break;
             case HistoryEntry.Run:
                 json.Text("command"u8, entry.Command);

@@ -11,6 +11,12 @@ namespace Serf.Cli.Commands;
 /// <summary><c>serf query</c>: sends a query and prints the answers.</summary>
 internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
 {
+    // Bytes of a query of the default size that are left for its name, its payload and the names of nodes.
+    private const int QueryRoom = 780;
+
+    // A batch ends when its nodes have answered. The limit is for handlers that hang.
+    private static readonly TimeSpan _batchTimeout = TimeSpan.FromMinutes(5);
+
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly Flag<List<string>> _nodes = flags.AddList("node");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
@@ -18,6 +24,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<bool> _noAck = flags.AddBool("no-ack");
     private readonly Flag<long> _relayFactor = flags.AddInt("relay-factor");
     private readonly Flag<string> _expect = flags.AddText("expect");
+    private readonly Rollout _rollout = new(flags);
 
     public override string Help => $$"""
         Usage: serf query [options] NAME [PAYLOAD]
@@ -47,7 +54,8 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
                                     Default: all nodes.
           -timeout=DURATION         How long to wait, such as 500ms or 10s.
                                     Default: 0, which leaves it to the agent: a few
-                                    seconds, more in large clusters.
+                                    seconds, more in large clusters. With -batch: 5m.
+        {{Rollout.Help}}
         {{ConnectionHelp}}
 
         Examples:
@@ -88,11 +96,22 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             Prompt: true,
             Reports: true);
         Expectation? expectation = Expectation.Parse(_expect);
+        bool isRollout = _rollout.IsWanted();
+        if (isRollout && expectation is not null)
+        {
+            throw Misuse("-batch takes -failures, not -expect.");
+        }
+
         using RpcClient client = Connect(context, "Error sending query: ");
         using Interrupt interrupt = new(client.Interrupt);
         if (_format.Value is not ("text" or "json"))
         {
             throw new CommandException("Invalid format: " + _format.Value);
+        }
+
+        if (isRollout)
+        {
+            return RunBatches(context, client, request);
         }
 
         try
@@ -108,6 +127,29 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         return Follow(client, request, expectation, context);
+    }
+
+    private int RunBatches(CliContext context, RpcClient client, QueryRequest request)
+    {
+        List<RpcMember> members =
+            Rollout.Select(client.Members(), new(request.FilterNodes, request.FilterTags));
+        if (members.FindAll(static member => !Rollout.IsAlive(member)) is { Count: > 0 } down)
+        {
+            string names = NameList.Of(down.ConvertAll(static member => member.Name));
+            Hint.Write(context, $"members that are down do not get the query: {names}");
+        }
+
+        request.FilterTags = Tags.Empty;
+        request.RequestAck = false;
+        request.Timeout =
+            request.Timeout != 0 ? request.Timeout : _batchTimeout.Ticks * TimeSpan.NanosecondsPerTick;
+        return _rollout.Run(
+            context,
+            ["query", .. Words],
+            members.FindAll(Rollout.IsAlive),
+            QueryRoom - request.Name.Length - (request.Payload?.Length ?? 0),
+            names => QueryBatch.Run(
+                context, client, request with { FilterNodes = names }, _format.Value == "json"));
     }
 
     private int Follow(

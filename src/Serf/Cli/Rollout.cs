@@ -1,0 +1,227 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Rpc;
+
+namespace Serf.Cli;
+
+/// <summary>How the nodes of one batch have ended.</summary>
+/// <param name="Failed">Nodes that have failed or have not answered. Those without a handler have
+/// not.</param>
+/// <param name="NoHandler">Null, or the error if no node of the batch has a handler.</param>
+internal sealed record BatchResult(
+    int SucceededCount, List<string> Failed, bool IsInterrupted, string? NoHandler);
+
+/// <summary>
+/// The flags <c>-batch</c>, <c>-failures</c> and <c>-after</c>: an event or a query goes to a few nodes at a
+/// time, in the order of their names, and stops when too many fail.
+/// </summary>
+internal sealed class Rollout(FlagSet flags)
+{
+    /// <summary>The part of the help about these flags.</summary>
+    public const string Help = """
+          -batch=NUMBER             Run on so many nodes at a time, or on such a share:
+                                    3 or 10%. Default: all at once.
+          -failures=NUMBER          With -batch: stop when more nodes than this have
+                                    failed. Default: 0.
+          -after=NODE               With -batch: begin after this name, to continue
+                                    a run that has stopped. Default: none.
+        """;
+
+    // Bytes that a name takes in a message beside its letters.
+    private const int NameOverhead = 3;
+
+    private readonly Flag<string> _batch = flags.AddText("batch");
+    private readonly Flag<long> _failures = flags.AddInt("failures");
+    private readonly Flag<string> _after = flags.AddText("after");
+
+    /// <summary>Whether the command works in batches.</summary>
+    /// <exception cref="CommandException">The flags do not fit together.</exception>
+    public bool IsWanted()
+    {
+        bool needsBatch = _failures.IsSet || _after.IsSet;
+        string? fault = !_batch.IsSet ? (needsBatch ? "-failures and -after need -batch." : null)
+            : _failures.Value < 0 ? "-failures must not be negative."
+            : SizeOf(1) == 0 ? $"Invalid value for -batch: '{_batch.Value}'. Examples: 3, 10%"
+            : null;
+        return fault is null ? _batch.IsSet : throw new CommandException(fault, isUsage: true);
+    }
+
+    /// <param name="command">The words of the command line, from the name of the command on.</param>
+    /// <param name="members">The members that the filters select, alive or failed.</param>
+    /// <param name="nameRoom">Bytes that one message has for names.</param>
+    /// <param name="run">Runs one batch. Failed members in it do not count.</param>
+    /// <returns>The exit code.</returns>
+    public int Run(
+        CliContext context,
+        string[] command,
+        List<RpcMember> members,
+        int nameRoom,
+        Func<List<ByteString>, BatchResult> run)
+    {
+        members.Sort(static (one, other) => one.Name.CompareTo(other.Name));
+        int size = SizeOf(members.FindAll(IsAlive).Count);
+        ByteString after = ByteString.FromText(_after.Value);
+        members.RemoveAll(member => _after.IsSet && member.Name <= after);
+        if (members.Count == 0)
+        {
+            throw new CommandException("Error: no living member matches the filters");
+        }
+
+        int succeededCount = 0;
+        List<string> failed = [];
+        string? noHandler = null;
+        List<List<RpcMember>> batches = Divide(members, size, nameRoom, context);
+        for (int index = 0; index < batches.Count; index++)
+        {
+            List<ByteString> names = batches[index].ConvertAll(static member => member.Name);
+            context.Output.Flush();
+            context.Error.Write(
+                VisibleText.Of($"Batch {index + 1} of {batches.Count}: {NameList.Of(names)}") + "\n");
+            BatchResult result = run(names);
+            List<RpcMember> living = batches[index].FindAll(IsAlive);
+            succeededCount += result.SucceededCount;
+            noHandler ??= result.NoHandler;
+            failed.AddRange(result.Failed.FindAll(name => living.Exists(one => one.Name.ToString() == name)));
+            members.RemoveRange(0, names.Count);
+            if (result.IsInterrupted || failed.Count > _failures.Value)
+            {
+                Report(context, command, succeededCount, failed, members.Count, names[^1]);
+                return 1;
+            }
+        }
+
+        Report(context, command, succeededCount, failed, restCount: 0, default);
+        bool hasRun = succeededCount + failed.Count > 0;
+        context.Error.Write(hasRun ? "" : $"Error: {noHandler ?? "no node has run a handler"}\n");
+        return succeededCount > 0 ? 0 : 1;
+    }
+
+    /// <summary>The members that a command with these filters is for.</summary>
+    /// <exception cref="CommandException">A filter is wrong.</exception>
+    public static List<RpcMember> Select(List<RpcMember> members, EventTarget target)
+    {
+        members.RemoveAll(static member => !IsAlive(member) && member.Status != "failed");
+        foreach (ByteString node in target.Nodes)
+        {
+            if (!members.Exists(member => member.Name == node))
+            {
+                List<string> names = members.ConvertAll(static member => member.Name.ToString());
+                string meant =
+                    NearestName.Of(node.ToString(), names) is { } name ? $"; did you mean '{name}'?" : "";
+                throw new CommandException(VisibleText.Of($"Error: no member is named '{node}'{meant}"));
+            }
+        }
+
+        return target.Fault is { } fault
+            ? throw new CommandException("Error: " + fault)
+            : members.FindAll(member => target.IsEverybody || target.Selects(member.Name, member.Tags));
+    }
+
+    public static bool IsAlive(RpcMember member) => member.Status == "alive";
+
+    // Members that are down take no place in a batch.
+    private static List<List<RpcMember>> Divide(
+        List<RpcMember> members, int size, int nameRoom, CliContext context)
+    {
+        List<List<RpcMember>> batches = [[]];
+        (int count, int bytes, bool isCut) = (0, 0, false);
+        foreach (RpcMember member in members)
+        {
+            bytes += member.Name.Length + NameOverhead;
+            bool isFull = IsAlive(member) && count == size;
+            if (batches[^1].Count > 0 && (isFull || bytes > nameRoom))
+            {
+                batches.Add([]);
+                (count, bytes, isCut) = (0, member.Name.Length + NameOverhead, isCut || !isFull);
+            }
+
+            batches[^1].Add(member);
+            count += IsAlive(member) ? 1 : 0;
+        }
+
+        if (isCut)
+        {
+            Hint.Write(
+                context, $"some batches have fewer than {size} nodes: their names must fit into one message");
+        }
+
+        return batches;
+    }
+
+    /// <returns>0 if the flag is wrong.</returns>
+    private int SizeOf(int nodeCount)
+    {
+        bool isShare = _batch.Value.EndsWith('%');
+        string digits = isShare ? _batch.Value[..^1] : _batch.Value;
+        return !int.TryParse(digits, NumberStyles.None, null, out int number) || number == 0 ? 0
+            : !isShare ? number
+            : number > 100 ? 0
+            : Math.Max(nodeCount * number / 100, 1);
+    }
+
+    private void Report(
+        CliContext context, string[] command, int succeededCount, List<string> failed, int restCount,
+        ByteString last)
+    {
+        context.Output.Flush();
+        string text = $"{succeededCount} of {succeededCount + failed.Count} nodes succeeded"
+            + (restCount > 0 ? $", {restCount} not begun\n" : "\n");
+        if (failed.Count > 0)
+        {
+            List<string> nodes = failed.ConvertAll(static name => "-node=" + name);
+            string again = Line(command, nodes, ["after", "node", "tag"]);
+            text += $"To repeat it where it has failed:\n  {again}\n";
+        }
+
+        if (restCount > 0)
+        {
+            text += $"To continue with the rest:\n  {Line(command, [$"-after={last}"], ["after"])}\n";
+        }
+
+        context.Error.Write(VisibleText.Of(text, hasLines: true));
+    }
+
+    // The command line with other flags. A token is not printed: it would end up in logs.
+    private string Line(string[] command, List<string> added, string[] dropped)
+    {
+        List<string> words = ["serf", command[0]];
+        int end = command.Length - flags.Arguments.Length;
+        for (int index = 1; index < end && command[index] != "--"; index++)
+        {
+            string name = command[index].TrimStart('-').Split('=')[0];
+            int count = !command[index].Contains('=') && flags.TakesNext(name) ? 2 : 1;
+            if (name != "rpc-auth" && Array.IndexOf(dropped, name) < 0)
+            {
+                words.AddRange(command.AsSpan(index, count));
+            }
+
+            index += count - 1;
+        }
+
+        words.AddRange(added);
+        words.AddRange(
+            flags.Arguments[0].StartsWith('-') ? ["--", .. flags.Arguments] : [.. flags.Arguments]);
+        return string.Join(' ', words.ConvertAll(Quoted));
+    }
+
+    private static string Quoted(string word) => word.Length > 0 && Array.TrueForAll(
+        word.ToCharArray(),
+        static letter => char.IsAsciiLetterOrDigit(letter) || "-_=.,:/%+@".Contains(letter))
+        ? word
+        : $"'{word.Replace("'", "'\\''", StringComparison.Ordinal)}'";
+}
+
+/// <summary>Names of nodes in one line.</summary>
+internal static class NameList
+{
+    /// <returns><c>web1, web2 and 7 more</c>.</returns>
+    public static string Of<T>(List<T> names, int countMax = 10)
+    {
+        string shown =
+            string.Join(", ", names[..Math.Min(names.Count, countMax)].ConvertAll(static name => $"{name}"));
+        return names.Count > countMax ? $"{shown} and {names.Count - countMax} more" : shown;
+    }
+}

@@ -1,0 +1,161 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox;
+
+/// <summary>Events for some nodes only, batches, and how <c>event -wait</c> ends.</summary>
+public sealed class RolloutTests : MixedTest
+{
+    private readonly Dictionary<string, string> _addresses = [];
+
+    public RolloutTests() => Write("deploy.sh", $"""
+        cd '{Folder}'
+        echo "begin $SERF_SELF_NAME $SERF_USER_EVENT$SERF_QUERY_NAME $(cat)" >> runs
+        echo "end $SERF_SELF_NAME" >> runs
+        [ ! -e "broken-$SERF_SELF_NAME" ] || exit 3
+        """);
+
+    [Theory]
+    [InlineData("event")]
+    [InlineData("query")]
+    public void A_failing_node_stops_the_batches_and_the_printed_commands_finish_them(string command)
+    {
+        Agent db = Nodes("web1", "web2", "web3", "web4", "web5")[0];
+        Write("broken-web3", "");
+
+        CliResult result = db.Cli(command, "-tag", "role=web", "-batch=40%", "deploy", "it's v4");
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("web3: failed: exit status 3", result.Output, StringComparison.Ordinal);
+        Assert.Contains("3 of 4 nodes succeeded, 1 not begun\n", result.Error, StringComparison.Ordinal);
+        Assert.Equal(["web1", "web2", "web3", "web4"], Begun().Order());
+        Assert.Equal(["web1", "web1", "web2", "web2"], Recorded("runs").Take(4).Select(line => line.Split(' ')[1]).Order());
+
+        File.Delete(PathOf("broken-web3"));
+        foreach (string line in result.Error.Split('\n').Where(line => line.StartsWith("  serf ", StringComparison.Ordinal)))
+        {
+            Assert.Equal(0, CliResult.Of("sh", "-c", $"SERF_RPC_ADDR={db.Rpc} {Binaries.Ours}" + line["  serf".Length..]).ExitCode);
+        }
+
+        Assert.Equal(["web3", "web5"], Begun().Skip(4));
+        Assert.Equal("begin web5 deploy it's v4", Recorded("runs")[^2]);
+    }
+
+    [Fact]
+    public void Allowed_failures_do_not_stop_the_batches()
+    {
+        Agent db = Nodes("web1", "web2")[0];
+        Write("broken-web1", "");
+
+        CliResult result = db.Cli("event", "-tag=role=web", "-batch=1", "-failures=1", "deploy");
+
+        Assert.Equal(0, result.ExitCode);
+        Assert.Equal(["web1", "web2"], Begun());
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void Only_the_selected_nodes_run_an_event_also_after_an_absence(bool hasStore)
+    {
+        Agent[] agents = Nodes(hasStore, "web1", "web2", "log");
+        foreach (Agent gone in agents[2..])
+        {
+            gone.Process.Send(Signal.Kill);
+        }
+
+        agents[0].AwaitStatuses("db=alive log=failed web1=alive web2=failed", Patience);
+
+        CliResult all = agents[0].Cli("event", "-wait", "-coalesce=false", "-tag=role=web", "deploy");
+        CliResult alive = agents[0].Cli("event", "-wait", "-coalesce=false", "-tag=role=web", "-expect=alive", "deploy");
+
+        Assert.Equal((1, 0), (all.ExitCode, alive.ExitCode));
+        Assert.Matches(@"^Event \S+\nweb1: ok .*\nweb2: down.*\n1 of 2 nodes succeeded\n$", all.Output);
+        Assert.EndsWith("1 of 1 nodes succeeded\n", alive.Output, StringComparison.Ordinal);
+        Assert.Contains("for role=web (", agents[0].Run("history"), StringComparison.Ordinal);
+
+        Node("web2", agents[0], hasStore);
+        Node("log", agents[0], hasStore);
+        agents[0].AwaitStatuses("db=alive log=alive web1=alive web2=alive", Patience);
+        agents[0].Run("event", "-wait", "-coalesce=false", "-node=log", "-node=web2", "deploy");
+        Assert.Equal(["log", "web1", "web1", "web2", "web2", "web2"], Begun().Order());
+    }
+
+    [Theory]
+    [InlineData("no member is named 'wbe1'; did you mean 'web1'?", "-node=wbe1")]
+    [InlineData("no member is named 'wbe1'; did you mean 'web1'?", "-node=wbe1", "-batch=1")]
+    [InlineData("no member matches role=cache", "-tag=role=cache")]
+    [InlineData("failed to compile", "-tag=role=(")]
+    [InlineData("Invalid value for -batch", "-batch=0")]
+    [InlineData("need -batch", "-failures=1")]
+    public void A_wrong_selection_sends_nothing(string error, params string[] flags)
+    {
+        Agent db = Nodes("web1")[0];
+
+        CliResult result = db.Cli(["event", .. flags, "deploy"]);
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains(error, result.Output + result.Error, StringComparison.Ordinal);
+        Assert.DoesNotContain("deploy", db.Run("history"), StringComparison.Ordinal);
+    }
+
+    [PeerFact]
+    public void An_event_for_some_nodes_is_refused_beside_an_original()
+    {
+        Agent db = Nodes()[0];
+        Agent peer = StartPeer("old", $"-join={db.Gossip}");
+        db.AwaitStatuses("db=alive old=alive", Patience);
+
+        CliResult result = db.Cli("event", "-node=db", "deploy");
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("'old' does not show that version", result.Output, StringComparison.Ordinal);
+        Assert.Equal(1, peer.CliOf(Binaries.Ours, "event", "-node=db", "deploy").ExitCode);
+    }
+
+    [Fact]
+    public void An_event_without_any_handler_fails_and_names_a_similar_one()
+    {
+        Agent web = Nodes("web1")[1];
+        Agent plain = Start("plain", $"-join={web.Gossip}");
+        plain.AwaitStatuses("db=alive plain=alive web1=alive", Patience);
+
+        CliResult result = plain.Cli("event", "-wait", "depoly");
+
+        Assert.Equal((1, "Error: no node has a handler for 'depoly'; did you mean 'deploy'?\n"), (result.ExitCode, result.Error));
+        Assert.Equal(0, plain.Cli("event", "-wait", "-expect=0", "depoly").ExitCode);
+    }
+
+    private IEnumerable<string> Begun() =>
+        Recorded("runs").Select(line => line.Split(' ')).Where(words => words[0] == "begin").Select(words => words[1]);
+
+    private Agent[] Nodes(params string[] names) => Nodes(hasStore: false, names);
+
+    private Agent[] Nodes(bool hasStore, params string[] names)
+    {
+        Agent first = Node("db", null, hasStore);
+        Agent[] agents = [first, .. names.Select(name => Node(name, first, hasStore))];
+        string statuses = string.Join(' ', agents.Select(agent => agent.Name).Order(StringComparer.Ordinal).Select(name => name + "=alive"));
+        Array.ForEach(agents, agent => agent.AwaitStatuses(statuses, Patience));
+        return agents;
+    }
+
+    private Agent Node(string name, Agent? joined, bool hasStore)
+    {
+        _addresses.TryAdd(name, NextAddress());
+        return Keep(new Agent(
+            Binaries.Ours,
+            name,
+            _addresses[name],
+            [
+                $"-tag=role={name.TrimEnd("0123456789".ToCharArray())}",
+                $"-event-handler=user:deploy,query:deploy=sh {PathOf("deploy.sh")}",
+                hasStore ? $"-event-store={PathOf(name + "-events")}" : $"-snapshot={PathOf(name + "-snapshot")}",
+                .. joined is null ? (string[])[] : [$"-join={joined.Gossip}"],
+            ])).Started();
+    }
+}
