@@ -65,7 +65,7 @@ public sealed class RolloutTests : MixedTest
         Agent[] agents = Nodes(hasStore, "web1", "web2", "log");
         foreach (Agent gone in agents[2..])
         {
-            gone.Process.Send(Signal.Kill);
+            gone.Process.Send(Signal.Terminate);
         }
 
         agents[0].AwaitStatuses("db=alive log=failed web1=alive web2=failed", Patience);
