@@ -403,7 +403,13 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
 
         bool isOver = source.End(invocation, outcome, Retries);
         ReadStored(queue);
-        Table.Save(source.Checkpoint);
+
+        // The next run of a busy worker begins in this turn. One write then notes both.
+        if (!(queue.IsWorker && outcome.IsSuccess && !LeavesStored && !isEnding && source.IsReady(host.Now)))
+        {
+            Table.Save(source.Checkpoint);
+        }
+
         if (outcome.IsCut)
         {
             string pause = queue.TakesItems ? "for a free node"

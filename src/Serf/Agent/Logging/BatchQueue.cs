@@ -64,6 +64,17 @@ internal sealed class BatchQueue<T>(int countMax)
         }
     }
 
+    /// <summary>Waits for a limited time.</summary>
+    /// <returns>Whether <see cref="Take"/> returns at once now.</returns>
+    public bool Await(int milliseconds)
+    {
+        lock (_gate)
+        {
+            _ = _waiting.Count > 0 || _hasEnded || Monitor.Wait(_gate, milliseconds);
+            return _waiting.Count > 0 || _hasEnded;
+        }
+    }
+
     /// <summary>Returns how many items found no room since the last call, once there is room again.</summary>
     public long TakeLostCount()
     {

@@ -17,6 +17,9 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
 {
     private const string Prefix = "Failed to set up the event store: ";
 
+    // While results follow each other closely, one write takes those of this time.
+    private const int GatherMilliseconds = 2;
+
     private readonly BatchQueue<StoreWork> _waiting = new(int.MaxValue);
     private readonly StoreFolder _folder;
     private readonly Thread _thread;
@@ -24,6 +27,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
 
     // Records that wait for the disk. One write takes all of them.
     private readonly ByteBuffer _notes = new();
+    private bool _isGathering;
 
     private AgentStore(StoreFolder folder, EventStore store, CheckpointFolder checkpoints, ILog log)
     {
@@ -170,37 +174,50 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
 
     private void Note(Action<ByteBuffer> write)
     {
-        bool isFirst;
+        bool mustWake;
         lock (_notes)
         {
-            isFirst = _notes.Length == 0;
+            mustWake = _notes.Length == 0 && !_isGathering;
             write(_notes);
         }
 
-        if (isFirst)
+        if (mustWake)
         {
-            Run(WriteNotes);
+            Run(static (_, _) => null);
         }
     }
 
-    private Action<Instant>? WriteNotes(EventStore store, long wallTime)
+    /// <returns>Whether there were any. The thread then looks for more without being woken.</returns>
+    private bool WriteNotes()
     {
         byte[] records;
         lock (_notes)
         {
             records = _notes.Written.ToArray();
             _notes.Clear();
+            _isGathering = records.Length > 0;
         }
 
         // On a full disk the records are lost. The log reports the disk when events cannot be written.
-        _ = store.AddNotes(records);
-        return null;
+        _ = records.Length > 0 ? Events.AddNotes(records) : null;
+        return records.Length > 0;
     }
 
     private void Work()
     {
-        while (_waiting.Take() is { } batch)
+        bool isGathering = false;
+        while (true)
         {
+            List<StoreWork>? batch = isGathering
+                && !_waiting.Await(GatherMilliseconds) ? [] : _waiting.Take();
+
+            // Notes come first: the work may read or sync them.
+            isGathering = WriteNotes();
+            if (batch is null)
+            {
+                break;
+            }
+
             foreach (StoreWork work in batch)
             {
                 if (work(Events, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) is { } reply)
