@@ -126,8 +126,8 @@ internal sealed class AgentJoins(
         _options.Get(Settings.ReplayOnJoin),
         (error, count, now) =>
         {
-            // If the start join fails, the agent ends. Only the retry join can remain an obstacle.
-            _obstacle = _current.RetryJoin.Count == 0 ? null : _obstacle;
+            // If the start join fails, the agent ends, and must not be ready in its last moments.
+            _obstacle = error is null && _current.RetryJoin.Count == 0 ? null : _obstacle;
             ended(error, count, now);
         });
 
