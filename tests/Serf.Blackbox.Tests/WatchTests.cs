@@ -83,6 +83,44 @@ public sealed class WatchTests : BlackboxTest
     }
 
     [Fact]
+    public void A_watch_keeps_its_list_while_most_members_are_gone_and_drops_a_single_one()
+    {
+        Agent balancer = Start("balancer");
+        string[] arguments = ["-tag=role=web", $"-join={balancer.Gossip}"];
+        string[] names = ["web1", "web2", "web3"];
+        Agent[] webs = [.. names.Select(name => Start(name, arguments))];
+        balancer.AwaitStatuses("balancer=alive web1=alive web2=alive web3=alive", _patience);
+        using SerfProcess command = new(
+            Binaries.Ours,
+            ["watch", $"-rpc-addr={balancer.Rpc}", "-tag=role=web", "-settle=5s", "-keep=50%", "-keep-time=10m"]);
+        Await(() => command.Output, "web3");
+
+        Array.ForEach(webs, web => web.Process.Send(Signal.Kill));
+        Await(() => command.Error, "members are gone at once, keeping the old list for up to 10m");
+        Start("web1", arguments);
+        Start("web2", arguments);
+        Await(() => command.Error, "1 of 3 members are gone, taking the new list");
+        Eventually.True("web3 is dropped", _patience, () => Lists()[^1] == "web1 web2", () => command.Output);
+        Assert.All(Lists(), list => Assert.StartsWith("web1 web2", list, StringComparison.Ordinal));
+
+        string[] Lists() => [.. command.Output.TrimEnd().Split("\n\n").Select(
+            list => string.Join(' ', list.Split('\n').Select(line => line.Split(' ')[0])))];
+    }
+
+    [Fact]
+    public void A_watch_gives_no_list_from_an_agent_with_a_wrong_key()
+    {
+        Agent web = Start("web", "-encrypt=" + Convert.ToBase64String(new byte[32]));
+        Agent balancer = Start(
+            "balancer", "-encrypt=" + Convert.ToBase64String(new byte[16]), $"-retry-join={web.Gossip}", "-retry-interval=1s");
+        using SerfProcess command = new(Binaries.Ours, ["watch", $"-rpc-addr={balancer.Rpc}"]);
+        Await(() => command.Error, "the agent has not joined its cluster yet");
+        Eventually.True(
+            "three joins have failed", _patience, () => balancer.Process.Output.Split("agent: joining").Length > 4);
+        Assert.Equal(string.Empty, command.Output);
+    }
+
+    [Fact]
     public void An_agent_that_hangs_does_not_hold_a_wait_back()
     {
         Agent agent = Start("n0");
@@ -93,6 +131,9 @@ public sealed class WatchTests : BlackboxTest
         Assert.Equal(1, status);
         Assert.Contains("i/o timeout", command.Output, StringComparison.Ordinal);
     }
+
+    private static void Await(Func<string> text, string part) =>
+        Eventually.True(part, _patience, () => text().Contains(part, StringComparison.Ordinal), text);
 
     private void AwaitList(string expected)
     {

@@ -19,12 +19,14 @@ internal sealed class MemberFilterFlags(FlagSet flags)
     private readonly Flag<string> _name = flags.AddText("name");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
 
-    /// <exception cref="CommandException">An expression is wrong.</exception>
+    /// <exception cref="CommandException">An expression is wrong, or matches no status.</exception>
     public MembersFilteredRequest Request(string status)
     {
         List<KeyValuePair<ByteString, ByteString>> tags = Command.ReadPairs(_tags);
         ByteString name = ByteString.FromText(_name.Value);
-        foreach (ByteString expression in (List<ByteString>)[name, .. tags.ConvertAll(tag => tag.Value)])
+        ByteString wanted = ByteString.FromText(status);
+        List<ByteString> expressions = [name, wanted, .. tags.ConvertAll(tag => tag.Value)];
+        foreach (ByteString expression in expressions)
         {
             // An agent of the original ends the connection when it gets a wrong expression.
             if (!Expression.TryCreate(expression.Span, anchored: false, out _, out string? fault))
@@ -33,6 +35,8 @@ internal sealed class MemberFilterFlags(FlagSet flags)
             }
         }
 
-        return new MembersFilteredRequest(Tags.From(tags), ByteString.FromText(status), name);
+        return MemberHints.OfStatus(wanted) is { } unknown
+            ? throw new CommandException("Error: " + unknown)
+            : new MembersFilteredRequest(Tags.From(tags), wanted, name);
     }
 }

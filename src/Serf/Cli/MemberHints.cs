@@ -18,10 +18,9 @@ internal static class MemberHints
     public static List<string> OfList(MembersFilteredRequest request, List<RpcMember> members)
     {
         List<string> hints = [];
-        if (!request.Status.IsEmpty && !IsStatus(request.Status))
+        if (OfStatus(request.Status) is { } unknown)
         {
-            hints.Add($"there is no status {Quoted(request.Status)}: "
-                + "members are alive, leaving, left, failed or none");
+            hints.Add(unknown);
         }
 
         if (!request.Name.IsEmpty
@@ -42,6 +41,11 @@ internal static class MemberHints
 
         return hints;
     }
+
+    /// <summary>Explains a filter that matches no status. Null for any other.</summary>
+    public static string? OfStatus(ByteString pattern) => pattern.IsEmpty || IsStatus(pattern)
+        ? null
+        : $"there is no status {Quoted(pattern)}: members are alive, leaving, left, failed or none";
 
     /// <summary>Explains filters of a query that no member passes.</summary>
     /// <param name="members">All members that the agent knows.</param>

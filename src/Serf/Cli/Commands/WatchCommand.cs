@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Globalization;
 using System.Text;
 using System.Threading;
 using Serf.Posix;
@@ -12,6 +13,9 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
 {
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly Flag<string> _status = flags.AddText("status", "alive");
+    private readonly Flag<TimeSpan> _settle = flags.AddDuration("settle");
+    private readonly Flag<string> _keep = flags.AddText("keep", "100%");
+    private readonly Flag<TimeSpan> _keepTime = flags.AddDuration("keep-time", TimeSpan.FromMinutes(1));
     private readonly MemberFilterFlags _filter = new(flags);
     private bool _isFirst = true;
 
@@ -27,7 +31,13 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
         Options:
 
           -format=text|json         The form of the list. Default: text.
+          -keep=PERCENT             Keep the old list if more than this share of it
+                                    would go at once, such as 50%. Default: 100%, never.
+          -keep-time=TIME           With -keep: take the new list after this time, if
+                                    the members are not back. Default: 1m.
         {{MemberFilterFlags.Help}}
+          -settle=TIME              Drop a member only when it has been gone for this
+                                    time, such as 5s. New ones come at once. Default: 0.
           -status=EXPRESSION        Only members whose status matches. Default: alive.
         {{ConnectionHelp}}
 
@@ -37,14 +47,16 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
 
           $ serf watch -status=.*
 
-          Write the configuration of a proxy anew whenever a web server changes:
+          Write the configuration of a proxy anew whenever a web server changes, but
+          not when most of them vanish together:
 
-          $ serf watch -tag=role=web -format=json -- ./write-proxy-config
+          $ serf watch -tag=role=web -settle=500ms -keep=50% -- ./write-proxy-config
         """;
 
     protected override int Run(CliContext context)
     {
         bool isJson = IsJson(_format);
+        SteadyList steady = ReadRules(context);
         string? lastHint = null;
         ListOutlet outlet = new(list => Show(context, list), () => Environment.TickCount64);
         string? obstacle = null;
@@ -66,12 +78,36 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
             lastHint = hint;
             if (members is not null && hint is null)
             {
-                outlet.Offer(MemberList.Format(members, isJson));
+                outlet.Offer(MemberList.Format(steady.Update(members, Environment.TickCount64), isJson));
+            }
+            else
+            {
+                steady.NoteGap();
             }
 
             outlet.Advance();
             Thread.Sleep(PollInterval);
         }
+    }
+
+    private SteadyList ReadRules(CliContext context)
+    {
+        if (!_keep.Value.EndsWith('%')
+            || !int.TryParse(_keep.Value[..^1], NumberStyles.None, null, out int percent)
+            || percent > 100)
+        {
+            throw Misuse("-keep must be a share from 0% to 100%, such as 50%.");
+        }
+
+        string? mistake = _settle.Value < TimeSpan.Zero ? "-settle must be 0 or more."
+            : _keepTime.Value <= TimeSpan.Zero ? "-keep-time must be more than 0."
+            : _keepTime.IsSet && !_keep.IsSet ? "-keep-time needs -keep."
+            : null;
+        return mistake is not null ? throw Misuse(mistake) : new SteadyList(
+            (long)_settle.Value.TotalMilliseconds,
+            percent,
+            (long)_keepTime.Value.TotalMilliseconds,
+            text => Hint.Write(context, text));
     }
 
     private bool Show(CliContext context, string list)

@@ -1,0 +1,138 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Rpc;
+
+namespace Serf.Cli;
+
+/// <summary>
+/// Decides when a member that the agent no longer lists leaves the list of a watch; see
+/// docs/commands.md#watch. All times are in milliseconds.
+/// </summary>
+/// <param name="settle">How long a member must be gone.</param>
+/// <param name="keepPercent">The list is held if more than this share of it would go at once.</param>
+/// <param name="keepTime">How long it is held at most.</param>
+/// <param name="tell">Gets a sentence when a hold begins or ends.</param>
+internal sealed class SteadyList(long settle, int keepPercent, long keepTime, Action<string> tell)
+{
+    // Members that go or return within this time do so at once: their news does not arrive together.
+    private const long Spread = 2000;
+
+    // An agent that has just joined may know only a part of its cluster for so long.
+    private const long RejoinTime = 5000;
+
+    private const long Never = long.MaxValue;
+
+    // The listed members, and those that were dropped within the spread.
+    private readonly Dictionary<ByteString, Entry> _entries = new(ByteString.Comparer);
+    private bool _isAfterGap;
+    private long _holdEnd = Never;
+    private long _lastTooManyAt;
+
+    private bool IsHeld => _holdEnd != Never;
+
+    /// <summary>The agent does not answer, or is not ready.</summary>
+    public void NoteGap() => _isAfterGap = true;
+
+    /// <param name="present">The members that the agent lists now.</param>
+    /// <returns>These, and the missing ones that stay, as they were last seen. In no order.</returns>
+    public List<RpcMember> Update(List<RpcMember> present, long now)
+    {
+        if (!IsHeld)
+        {
+            Forget(entry => entry.IsDropped && now - entry.DropAt > Spread);
+        }
+
+        Take(present, now);
+        Judge(_entries.Count - present.Count, now);
+        List<RpcMember> list = [];
+        foreach (Entry entry in _entries.Values)
+        {
+            if (IsHeld || now < entry.DropAt)
+            {
+                list.Add(entry.Member);
+            }
+            else if (!entry.IsDropped)
+            {
+                // The spread counts from now, however late this call is.
+                entry.IsDropped = true;
+                entry.DropAt = now;
+            }
+        }
+
+        return list;
+    }
+
+    private void Take(List<RpcMember> present, long now)
+    {
+        foreach (Entry entry in _entries.Values)
+        {
+            if (_isAfterGap && (IsHeld || !entry.IsDropped))
+            {
+                entry.DropAt = now + Math.Max(settle, RejoinTime);
+            }
+            else if (entry.DropAt == Never)
+            {
+                entry.DropAt = now + settle;
+            }
+        }
+
+        _isAfterGap = false;
+        foreach (RpcMember member in present)
+        {
+            _entries[member.Name] = new Entry(member);
+        }
+    }
+
+    private void Judge(int goneCount, long now)
+    {
+        bool areTooMany = 100L * goneCount > (long)keepPercent * _entries.Count;
+        _lastTooManyAt = areTooMany ? now : _lastTooManyAt;
+        string gone = $"{goneCount} of {_entries.Count} members are gone";
+        if (!IsHeld && areTooMany && IsAnyDue(now))
+        {
+            _holdEnd = now + keepTime;
+            string time = GoDuration.ToText(TimeSpan.FromTicks(keepTime * TimeSpan.TicksPerMillisecond));
+            tell($"{gone} at once, keeping the old list for up to {time}");
+        }
+        else if (IsHeld && (goneCount == 0 || now >= _holdEnd || now - _lastTooManyAt >= Spread))
+        {
+            _holdEnd = Never;
+            Forget(entry => entry.DropAt <= now);
+            tell(goneCount == 0 ? "all members are back" : $"{gone}, taking the new list");
+        }
+    }
+
+    private bool IsAnyDue(long now)
+    {
+        foreach (Entry entry in _entries.Values)
+        {
+            if (!entry.IsDropped && entry.DropAt <= now)
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private void Forget(Predicate<Entry> isOver)
+    {
+        foreach (Entry entry in _entries.Values)
+        {
+            if (isOver(entry))
+            {
+                _entries.Remove(entry.Member.Name);
+            }
+        }
+    }
+
+    private sealed class Entry(RpcMember member)
+    {
+        public RpcMember Member { get; } = member;
+
+        public long DropAt { get; set; } = Never;
+
+        public bool IsDropped { get; set; }
+    }
+}
