@@ -50,7 +50,7 @@ QUIET := --nologo -v quiet
 # Folders too: their times change when a file is added or taken away.
 SOURCES := $(shell find src rd.xml build/cipher.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
-.PHONY: all help run demo build test lint aot order blackbox partition soak endure deb sim simtrace simscale simfail fuzz bench compare crowd check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb FORCE
+.PHONY: all help run demo build test lint aot order blackbox partition soak endure balancer deb sim simtrace simscale simfail fuzz bench compare crowd check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb FORCE
 
 all: out/serf texts ## build the program: out/serf
 
@@ -118,6 +118,9 @@ endure: prerequisites-test prerequisites-partition out/serf ## event stores unde
 	dotnet build tests/Serf.Blackbox.Tests $(QUIET)
 	@SERF_BINARY="$(CURDIR)/out/serf" SERF_MINUTES="$(MINUTES)" SERF_SEED="$(SEED)" SERF_NODES="$(NODES)" SERF_RATE="$(RATE)" \
 	  SERF_FAULTS="$(FAULTS)" sh build/endure.sh "$(CURDIR)/artifacts/endure.md"
+
+balancer: prerequisites-partition out/serf ## twelve web servers behind HAProxy through deploys, restarts and kills
+	sh build/isolated.sh python3 tests/balancer/scenario.py out/serf
 
 sim: prerequisites-test ## simulated clusters: SEEDS=1..100 JOBS=2
 	dotnet build tests/Serf.Simulation -c Release $(QUIET)

@@ -1,0 +1,283 @@
+"""scenario.py PROGRAM: runs the HAProxy recipe of docs/commands.md under load; see docs/development.md#load-balancer."""
+import base64
+import contextlib
+import http.client
+import os
+import re
+import shutil
+import signal
+import socket
+import subprocess
+import sys
+import tempfile
+import threading
+import time
+from pathlib import Path
+
+HERE = Path(__file__).resolve().parent
+WEBS = [f"web{n:02}" for n in range(1, 13)]
+OTHERS = [f"db{n:02}" for n in range(1, 18)]
+NODES = ["lb", *WEBS, *OTHERS]
+ADDRESS = {name: f"127.0.39.{n}" for n, name in enumerate(NODES, 1)}
+KEY, WRONG_KEY = (base64.b64encode(os.urandom(32)).decode() for _ in range(2))
+RATE = 50
+
+agents: dict[str, subprocess.Popen] = {}
+answers: list[tuple[float, str]] = []  # When a request was sent, and "200 web01 v1" or the failure.
+sizes: list[int] = []  # The number of servers in HAProxy's configuration, at each request.
+findings: list[str] = []
+
+
+def check(holds: bool, finding: str) -> None:
+    if not holds:
+        findings.append(finding)
+        print("  FAILED:", finding)
+
+
+def wait_for(what: str, condition, seconds: float = 90) -> float:
+    start = time.monotonic()
+    while not condition():
+        if time.monotonic() - start > seconds:
+            raise TimeoutError(f"waited {seconds} s until {what}")
+        time.sleep(0.05)
+    return time.monotonic() - start
+
+
+def environment(name: str) -> dict[str, str]:
+    return {**os.environ, "SERF_RPC_ADDR": ADDRESS[name] + ":7373"}
+
+
+def run(command: str, name: str = "lb") -> subprocess.CompletedProcess:
+    return subprocess.run(
+        command, shell=True, env=environment(name), text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+
+
+def write_program(name: str, text: str) -> None:
+    Path(name).write_text(text)
+    Path(name).chmod(0o755)
+
+
+def install_recipe() -> str:
+    """Writes the scripts of the manual, with this test's folder and port. Returns the command of the watch."""
+    section = (HERE / "../../docs/commands.md").read_text().split("### HAProxy\n")[1].split("\n## ")[0]
+    watch, writer, deploy = re.findall(r"```bash\n(.*?)```", section, re.DOTALL)
+    write_program(
+        "write-haproxy", writer.replace("/run/", f"{Path.cwd()}/").replace("bind :80", f"bind {ADDRESS['lb']}:8000"))
+    write_program("deploy", deploy)
+    write_program("install-app", f"""#!/bin/sh
+name=$SERF_SELF_NAME
+if grep -q "server $name " haproxy.cfg; then echo "$name" >> undrained; fi
+if [ -e "$name.pid" ]; then kill "$(cat "$name.pid")"; rm "$name.pid"; fi
+sleep 0.5
+if [ -e "$name.broken" ]; then echo "no space left on device"; exit 1; fi
+exec '{sys.executable}' -S '{HERE}/server.py' "${{SERF_RPC_ADDR%:*}}" "$name $1" "$name.pid"
+""")
+    return watch
+
+
+def start_agent(name: str, key: str = KEY) -> None:
+    address = ADDRESS[name]
+    words = ["serf", "agent", f"-node={name}", f"-bind={address}", f"-rpc-addr={address}:7373", f"-encrypt={key}"]
+    words += [f"-retry-join={ADDRESS[seed]}" for seed in ("lb", "db01", "db02")] + ["-retry-interval=1s"]
+    if name in WEBS:
+        words += ["-tag=role=web", f"-event-handler=user:deploy,query:deploy=SERF_RPC_ADDR={address}:7373 ./deploy"]
+    with open(name + ".log", "a") as log:
+        agents[name] = subprocess.Popen(words, stdout=log, stderr=log)
+
+
+def start_machines(names: list[str]) -> None:
+    for name in names:
+        if name in WEBS:
+            subprocess.run([sys.executable, "-S", HERE / "server.py", ADDRESS[name], name + " v1", name + ".pid"], check=True)
+        start_agent(name)
+    wait_for_all()
+
+
+def wait_for_all() -> None:
+    check(run(f"serf wait -alive={len(NODES)}").returncode == 0, "not all agents are alive")
+    wait_for("HAProxy has all servers", lambda: servers() == WEBS)
+
+
+def kill_daemon(name: str) -> None:
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        pid = int(Path(name + ".pid").read_text())
+        Path(name + ".pid").unlink()
+        os.kill(pid, signal.SIGKILL)
+
+
+def kill_agents(names: list[str]) -> None:
+    for name in names:
+        agents[name].kill()
+    for name in names:
+        agents[name].wait()
+
+
+def servers() -> list[str] | None:
+    """The servers of the running HAProxy."""
+    with contextlib.suppress(OSError), socket.socket(socket.AF_UNIX) as stats:
+        stats.connect("haproxy.sock")
+        stats.sendall(b"show servers state\n")
+        return sorted(re.findall(r" web \d+ (\S+) ", stats.makefile().read()))
+    return None
+
+
+def request() -> None:
+    start = time.monotonic()
+    try:
+        with contextlib.closing(http.client.HTTPConnection(ADDRESS["lb"], 8000, timeout=10)) as connection:
+            connection.request("GET", "/")
+            response = connection.getresponse()
+            answers.append((start, f"{response.status} {response.read().decode()[:20]}"))
+    except (OSError, http.client.HTTPException) as fault:
+        answers.append((start, repr(fault)))
+
+
+def load(stop: threading.Event) -> None:
+    due = time.monotonic()
+    while not stop.wait(max(0, due - time.monotonic())):
+        due += 1 / RATE
+        threading.Thread(target=request).start()
+        # The file is empty while it is written.
+        if text := Path("haproxy.cfg").read_text():
+            sizes.append(text.count("    server "))
+
+
+@contextlib.contextmanager
+def step(title: str, servers_min: int):
+    """Yields a list for the times at which servers are killed: a request in progress on one of them gets a 502."""
+    print(title)
+    answers.clear()
+    sizes.clear()
+    kills: list[float] = []
+    yield kills
+    # What goes wrong may show late, and the next step must not count as "at once" with this one.
+    time.sleep(3)
+    failed = [(start, text) for start, text in answers if not text.startswith("200 ")]
+    print(f"  {len(answers)} requests, {len(failed)} failed; never fewer than {min(sizes)} servers")
+    blamed = [text for start, text in failed if not (text.startswith("502 ") and any(abs(start - at) < 0.5 for at in kills))]
+    check(not blamed, f"requests have failed: {set(blamed)}")
+    check(min(sizes) >= servers_min, f"fewer than {servers_min} servers")
+
+
+def show(command: str) -> subprocess.CompletedProcess:
+    result = run(command)
+    print(f"  $ {command}\n" + "".join(f"    {line}\n" for line in result.stdout.splitlines()), end="")
+    return result
+
+
+def check_version(version: str) -> None:
+    expected = {f"200 {name} {version}" for name in WEBS}
+    wait_for(f"all servers answer with {version}", lambda: {text for _, text in answers[-RATE:]} == expected, 20)
+    check(not Path("undrained").exists(), "a server was restarted while HAProxy had it")
+
+
+def deploys() -> None:
+    for kind, good, bad in ("query", "v2", "v3"), ("event", "v4", "v5"):
+        with step(f"A rolling deploy by {kind}", 6):
+            check(show(f"serf {kind} -tag=role=web -batch=3 deploy {good}").returncode == 0, "the deploy has failed")
+            check_version(good)
+        with step(f"A node fails in a deploy by {kind}", 6):
+            Path("web05.broken").touch()
+            result = show(f"serf {kind} -tag=role=web -batch=3 deploy {bad}")
+            check(result.returncode == 1, "the deploy has not failed")
+            time.sleep(3)
+            check(not {text for _, text in answers} & {f"200 {name} {bad}" for name in WEBS[6:]}, "the deploy went on")
+            Path("web05.broken").unlink()
+            commands = re.findall(r"serf (?:query|event) .*", result.stdout)
+            check({show(command).returncode for command in commands} == {0}, "the printed commands do not finish it")
+            check_version(bad)
+
+
+def restart(name: str, how: signal.Signals, delay: float, pause: float) -> None:
+    time.sleep(delay)
+    agents[name].send_signal(how)
+    agents[name].wait()
+    time.sleep(pause)
+    start_agent(name)
+
+
+def restarts() -> None:
+    for title, names in ("all web agents", WEBS), ("all agents", NODES):
+        for how, pause in (signal.SIGINT, 0), (signal.SIGKILL, 0), (signal.SIGKILL, 4):
+            with step(f"A restart of {title} within a second: {how.name}, {pause} s down", 6):
+                threads = [
+                    threading.Thread(target=restart, args=(name, how, n / len(names), pause))
+                    for n, name in enumerate(names)]
+                for thread in threads:
+                    thread.start()
+                for thread in threads:
+                    thread.join()
+                wait_for_all()
+
+
+def wrong_key() -> None:
+    with step("The balancer's agent has a wrong key for longer than -keep-time", 12):
+        kill_agents(["lb"])
+        start_agent("lb", WRONG_KEY)
+        time.sleep(70)
+        kill_agents(["lb"])
+        start_agent("lb")
+        wait_for_all()
+
+
+def deaths() -> None:
+    with step("One agent is killed", 11):
+        kill_agents(["web07"])
+        seconds = wait_for("its server is dropped", lambda: servers() == WEBS[:6] + WEBS[7:])
+        print(f"  dropped after {seconds:.1f} s")
+        check(seconds <= 3, "that is more than 3 s")
+        start_agent("web07")
+        wait_for_all()
+    for count in 6, 8:
+        with step(f"15 of 30 machines are killed, {count} web servers among them", 12 - count) as kills:
+            victims = WEBS[:count] + OTHERS[count - 15:]
+            kills.append(time.monotonic())
+            for name in victims:
+                kill_daemon(name)
+            kill_agents(victims)
+            wait_for("their servers are dropped", lambda: servers() == WEBS[count:] and (
+                count == 6 or "8 of 12 members are gone, taking" in Path("watch.log").read_text()))
+            print(f"  dropped after {time.monotonic() - kills[0]:.1f} s")
+            start_machines(victims)
+
+
+def main(program: Path) -> int:
+    os.environ["PATH"] += ":/usr/sbin"
+    if not shutil.which("haproxy"):
+        print("Skipped: haproxy is not installed.")
+        return 0
+
+    folder = tempfile.mkdtemp(prefix="serf-balancer-")
+    os.chdir(folder)
+    os.symlink(program, "serf")
+    os.environ["PATH"] = f"{folder}:{os.environ['PATH']}"
+    stop = threading.Event()
+    with open("watch.log", "w") as log:
+        watch = subprocess.Popen("exec " + install_recipe(), shell=True, env=environment("lb"), stdout=log, stderr=log)
+    try:
+        start_machines(NODES)
+        threading.Thread(target=load, args=(stop,)).start()
+        for part in deploys, restarts, wrong_key, deaths:
+            part()
+    except TimeoutError as fault:
+        check(False, str(fault))
+    finally:
+        stop.set()
+        watch.kill()
+        kill_agents(list(agents))
+        for name in ["haproxy", *WEBS]:
+            kill_daemon(name)
+
+    if findings:
+        print(f"Failed. The logs are in {folder}")
+        return 1
+    shutil.rmtree(folder)
+    print("Passed.")
+    return 0
+
+
+if __name__ == "__main__":
+    if len(sys.argv) != 2:
+        sys.exit(__doc__)
+    sys.stdout.reconfigure(line_buffering=True)
+    sys.exit(main(Path(sys.argv[1]).resolve(strict=True)))
