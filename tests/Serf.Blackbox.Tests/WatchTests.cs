@@ -121,6 +121,29 @@ public sealed class WatchTests : BlackboxTest
     }
 
     [Fact]
+    public void A_watch_keeps_its_list_while_its_agent_is_alone_after_a_restart()
+    {
+        string address = NextAddress();
+        Agent balancer = Keep(new Agent(Binaries.Ours, "balancer", address, [])).Started();
+        Agent web = Start("web", $"-join={balancer.Gossip}");
+        balancer.AwaitStatuses("balancer=alive web=alive", _patience);
+        using SerfProcess command = new(Binaries.Ours, ["watch", $"-rpc-addr={balancer.Rpc}", "-name=web.*", "-keep=50%"]);
+        Await(() => command.Output, "web");
+
+        balancer.Process.Send(Signal.Kill);
+        balancer.Process.WaitForExit();
+        balancer = Keep(new Agent(Binaries.Ours, "balancer", address, ["-encrypt=" + Convert.ToBase64String(new byte[16])])).Started();
+        Await(() => command.Error, "it has come back alone, keeping the old list");
+
+        balancer.Process.Send(Signal.Kill);
+        balancer.Process.WaitForExit();
+        Keep(new Agent(Binaries.Ours, "balancer", address, [$"-join={web.Gossip}"])).Started();
+        web.Run("tags", "-set=role=web");
+        Await(() => command.Output, "role=web");
+        Assert.DoesNotContain("\n\n\n", command.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void An_agent_that_hangs_does_not_hold_a_wait_back()
     {
         Agent agent = Start("n0");

@@ -29,10 +29,24 @@ internal sealed class SteadyList(long settle, int keepPercent, long keepTime, Ac
     private long _holdEnd = Never;
     private long _lastTooManyAt;
 
+    /// <summary>Whether <see cref="IsCutOff"/> is to be asked before the next update.</summary>
+    public bool MayBeCutOff => _isAfterGap && keepPercent < 100;
+
     private bool IsHeld => _holdEnd != Never;
 
     /// <summary>The agent does not answer, or is not ready.</summary>
     public void NoteGap() => _isAfterGap = true;
+
+    /// <summary>
+    /// Whether the agent has come back alone, and so knows nothing about the members of the list. It may be
+    /// ready all the same, as the first node of a cluster is.
+    /// </summary>
+    /// <param name="known">All members that the agent knows, without filters.</param>
+    public bool IsCutOff(List<RpcMember> known)
+    {
+        List<RpcMember> living = known.FindAll(static member => member.Status == "alive");
+        return living.Count == 1 && _entries.Count > (_entries.ContainsKey(living[0].Name) ? 1 : 0);
+    }
 
     /// <param name="present">The members that the agent lists now.</param>
     /// <returns>These, and the missing ones that stay, as they were last seen. In no order.</returns>

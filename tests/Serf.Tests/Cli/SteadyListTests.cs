@@ -97,6 +97,22 @@ public sealed class SteadyListTests
         Check((1000, "a", "abc"), (2000, "ab", "abc"), (3000, "b", "bc"), (5999, "b", "bc"), (6000, "b", "b"));
     }
 
+    [Fact]
+    public void An_agent_that_comes_back_alone_is_cut_off_if_the_list_has_others()
+    {
+        Check((0, "a", "a"));
+        Assert.False(_list.MayBeCutOff);
+        _list.NoteGap();
+        Assert.True(_list.MayBeCutOff);
+        Assert.True(_list.IsCutOff([Member('x'), Member('a') with { Status = "failed" }]));
+        Assert.False(_list.IsCutOff([Member('x'), Member('y')]));
+        Assert.False(_list.IsCutOff([Member('a')]));
+
+        _list = new SteadyList(0, 100, 60_000, _told.Add);
+        _list.NoteGap();
+        Assert.False(_list.MayBeCutOff);
+    }
+
     private static RpcMember Member(char name) => new() { Name = ByteString.FromText(name.ToString()), Status = "alive" };
 
     private void Check(params (long Now, string Present, string Expected)[] steps)

@@ -63,7 +63,13 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
         MembersFilteredRequest request = _filter.Request(_status.Value) with { Release = true };
         using AgentPoll<List<RpcMember>> poll = new(
             () => Connect(context, "Error watching members: ", PollTimeout),
-            client => client.FilterMembers(request, out obstacle));
+            client =>
+            {
+                bool isCutOff = steady.MayBeCutOff && steady.IsCutOff(client.Members());
+                List<RpcMember> present = client.FilterMembers(request, out obstacle);
+                obstacle ??= isCutOff ? "it has come back alone, keeping the old list" : null;
+                return present;
+            });
         while (true)
         {
             List<RpcMember>? members = poll.Look();
