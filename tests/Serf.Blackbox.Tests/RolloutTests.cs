@@ -22,7 +22,7 @@ public sealed class RolloutTests : MixedTest
     [Theory]
     [InlineData("event")]
     [InlineData("query")]
-    public void A_failing_node_stops_the_batches_and_the_printed_commands_finish_them(string command)
+    public void A_failing_node_stops_the_batches_and_the_printed_command_finishes_them(string command)
     {
         Agent db = Nodes("web1", "web2", "web3", "web4", "web5")[0];
         Write("broken-web3", "");
@@ -36,13 +36,10 @@ public sealed class RolloutTests : MixedTest
         Assert.Equal(["web1", "web1", "web2", "web2"], Recorded("runs").Take(4).Select(line => line.Split(' ')[1]).Order());
 
         File.Delete(PathOf("broken-web3"));
-        foreach (string line in result.Error.Split('\n').Where(line => line.StartsWith("  serf ", StringComparison.Ordinal)))
-        {
-            Assert.Equal(0, CliResult.Of("sh", "-c", $"SERF_RPC_ADDR={db.Rpc} {Binaries.Ours}" + line["  serf".Length..]).ExitCode);
-        }
-
-        Assert.Equal(["web3", "web5"], Begun().Skip(4));
-        Assert.Equal("begin web5 deploy it's v4", Recorded("runs")[^2]);
+        string printed = result.Error.Split("\n  serf ")[1];
+        Assert.Equal(0, CliResult.Of("sh", "-c", $"SERF_RPC_ADDR={db.Rpc} {Binaries.Ours} {printed}").ExitCode);
+        Assert.Equal(["web3", "web5"], Begun().Skip(4).Order());
+        Assert.Contains("begin web5 deploy it's v4", Recorded("runs"));
     }
 
     [Fact]

@@ -184,7 +184,7 @@ def deploys() -> None:
             check(not {text for _, text in answers} & {f"200 {name} {bad}" for name in WEBS[6:]}, "the deploy went on")
             Path("web05.broken").unlink()
             commands = re.findall(r"serf (?:query|event) .*", result.stdout)
-            check({show(command).returncode for command in commands} == {0}, "the printed commands do not finish it")
+            check({show(command).returncode for command in commands} == {0}, "the printed command does not finish it")
             check_version(bad)
 
 

@@ -70,6 +70,7 @@ internal static class QueryBatch
             RpcNames.Failed => "failed: " + end.Text.Replace("\n", ": ", StringComparison.Ordinal),
             _ => "no answer",
         };
-        return $"{VisibleText.Of(node)}: {VisibleText.Of(text, hasLines: true)}\n";
+        text = VisibleText.Of(text, hasLines: true).Replace("\n", "\n    ", StringComparison.Ordinal);
+        return $"{VisibleText.Of(node)}: {text}\n";
     }
 }

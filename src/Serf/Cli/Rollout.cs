@@ -15,8 +15,8 @@ internal sealed record BatchResult(
     int SucceededCount, List<string> Failed, bool IsInterrupted, string? NoHandler);
 
 /// <summary>
-/// The flags <c>-batch</c>, <c>-failures</c> and <c>-after</c>: an event or a query goes to a few nodes at a
-/// time, in the order of their names, and stops when too many fail.
+/// The flags <c>-batch</c>, <c>-failures</c>, <c>-after</c> and <c>-also</c>: an event or a query goes to a
+/// few nodes at a time, in the order of their names, and stops when too many fail.
 /// </summary>
 internal sealed class Rollout(FlagSet flags)
 {
@@ -28,6 +28,8 @@ internal sealed class Rollout(FlagSet flags)
                                     failed. Default: 0.
           -after=NODE               With -batch: begin after this name, to continue
                                     a run that has stopped. Default: none.
+          -also=NODE                With -after: this earlier node, too. May be
+                                    repeated. Default: none.
         """;
 
     // Bytes that a name takes in a message beside its letters.
@@ -36,13 +38,15 @@ internal sealed class Rollout(FlagSet flags)
     private readonly Flag<string> _batch = flags.AddText("batch");
     private readonly Flag<long> _failures = flags.AddInt("failures");
     private readonly Flag<string> _after = flags.AddText("after");
+    private readonly Flag<List<string>> _also = flags.AddList("also");
 
     /// <summary>Whether the command works in batches.</summary>
     /// <exception cref="CommandException">The flags do not fit together.</exception>
     public bool IsWanted()
     {
-        bool needsBatch = _failures.IsSet || _after.IsSet;
-        string? fault = !_batch.IsSet ? (needsBatch ? "-failures and -after need -batch." : null)
+        bool needsBatch = _failures.IsSet || _after.IsSet || _also.IsSet;
+        string? fault = !_batch.IsSet ? (needsBatch ? "-failures, -after and -also need -batch." : null)
+            : _also.IsSet && !_after.IsSet ? "-also needs -after."
             : _failures.Value < 0 ? "-failures must not be negative."
             : SizeOf(1) == 0 ? $"Invalid value for -batch: '{_batch.Value}'. Examples: 3, 10%"
             : null;
@@ -64,7 +68,15 @@ internal sealed class Rollout(FlagSet flags)
         members.Sort(static (one, other) => one.Name.CompareTo(other.Name));
         int size = SizeOf(members.FindAll(IsAlive).Count);
         ByteString after = ByteString.FromText(_after.Value);
-        members.RemoveAll(member => _after.IsSet && member.Name <= after);
+        string? unknown = _also.Value.Find(name => !members.Exists(one => one.Name.ToString() == name));
+        if (unknown is not null)
+        {
+            throw new CommandException(
+                VisibleText.Of($"Error: '{unknown}' is not among the selected members"));
+        }
+
+        members.RemoveAll(member =>
+            _after.IsSet && member.Name <= after && !_also.Value.Contains(member.Name.ToString()));
         if (members.Count == 0)
         {
             throw new CommandException("Error: no living member matches the filters");
@@ -86,14 +98,15 @@ internal sealed class Rollout(FlagSet flags)
             noHandler ??= result.NoHandler;
             failed.AddRange(result.Failed.FindAll(name => living.Exists(one => one.Name.ToString() == name)));
             members.RemoveRange(0, names.Count);
+            after = names[^1] > after ? names[^1] : after;
             if (result.IsInterrupted || failed.Count > _failures.Value)
             {
-                Report(context, command, succeededCount, failed, members.Count, names[^1]);
+                Report(context, command, succeededCount, failed, members, after);
                 return 1;
             }
         }
 
-        Report(context, command, succeededCount, failed, restCount: 0, default);
+        Report(context, command, succeededCount, failed, members, after);
         bool hasRun = succeededCount + failed.Count > 0;
         context.Error.Write(hasRun ? "" : $"Error: {noHandler ?? "no node has run a handler"}\n");
         return succeededCount > 0 ? 0 : 1;
@@ -162,30 +175,30 @@ internal sealed class Rollout(FlagSet flags)
             : Math.Max(nodeCount * number / 100, 1);
     }
 
+    /// <param name="rest">The members that have not begun.</param>
+    /// <param name="last">The last name, in their order, of those that have.</param>
     private void Report(
-        CliContext context, string[] command, int succeededCount, List<string> failed, int restCount,
+        CliContext context, string[] command, int succeededCount, List<string> failed, List<RpcMember> rest,
         ByteString last)
     {
         context.Output.Flush();
         string text = $"{succeededCount} of {succeededCount + failed.Count} nodes succeeded"
-            + (restCount > 0 ? $", {restCount} not begun\n" : "\n");
-        if (failed.Count > 0)
+            + (rest.Count > 0 ? $", {rest.Count} not begun\n" : "\n");
+        if (failed.Count + rest.Count > 0)
         {
-            List<string> nodes = failed.ConvertAll(static name => "-node=" + name);
-            string again = Line(command, nodes, ["after", "node", "tag"]);
-            text += $"To repeat it where it has failed:\n  {again}\n";
-        }
-
-        if (restCount > 0)
-        {
-            text += $"To continue with the rest:\n  {Line(command, [$"-after={last}"], ["after"])}\n";
+            List<string> also = [.. failed];
+            also.AddRange(
+                rest.FindAll(one => one.Name <= last).ConvertAll(static one => one.Name.ToString()));
+            string line =
+                Line(command, [$"-after={last}", .. also.ConvertAll(static name => "-also=" + name)]);
+            text += $"To finish it{(failed.Count > 0 ? ", also where it has failed" : "")}:\n  {line}\n";
         }
 
         context.Error.Write(VisibleText.Of(text, hasLines: true));
     }
 
     // The command line with other flags. A token is not printed: it would end up in logs.
-    private string Line(string[] command, List<string> added, string[] dropped)
+    private string Line(string[] command, List<string> added)
     {
         List<string> words = ["serf", command[0]];
         int end = command.Length - flags.Arguments.Length;
@@ -193,7 +206,7 @@ internal sealed class Rollout(FlagSet flags)
         {
             string name = command[index].TrimStart('-').Split('=')[0];
             int count = !command[index].Contains('=') && flags.TakesNext(name) ? 2 : 1;
-            if (name != "rpc-auth" && Array.IndexOf(dropped, name) < 0)
+            if (name is not ("rpc-auth" or "after" or "also"))
             {
                 words.AddRange(command.AsSpan(index, count));
             }

@@ -30,7 +30,7 @@ public sealed class CrossArgumentTests : CrossTest
     private static readonly string[][] _wrong =
     [
         ["event"], ["event", "a", "b", "c"], ["event", "-coalesce=maybe", "x"], ["event", "-coalesce=", "x"],
-        ["event", "---x"], ["event", "-=x"], ["event", "-nope"], ["event", "-rpc-addr"],
+        ["event", "---x"], ["event", "-=x"], ["event", "-wrong"], ["event", "-rpc-addr"],
         ["force-leave"], ["force-leave", "a", "b"], ["force-leave", "-prune"],
         ["force-leave", "-prune=2", "a"],
         ["info", "-nope"], ["info", "-format"], ["join"], ["join", "-replay"], ["join", "-replay=yes", "x"],

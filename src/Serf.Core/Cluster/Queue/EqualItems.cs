@@ -28,7 +28,7 @@ internal sealed class EqualItems(
         book.With([first, again], now, at =>
         {
             if ((giver.IsGiven(first) || book.Find(first) is not null)
-                && _twins.Count < Limits.RenamedEventCountMax)
+                && _twins.Count < Limits.StoredQueueCountMax)
             {
                 _twins.Add(new Twin(first, again, rivalCount) { EndAt = at + ItemGiver.LeaseTime });
                 giver.Lease(again, peers.Self, Instant.Never);
