@@ -191,7 +191,7 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
         {
             string path = PathOf($"seen{number}");
             StartOf(binary, "x", "-protocol=2", "-tag", "b=c",
-                $"-event-handler=member-join=env | grep ^SERF_ | sort > {path}.new; mv {path}.new {path}");
+                $"-event-handler=member-join=env | grep ^SERF_ | grep -v ^SERF_RPC_ADDR | sort > {path}.new; mv {path}.new {path}");
             Eventually.True($"{path} is there", TimeSpan.FromSeconds(20), () => File.Exists(path));
             return File.ReadAllText(path);
         })];

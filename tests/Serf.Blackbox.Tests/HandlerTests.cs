@@ -25,13 +25,14 @@ public sealed class HandlerTests : BlackboxTest
                 ["SERF_USER_EVENT"] = "inherited",
                 ["SERF_QUERY_NAME"] = "inherited",
                 ["SERF_EVENT"] = "inherited",
+                ["SERF_SENDER"] = "inherited",
                 ["OF_THE_AGENT"] = "kept",
             })).Started();
-        string tags = "SERF_SELF_NAME=hub;SERF_SELF_ROLE=lb;SERF_TAG_DATA_CENTER_1=eu west;SERF_TAG_EMPTY=;"
-            + "SERF_TAG_ROLE=lb;";
+        string self = $"SERF_RPC_ADDR={agent.Rpc};SERF_SELF_NAME=hub;SERF_SELF_ROLE=lb;";
+        string tags = "SERF_TAG_DATA_CENTER_1=eu west;SERF_TAG_EMPTY=;SERF_TAG_ROLE=lb;";
 
         string join = AwaitDump("member-join", 1);
-        Assert.StartsWith($"OF_THE_AGENT=kept;SERF_EVENT=member-join;{tags}\n", join, StringComparison.Ordinal);
+        Assert.StartsWith($"OF_THE_AGENT=kept;SERF_EVENT=member-join;{self}{tags}\n", join, StringComparison.Ordinal);
         string[] fields = join.Split('\n')[1].Split('\t');
         Assert.Equal(["hub", agent.Address, "lb"], fields[..3]);
         Assert.Equal(["data-center.1=eu west", "empty=", "role=lb"], fields[3].Split(',').Order());
@@ -39,7 +40,7 @@ public sealed class HandlerTests : BlackboxTest
 
         agent.Run("event", "-coalesce=false", "deploy", "v7");
         Assert.Equal(
-            $"OF_THE_AGENT=kept;SERF_EVENT=user;{tags}SERF_USER_EVENT=deploy;SERF_USER_LTIME=1;\nv7\n[end]",
+            $"OF_THE_AGENT=kept;SERF_EVENT=user;{self}SERF_SENDER=hub;{tags}SERF_USER_EVENT=deploy;SERF_USER_LTIME=1;\nv7\n[end]",
             AwaitDump("user", 1));
         agent.Run("event", "-coalesce=false", "newline", "ends with newline\n");
         Assert.EndsWith("SERF_USER_LTIME=2;\nends with newline\n[end]", AwaitDump("user", 2), StringComparison.Ordinal);
@@ -263,7 +264,8 @@ public sealed class HandlerTests : BlackboxTest
         }
 
         Assert.Matches(
-            "^SERF_EVENT=query;SERF_QUERY_LTIME=\\d+;SERF_QUERY_NAME=uptime;SERF_SELF_NAME=n1;SERF_SELF_ROLE=lb;"
+            "^SERF_EVENT=query;SERF_QUERY_LTIME=\\d+;SERF_QUERY_NAME=uptime;SERF_RPC_ADDR=[0-9.:]+;"
+            + "SERF_SELF_NAME=n1;SERF_SELF_ROLE=lb;SERF_SENDER=asker;"
             + "SERF_TAG_ROLE=lb;\nsince when\n\\[end\\]$",
             AwaitDump("query", 1));
         Assert.Contains(

@@ -212,7 +212,7 @@ public sealed class ResultTests : MixedTest
             () => (history = first.Run("history")).Contains("member-failed", StringComparison.Ordinal));
         Assert.Contains("  member-join    second\n", history, StringComparison.Ordinal);
         Assert.Contains("  member-failed  second: ", history, StringComparison.Ordinal);
-        Assert.Contains("  event          deploy v1 (", history, StringComparison.Ordinal);
+        Assert.Contains("  event          deploy v1, from first (", history, StringComparison.Ordinal);
         Assert.Contains("  run            cat: ok after ", history, StringComparison.Ordinal);
         Assert.DoesNotContain("member", first.Run("history", "-name=deploy"), StringComparison.Ordinal);
         JsonNode failed = JsonNode.Parse(first.Run("members", "-detailed", "-format=json"))!["members"]![1]!;

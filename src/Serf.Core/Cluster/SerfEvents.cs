@@ -84,7 +84,10 @@ public sealed class UserEvent(ulong lamportTime, ByteString wireName, byte[]? pa
 
     public bool Coalesce { get; } = coalesce;
 
-    /// <summary>Details that the sender has added about itself and the event.</summary>
+    /// <summary>The name of the node that has sent the event; empty if it is not known.</summary>
+    public ByteString Sender { get; init; }
+
+    /// <summary>Details that a sender with an event store has added about itself and the event.</summary>
     public EventOrigin Origin { get; init; }
 
     /// <summary>
@@ -147,6 +150,9 @@ public sealed class QueryEvent(
 
     /// <summary>The node has sent the answer. Only the node's thread uses this.</summary>
     public bool Responded { get; internal set; }
+
+    /// <summary>The host's history has the query. Only the node's thread uses this.</summary>
+    public bool IsRecorded { get; set; }
 
     public override string ToString() => "query: " + Name;
 }

@@ -89,7 +89,7 @@ public sealed partial class SerfNode
         _moves = new MoveWatch(_node, _peers);
 
         EventTrim trim = new(_node, _history, _members, _lost);
-        _equal = new EqualEvents(_node);
+        _equal = new EqualEvents(_node) { SendAgain = SendAgain };
         _gaps = new EventGaps(_node, _history, trim, _members);
         _stored = NewStored(store);
         _items = new ItemDesk(_node, _history, _members, _stored?.Writer);
@@ -546,11 +546,11 @@ public sealed partial class SerfNode
             return null;
         }
 
-        StoredDelivery stored = new(_node, store.Value, _history, _equal, _outlet, _members, _peers, _outbox);
-        _equal.SendAgain = (id, timeMin, now) =>
-            _events.SendAgain(id, timeMin, (again, at) => _runs.Rename(id, again, at), now);
-        return stored;
+        return new(_node, store.Value, _history, _equal, _outlet, _members, _peers, _outbox);
     }
+
+    private void SendAgain(UserEvent twin, ulong timeMin, Instant now) =>
+        _events.SendAgain(twin, timeMin, (again, at) => _runs.Rename(twin.Id, again, at), now);
 
     internal static string Text(ulong value) => value.ToString(CultureInfo.InvariantCulture);
 

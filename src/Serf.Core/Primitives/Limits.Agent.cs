@@ -150,6 +150,18 @@ public static partial class Limits
     /// <summary>Events and changes of members that the history holds in memory.</summary>
     public const int HistoryCountMax = 1000;
 
+    /// <summary>
+    /// Queries of one name that the history and the log take in a row. Monitors ask all day, and their
+    /// queries must not displace everything else.
+    /// </summary>
+    public const int RecordedQueryCountMax = 30;
+
+    /// <summary>Names of queries that have such a limit of their own. Further ones share one.</summary>
+    public const int RecordedQueryNameCountMax = 64;
+
+    /// <summary>Bytes that the history keeps of a query's name, of its sender and of its payload.</summary>
+    public const int RecordedQueryTextSizeMax = 256;
+
     /// <summary>Past entries of the history that are remembered while one client reads them.</summary>
     public const int HistoryKeyCountMax = 8192;
 

@@ -447,9 +447,14 @@ public record struct HistoryRecord(HistoryEntry Entry) : IRecord
             Duration = fields.Duration(8, "Duration"u8, entry.Duration),
             Id = IdOf(fields.Text(3, "ID"u8, entry.Id == default ? "" : entry.Id.ToString())),
             Kind = fields.Text(1, "Kind"u8, entry.Kind),
+            QueryTime =
+                fields.Includes(entry.QueryTime > 0) ? fields.Number(12, "LTime"u8, entry.QueryTime) : 0,
             Name = fields.Text(2, "Name"u8, entry.Name),
             Payload = fields.Bytes(4, "Payload"u8, entry.Payload),
             Sender = fields.Number(5, "Sender"u8, entry.Sender),
+            SenderName = fields.Includes(entry.SenderName.Length > 0)
+                ? fields.Text(11, "SenderName"u8, entry.SenderName)
+                : "",
             Target =
                 fields.Includes(entry.Target.Length > 0) ? fields.Text(10, "Target"u8, entry.Target) : "",
         };

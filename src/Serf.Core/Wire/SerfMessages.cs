@@ -50,6 +50,9 @@ public ref struct UserEventMessage : IRecord
     /// <summary>Encoded sender, times and lifetime. Originals send none, but pass it on.</summary>
     public ReadOnlySpan<byte> Origin;
 
+    /// <summary>The name of the node that has sent it. Originals send none, but pass it on.</summary>
+    public ReadOnlySpan<byte> Sender;
+
     public static byte? TypeByte => (byte)SerfMessageType.UserEvent;
 
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -63,6 +66,10 @@ public ref struct UserEventMessage : IRecord
         }
 
         fields.Bytes(2, "Payload"u8, ref Payload);
+        if (fields.IncludesOwn(!Sender.IsEmpty))
+        {
+            fields.Text(5, "S"u8, ref Sender);
+        }
     }
 }
 

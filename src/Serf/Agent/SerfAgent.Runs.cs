@@ -121,7 +121,11 @@ internal sealed partial class SerfAgent
         switch (invocation.Event)
         {
             case QueryEvent query:
-                _loop.Post(_ => _queryReports.Ended(query, outcome));
+                _loop.Post(_ =>
+                {
+                    _queryHistory.Ended(query, RunBook.ResultOf(invocation, command, outcome, isOver));
+                    _queryReports.Ended(query, outcome);
+                });
                 break;
             case UserEvent user:
                 HandlerResult result = RunBook.ResultOf(invocation, command, outcome, isOver);
@@ -204,6 +208,7 @@ internal sealed partial class SerfAgent
         switch (happened)
         {
             case QueryEvent query:
+                _queryHistory.Begin(query, runCount, Now, MonotonicClock.Now);
                 _queryReports.Begin(query, runCount, isStreamed);
                 break;
             case UserEvent user:

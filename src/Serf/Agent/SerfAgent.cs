@@ -55,8 +55,10 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     private readonly SystemEntropy _entropy = new();
     private readonly List<RpcSession> _eventSessions = [];
     private readonly QueryReports _queryReports;
+    private readonly QueryHistory _queryHistory;
     private readonly RunBook _runs;
     private readonly HistoryBook _history;
+    private readonly RpcPort _rpcPort;
     private RpcServer? _rpc;
     private volatile HttpServer? _http;
     private int _leavingCount;
@@ -115,7 +117,9 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _tags = new AgentTags(options, _node, _loop, log);
         _address = new AgentAddress(
             network, _effects, _node, log, keys.Exist, address => _joins.ChangeAddress(address));
-        _handlers = new HandlerRunner(this);
+        _queryHistory = new QueryHistory(log, NoteEntry);
+        _rpcPort = new RpcPort(options.Get(Settings.RpcAddress));
+        _handlers = new HandlerRunner(this) { Loop = { RpcAddress = _rpcPort.Address } };
         _runs = new RunBook(_handlers, _past, StoredInvocationOf, work => _loop.Post(_ => work()));
         _history = new HistoryBook(_past);
         _loop.Add(_history);
@@ -182,17 +186,27 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _loop.Start();
     }
 
-    /// <summary>Main thread, once: opens the RPC listener and serves clients.</summary>
+    /// <summary>Main thread, once: serves the clients of the RPC port.</summary>
     /// <exception cref="SerfException">
     /// <c>listen tcp 127.0.0.1:7373: bind: address already in use</c>
     /// </exception>
     public void StartRpc()
     {
-        ClientListener listener = ClientListener.Open(_options.Get(Settings.RpcAddress));
+        ClientListener listener = _rpcPort.Take();
         NodeAddress bound = SocketText.Address(listener.Socket.LocalEndPoint);
         if (OpenPort.WarningOf(_options, bound, RpcServer.Rights) is { } warning)
         {
             _log.Write(LogLevel.Warn, "agent.ipc: " + warning);
+        }
+
+        if (_options.EventHandlers.Count > 0
+            && Environment.GetEnvironmentVariable(HandlerEnvironment.AddressVariable) is { Length: > 0 } given
+            && given != _rpcPort.Address && given != _options.Get(Settings.RpcAddress))
+        {
+            _log.Write(
+                LogLevel.Warn,
+                $"agent: Handlers inherit {HandlerEnvironment.AddressVariable}={given}, "
+                + $"but this agent listens at {_rpcPort.Address}");
         }
 
         RpcServer server = new(listener, this, _inbox);
@@ -307,6 +321,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         }
 
         _isStopped = true;
+        _rpcPort.CloseUnused();
         _joins.StopResolving();
         foreach (ClientServer? server in (ClientServer?[])[_http, _rpc])
         {

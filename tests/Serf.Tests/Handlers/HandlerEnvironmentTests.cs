@@ -49,7 +49,7 @@ public sealed class HandlerEnvironmentTests
         Assert.Equal(
             [
                 "SERF_EVENT=query", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE=", "SERF_QUERY_NAME=load",
-                "SERF_QUERY_LTIME=7",
+                "SERF_QUERY_LTIME=7", "SERF_SENDER=peer",
             ],
             Entries(environment));
 
@@ -168,6 +168,36 @@ public sealed class HandlerEnvironmentTests
         Assert.DoesNotContain(Entries(environment), entry =>
             entry.StartsWith("SERF_ENCRYPT", StringComparison.Ordinal)
             || entry.StartsWith("SERF_AGENT", StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("web1", "SERF_SENDER=web1")]
+    [InlineData("", null)]
+    [InlineData("zero\0byte", null)]
+    public void The_sender_is_that_of_the_event_or_unset(string sender, string? expected)
+    {
+        HandlerEnvironment environment = Inherit("SERF_SENDER=stale");
+        Assert.True(environment.TryBuild(HandlerBed.Query("before")));
+        UserEvent happened = new(1, ByteString.FromText("a"), null, false) { Sender = ByteString.FromText(sender) };
+
+        Assert.True(environment.TryBuild(HandlerBed.Invocation(happened)));
+
+        Assert.Equal(expected, Entries(environment).SingleOrDefault(entry => entry.StartsWith("SERF_SENDER", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData("A=b", "127.0.0.1:9")]
+    [InlineData("SERF_RPC_ADDR=", "127.0.0.1:9")]
+    [InlineData("SERF_RPC_ADDR=127.0.0.2:1", "127.0.0.2:1")]
+    public void The_address_is_that_of_the_agent_unless_its_environment_has_one(string inherited, string expected)
+    {
+        HandlerEnvironment environment = new([Encoding.UTF8.GetBytes(inherited)], "127.0.0.1:9");
+
+        Assert.True(environment.TryBuild(HandlerBed.User("a"), withEvent: false));
+
+        Assert.Equal(
+            "SERF_RPC_ADDR=" + expected,
+            Assert.Single(Entries(environment), entry => entry.StartsWith("SERF_RPC", StringComparison.Ordinal)));
     }
 
     [Fact]

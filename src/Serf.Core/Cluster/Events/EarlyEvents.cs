@@ -77,6 +77,9 @@ internal sealed class EarlyEvents(NodeContext node, EventHistory history, Outbox
         {
             UserEvent sent = isBehind
                 ? new UserEvent(history.Clock.Take(), early.WireName, early.Payload, early.Coalesce)
+                {
+                    Sender = early.Sender,
+                }
                 : early;
 
             // The buffer gets the event under its new time, so that its echo is not delivered here again.

@@ -26,19 +26,46 @@ internal sealed class EqualEvents(NodeContext node) : NodePart(node)
     private readonly RecentSet<ulong> _own = new(Limits.EqualEventKeyCountMax);
     private readonly List<Rivals> _rivals = [];
 
-    /// <summary>Sends an event of this node again. Its Lamport time must be at least the given one.</summary>
-    public Action<EventId, ulong, Instant>? SendAgain { get; set; }
+    // The sender of the first event of each recent Lamport time. A node sends one event at each time, so most
+    // messages need nothing else, not even their hash. Empty until an event names its sender.
+    private First[] _firsts = [];
+    private ByteString _lastName;
+    private uint _lastHash;
+
+    /// <summary>
+    /// Sends the event of this node again that equals the given one. Its Lamport time must be at least the
+    /// given one.
+    /// </summary>
+    public Action<UserEvent, ulong, Instant>? SendAgain { get; set; }
 
     public override Instant Deadline => Earliest(_rivals, static rivals => rivals.DueAt);
 
     /// <summary>This node sends an event.</summary>
-    public void NoteOwn(EventId id) => _own.Add(id.Mixed);
+    public void NoteOwn(EventId id)
+    {
+        _own.Add(id.Mixed);
+        ref First first = ref FirstOf(id.Time);
+        first = first.Time > id.Time ? first : new First { Time = id.Time, Sender = _self, IsInSet = true };
+    }
 
     /// <summary>An event has arrived by gossip.</summary>
+    /// <param name="sender">The hash in its origin; 0 for none.</param>
     /// <returns>The node had an equal event of that time, but not from this sender.</returns>
     public bool Hear(in UserEventMessage message, uint sender, EventVerdict verdict, Instant now)
     {
+        sender = sender != 0 || message.Sender.IsEmpty ? sender : HashOf(message.Sender);
         if (sender == 0 || verdict is EventVerdict.TooOld or EventVerdict.Full)
+        {
+            return false;
+        }
+
+        ref First first = ref FirstOf(message.LamportTime);
+        if (verdict == EventVerdict.New && first.Time < message.LamportTime)
+        {
+            first = new First { Time = message.LamportTime, Sender = sender };
+        }
+
+        if (first.Time == message.LamportTime && first.Sender == sender)
         {
             return false;
         }
@@ -54,6 +81,11 @@ internal sealed class EqualEvents(NodeContext node) : NodePart(node)
         {
             _heard.Add(id.Mixed);
         }
+        else if (first.Time == id.Time && !first.IsInSet)
+        {
+            // A duplicate that is not in the set equals the first event.
+            first.IsInSet = _heard.Add(id.Mixed);
+        }
 
         // Not before a rival shows up: most events have none.
         if (isOwn)
@@ -68,7 +100,7 @@ internal sealed class EqualEvents(NodeContext node) : NodePart(node)
 
         if (isOwn && sender < _self)
         {
-            NoteRival(id, now);
+            NoteRival(id, message, now);
         }
 
         return verdict == EventVerdict.Duplicate;
@@ -82,29 +114,61 @@ internal sealed class EqualEvents(NodeContext node) : NodePart(node)
         {
             // A message that comes later must not make it a third event.
             _own.Remove(due.Id.Mixed);
-            SendAgain?.Invoke(due.Id, due.Id.Time + due.Count, now);
+            SendAgain?.Invoke(due.Twin, due.Id.Time + due.Count, now);
         }
     }
 
     private static ulong KeyOf(EventId id, uint sender) => id.Mixed ^ (sender * 0x9E3779B97F4A7C15);
 
+    private uint HashOf(ReadOnlySpan<byte> name)
+    {
+        if (!_lastName.Equals(name))
+        {
+            (_lastName, _lastHash) = (ByteString.Copy(name), EventOrigin.HashOf(name));
+        }
+
+        return _lastHash;
+    }
+
+    private ref First FirstOf(ulong time)
+    {
+        if (_firsts.Length == 0)
+        {
+            _firsts = new First[Limits.EqualEventKeyCountMax / 2];
+        }
+
+        return ref _firsts[time % (Limits.EqualEventKeyCountMax / 2)];
+    }
+
     // The nodes that send again take different times: each leaves as many to others as have lower hashes.
-    private void NoteRival(EventId id, Instant now)
+    private void NoteRival(EventId id, in UserEventMessage message, Instant now)
     {
         int index = _rivals.FindIndex(rivals => rivals.Id == id);
         if (index >= 0)
         {
             Rivals last = _rivals[index];
-            _rivals[index] = new Rivals(id, last.Count + 1, last.DueAt + _interval);
+            _rivals[index] = last with { Count = last.Count + 1, DueAt = last.DueAt + _interval };
         }
         else if (_rivals.Count < Limits.EqualEventKeyCountMax)
         {
-            _rivals.Add(new Rivals(id, 1, now + _patience));
+            byte[]? payload = message.Payload.IsNil() ? null : message.Payload.ToArray();
+            UserEvent twin = new(id.Time, ByteString.Copy(message.Name), payload, message.Coalesce);
+            _rivals.Add(new Rivals(id, twin, 1, now + _patience));
         }
     }
 
+    private struct First
+    {
+        public ulong Time;
+        public uint Sender;
+
+        /// <summary>The event was added to one of the sets.</summary>
+        public bool IsInSet;
+    }
+
     /// <param name="Id">An event of this node.</param>
+    /// <param name="Twin">The equal event of another node.</param>
     /// <param name="Count">Senders of equal ones with lower hashes.</param>
     /// <param name="DueAt">When this node sends its event again.</param>
-    private readonly record struct Rivals(EventId Id, ulong Count, Instant DueAt);
+    private readonly record struct Rivals(EventId Id, UserEvent Twin, ulong Count, Instant DueAt);
 }

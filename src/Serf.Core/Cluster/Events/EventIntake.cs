@@ -24,6 +24,9 @@ internal sealed class EventIntake(
     private readonly List<Arrival> _arrivals = [];
     private readonly ByteBuffer _arrivalBytes = new();
 
+    // Many events have the sender of the one before.
+    private ByteString _lastSender;
+
     /// <summary>Events that were older than the buffer reaches.</summary>
     public ulong LateCount { get; private set; }
 
@@ -72,43 +75,75 @@ internal sealed class EventIntake(
     }
 
     /// <summary>
-    /// Sends a stored event of this node as another one, because the first counts as that of another node.
+    /// Sends an event of this node as another one, because the first counts as that of another node.
     /// </summary>
+    /// <param name="twin">The other node's event.</param>
     /// <param name="timeMin">The lowest Lamport time that it may get.</param>
     /// <param name="renamed">Gets the new identity.</param>
-    public void SendAgain(EventId id, ulong timeMin, Action<EventId, Instant> renamed, Instant now) =>
-        stored?.SendAgain(
+    public void SendAgain(UserEvent twin, ulong timeMin, Action<EventId, Instant> renamed, Instant now)
+    {
+        EventId id = twin.Id;
+        if (stored is null)
+        {
+            history.Clock.WitnessClock(timeMin);
+            UserEventMessage message = new()
+            {
+                LamportTime = history.Clock.Time,
+                Name = twin.WireName.Span,
+                Payload = twin.Payload,
+                Coalesce = twin.Coalesce,
+            };
+            EventRefusal? refusal = SendNow(message, twin.Payload, now);
+            End(id with { Time = message.LamportTime }, refusal?.Text);
+            return;
+        }
+
+        stored.SendAgain(
             id,
             timeMin,
             (sent, fault) =>
             {
                 Spread(sent, now);
-                if (sent is null)
-                {
-                    node.Log.Write(LogLevel.Err, $"serf: Event {id} could not be sent again: {fault}");
-                }
-                else
+                if (sent is not null)
                 {
                     items.Equal.NoteSentAgain(id, sent.Id, (int)(timeMin - id.Time), now);
-                    node.Later(at => renamed(sent.Id, at));
                 }
+
+                End(sent?.Id ?? id, fault);
             },
             now);
 
-    // On a node without an event store.
-    private EventRefusal? SendNow(in UserEventMessage message, byte[]? payload, Instant now)
+        void End(EventId again, string? fault)
+        {
+            if (fault is null)
+            {
+                node.Later(at => renamed(again, at));
+            }
+            else
+            {
+                node.Log.Write(LogLevel.Err, $"serf: Event {id} could not be sent again: {fault}");
+            }
+        }
+    }
+
+    // On a node without an event store. The name of the sender does not count towards the size limit.
+    private EventRefusal? SendNow(UserEventMessage message, byte[]? payload, Instant now)
     {
         if (!history.IsContacted)
         {
             UserEvent sent = new(
-                history.Clock.Take(), ByteString.Copy(message.Name), payload, message.Coalesce);
+                history.Clock.Take(), ByteString.Copy(message.Name), payload, message.Coalesce)
+            {
+                Sender = node.Name,
+            };
             early.Hold(sent);
             trim.Schedule(now);
             outlet.Emit(sent, now);
             return null;
         }
 
-        history.Clock.Take();
+        message.Sender = node.Name.Span;
+        equal.NoteOwn(EventId.Of(history.Clock.Take(), message.Name, message.Payload));
         if (!Accept(message, now))
         {
             return new EventRefusal(
@@ -178,8 +213,12 @@ internal sealed class EventIntake(
         EventOrigin origin = EventOrigin.Read(message.Origin);
         if (equal.Hear(message, origin.Sender, verdict, now))
         {
-            // The store has the event. Its sender's next one need not wait for it.
-            stored?.Accept(EventOf(message, origin), now);
+            if (origin.IsKnown)
+            {
+                // The store has the event. Its sender's next one need not wait for it.
+                stored?.Accept(EventOf(message, origin), now);
+            }
+
             return true;
         }
 
@@ -195,6 +234,7 @@ internal sealed class EventIntake(
         UserEvent accepted = new(message.LamportTime, kept.Name, kept.Payload, message.Coalesce)
         {
             Origin = origin,
+            Sender = SenderOf(message),
         };
         if (stored is null)
         {
@@ -208,13 +248,19 @@ internal sealed class EventIntake(
         return true;
     }
 
-    private static UserEvent EventOf(in UserEventMessage message, in EventOrigin origin) => new(
+    private ByteString SenderOf(in UserEventMessage message) =>
+        _lastSender.Equals(message.Sender) ? _lastSender
+        : message.Sender.Length > Limits.NameSizeMax ? default
+        : _lastSender = ByteString.Copy(message.Sender);
+
+    private UserEvent EventOf(in UserEventMessage message, in EventOrigin origin) => new(
         message.LamportTime,
         ByteString.Copy(message.Name),
         message.Payload.IsNil() ? null : message.Payload.ToArray(),
         message.Coalesce)
     {
         Origin = origin,
+        Sender = SenderOf(message),
     };
 
     private void Spread(UserEvent? written, Instant now)

@@ -113,26 +113,37 @@ internal sealed class Outbox : NodePart
     }
 
     /// <summary>Queues a user event of this node.</summary>
-    public void AddEvent(in UserEventMessage message) => AddEvent(Node.Encode(message), isOwn: true);
+    public void AddEvent(in UserEventMessage message)
+    {
+        ReadOnlySpan<byte> encoded = Node.Encode(message);
+        AddEvent(encoded.Length <= MessageSizeMax ? encoded : Node.Encode(Fitted(message)), isOwn: true);
+    }
 
     /// <summary>Queues an event that this node has delivered already.</summary>
-    public void AddEvent(UserEvent happened)
+    public void AddEvent(UserEvent happened) => AddEvent(new UserEventMessage
     {
-        UserEventMessage message = new()
-        {
-            LamportTime = happened.LamportTime,
-            Name = happened.WireName.Span,
-            Payload = happened.Payload,
-            Coalesce = happened.Coalesce,
-            Origin = happened.Origin.IsKnown ? happened.Origin.ToBytes() : default,
-        };
+        LamportTime = happened.LamportTime,
+        Name = happened.WireName.Span,
+        Payload = happened.Payload,
+        Coalesce = happened.Coalesce,
+        Origin = happened.Origin.IsKnown ? happened.Origin.ToBytes() : default,
+        Sender = happened.Sender.Span,
+    });
 
-        // The origin is left out if the event fits into a packet only without it.
+    // The sender's name, and then the origin, is left out if the event fits into a packet only without it, or
+    // if peers would refuse it.
+    private UserEventMessage Fitted(UserEventMessage message)
+    {
         UserEventMessage plain = message;
+        plain.Sender = default;
         plain.Origin = default;
-        bool isLeftOut =
-            WireCodec.SizeOf(message) > MessageSizeMax && WireCodec.SizeOf(plain) <= MessageSizeMax;
-        AddEvent(isLeftOut ? plain : message);
+        int limit = WireCodec.SizeOf(plain) <= MessageSizeMax ? MessageSizeMax : Limits.UserEventSizeMax;
+        if (WireCodec.SizeOf(message) > limit)
+        {
+            message.Sender = default;
+        }
+
+        return WireCodec.SizeOf(message) > limit ? plain : message;
     }
 
     /// <summary>One more event of this size would push out another that no member has got yet.</summary>

@@ -3,11 +3,11 @@ using System.Globalization;
 
 namespace Serf.Cluster;
 
-/// <summary>One line of the history: an event, the run of a handler, the end of an item, or a change of a
-/// member.</summary>
+/// <summary>One line of the history: an event, a query, the run of a handler, the end of an item, or a
+/// change of a member.</summary>
 /// <param name="At">Milliseconds since 1970.</param>
-/// <param name="Kind"><c>event</c>, <c>run</c>, <c>done</c>, <c>gap</c>, or the type of a member event, such
-/// as <c>member-failed</c>.</param>
+/// <param name="Kind"><c>event</c>, <c>run</c>, <c>query</c>, <c>query-run</c>, <c>done</c>, <c>gap</c>, or
+/// the type of a member event, such as <c>member-failed</c>.</param>
 /// <param name="Name">The name of the event or the member; empty for a run out of the event store.</param>
 /// <param name="Id">The ID of the event; the default for a member.</param>
 /// <param name="Payload">Null for none.</param>
@@ -22,6 +22,8 @@ public sealed record HistoryEntry(
 {
     public const string Event = "event";
     public const string Run = "run";
+    public const string Query = "query";
+    public const string QueryRun = "query-run";
     public const string Done = "done";
     public const string Gap = "gap";
 
@@ -30,6 +32,14 @@ public sealed record HistoryEntry(
 
     /// <summary>The nodes that an event is for; empty for all.</summary>
     public string Target { get; init; } = "";
+
+    /// <summary>The node that has sent an event or a query; empty if it is not known.</summary>
+    public string SenderName { get; init; } = "";
+
+    /// <summary>The Lamport time of a query.</summary>
+    public ulong QueryTime { get; init; }
+
+    public bool IsOfQuery => Kind is Query or QueryRun;
 
     public static HistoryEntry Of(ItemMark mark, bool isAgain) =>
         new(mark.At, Done, "", mark.Id, Sender: mark.Node, Detail: mark.OutcomeText) { IsAgain = isAgain };
@@ -43,6 +53,7 @@ public sealed record HistoryEntry(
         happened.Origin.Sender)
     {
         Target = happened.Target?.ToString() ?? "",
+        SenderName = happened.Sender.ToString(),
     };
 
     /// <summary>Entries that a reader has missed, because it was too slow.</summary>

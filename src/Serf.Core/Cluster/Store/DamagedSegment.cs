@@ -143,9 +143,9 @@ internal sealed class DamagedSegment
     private static void Add(ReadOnlySpan<byte> record, StoreSegment segment, ByteBuffer output)
     {
         output.Write(record);
-        if (StoreRecord.TryRead(ref record, out StoreRecord read))
+        while (StoreRecord.TryRead(ref record, out StoreRecord read))
         {
-            segment.Add(read.Whole.Length, RecordContent.Of(read));
+            segment.Add(read.Whole.Length, RecordContent.Of(read), read.Kind);
         }
     }
 

@@ -56,15 +56,13 @@ internal sealed class EventFetcher(
         }
 
         List<UserEvent> events = [];
-        ByteString name = default;
         ReadOnlySpan<byte> records = unpacked.Written;
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
             if (EventRecord.TryRead(record, out EventRecord happened)
                 && node.Accepts(happened, history.Clock.Time, now))
             {
-                events.Add(happened.ToEvent(EventStore.NoPosition, name));
-                name = events[^1].WireName;
+                events.Add(happened.ToEvent(EventStore.NoPosition, events.Count > 0 ? events[^1] : null));
             }
         }
 

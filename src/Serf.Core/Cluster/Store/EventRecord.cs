@@ -31,6 +31,30 @@ internal readonly ref struct EventRecord
 
     public EventId Id => EventId.Of(Time, Name, Payload);
 
+    /// <summary>
+    /// The name of the sender; empty if it is not known. It has a record of its own, which earlier releases
+    /// skip: they take all of an event's record behind the name for the payload.
+    /// </summary>
+    public ReadOnlySpan<byte> Sender
+    {
+        get
+        {
+            ReadOnlySpan<byte> rest = Rest;
+            if (rest.Length <= StoreRecord.HeaderSize
+                || rest[StoreRecord.HeaderSize] != StoreRecord.SenderKind
+                || !StoreRecord.TryRead(ref rest, out StoreRecord next))
+            {
+                return default;
+            }
+
+            VarintReader parts = new(next.Body);
+            return parts.Number() == Time && parts.Rest.Length <= Limits.NameSizeMax ? parts.Rest : default;
+        }
+    }
+
+    // The records that follow.
+    private ReadOnlySpan<byte> Rest { get; init; }
+
     /// <returns>False if the record is of another kind, or damaged. That includes a Lamport time that no
     /// clock can reach.</returns>
     public static bool TryRead(
@@ -53,6 +77,7 @@ internal readonly ref struct EventRecord
             Origin = hasOrigin ? EventOrigin.Read(ref parts) : default,
             Name = parts.Text(),
             Payload = (marks & Marks.HasPayload) != 0 ? parts.Rest : default,
+            Rest = record.Rest,
         };
         return !parts.IsDamaged && hasOrigin == happened.Origin.IsKnown;
     }
@@ -75,20 +100,36 @@ internal readonly ref struct EventRecord
         Varint.WriteText(happened.WireName.Span, output);
         output.Write(happened.Payload);
         StoreRecord.End(start, output);
+        WriteSender(happened.LamportTime, happened.Sender.Span, output);
+    }
+
+    /// <summary>Writes the record that follows an event whose sender is known.</summary>
+    public static void WriteSender(ulong time, ReadOnlySpan<byte> sender, ByteBuffer output)
+    {
+        if (!sender.IsEmpty)
+        {
+            int start = StoreRecord.Begin(StoreRecord.SenderKind, output);
+            Varint.Write(time, output);
+            output.Write(sender);
+            StoreRecord.End(start, output);
+        }
     }
 
     /// <summary>A copy that outlives the record.</summary>
     /// <param name="position">The event's place in the store.</param>
-    /// <param name="sameName">Used for the name if it is the same, to save memory.</param>
-    public UserEvent ToEvent(ulong position, ByteString sameName) =>
-        new(
-            Time,
-            sameName.Equals(Name) ? sameName : ByteString.Copy(Name),
-            Payload.IsNil() ? null : Payload.ToArray(),
-            Coalesce)
+    /// <param name="before">Its name and its sender are used if they are the same, to save memory.</param>
+    public UserEvent ToEvent(ulong position, UserEvent? before = null)
+    {
+        ByteString name = Shared(Name, before?.WireName ?? default);
+        return new(Time, name, Payload.IsNil() ? null : Payload.ToArray(), Coalesce)
         {
             Origin = Origin,
+            Sender = Shared(Sender, before?.Sender ?? default),
             AcceptedAt = AcceptedAt,
             Position = position,
         };
+    }
+
+    private static ByteString Shared(ReadOnlySpan<byte> text, ByteString known) =>
+        known.Equals(text) ? known : ByteString.Copy(text);
 }

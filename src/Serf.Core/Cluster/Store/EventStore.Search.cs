@@ -18,7 +18,7 @@ public sealed partial class EventStore
             if (EventRecord.TryRead(record, out EventRecord happened))
             {
                 found = happened.Time == id.Time && happened.Id == id
-                    ? happened.ToEvent(position, default)
+                    ? happened.ToEvent(position)
                     : found;
             }
             else if (StoreNotes.TryRead(record, out EventId other, out VarintReader parts) && other == id

@@ -163,6 +163,12 @@ public sealed partial class EventStore
         return found;
     }
 
+    /// <summary>
+    /// False if queries would take the room that <see cref="AddNotes"/> has for other records.
+    /// </summary>
+    public bool HasRoomForQueries =>
+        _segments[^1].Count > 0 || _segments[^1].Size < _options.FileSize * 3 / 4;
+
     /// <summary>Adds what <see cref="StoreNotes"/> has written.</summary>
     /// <returns>Null, or why it was not written.</returns>
     /// <param name="areMarks">They are done marks: without them, items could run again.</param>
@@ -204,7 +210,6 @@ public sealed partial class EventStore
         int index = segment.ChunkOf(position);
         ReadOnlySpan<byte> records = _chunks.Read(segment, index);
         ulong next = segment.First + (ulong)segment.Chunks[index].FirstIndex;
-        ByteString name = default;
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
             if (!EventRecord.TryRead(record, out EventRecord happened))
@@ -214,8 +219,7 @@ public sealed partial class EventStore
 
             if (next >= position)
             {
-                events.Add(happened.ToEvent(next, name));
-                name = events[^1].WireName;
+                events.Add(happened.ToEvent(next, events.Count > 0 ? events[^1] : null));
             }
 
             next++;
@@ -322,8 +326,10 @@ public sealed partial class EventStore
                 && BlockSums.BlockOf(happened.Time) == block && happened.Time >= times.From
                 && happened.Time < (isSent ? times.To : Math.Min(times.To, times.HiddenFrom)))
             {
-                found.Add((happened.Time, output.Length, record.Whole.Length));
+                int start = output.Length;
                 record.CopyAs(isSent ? StoreRecord.EventKind : record.Kind, output);
+                EventRecord.WriteSender(happened.Time, happened.Sender, output);
+                found.Add((happened.Time, start, output.Length - start));
             }
             else if (RecordContent.Of(record) is { IsWithdrawn: true } content)
             {
@@ -378,7 +384,7 @@ public sealed partial class EventStore
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
             RecordContent? content = RecordContent.Of(record);
-            last.Add(record.Whole.Length, content);
+            last.Add(record.Whole.Length, content, record.Kind);
             if (content is { IsKnown: true } known)
             {
                 Sums.Add(known.Id);

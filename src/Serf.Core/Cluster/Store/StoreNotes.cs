@@ -1,10 +1,11 @@
+using System;
 using Serf.Primitives;
 
 namespace Serf.Cluster;
 
 /// <summary>
-/// Records beside the events of a store: how handlers have run, items have ended and members have changed
-/// (<c>docs/event-store.md#records</c>).
+/// Records beside the events of a store: queries, and how handlers have run, items have ended and members
+/// have changed (<c>docs/event-store.md#records</c>).
 /// </summary>
 public static class StoreNotes
 {
@@ -18,14 +19,24 @@ public static class StoreNotes
         StoreRecord.End(start, output);
     }
 
-    /// <summary>Adds the record of a member's change.</summary>
-    public static void Write(HistoryEntry change, ByteBuffer output)
+    /// <summary>Adds the record of a member's change, of a query, or of a run for a query.</summary>
+    public static void Write(HistoryEntry entry, ByteBuffer output)
     {
-        int start = StoreRecord.Begin(StoreRecord.MemberKind, output);
-        Varint.Write((ulong)change.At, output);
-        Varint.WriteText(ByteText.ToBytes(change.Kind), output);
-        Varint.WriteText(ByteText.ToBytes(change.Name), output);
-        Varint.WriteText(ByteText.ToBytes(change.Detail), output);
+        byte kind = entry.IsOfQuery ? StoreRecord.QueryKind : StoreRecord.MemberKind;
+        int start = StoreRecord.Begin(kind, output);
+        Varint.Write((ulong)entry.At, output);
+        Varint.WriteText(ByteText.ToBytes(entry.Kind), output);
+        Varint.WriteText(ByteText.ToBytes(entry.Name), output);
+        Varint.WriteText(ByteText.ToBytes(entry.Detail), output);
+        if (entry.IsOfQuery)
+        {
+            Varint.Write(entry.QueryTime, output);
+            Varint.WriteText(ByteText.ToBytes(entry.SenderName), output);
+            Varint.WriteText(ByteText.ToBytes(entry.Command), output);
+            Varint.Write((ulong)entry.Duration.TotalMilliseconds, output);
+            Varint.WriteText(entry.Payload, output);
+        }
+
         StoreRecord.End(start, output);
     }
 
@@ -62,7 +73,7 @@ public static class StoreNotes
     {
         if (EventRecord.TryRead(record, out EventRecord happened))
         {
-            return HistoryEntry.Of(happened.ToEvent(0, default), happened.AcceptedAt);
+            return HistoryEntry.Of(happened.ToEvent(0), happened.AcceptedAt);
         }
 
         HistoryEntry? entry = null;
@@ -74,7 +85,7 @@ public static class StoreNotes
         {
             return HistoryEntry.Of(mark, isAgain);
         }
-        else if (record.Kind == StoreRecord.MemberKind)
+        else if (record.Kind is StoreRecord.MemberKind or StoreRecord.QueryKind)
         {
             parts = new VarintReader(record.Body);
             entry = new HistoryEntry(
@@ -82,6 +93,14 @@ public static class StoreNotes
                 ByteText.FromBytes(parts.Text()),
                 ByteText.FromBytes(parts.Text()),
                 Detail: ByteText.FromBytes(parts.Text()));
+            entry = record.Kind == StoreRecord.MemberKind ? entry : entry with
+            {
+                QueryTime = parts.Number(),
+                SenderName = ByteText.FromBytes(parts.Text()),
+                Command = ByteText.FromBytes(parts.Text()),
+                Duration = TimeSpan.FromMilliseconds(parts.Number(uint.MaxValue)),
+                Payload = parts.Text() is { IsEmpty: false } payload ? payload.ToArray() : null,
+            };
         }
 
         return parts.IsDamaged ? null : entry;

@@ -228,7 +228,7 @@ public static class StoreOpening
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
             RecordContent? one = RecordContent.Of(record);
-            segment.Add(record.Whole.Length, one);
+            segment.Add(record.Whole.Length, one, record.Kind);
             if (one is { IsEvent: true })
             {
                 found.Add(one.Value.Id);

@@ -38,6 +38,12 @@ internal readonly ref struct StoreRecord
     /// <summary>An item of the work queue has ended on some node.</summary>
     public const byte DoneKind = 8;
 
+    /// <summary>The name of the node that has sent the event in the record before.</summary>
+    public const byte SenderKind = 9;
+
+    /// <summary>A query that the node has got, or the run of a handler for one.</summary>
+    public const byte QueryKind = 10;
+
     /// <summary>
     /// Most bytes of kind and body together. The limit bounds what a damaged size can cost.
     /// </summary>
@@ -50,9 +56,12 @@ internal readonly ref struct StoreRecord
     /// <summary>The record with its header.</summary>
     public ReadOnlySpan<byte> Whole { get; private init; }
 
+    /// <summary>The bytes behind the record.</summary>
+    public ReadOnlySpan<byte> Rest { get; private init; }
+
     /// <summary>Takes a record from the start of <paramref name="source"/>.</summary>
     /// <returns>False if it is cut off or damaged.</returns>
-    public static bool TryRead(ref ReadOnlySpan<byte> source, out StoreRecord record)
+    public static bool TryRead(scoped ref ReadOnlySpan<byte> source, out StoreRecord record)
     {
         record = default;
         if (source.Length < HeaderSize)
@@ -77,6 +86,7 @@ internal readonly ref struct StoreRecord
             Kind = content[0],
             Body = content[1..],
             Whole = source[..(HeaderSize + (int)size)],
+            Rest = source[(HeaderSize + (int)size)..],
         };
         source = source[record.Whole.Length..];
         return true;

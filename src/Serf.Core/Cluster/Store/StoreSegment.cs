@@ -84,9 +84,12 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
 
     /// <summary>Notes a record that was written at the end of an open segment.</summary>
     /// <param name="content">Null for a record of an unknown kind.</param>
-    public void Add(int size, RecordContent? content)
+    /// <param name="kind">That of the record.</param>
+    public void Add(int size, RecordContent? content, byte kind = 0)
     {
-        if (_chunks.Count == 0 || _chunks[^1].RawSize >= ChunkSize || _isChunkClosed)
+        // An event and its sender are read together.
+        if (_chunks.Count == 0 || _isChunkClosed
+            || _chunks[^1].RawSize >= (kind == StoreRecord.SenderKind ? 2 * ChunkSize : ChunkSize))
         {
             _chunks.Add(new Chunk { Offset = Size, FirstIndex = Count });
             _isChunkClosed = false;

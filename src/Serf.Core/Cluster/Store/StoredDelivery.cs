@@ -128,6 +128,7 @@ internal sealed class StoredDelivery
                 UserEvent sent = new(time, name, payload, coalesce)
                 {
                     Origin = new EventOrigin(_sender, _node.Effects.WallTime, previous, lifetime),
+                    Sender = _node.Name,
                 };
                 _equal.NoteOwn(sent.Id);
                 Unsent.Note(time);
@@ -194,6 +195,7 @@ internal sealed class StoredDelivery
             : new UserEvent(sent.LamportTime, sent.WireName, sent.Payload, sent.Coalesce)
             {
                 Origin = sent.Origin with { PreviousTime = last },
+                Sender = sent.Sender,
             };
     }
 }

@@ -223,6 +223,7 @@ internal sealed class UnsentEvents(
         return new UserEvent(time, stored.WireName, stored.Payload, stored.Coalesce)
         {
             Origin = origin with { Sender = sender, PreviousTime = named },
+            Sender = Node.Name,
         };
     }
 

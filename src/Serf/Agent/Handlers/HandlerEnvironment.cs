@@ -17,6 +17,9 @@ namespace Serf.Agent.Handlers;
 /// </summary>
 internal sealed unsafe class HandlerEnvironment
 {
+    /// <summary>The variable from which commands take the address of their agent.</summary>
+    public const string AddressVariable = "SERF_RPC_ADDR";
+
     // A handler does not inherit these variables: they describe another event, name the agent's own event
     // store, or let a process report to the service manager in the agent's name.
     private static readonly byte[][] OwnedNames =
@@ -24,7 +27,7 @@ internal sealed unsafe class HandlerEnvironment
         "SERF_EVENT"u8.ToArray(), "SERF_SELF_NAME"u8.ToArray(), "SERF_SELF_ROLE"u8.ToArray(),
         "SERF_USER_EVENT"u8.ToArray(), "SERF_USER_LTIME"u8.ToArray(),
         "SERF_EVENT_ID"u8.ToArray(), "SERF_EVENT_ATTEMPT"u8.ToArray(), "SERF_EVENT_TIME"u8.ToArray(),
-        "SERF_QUERY_NAME"u8.ToArray(), "SERF_QUERY_LTIME"u8.ToArray(),
+        "SERF_QUERY_NAME"u8.ToArray(), "SERF_QUERY_LTIME"u8.ToArray(), "SERF_SENDER"u8.ToArray(),
         "NOTIFY_SOCKET"u8.ToArray(), "WATCHDOG_USEC"u8.ToArray(), "WATCHDOG_PID"u8.ToArray(),
 
         Encoding.ASCII.GetBytes(AgentOptions.EventStoreVariable),
@@ -46,12 +49,22 @@ internal sealed unsafe class HandlerEnvironment
     /// <param name="inherited">
     /// Variables of the agent as <c>NAME=value</c>. The first one of a name counts.
     /// </param>
-    public HandlerEnvironment(IEnumerable<byte[]> inherited)
+    /// <param name="rpcAddress">For <see cref="AddressVariable"/>, unless the agent has a value; empty for
+    /// none.</param>
+    public HandlerEnvironment(IEnumerable<byte[]> inherited, string rpcAddress = "")
     {
+        List<byte[]> entries = [.. inherited];
+        if (rpcAddress.Length > 0)
+        {
+            byte[] empty = ByteText.ToBytes(AddressVariable + "=");
+            entries.RemoveAll(entry => entry.AsSpan().SequenceEqual(empty));
+            entries.Add(ByteText.ToBytes($"{AddressVariable}={rpcAddress}"));
+        }
+
         HashSet<ByteString> names = new(ByteString.Comparer);
         List<byte[]> kept = [];
         int size = 0;
-        foreach (byte[] entry in inherited)
+        foreach (byte[] entry in entries)
         {
             if (!IsOwned(NameOf(entry)) && names.Add(ByteString.Copy(NameOf(entry))))
             {
@@ -79,7 +92,7 @@ internal sealed unsafe class HandlerEnvironment
     public byte** Block => (byte**)AddressOf(_pointers);
 
     /// <summary>Uses the variables that this process was started with.</summary>
-    public static HandlerEnvironment OfThisProcess()
+    public static HandlerEnvironment OfThisProcess(string rpcAddress = "")
     {
         List<byte[]> entries = [];
         byte** environment = Libc.GetEnvironment();
@@ -89,7 +102,7 @@ internal sealed unsafe class HandlerEnvironment
         }
 
         Libc.FreeEnvironment(environment);
-        return new(entries);
+        return new(entries, rpcAddress);
     }
 
     /// <summary>Returns a variable as <c>NAME=value</c>.</summary>
@@ -149,13 +162,18 @@ internal sealed unsafe class HandlerEnvironment
     {
         UserEvent user => Add("SERF_USER_EVENT="u8, user.Name.Span)
             && AddNumber("SERF_USER_LTIME="u8, user.LamportTime)
+            && AddSender(user.Sender.Span)
             && (!(invocation.IsStored || invocation.IsRepeat) || AddStored(user, invocation.Attempt)),
         QueryEvent query => Add("SERF_QUERY_NAME="u8, query.Name.Span)
-            && AddNumber("SERF_QUERY_LTIME="u8, query.LamportTime),
+            && AddNumber("SERF_QUERY_LTIME="u8, query.LamportTime)
+            && AddSender(query.SourceNode.Span),
         _ => true,
     };
 
-    // Without a store a handler gets what the original gives it.
+    // A name that no variable can hold must not keep the handler from running.
+    private bool AddSender(ReadOnlySpan<byte> name) =>
+        name.IsEmpty || name.Contains((byte)0) || Add("SERF_SENDER="u8, name);
+
     private bool AddStored(UserEvent user, int attempt) =>
         AddText("SERF_EVENT_ID="u8, user.Id.ToString())
         && AddNumber("SERF_EVENT_ATTEMPT="u8, (ulong)attempt)

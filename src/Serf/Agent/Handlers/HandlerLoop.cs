@@ -63,6 +63,9 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     /// <summary>Time between SIGTERM and SIGKILL for a run past its limit.</summary>
     public long GraceMilliseconds { get; set; } = HandlerProcess.GraceMillisecondsDefault;
 
+    /// <summary>The value of <c>SERF_RPC_ADDR</c>; empty for none. Set before the thread starts.</summary>
+    public string RpcAddress { get; set; } = "";
+
     /// <summary>Longest run; 0 for no limit.</summary>
     public long TimeoutMilliseconds { get; set; }
 
@@ -75,7 +78,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     public void Run()
     {
         Spawn.KeepExitStatuses();
-        _environment = HandlerEnvironment.OfThisProcess();
+        _environment = HandlerEnvironment.OfThisProcess(RpcAddress);
         while (true)
         {
             // In this order: the last message follows the order to stop.

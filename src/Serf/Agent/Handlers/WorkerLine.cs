@@ -28,9 +28,11 @@ internal static class WorkerLine
                     json.Text("time"u8, TimeText(user.SentAt));
                 }
 
+                WriteSender(user.Sender, json);
                 break;
             case QueryEvent query:
                 WriteMessage(query.Name, query.LamportTime, query.Payload, json);
+                WriteSender(query.SourceNode, json);
                 break;
             case MemberEvent changed:
                 WriteMembers(changed.Members, json);
@@ -63,6 +65,15 @@ internal static class WorkerLine
         else
         {
             json.Text(Convert.ToBase64String(payload!));
+        }
+    }
+
+    /// <param name="name">Empty if it is not known.</param>
+    public static void WriteSender(ByteString name, JsonBytes json)
+    {
+        if (!name.IsEmpty)
+        {
+            json.Text("sender"u8, name.Span);
         }
     }
 

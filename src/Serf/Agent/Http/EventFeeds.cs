@@ -148,11 +148,8 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         BeginPiece("user", happened.SentAt != 0 ? happened.SentAt : cameAt);
         _json.Text("id"u8, id);
         WorkerLine.WriteMessage(happened.Name, happened.LamportTime, happened.Payload, _json);
-        if (NameOf(happened.Origin.Sender) is { IsEmpty: false } sender)
-        {
-            _json.Text("sender"u8, sender.Span);
-        }
-
+        ByteString sender = happened.Sender.IsEmpty ? NameOf(happened.Origin.Sender) : happened.Sender;
+        WorkerLine.WriteSender(sender, _json);
         if (happened.Target is { } target)
         {
             _json.Text("target"u8, target.ToString());
@@ -192,7 +189,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         return _piece.Written;
     }
 
-    // An event has the hash of its sender's name only.
+    // Done marks, and events of earlier releases, have the hash of a node's name only.
     private ByteString NameOf(uint hash)
     {
         if (_senders.TryGetValue(hash, out ByteString name) || hash == 0)

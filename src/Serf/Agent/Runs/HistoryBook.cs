@@ -225,7 +225,8 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
 
         // Done marks, and runs in the store, name their event by its ID only.
         private bool IsNamed(HistoryEntry entry) => Request.Name.Length == 0
-            || (entry.Kind is HistoryEntry.Event or HistoryEntry.Run && entry.Name == Request.Name)
+            || ((entry.IsOfQuery || entry.Kind is HistoryEntry.Event or HistoryEntry.Run)
+                && entry.Name == Request.Name)
             || (entry.Kind is HistoryEntry.Run or HistoryEntry.Done && _events.Contains(entry.Id));
 
         // The store has another time for an event than its delivery. The ID alone identifies an event.
@@ -233,6 +234,8 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
         {
             HistoryEntry.Event => (entry.Id, 0, entry.Kind, ""),
             HistoryEntry.Run => (entry.Id, entry.At, entry.Kind, entry.Command),
+            HistoryEntry.Query or HistoryEntry.QueryRun =>
+                (new EventId(entry.QueryTime, 0), entry.At, entry.SenderName, entry.Command),
             _ => (entry.Id, entry.At, entry.Kind, entry.Name),
         };
     }

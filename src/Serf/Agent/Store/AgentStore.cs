@@ -24,6 +24,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     private readonly StoreFolder _folder;
     private readonly Thread _thread;
     private NodeLoop? _loop;
+    private volatile bool _takesQueries = true;
 
     // Records that wait for the disk. One write takes all of them.
     private readonly ByteBuffer _notes = new();
@@ -101,7 +102,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     public void Add(HistoryEntry entry)
     {
         // Runs are written with their output, by the other method. The node writes done marks itself.
-        if (entry.Kind is not (HistoryEntry.Run or HistoryEntry.Done))
+        if (entry.IsOfQuery ? _takesQueries : entry.Kind is not (HistoryEntry.Run or HistoryEntry.Done))
         {
             Note(record => StoreNotes.Write(entry, record));
         }
@@ -224,6 +225,8 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
                 {
                     _loop!.Post(reply);
                 }
+
+                _takesQueries = Events.HasRoomForQueries;
             }
         }
 

@@ -14,6 +14,9 @@ internal sealed class RecentEvents : IPastEvents
     // An event becomes an entry only when a client reads the history.
     private readonly Queue<(UserEvent? Event, long At, HistoryEntry? Entry)> _history = new();
 
+    // Apart from the rest, so that frequent queries do not displace it.
+    private readonly Queue<HistoryEntry> _queries = new();
+
     // The position behind the newest event.
     private ulong _end;
 
@@ -26,7 +29,17 @@ internal sealed class RecentEvents : IPastEvents
         return _end++;
     }
 
-    public void Add(HistoryEntry entry) => Keep(_history, (null, entry.At, entry));
+    public void Add(HistoryEntry entry)
+    {
+        if (entry.IsOfQuery)
+        {
+            Keep(_queries, entry);
+        }
+        else
+        {
+            Keep(_history, (null, entry.At, entry));
+        }
+    }
 
     public void Read(ulong position, Action<IReadOnlyList<UserEvent>, ulong, ulong> read)
     {
@@ -41,6 +54,7 @@ internal sealed class RecentEvents : IPastEvents
                     happened.LamportTime, happened.WireName, happened.Payload, happened.Coalesce)
                 {
                     Origin = happened.Origin,
+                    Sender = happened.Sender,
                     AcceptedAt = at,
                 });
             }
@@ -73,11 +87,19 @@ internal sealed class RecentEvents : IPastEvents
         List<HistoryEntry>? entries = null;
         if (place == default)
         {
-            entries = new(_history.Count);
+            entries = new(_history.Count + _queries.Count);
+            Queue<HistoryEntry> queries = new(_queries);
             foreach ((UserEvent? happened, long at, HistoryEntry? entry) in _history)
             {
+                while (queries.TryPeek(out HistoryEntry? query) && query.At < at)
+                {
+                    entries.Add(queries.Dequeue());
+                }
+
                 entries.Add(entry ?? HistoryEntry.Of(happened!, at));
             }
+
+            entries.AddRange(queries);
         }
 
         read(entries, new HistoryCursor(0, Chunk: 1), MonotonicClock.Now);

@@ -9,7 +9,8 @@ using Serf.Rpc;
 
 namespace Serf.Cli.Commands;
 
-/// <summary><c>serf history</c>: prints past events with their results, and changes of members.</summary>
+/// <summary><c>serf history</c>: prints past events and queries with their results, and changes of
+/// members.</summary>
 internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
 {
     private readonly Flag<TimeSpan> _since = flags.AddDuration("since", TimeSpan.FromHours(1));
@@ -20,16 +21,16 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
 
     private bool _isJson;
 
-    // Names of members by the hash that an event has of its sender.
+    // Names of members by their hashes, for done marks and for events of earlier releases.
     private readonly Dictionary<uint, string> _names = [];
 
     public override string Help => $$"""
         Usage: serf history [options]
 
-          Prints the user events that the agent has got, how its handlers have run for
-          them, and how members have changed. With an event store the history goes back
-          as far as the store does; otherwise it has the last 1,000 entries since the
-          start of the agent.
+          Prints the user events and queries that the agent has got, who has sent them,
+          how its handlers have run for them, and how members have changed. With an
+          event store the history goes back as far as the store does; otherwise it has
+          the last 1,000 entries since the start of the agent, and as many for queries.
 
         Options:
 
@@ -38,7 +39,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
                                     Default: text.
           -id=ID                    Show how the handlers of every node have run for
                                     this event, with their output. Default: none.
-          -name=NAME                Only events of this name. Default: everything.
+          -name=NAME                Only events and queries of this name. Default: all.
           -since=TIME               How far to go back. Default: 1h.
         {{ConnectionHelp}}
 
@@ -133,7 +134,8 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         string at = WorkerLine.TimeOf(entry.At).ToString(
             "yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
         string payload = entry.Payload is null ? "" : " " + ByteText.FromBytes(entry.Payload);
-        string sender = _names.TryGetValue(entry.Sender, out string? name) ? $", from {name}" : "";
+        string name = NodeOf(entry);
+        string sender = name.Length > 0 ? $", from {name}" : "";
         string target = entry.Target.Length > 0 ? $", for {entry.Target}" : "";
         string status = entry.Detail.Length == 0 ? "ok" : "failed: " + entry.Detail;
         string text = entry.Kind switch
@@ -141,12 +143,19 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             HistoryEntry.Event => $"{entry.Name}{payload}{sender}{target} ({entry.Id})",
             HistoryEntry.Run =>
                 $"{entry.Command}: {status} after {RunPrinter.Shown(entry.Duration)} ({entry.Id})",
-            HistoryEntry.Done => $"by {name ?? "a former member"}: {entry.Detail}"
+            HistoryEntry.Query =>
+                $"{entry.Name}{payload}{sender}{(entry.Detail.Length > 0 ? $" ({entry.Detail})" : "")}",
+            HistoryEntry.QueryRun =>
+                $"{entry.Command}: {status} after {RunPrinter.Shown(entry.Duration)} ({entry.Name}{sender})",
+            HistoryEntry.Done => $"by {(name.Length > 0 ? name : "a former member")}: {entry.Detail}"
                 + $"{(entry.IsAgain ? ", done twice" : "")} ({entry.Id})",
             _ => entry.Detail.Length == 0 ? entry.Name : $"{entry.Name}: {entry.Detail}",
         };
         return $"{at}  {entry.Kind,-13}  {VisibleText.Of(text)}";
     }
+
+    private string NodeOf(HistoryEntry entry) =>
+        entry.SenderName.Length > 0 ? entry.SenderName : _names.GetValueOrDefault(entry.Sender, "");
 
     private string Json(HistoryEntry entry)
     {
@@ -164,20 +173,30 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             json.Text("id"u8, entry.Id.ToString());
         }
 
+        if (entry.IsOfQuery)
+        {
+            json.Number("ltime"u8, entry.QueryTime);
+            json.Text("sender"u8, entry.SenderName);
+        }
+
         switch (entry.Kind)
         {
+            case HistoryEntry.Query:
+                json.Text("payload"u8, entry.Payload ?? []);
+                _ = entry.Detail.Length > 0 ? json.Text("note"u8, entry.Detail) : json;
+                break;
             case HistoryEntry.Event:
                 json.Text("payload"u8, entry.Payload ?? []);
-                json.Text("sender"u8, _names.GetValueOrDefault(entry.Sender, ""));
+                json.Text("sender"u8, NodeOf(entry));
                 _ = entry.Target.Length > 0 ? json.Text("target"u8, entry.Target) : json;
                 break;
-            case HistoryEntry.Run:
+            case HistoryEntry.Run or HistoryEntry.QueryRun:
                 json.Text("command"u8, entry.Command);
                 json.Text("failure"u8, entry.Detail);
                 json.Number("milliseconds"u8, (long)entry.Duration.TotalMilliseconds);
                 break;
             case HistoryEntry.Done:
-                json.Text("node"u8, _names.GetValueOrDefault(entry.Sender, ""));
+                json.Text("node"u8, NodeOf(entry));
                 json.Text("outcome"u8, entry.Detail);
                 json.Key("again"u8).Bool(entry.IsAgain);
                 break;

@@ -63,16 +63,23 @@ public class EqualEventsTests
     }
 
     [Theory]
-    [InlineData(0, 1)]
-    [InlineData(1, 1)]
-    [InlineData(2, 2)]
-    public void Only_the_senders_need_event_stores(int storeCount, int expected)
+    [InlineData(3, 0, 2, 1)]
+    [InlineData(3, 1, 2, 1)]
+    [InlineData(3, 2, 2, 1)]
+    [InlineData(6, 3, 6, 1)]
+    [InlineData(20, 0, 20, 1)]
+    [InlineData(70, 0, 3, 1)]
+    [InlineData(4, 0, 3, 1000)]
+    public void Nobody_needs_an_event_store(int count, int storeCount, int senderCount, int eventCount)
     {
-        ClusterWorld world = Joined(3, 8, storeCount);
-        world.Hosts[0].BeginEvent("tick", "");
-        world.Hosts[1].BeginEvent("tick", "");
-        world.Run(5);
-        Assert.All(world.Hosts, host => Assert.Equal(expected, host.CountOf("user tick")));
+        ClusterWorld world = Joined(count, 8, storeCount);
+        for (int number = 0; number < eventCount; number++)
+        {
+            world.Hosts[..senderCount].ForEach(host => host.BeginEvent("tick", ""));
+        }
+
+        world.Run(10);
+        Assert.All(world.Hosts, host => Assert.Equal(senderCount * eventCount, host.CountOf("user tick")));
     }
 
     [Fact]
@@ -102,10 +109,12 @@ public class EqualEventsTests
         }
     }
 
-    [Fact]
-    public void Who_waits_for_an_event_follows_the_one_that_was_sent_again()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void Who_waits_for_an_event_follows_the_one_that_was_sent_again(int storeCount)
     {
-        ClusterWorld world = Joined(2, 11);
+        ClusterWorld world = Joined(2, 11, storeCount);
         world.Hosts.ForEach(host => host.BeginEvent("tick", ""));
         world.Run(0.01);
         List<Book> books = [];

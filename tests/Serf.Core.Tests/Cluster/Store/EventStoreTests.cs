@@ -45,6 +45,71 @@ public class EventStoreTests
     }
 
     [Fact]
+    public void Every_event_keeps_its_own_sender_in_all_chunks_and_in_copies_for_peers()
+    {
+        EventStore store = Open();
+        UserEvent[] sent = [.. Enumerable.Range(1, 6000).Select(number =>
+            new UserEvent((ulong)number, ByteString.FromText("deploy"), new byte[number % 7], coalesce: false)
+            {
+                Sender = number % 9 == 0 ? default : ByteString.FromText($"web{number % 4}"),
+            })];
+        Assert.Null(store.Append(sent, Now));
+
+        Assert.Equal(sent.Select(one => one.Sender), ReadAll(store).Select(one => one.Sender));
+        Assert.Equal(sent.Select(one => one.Sender), ReadAll(Open()).Select(one => one.Sender));
+        Assert.Equal("web2", store.Find(sent[1].Id, [])!.Sender.ToString());
+        ReadOnlySpan<byte> copy = Copy(store, 3, 4);
+        Assert.True(StoreRecord.TryRead(ref copy, out StoreRecord record));
+        Assert.True(EventRecord.TryRead(record, out EventRecord copied));
+        Assert.Equal("web3"u8, copied.Sender);
+    }
+
+    [Fact]
+    public void The_records_of_senders_and_queries_keep_their_bytes()
+    {
+        HistoryEntry query = new(1000, HistoryEntry.Query, "up", Payload: [(byte)'x']) { SenderName = "web1", QueryTime = 7 };
+        HistoryEntry run = query with
+        {
+            Kind = HistoryEntry.QueryRun, Payload = null, Command = "w", Detail = "no", Duration = TimeSpan.FromMilliseconds(5),
+        };
+        using ByteBuffer records = new();
+        EventRecord.WriteSender(300, "web1"u8, records);
+        StoreNotes.Write(query, records);
+        StoreNotes.Write(run, records);
+        Assert.Equal(
+            "07000000a9800ba209ac0277656231"
+            + "17000000a5ccec780ae8070571756572790275700007047765623100000178"
+            + "1d000000f9d119f50ae8070971756572792d72756e027570026e6f07047765623101770500",
+            Convert.ToHexStringLower(records.Written));
+
+        Assert.Null(Open().AddNotes(records.Written));
+        HistoryCursor place = default;
+        List<HistoryEntry> entries = [];
+        Assert.True(Open().ReadNext(ref place, 0, entries));
+        Assert.Equal(query.Payload, entries[0].Payload);
+        Assert.Equal([query with { Payload = entries[0].Payload }, run], entries);
+    }
+
+    [Fact]
+    public void Queries_leave_room_for_other_notes_in_a_file_without_events()
+    {
+        EventStore store = Open();
+        using ByteBuffer note = new();
+        StoreNotes.Write(new HistoryEntry(Now, HistoryEntry.Query, new string('q', 200)), note);
+        for (int count = 0; count < 30_000 && store.HasRoomForQueries; count++)
+        {
+            Assert.Null(store.AddNotes(note.Written));
+        }
+
+        Assert.False(store.HasRoomForQueries);
+        long size = store.Size;
+        Assert.Null(store.AddNotes(note.Written));
+        Assert.Equal(size + note.Length, store.Size);
+        Assert.Null(store.Append([Event(1, "a", null)], Now));
+        Assert.True(store.HasRoomForQueries);
+    }
+
+    [Fact]
     public void A_write_that_was_cut_off_anywhere_loses_nothing_before_it()
     {
         EventStore store = Open();
