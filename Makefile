@@ -50,7 +50,7 @@ QUIET := --nologo -v quiet
 # Folders too: their times change when a file is added or taken away.
 SOURCES := $(shell find src rd.xml build/cipher.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
-.PHONY: all help run demo build test lint aot order blackbox partition soak endure balancer deb sim simtrace simscale simfail fuzz bench compare crowd check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb FORCE
+.PHONY: all help run demo build test lint aot order blackbox partition soak endure balancer deb sim simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb FORCE
 
 all: out/serf texts ## build the program: out/serf
 
@@ -163,6 +163,11 @@ crowd: prerequisites-test prerequisites-partition out/serf ## one large cluster 
 	dotnet build bench/Serf.Compare -c Release $(QUIET)
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
 	  -binary=out/serf -peer='$(PEER)' -rounds=1 -nodes=$(NODES) -peers=$(PEERS) -report=artifacts/crowd.md
+
+ssh: prerequisites-test prerequisites-partition out/serf ## pssh and Ansible run `true` on local targets, half a minute each: at most NODES=1000
+	dotnet build bench/Serf.Compare -c Release $(QUIET)
+	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
+	  -binary=out/serf -peer=out/serf -rounds='$(ROUNDS)' -targets=$(NODES) -report=artifacts/ssh.md
 
 check: build lint test aot blackbox ## all of the above that check something
 

@@ -34,11 +34,14 @@ internal sealed class Options
                 case "-peers":
                     PeerCount = int.Parse(value, CultureInfo.InvariantCulture);
                     break;
+                case "-targets":
+                    TargetCount = int.Parse(value, CultureInfo.InvariantCulture);
+                    break;
                 case "-report":
                     Report = value;
                     break;
                 default:
-                    throw new ArgumentException($"{word}: there are -binary, -peer, -rounds, -filter, -nodes, -peers and -report.");
+                    throw new ArgumentException($"{word}: there are -binary, -peer, -rounds, -filter, -nodes, -peers, -targets and -report.");
             }
         }
     }
@@ -59,6 +62,9 @@ internal sealed class Options
 
     /// <summary>Agents of the second program in a crowd.</summary>
     public int PeerCount { get; } = 100;
+
+    /// <summary>Most targets of the programs that use SSH; 0 for no such measurement.</summary>
+    public int TargetCount { get; }
 
     public string Report { get; } = "artifacts/compare.md";
 

@@ -32,8 +32,8 @@ internal static class Program
         try
         {
             Options options = new(words);
-            Measure[] wanted = options.NodeCount > 0
-                ? [new Crowd(options.NodeCount, options.PeerCount)]
+            Measure[] wanted = options.NodeCount > 0 ? [new Crowd(options.NodeCount, options.PeerCount)]
+                : options.TargetCount > 0 ? [new RemoteCommands(options.TargetCount)]
                 : [.. _measures.Where(measure => options.Wants(measure.Name))];
             if (wanted.Length == 0)
             {

@@ -1,7 +1,10 @@
 using System;
 using System.Collections.Generic;
 using System.Diagnostics;
+using System.Globalization;
+using System.IO;
 using System.Linq;
+using System.Net;
 using System.Threading;
 using Serf.Compare.Agents;
 using Serf.Compare.Posix;
@@ -26,20 +29,26 @@ internal sealed class Crowd(int nodeCount, int peerCount) : Measure
     private static readonly Figure _processor = new("processors that all take together at rest", "", new Goal(GoalKind.AtMost, 0.5));
     private static readonly Figure _memory = new("memory of each, shared pages in parts", "MiB", new Goal(GoalKind.AtMost, 5.5));
     private static readonly Figure _event = new("an event reaches all", "ms", new Goal(GoalKind.AtMost, 1000));
+    private static readonly Figure _wait = new("`event -wait -coalesce=false`, handler `true`", "s", new Goal(GoalKind.AtMost, 3));
+    private static readonly Figure _merged = new("the same with coalescing", "s");
+    private static readonly Figure _drops = new("the same: datagrams dropped at the asking agent, in all", "", new Goal(GoalKind.AtMost, 0));
     private static readonly Figure _failed = new("one in 20 is killed: all others know", "s", new Goal(GoalKind.AtMost, 30));
     private static readonly Figure _alarms = new("living nodes that were taken for failed", "", new Goal(GoalKind.AtMost, 0));
 
     public override string Name => "crowd";
 
-    public override IReadOnlyList<Figure> Figures => [_count, _formed, _processor, _memory, _event, _failed, _alarms];
+    public override IReadOnlyList<Figure> Figures =>
+        [_count, _formed, _processor, _memory, _event, _wait, _merged, _drops, _failed, _alarms];
 
     public override void Run(Binary binary, Round round)
     {
         int count = binary == round.Peer ? peerCount : nodeCount;
         round.Add(_count, count);
+        string settings = Path.Combine(Node.OutputFolder, "crowd.json");
+        File.WriteAllText(settings, "{}");
         using AgentCluster cluster = new(
             [.. Enumerable.Repeat(binary, count)], LimitSeconds, "-retry-join", GroupSize,
-            _ => [Alarms.Flag, "-retry-interval=2s"]);
+            _ => [Alarms.Flag, "-retry-interval=2s", $"-config-file={settings}"]);
         TimeSpan starts = Stopwatch.GetElapsedTime(cluster.Nodes[0].StartedAt, cluster.Nodes[^1].StartedAt);
         round.Add(_formed, (starts + cluster.FormedAfter).TotalSeconds);
 
@@ -47,7 +56,78 @@ internal sealed class Crowd(int nodeCount, int peerCount) : Measure
         Thread.Sleep(TimeSpan.FromSeconds(60));
         MeasureRest(cluster, round);
         MeasureEvents(cluster, round);
+        if (binary.IsNative)
+        {
+            AddHandler(cluster, settings);
+            MeasureWaits(cluster, round);
+        }
+
         MeasureFailures(cluster, round);
+    }
+
+    // By a reload, so that the figures before are those of agents without a handler.
+    private static void AddHandler(AgentCluster cluster, string settings)
+    {
+        File.WriteAllText(settings, """{ "event_handlers": ["user:wait=true"] }""");
+        foreach (Node node in cluster.Nodes)
+        {
+            node.Process.Send(Libc.SignalHangup);
+        }
+
+        for (int attempt = 1; !TryWait(cluster, coalesce: false, out CommandResult result); attempt++)
+        {
+            if (attempt == 10)
+            {
+                throw new InvalidOperationException($"Not all agents run the handler: {LastLine(result)}");
+            }
+        }
+    }
+
+    private static void MeasureWaits(AgentCluster cluster, Round round)
+    {
+        long drops = DropsAt(cluster.Nodes[0]);
+        foreach ((Figure figure, bool coalesce) in new[] { (_wait, false), (_merged, true) })
+        {
+            Samples seconds = new();
+            for (int number = 0; number < EventCount; number++)
+            {
+                // The gossip about the event before ends.
+                Thread.Sleep(TimeSpan.FromSeconds(3));
+                if (!TryWait(cluster, coalesce, out CommandResult result))
+                {
+                    round.Remark($"{figure.Name}: {LastLine(result)}");
+                }
+
+                seconds.Add(result.Taken.TotalSeconds);
+            }
+
+            round.Add(figure, seconds.Median);
+            round.Remark($"{figure.Name}: from {Table.Format(seconds.Least)} to {Table.Format(seconds.Most)} s");
+        }
+
+        round.Add(_drops, DropsAt(cluster.Nodes[0]) - drops);
+    }
+
+    /// <returns>Whether the handler has succeeded on all agents.</returns>
+    private static bool TryWait(AgentCluster cluster, bool coalesce, out CommandResult result)
+    {
+        Node asking = cluster.Nodes[0];
+        int count = cluster.Nodes.Count;
+        result = Command.Run(
+            TimeSpan.FromSeconds(90),
+            asking.Binary.Path, "event", $"-rpc-addr={asking.Rpc}", "-wait=60s", $"-coalesce={coalesce}", "wait");
+        return result.ExitCode == 0 && LastLine(result).StartsWith($"{count} of {count} ", StringComparison.Ordinal);
+    }
+
+    private static string LastLine(CommandResult result) => result.Output.TrimEnd().Split('\n')[^1];
+
+    /// <summary>The datagrams for which the kernel has had no room in the agent's gossip socket.</summary>
+    private static long DropsAt(Node node)
+    {
+        string local = $"{BitConverter.ToUInt32(IPAddress.Parse(node.Address).GetAddressBytes()):X8}:{Node.GossipPort:X4}";
+        string[] fields = File.ReadLines("/proc/net/udp")
+            .Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries)).First(line => line[1] == local);
+        return long.Parse(fields[^1], CultureInfo.InvariantCulture);
     }
 
     private static void MeasureRest(AgentCluster cluster, Round round)
