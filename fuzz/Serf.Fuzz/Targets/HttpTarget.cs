@@ -6,10 +6,12 @@ using System.Text.RegularExpressions;
 using Serf.Agent.Http;
 using Serf.Agent.Store;
 using Serf.Agent.Telemetry;
+using Serf.Cluster;
 using Serf.Core.Tests.Rpc;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
 using Serf.Rpc;
+using Serf.Wire;
 
 namespace Serf.Fuzz.Targets;
 
@@ -31,6 +33,15 @@ internal sealed partial class HttpTarget : FuzzTarget
         "GET /v1/events/1-00000000000000ff?wait=1s HTTP/1.1\nHost: a\n\n",
         "POST /v1/event/a%20b?coalesce=false&expires=1m HTTP/1.1\nHost: a\nExpect: 100-continue\nContent-Length: 2\n\nv1",
         "POST /v1/query/load?node=a&tag=b=c&timeout=1s&ack=true HTTP/1.1\nHost: a\nContent-Length: 0\n\n",
+        "OPTIONS * HTTP/1.1\nHost: a\n\nGET http://a:1/v1/members/a HTTP/1.1\nHost: b\n\n",
+        "GET /v1/members?near=a&version=0&wait=1s HTTP/1.1\nHost: a\n\nGET /v1/targets?port=9100 HTTP/1.0\n\n",
+        "GET /v1/history?since=1h&name=b&node=a&follow=false HTTP/1.1\nHost: a\n\nGET /v1/info HTTP/1.0\n\n",
+        "POST /v1/events/1-00000000000000ff/retry?wait=1s&counts=true HTTP/1.1\nHost: a\n\n",
+        "POST /v1/members/a/force-leave?prune=true HTTP/1.1\nHost: a\n\nPOST /v1/leave HTTP/1.0\n\n",
+        "POST /v1/tags?set=a=b&delete=c HTTP/1.1\nHost: a\n\nPOST /v1/join?address=b&replay=true HTTP/1.0\n\n",
+        "GET /v1/handlers HTTP/1.1\nHost: a\n\nPOST /v1/handlers/skip?command=b HTTP/1.0\n\n",
+        "GET /v1/keys HTTP/1.1\nHost: a\n\nPOST /v1/keys/rotate?force=true HTTP/1.0\n\n",
+        "POST /v1/keys/use HTTP/1.1\nHost: a\nContent-Length: 24\n\nAAAAAAAAAAAAAAAAAAAAAA==",
     ];
 
     // A few bytes can ask for a large regular expression, and a page is much longer than its request.
@@ -65,9 +76,9 @@ internal sealed partial class HttpTarget : FuzzTarget
         FakeAgent agent = new() { AuthKey = isGuarded ? ByteString.FromText("token") : default };
         EventFeeds feeds = new(new RecentEvents(), node, agent.Members);
         MetricsPage metrics = new(agent, node, new AgentMetrics(), new RunTotals());
-        HttpSite site = new(
-            agent, new HttpGate(agent.AuthKey, ["a"], isFile: false), new TokenGuard(), feeds, metrics,
-            new NoEntropy());
+        agent.MemberList.Add(new(node, NodeAddress.FromIPv4(1, 2), Tags.Empty, MemberStatus.Alive, default));
+        HttpGate gate = new(agent.AuthKey, ["a"], isFile: false) { AllowsControl = true };
+        HttpSite site = new(agent, gate, new TokenGuard(), feeds, metrics, new NoEntropy());
         FakeOutput output = new();
         HttpSession session = new(site, output, default);
         for (int start = 0; start < requests.Length && session.WantsInput; start += pieceSize)

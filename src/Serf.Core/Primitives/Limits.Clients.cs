@@ -94,7 +94,8 @@ public static partial class Limits
     public const int HttpConnectionCountMax = 256;
 
     /// <summary>
-    /// HTTP connections that follow events. The others stay free for health checks and metrics.
+    /// HTTP connections that follow events, read the history or wait for members. The others stay free for
+    /// health checks and metrics.
     /// </summary>
     public const int HttpFeedCountMax = 192;
 

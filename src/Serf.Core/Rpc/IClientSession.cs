@@ -28,6 +28,10 @@ public interface IClientSession
     /// <returns>False while the client is still too slow.</returns>
     bool SendLate(Instant now);
 
+    /// <summary>The client sends nothing more.</summary>
+    /// <returns>True if an answer is still to come. The session closes the connection after it.</returns>
+    bool EndInput() => false;
+
     /// <summary>Ends the session, because its connection is closed.</summary>
     void Closed();
 }

@@ -15,6 +15,21 @@ public static class MemberFilter
     /// meanwhile.</summary>
     internal const int MillisecondsMax = 2000;
 
+    /// <summary>Explains a filter that matches no status. Null for any other, also for an invalid
+    /// one.</summary>
+    public static string? CheckStatus(ByteString pattern)
+    {
+        bool isStatus = pattern.IsEmpty
+            || !Expression.TryCreate(pattern.Span, anchored: true, out Expression? expression, out _)
+            || Array.Exists(
+                Enum.GetValues<MemberStatus>(),
+                status => expression.Matches(ByteText.ToBytes(status.Label())));
+        string shown = GoText.Quote(pattern.Span[..Math.Min(pattern.Length, Limits.NameShownSizeMax)]);
+        return isStatus
+            ? null
+            : $"there is no status {shown}: members are alive, leaving, left, failed or none";
+    }
+
     /// <param name="selected">Not complete after an error.</param>
     /// <returns>Null, or why the members were not all looked at.</returns>
     public static string? Select(

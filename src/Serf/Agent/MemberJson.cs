@@ -13,13 +13,14 @@ internal static class MemberJson
         json.Key("members"u8).BeginArray();
         for (int index = 0; index < members.Count; index++)
         {
-            Write(members[index], json);
+            Begin(members[index], json).EndObject();
         }
 
         json.EndArray();
     }
 
-    private static void Write(in RpcMember member, JsonBytes json)
+    /// <summary>Adds the object of one member, and leaves it open.</summary>
+    public static JsonBytes Begin(in RpcMember member, JsonBytes json)
     {
         json.BeginObject();
         json.Text("name"u8, member.Name.Span);
@@ -47,6 +48,6 @@ internal static class MemberJson
             json.Text("reason"u8, member.Reason);
         }
 
-        json.EndObject();
+        return json;
     }
 }

@@ -207,6 +207,12 @@ internal static class Settings
         Help = "Mode of the socket file for HTTP.",
     };
 
+    public static readonly BoolSetting HttpControl = new("http_control", Commands)
+    {
+        Help = "Let clients of HTTP also join, leave, change tags, pass over events of handlers, and list "
+            + "and change the gossip keys.",
+    };
+
     public static readonly ListSetting HttpHosts = new("http_hosts", Commands)
     {
         Flag = "http-host=NAME",

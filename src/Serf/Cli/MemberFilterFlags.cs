@@ -35,7 +35,7 @@ internal sealed class MemberFilterFlags(FlagSet flags)
             }
         }
 
-        return MemberHints.OfStatus(wanted) is { } unknown
+        return MemberFilter.CheckStatus(wanted) is { } unknown
             ? throw new CommandException("Error: " + unknown)
             : new MembersFilteredRequest(Tags.From(tags), wanted, name);
     }

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Text;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Rpc;
@@ -18,7 +17,7 @@ internal static class MemberHints
     public static List<string> OfList(MembersFilteredRequest request, List<RpcMember> members)
     {
         List<string> hints = [];
-        if (OfStatus(request.Status) is { } unknown)
+        if (MemberFilter.CheckStatus(request.Status) is { } unknown)
         {
             hints.Add(unknown);
         }
@@ -41,11 +40,6 @@ internal static class MemberHints
 
         return hints;
     }
-
-    /// <summary>Explains a filter that matches no status. Null for any other.</summary>
-    public static string? OfStatus(ByteString pattern) => pattern.IsEmpty || IsStatus(pattern)
-        ? null
-        : $"there is no status {Quoted(pattern)}: members are alive, leaving, left, failed or none";
 
     /// <summary>Explains filters of a query that no member passes.</summary>
     /// <param name="members">All members that the agent knows.</param>
@@ -107,12 +101,6 @@ internal static class MemberHints
         List<RpcMember> members, ByteString pattern, bool anchored, Func<RpcMember, ByteString> value) =>
         !Expression.TryCreate(pattern.Span, anchored, out Expression? expression, out _)
         || members.Exists(member => expression.Matches(value(member).Span));
-
-    private static bool IsStatus(ByteString pattern) =>
-        !Expression.TryCreate(pattern.Span, anchored: true, out Expression? expression, out _)
-        || Array.Exists(
-            Enum.GetValues<MemberStatus>(),
-            status => expression.Matches(Encoding.ASCII.GetBytes(status.Label())));
 
     private static HashSet<string> KeysOf(List<RpcMember> members)
     {

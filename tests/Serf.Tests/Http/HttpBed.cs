@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Agent.Http;
@@ -9,24 +10,25 @@ using Serf.Core.Tests.Rpc;
 using Serf.Host;
 using Serf.Primitives;
 using Serf.Rpc;
+using Serf.Wire;
 
 namespace Serf.Tests.Http;
 
 /// <summary>One connection of an HTTP port without sockets, in front of an agent that writes down its calls.</summary>
 internal sealed class HttpBed
 {
-    public HttpBed(string token = "", bool isFile = false)
-        : this((null, new RecentEvents()), token, isFile)
+    public HttpBed(string token = "", bool isFile = false, bool allowsControl = false)
+        : this((null, new RecentEvents()), token, isFile, allowsControl)
     {
     }
 
     /// <summary>Another connection to the same agent.</summary>
     public HttpBed(HttpBed other)
-        : this((other.Feeds, other.Past), "", isFile: false)
+        : this((other.Feeds, other.Past), "", isFile: false, allowsControl: false)
     {
     }
 
-    private HttpBed((EventFeeds? Feeds, IPastEvents Past) events, string token, bool isFile)
+    private HttpBed((EventFeeds? Feeds, IPastEvents Past) events, string token, bool isFile, bool allowsControl)
     {
         ByteString node = ByteString.FromText("web1");
         Agent.AuthKey = ByteString.FromText(token);
@@ -34,7 +36,7 @@ internal sealed class HttpBed
         Feeds = events.Feeds ?? new EventFeeds(Past, node, Agent.Members);
         Feeds.Begin();
         MetricsPage metrics = new(Agent, node, new AgentMetrics(), Runs);
-        HttpGate gate = new(Agent.AuthKey, ["web1", "cluster.example"], isFile);
+        HttpGate gate = new(Agent.AuthKey, ["web1", "cluster.example"], isFile) { AllowsControl = allowsControl };
         Site = new HttpSite(Agent, gate, new TokenGuard(), Feeds, metrics, new SystemEntropy());
         Session = new HttpSession(Site, Output, Now);
     }
@@ -57,6 +59,21 @@ internal sealed class HttpBed
 
     /// <summary>The node delivers a user event, 5 ms after the begin of 1970.</summary>
     public void Deliver(UserEvent happened) => Feeds.Take(happened, Past.Add(happened, now: 5));
+
+    /// <summary>Adds a member, or replaces the one of its name, and reports the change.</summary>
+    public void Put(string name, MemberStatus status = MemberStatus.Alive, params string[] tags)
+    {
+        MemberInfo member = new(
+            ByteString.FromText(name),
+            NodeAddress.FromIPv4(0x7F000001, 7946),
+            Tags.From([.. tags.Select(tag => tag.Split('=')).Select(
+                pair => KeyValuePair.Create(ByteString.FromText(pair[0]), ByteString.FromText(pair[1])))]),
+            status,
+            new(1, 5, 2, 2, 5, 4));
+        Agent.MemberList.RemoveAll(old => old.Name == member.Name);
+        Agent.MemberList.Add(member);
+        Feeds.Take(SerfEventKind.MemberUpdate, member);
+    }
 
     /// <summary>Lets time go by, as the server does about once a second.</summary>
     public void Pass(TimeSpan time)

@@ -32,7 +32,10 @@ public sealed class HttpSessionTests
     [InlineData("GET /healthz HTTP/1.1\nHost: web1\n folded: b\n\n", 400)]
     [InlineData("GET /healthz HTTP/1.1\nHost: web1\nX: a\u0001\n\n", 400)]
     [InlineData("GET  /healthz HTTP/1.1\nHost: web1\n\n", 400)]
-    [InlineData("GET http://web1/healthz HTTP/1.1\nHost: web1\n\n", 400)]
+    [InlineData("GET ftp://web1/healthz HTTP/1.1\nHost: web1\n\n", 400)]
+    [InlineData("GET http:///healthz HTTP/1.1\nHost: web1\n\n", 400)]
+    [InlineData("GET http://me@web1/healthz HTTP/1.1\nHost: web1\n\n", 400)]
+    [InlineData("GET * HTTP/1.1\nHost: web1\n\n", 400)]
     [InlineData("GET /healthz HTTP/2.0\nHost: web1\n\n", 505)]
     [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nTransfer-Encoding: chunked\n\n", 411)]
     [InlineData("POST /v1/event/a HTTP/1.1\nHost: web1\nContent-Length: 1\nContent-Length: 1\n\n", 400)]
@@ -82,6 +85,19 @@ public sealed class HttpSessionTests
     [InlineData("/v1/events/12", "GET", 400)]
     [InlineData("/v1/event/a?wait=soon", "POST", 400)]
     [InlineData("/v1/query/_serf_conflict", "POST", 400)]
+    [InlineData("/v1/query/load?node=nobody", "POST", 400)]
+    [InlineData("/v1/event/a?counts=true", "POST", 400)]
+    [InlineData("/v1/events/12/retry", "POST", 400)]
+    [InlineData("/v1/members?status=dead", "GET", 400)]
+    [InlineData("/v1/members?near=nobody", "GET", 400)]
+    [InlineData("/v1/members/nobody", "GET", 404)]
+    [InlineData("/v1/members/nobody/force-leave", "POST", 404)]
+    [InlineData("/v1/members//force-leave", "POST", 404)]
+    [InlineData("/v1/history?node=nobody", "GET", 400)]
+    [InlineData("/v1/history?node=nobody&follow=true", "GET", 400)]
+    [InlineData("/v1/targets", "GET", 400)]
+    [InlineData("/v1/targets?port=65536", "GET", 400)]
+    [InlineData("/v1/targets?port=1&status=dead", "GET", 400)]
     public void A_wrong_request_is_refused_and_the_next_one_is_served(string path, string method, int status)
     {
         HttpBed bed = new();
@@ -210,7 +226,9 @@ public sealed class HttpSessionTests
 
     [Theory]
     [InlineData("GET /v1/events")]
-    [InlineData("GET /v1/events/5-0000000000000006")]
+    [InlineData("POST /v1/event/a?wait=1s")]
+    [InlineData("GET /v1/history")]
+    [InlineData("GET /v1/members?wait=1s")]
     [InlineData("POST /v1/query/load")]
     public void A_proxy_is_told_to_pass_on_each_piece(string request)
     {
@@ -226,6 +244,7 @@ public sealed class HttpSessionTests
     public void Answers_to_a_query_come_one_by_one()
     {
         HttpBed bed = new();
+        bed.Put("a");
         string head = bed.Send("POST /v1/query/load?timeout=3s&node=a&tag=role=web&ack=true HTTP/1.1\nHost: web1\n\n");
         Assert.EndsWith("\r\nTransfer-Encoding: chunked\r\n\r\n", head, StringComparison.Ordinal);
         Assert.Equal(["query load nil [a] [role=web] True 0 00:00:03"], bed.Agent.Calls);

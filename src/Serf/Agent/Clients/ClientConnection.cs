@@ -154,7 +154,13 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
         return !_resting;
     }
 
-    void IStreamOwner.Ended(StreamDriver stream, Instant now) => Close();
+    void IStreamOwner.Ended(StreamDriver stream, Instant now)
+    {
+        if (!Session.EndInput())
+        {
+            Close();
+        }
+    }
 
     void IStreamOwner.Failed(StreamDriver stream, string reason, Instant now) => Close();
 

@@ -26,6 +26,11 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
 
     public IPastEvents Past => past;
 
+    public ByteString Node => node;
+
+    /// <summary>Clients that read the history, or wait for a change of members.</summary>
+    public List<IHttpFeed> Others { get; } = [];
+
     /// <summary>The position behind the newest event since <see cref="Begin"/>.</summary>
     public ulong End { get; private set; }
 
@@ -34,7 +39,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
     public EventId? LastId { get; private set; }
 
     /// <summary>Some connections are left for other requests, such as those for health.</summary>
-    public bool HasRoom => _feeds.Count < Limits.HttpFeedCountMax;
+    public bool HasRoom => _feeds.Count + Others.Count < Limits.HttpFeedCountMax;
 
     /// <summary>Looks for the newest event. Call this before the first client comes.</summary>
     public void Begin() => past.FindLast(1, position => past.Read(position, (events, _, _) =>
@@ -70,6 +75,8 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         {
             _feeds[index].Take(kind, member);
         }
+
+        Others.ForEach(static other => other.MembersChanged());
     }
 
     public void Take(HistoryEntry run)

@@ -22,6 +22,15 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
 
     public bool HasToken => !token.IsEmpty;
 
+    /// <summary>The setting <c>http_control</c>. A port that was opened for events and queries gives nobody
+    /// the keys or the agent without it.</summary>
+    public bool AllowsControl { get; init; }
+
+    /// <param name="subject">That which needs the setting.</param>
+    /// <returns>Null if clients may control the agent.</returns>
+    public HttpRefusal? CheckControl(string subject) =>
+        AllowsControl ? null : new HttpRefusal(403, subject + " needs the setting http_control of the agent");
+
     /// <returns>Null if the request was sent to this node by its own page or by a program.</returns>
     public HttpRefusal? CheckPlace(in HttpHead head)
     {
@@ -35,7 +44,8 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
         return head.Origin.IsNil()
             || (scheme > 0 && Ascii.EqualsIgnoreCase(head.Origin[(scheme + 3)..], head.Host))
             ? null
-            : new HttpRefusal(403, "pages of other sites may not use this port");
+            : new HttpRefusal(
+                403, "pages of other sites may not use this port; a proxy must pass on the header Host");
     }
 
     public static bool HasBearer(ReadOnlySpan<byte> authorization) =>
@@ -57,7 +67,8 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
 /// <summary>Why a request is not served.</summary>
 /// <param name="Status">The number of the answer, such as 404.</param>
 /// <param name="Text">For the person at the other end.</param>
-internal sealed record HttpRefusal(int Status, string Text)
+/// <param name="Headers">More headers, each with its end of line.</param>
+internal sealed record HttpRefusal(int Status, string Text, string Headers = "")
 {
     /// <summary>The answer to an event or a query that was refused.</summary>
     public static HttpRefusal Of(EventRefusal refusal) => new(
@@ -79,6 +90,7 @@ internal sealed record HttpRefusal(int Status, string Text)
         404 => "Not Found",
         405 => "Method Not Allowed",
         408 => "Request Timeout",
+        409 => "Conflict",
         411 => "Length Required",
         413 => "Content Too Large",
         417 => "Expectation Failed",

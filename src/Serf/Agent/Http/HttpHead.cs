@@ -22,12 +22,19 @@ internal ref struct HttpHead
 
     public ReadOnlySpan<byte> Authorization;
 
+    // The host of a target such as http://web1/v1/members; empty for a path.
+    private ReadOnlySpan<byte> _authority;
     private bool _hasLength;
     private bool _keepsOpen;
     private bool _closes;
 
     /// <summary>Such as GET.</summary>
     public ReadOnlySpan<byte> Method { get; private set; }
+
+    public readonly bool IsOptions => Method.SequenceEqual("OPTIONS"u8);
+
+    /// <summary><c>OPTIONS *</c>, which asks about the port as a whole.</summary>
+    public readonly bool IsForServer => IsOptions && Path.SequenceEqual("*"u8);
 
     /// <summary>As it was sent, with its percent signs.</summary>
     public ReadOnlySpan<byte> Path { get; private set; }
@@ -82,6 +89,8 @@ internal ref struct HttpHead
             refusal = new HttpRefusal(400, "the header Host is missing");
         }
 
+        // RFC 9112, 3.2.2: the host of the target counts, not the header.
+        head.Host = head._authority.IsEmpty ? head.Host : head._authority;
         return refusal is null;
     }
 
@@ -113,16 +122,31 @@ internal ref struct HttpHead
                 : new HttpRefusal(400, "the first line is no request");
         }
 
-        if (target.IsEmpty || target[0] != '/' || target.ContainsAnyExceptInRange((byte)'!', (byte)'~'))
-        {
-            return new HttpRefusal(400, "the path must begin with / and hold printable ASCII only");
-        }
-
+        bool isPrintable = !target.ContainsAnyExceptInRange((byte)'!', (byte)'~');
         Method = line[..first];
         int mark = target.IndexOf((byte)'?');
-        Path = mark < 0 ? target : target[..mark];
+        Path = WithoutHost(mark < 0 ? target : target[..mark]);
         Query = mark < 0 ? default : target[(mark + 1)..];
-        return null;
+        return isPrintable && (Path.StartsWith("/"u8) || IsForServer)
+            ? null
+            : new HttpRefusal(400, "the path must begin with / and hold printable ASCII only");
+    }
+
+    // Clients send a whole address if they take the port for a proxy. One with a user stays as it is.
+    private ReadOnlySpan<byte> WithoutHost(ReadOnlySpan<byte> target)
+    {
+        int mark = target.IndexOf("://"u8);
+        if (mark < 0 || !(Is(target[..mark], "http"u8) || Is(target[..mark], "https"u8)))
+        {
+            return target;
+        }
+
+        ReadOnlySpan<byte> rest = target[(mark + 3)..];
+        int slash = rest.IndexOf((byte)'/');
+        _authority = slash < 0 ? rest : rest[..slash];
+        return _authority.IsEmpty || _authority.Contains((byte)'@') ? target
+            : slash < 0 ? "/"u8
+            : rest[slash..];
     }
 
     private HttpRefusal? ReadHeader(ReadOnlySpan<byte> line)
@@ -177,8 +201,11 @@ internal ref struct HttpHead
 
     private HttpRefusal? TakeExpect(ReadOnlySpan<byte> value)
     {
-        AwaitsContinue = Is(value, "100-continue"u8);
-        return AwaitsContinue ? null : new HttpRefusal(417, "the header Expect asks for something unknown");
+        // HTTP/1.0 has no such header, and its clients would take "100 Continue" for the answer.
+        AwaitsContinue = !IsOld && Is(value, "100-continue"u8);
+        return AwaitsContinue || IsOld
+            ? null
+            : new HttpRefusal(417, "the header Expect asks for something unknown");
     }
 
     private HttpRefusal? TakeConnection(ReadOnlySpan<byte> value)

@@ -76,6 +76,9 @@ internal sealed class HttpParameters
         return true;
     }
 
+    /// <summary>Whether a parameter that is not taken yet is there, with or without a value.</summary>
+    public bool Has(string name) => _left.Exists(parameter => parameter.Key == name);
+
     /// <summary>All values of a parameter that may be repeated.</summary>
     public List<ByteString> TakeAll(string name)
     {
@@ -115,7 +118,8 @@ internal sealed class HttpParameters
         ref value);
 
     /// <summary>All values of the form <c>KEY=EXPRESSION</c> of a parameter.</summary>
-    public HttpRefusal? Take(string name, out Tags expressions)
+    /// <param name="form">Names the form in an error.</param>
+    public HttpRefusal? Take(string name, out Tags expressions, string form = "KEY=EXPRESSION")
     {
         List<KeyValuePair<ByteString, ByteString>> pairs = [];
         bool isPair = true;
@@ -128,7 +132,7 @@ internal sealed class HttpParameters
         }
 
         expressions = Tags.From(pairs);
-        return !isPair ? new HttpRefusal(400, $"{name} must be KEY=EXPRESSION")
+        return !isPair ? new HttpRefusal(400, $"{name} must be {form}")
             : expressions.Count < pairs.Count ? new HttpRefusal(400, $"{name} names a key twice")
             : null;
     }

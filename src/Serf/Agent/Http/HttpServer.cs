@@ -21,7 +21,6 @@ internal sealed class HttpServer(
     : ClientServer(listener, log, inbox)
 {
     private const int Octal = 8;
-    private const string Rights = "read the cluster and send events over HTTP";
 
     public EventFeeds Feeds => feeds;
 
@@ -45,7 +44,7 @@ internal sealed class HttpServer(
         string address = options.Get(Settings.HttpAddress);
         ClientListener listener = ClientListener.Open(address, ModeOf(options));
         NodeAddress bound = SocketText.Address(listener.Socket.LocalEndPoint);
-        if (OpenPort.WarningOf(options, bound, Rights) is { } warning)
+        if (OpenPort.WarningOf(options, bound, RightsOf(options)) is { } warning)
         {
             agent.Log.Write(LogLevel.Warn, "agent.http: " + warning);
         }
@@ -54,7 +53,10 @@ internal sealed class HttpServer(
         HttpGate gate = new(
             agent.AuthKey,
             [node.ToString(), .. options.Get(Settings.HttpHosts)],
-            UnixEndPoint.HasScheme(address));
+            UnixEndPoint.HasScheme(address))
+        {
+            AllowsControl = options.Get(Settings.HttpControl),
+        };
         EventFeeds feeds = new(past, node, agent.Members);
         RunTotals runs = new();
         MetricsPage page = new(agent, node, metrics, runs);
@@ -74,7 +76,7 @@ internal sealed class HttpServer(
         if (address.Length > 0)
         {
             ClientListener.Check(address);
-            if (OpenPort.WarningOf(options, address, Rights) is { } warning)
+            if (OpenPort.WarningOf(options, address, RightsOf(options)) is { } warning)
             {
                 log.Write(LogLevel.Warn, warning);
             }
@@ -88,6 +90,10 @@ internal sealed class HttpServer(
     {
         // Most clients come for one request. A line for each would fill the log.
     }
+
+    private static string RightsOf(AgentOptions options) => options.Get(Settings.HttpControl)
+        ? "control this agent and read the gossip keys over HTTP"
+        : "read the cluster and send events over HTTP";
 
     private static uint ModeOf(AgentOptions options)
     {

@@ -15,16 +15,24 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
     private static readonly TimeSpan _requestTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan _idleTime = TimeSpan.FromMinutes(2);
 
+    // Proxies end a connection that is silent for long: nginx after a minute.
+    private static readonly TimeSpan _silenceTime = TimeSpan.FromSeconds(30);
+
     private readonly ByteBuffer _input = new();
 
     // Time of the last answer, or of the first byte of the request that is arriving.
     private Instant _since = now;
     private IHttpFeed? _feed;
+
+    // Bytes without a meaning in the answer that comes piece by piece; empty while there is no such answer.
+    private string _filler = "";
+    private Instant _fillAt;
+    private bool _hasSent;
+    private int _probeCount;
     private Instant _admission = Instant.Never;
     private int _turnCount;
     private bool _isAdmitted;
     private bool _hasContinued;
-    private bool _isHead;
     private bool _isOld;
     private bool _keepsOpen;
 
@@ -38,6 +46,9 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
     public Instant NextDeadline => IsTurnOver ? default : _admission;
 
     public bool IsGreeted => _feed is not null;
+
+    /// <summary>The client wants the head of the answer only.</summary>
+    public bool IsHead { get; private set; }
 
     /// <summary>Whether more may be sent piece by piece.</summary>
     public bool HasRoom => output.PendingSize < Limits.RpcStreamSizeKept && output.HasRoom;
@@ -78,6 +89,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
         if (_feed is not null)
         {
             _feed.Advance(now);
+            Fill(now);
         }
         else if (_input.Length > 0 && now - _since > _requestTime && output.HasRoom)
         {
@@ -90,6 +102,14 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
     }
 
     public bool SendLate(Instant now) => _feed is null || _feed.SendLate(now);
+
+    public bool EndInput()
+    {
+        // The client may be gone, or may only have closed its side. If it is gone, the second write fails.
+        _keepsOpen = false;
+        _probeCount = 2;
+        return _feed is not null;
+    }
 
     public void Closed()
     {
@@ -115,7 +135,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
 
         ByteBuffer answer = site.Scratch;
         WriteHead(answer, status, type, $"Content-Length: {body.Length}\r\n{headers}");
-        answer.Write(_isHead ? default : body);
+        answer.Write(IsHead ? default : body);
         output.Send(answer.Written, record: false);
         EndAnswer();
     }
@@ -123,10 +143,10 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
     /// <summary>The answer comes later: by <see cref="Reply"/> or <see cref="Refuse"/>.</summary>
     public void Hold(IHttpFeed feed) => _feed = feed;
 
-    public void Refuse(HttpRefusal refusal, string headers = "")
+    public void Refuse(HttpRefusal refusal)
     {
         string text = new JsonBytes().BeginObject().Text("error"u8, refusal.Text).EndObject() + "\n";
-        Reply(refusal.Status, HttpSite.JsonType, Encoding.UTF8.GetBytes(text), headers);
+        Reply(refusal.Status, HttpSite.JsonType, Encoding.UTF8.GetBytes(text), refusal.Headers);
     }
 
     /// <summary>Begins an answer that comes piece by piece, until <see cref="End"/>.</summary>
@@ -143,13 +163,17 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
             type,
             "X-Accel-Buffering: no\r\n" + (_isOld ? "" : "Transfer-Encoding: chunked\r\n"));
         output.Send(answer.Written, record: false);
-        if (_isHead)
+        if (IsHead)
         {
             EndAnswer();
             return false;
         }
 
         _feed = feed;
+
+        // A comment in a stream of events. Readers of JSON skip a space before the next value.
+        _filler = type is HttpSite.JsonType or HttpSite.LinesType ? " " : ": \n\n";
+        _hasSent = true;
         return true;
     }
 
@@ -161,6 +185,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
             return;
         }
 
+        _hasSent = true;
         ByteBuffer chunk = site.Scratch;
         chunk.Clear();
         if (_isOld)
@@ -191,6 +216,18 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
             output.Send(_isOld ? default : "0\r\n\r\n"u8, record: false);
             EndAnswer();
         }
+    }
+
+    private void Fill(Instant now)
+    {
+        if (_filler.Length > 0 && HasRoom && (_probeCount > 0 || (!_hasSent && now >= _fillAt)))
+        {
+            _probeCount = Math.Max(_probeCount - 1, 0);
+            Send(ByteText.ToBytes(_filler));
+        }
+
+        _fillAt = _hasSent ? now + _silenceTime : _fillAt;
+        _hasSent = false;
     }
 
     private void Process(Instant now)
@@ -249,7 +286,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
 
     private void Take(in HttpHead head, Instant now)
     {
-        _isHead = head.Method.SequenceEqual("HEAD"u8);
+        IsHead = head.Method.SequenceEqual("HEAD"u8);
         _isOld = head.IsOld;
         _keepsOpen = head.KeepsOpen;
         bool isWhole = _input.Length >= head.Size + head.BodySize;
@@ -257,7 +294,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
         {
             // The rest of a body would be read as the next request.
             _keepsOpen &= head.BodySize == 0;
-            Refuse(refusal, refusal.Status == 401 ? "WWW-Authenticate: Bearer realm=\"serf\"\r\n" : "");
+            Refuse(refusal);
         }
         else if (isWhole)
         {
@@ -283,6 +320,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
     private void EndAnswer()
     {
         _feed = null;
+        _filler = "";
         if (!_keepsOpen)
         {
             Close();
@@ -311,6 +349,11 @@ internal interface IHttpFeed
     /// <summary>The client has taken what it was sent.</summary>
     /// <returns>False if it has become too slow again.</returns>
     bool SendLate(Instant now) => true;
+
+    /// <summary>A member has changed. Called for those in <see cref="EventFeeds.Others"/>.</summary>
+    void MembersChanged()
+    {
+    }
 
     /// <summary>The client is gone. Nothing is sent any more.</summary>
     void Abandoned();

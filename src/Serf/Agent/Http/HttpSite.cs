@@ -1,5 +1,6 @@
 using System;
 using System.Text;
+using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Rpc;
 
@@ -23,29 +24,14 @@ internal sealed class HttpSite(
     // Placeholder for the nonce in the page. The browser accepts only a style and a script with the nonce.
     private const string NonceMark = "NONCE-NONCE-NONCE";
 
-    private readonly HttpCalls _calls = new(agent, feeds);
-
-    private enum Route : byte
-    {
-        None,
-        Page,
-        Health,
-        Readiness,
-        Metrics,
-        Members,
-        Coordinates,
-        Events,
-        Runs,
-        SendEvent,
-        SendQuery,
-    }
-
     /// <summary>Memory for one answer at a time.</summary>
     public ByteBuffer Scratch { get; } = new();
 
     public TokenGuard Guard => guard;
 
     public Instant Now => agent.Clock;
+
+    private HttpRoute[] Routes => field ??= NewRoutes();
 
     /// <summary>Looks at the head only, so that nothing is read for a stranger.</summary>
     /// <param name="client">The address of the client.</param>
@@ -57,8 +43,8 @@ internal sealed class HttpSite(
             return refusal;
         }
 
-        Route route = Find(head.Path, out _);
-        if (route is not (Route.Page or Route.Health or Route.Readiness) && !gate.IsRight(head.Authorization))
+        HttpRoute? route = Find(head.Path, out _);
+        if (route?.Right != HttpRight.None && !gate.IsRight(head.Authorization))
         {
             if (!head.Authorization.IsEmpty && guard.Missed(now))
             {
@@ -67,24 +53,31 @@ internal sealed class HttpSite(
                     $"agent.http: Many invalid tokens, the last from {client}: each has to wait now");
             }
 
-            return new HttpRefusal(401, HttpGate.HasBearer(head.Authorization)
+            string text = HttpGate.HasBearer(head.Authorization)
                 ? "the token is wrong"
-                : "the header Authorization must be: Bearer TOKEN");
+                : "the header Authorization must be: Bearer TOKEN";
+            return new HttpRefusal(401, text, "WWW-Authenticate: Bearer realm=\"serf\"\r\n");
         }
 
-        bool sends = route is Route.SendEvent or Route.SendQuery;
-        bool isKnown = head.Method.SequenceEqual("POST"u8)
-            ? sends
-            : !sends && (head.Method.SequenceEqual("GET"u8) || head.Method.SequenceEqual("HEAD"u8));
-        return route == Route.None ? new HttpRefusal(404, "nothing is here: see docs/http.md")
-            : isKnown ? null
-            : new HttpRefusal(405, sends ? "send it with POST" : "this can only be read: use GET");
+        if (route is null)
+        {
+            return head.IsForServer ? null : new HttpRefusal(404, "nothing is here: see docs/http.md");
+        }
+
+        return route.CheckMethod(head)
+            ?? (route.Right == HttpRight.Control && !head.IsOptions ? gate.CheckControl("this") : null);
     }
 
     /// <summary>Answers a request that has passed <see cref="Check"/>.</summary>
     public void Answer(HttpSession session, in HttpHead head, ReadOnlySpan<byte> body, Instant now)
     {
-        Route route = Find(head.Path, out ReadOnlySpan<byte> rest);
+        HttpRoute? route = Find(head.Path, out ReadOnlySpan<byte> rest);
+        if (route is null || head.IsOptions)
+        {
+            session.Reply(200, TextType, default, route?.Allow ?? "Allow: GET, HEAD, POST, OPTIONS\r\n");
+            return;
+        }
+
         ByteString name = default;
         HttpRefusal? refusal = HttpParameters.TryRead(head.Query, out HttpParameters parameters);
         if (refusal is null && !HttpParameters.TryDecode(rest, isForm: false, out name))
@@ -92,77 +85,96 @@ internal sealed class HttpSite(
             refusal = new HttpRefusal(400, "a percent sign must come before two hexadecimal digits");
         }
 
-        refusal ??= route switch
+        refusal ??= route.Answer(new HttpRequest(session, parameters)
         {
-            Route.Members => _calls.ListMembers(session, parameters),
-            Route.Coordinates => parameters.Rest() ?? _calls.ListCoordinates(session),
-            Route.Events => _calls.Follow(session, parameters, head.LastEventId),
-            Route.Runs => _calls.FollowRuns(session, parameters, name),
-            Route.SendEvent => _calls.SendEvent(session, parameters, name, body),
-            Route.SendQuery => _calls.SendQuery(session, parameters, name, body),
-            _ => parameters.Rest() ?? AnswerText(session, route, now),
-        };
+            Name = name,
+            Body = body.IsEmpty ? null : body.ToArray(),
+            LastEventId = ByteText.FromBytes(head.LastEventId),
+            Now = now,
+        });
         if (refusal is not null)
         {
             session.Refuse(refusal);
         }
     }
 
-    private static Route Find(ReadOnlySpan<byte> path, out ReadOnlySpan<byte> rest)
+    private HttpRoute[] NewRoutes()
     {
-        rest = default;
-        Route route = path.Length switch
-        {
-            1 => Route.Page,
-            8 when path.SequenceEqual("/healthz"u8) => Route.Health,
-            7 when path.SequenceEqual("/readyz"u8) => Route.Readiness,
-            8 when path.SequenceEqual("/metrics"u8) => Route.Metrics,
-            11 when path.SequenceEqual("/v1/members"u8) => Route.Members,
-            15 when path.SequenceEqual("/v1/coordinates"u8) => Route.Coordinates,
-            10 when path.SequenceEqual("/v1/events"u8) => Route.Events,
-            _ => Route.None,
-        };
-        return route != Route.None ? route
-            : StartsWith(path, "/v1/events/"u8, ref rest) ? Route.Runs
-            : StartsWith(path, "/v1/event/"u8, ref rest) ? Route.SendEvent
-            : StartsWith(path, "/v1/query/"u8, ref rest) ? Route.SendQuery
-            : Route.None;
+        MemberCalls members = new(agent, feeds);
+        EventCalls events = new(agent, feeds);
+        ControlCalls control = new(agent, gate);
+        return
+        [
+            new("GET /", HttpRight.None, request => request.Parameters.Rest() ?? AnswerPage(request.Session)),
+            new("GET /healthz", HttpRight.None, static request => AnswerText(request, 200, "ok")),
+            new("GET /readyz", HttpRight.None, request => agent.Obstacle is { } reason
+                ? AnswerText(request, 503, reason)
+                : AnswerText(request, 200, "ready")),
+            new("GET /metrics", HttpRight.Token, request =>
+                request.Parameters.Rest() ?? AnswerMetrics(request)),
+            new("GET /v1/members", HttpRight.Token, members.List),
+            new("GET /v1/members/*", HttpRight.Token, members.Show),
+            new("GET /v1/coordinates", HttpRight.Token, members.ListCoordinates),
+            new("GET /v1/targets", HttpRight.Token, members.ListTargets),
+            new("GET /v1/events", HttpRight.Token, events.Follow),
+            new("GET /v1/events/*", HttpRight.Token, request => events.FollowRuns(request, isRetry: false)),
+            new("GET /v1/history", HttpRight.Token, request => HistoryFeed.Begin(request, agent, feeds)),
+            new("GET /v1/info", HttpRight.Token, control.Info),
+            new("GET /v1/handlers", HttpRight.Token, control.ListHandlers),
+            new("POST /v1/event/*", HttpRight.Token, events.SendEvent) { TakesBody = true },
+            new("POST /v1/query/*", HttpRight.Token, events.SendQuery) { TakesBody = true },
+            new("POST /v1/events/*/retry", HttpRight.Token, request => events.FollowRuns(request, true)),
+            new("POST /v1/members/*/force-leave", HttpRight.Token, control.ForceLeave),
+            new("POST /v1/handlers/skip", HttpRight.Control, control.Skip),
+            new("POST /v1/join", HttpRight.Control, control.Join),
+            new("POST /v1/leave", HttpRight.Control, control.Leave),
+            new("POST /v1/tags", HttpRight.Control, control.SetTags),
+            new("POST /v1/keys/rotate", HttpRight.Control, control.RotateKeys),
+            Keys("GET /v1/keys", KeyOperation.List),
+            Keys("POST /v1/keys/install", KeyOperation.Install),
+            Keys("POST /v1/keys/use", KeyOperation.Use),
+            Keys("POST /v1/keys/remove", KeyOperation.Remove),
+        ];
+
+        HttpRoute Keys(string line, KeyOperation operation) =>
+            new(line, HttpRight.Control, request => control.ChangeKeys(request, operation))
+            {
+                TakesBody = true,
+            };
     }
 
-    private static bool StartsWith(
-        ReadOnlySpan<byte> path, ReadOnlySpan<byte> beginning, ref ReadOnlySpan<byte> rest)
+    private HttpRoute? Find(ReadOnlySpan<byte> path, out ReadOnlySpan<byte> name)
     {
-        bool isThere = path.StartsWith(beginning) && path.Length > beginning.Length
-            && !path[beginning.Length..].Contains((byte)'/');
-        rest = isThere ? path[beginning.Length..] : rest;
-        return isThere;
-    }
-
-    private HttpRefusal? AnswerText(HttpSession session, Route route, Instant now)
-    {
-        switch (route)
+        foreach (HttpRoute route in Routes)
         {
-            case Route.Health:
-                session.Reply(200, TextType, "ok\n"u8);
-                break;
-            case Route.Readiness:
-                string? reason = agent.Obstacle;
-                session.Reply(
-                    reason is null ? 200 : 503, TextType, Encoding.UTF8.GetBytes((reason ?? "ready") + "\n"));
-                break;
-            case Route.Metrics:
-                session.Reply(200, "text/plain; version=0.0.4; charset=utf-8", metrics.Text(now));
-                break;
-            default:
-                Invariant.Holds(route == Route.Page);
-                AnswerPage(session);
-                break;
+            if (route.Matches(path, out name))
+            {
+                return route;
+            }
         }
 
+        name = default;
         return null;
     }
 
-    private void AnswerPage(HttpSession session)
+    private static HttpRefusal? AnswerText(HttpRequest request, int status, string line)
+    {
+        HttpRefusal? refusal = request.Parameters.Rest();
+        if (refusal is null)
+        {
+            request.Session.Reply(status, TextType, Encoding.UTF8.GetBytes(line + "\n"));
+        }
+
+        return refusal;
+    }
+
+    private HttpRefusal? AnswerMetrics(HttpRequest request)
+    {
+        request.Session.Reply(200, "text/plain; version=0.0.4; charset=utf-8", metrics.Text(request.Now));
+        return null;
+    }
+
+    private HttpRefusal? AnswerPage(HttpSession session)
     {
         Span<byte> random = stackalloc byte[NonceMark.Length];
         entropy.Fill(random);
@@ -175,5 +187,6 @@ internal sealed class HttpSite(
             $"Content-Security-Policy: default-src 'none'; script-src 'nonce-{nonce}'; "
             + $"style-src 'nonce-{nonce}'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
             + "frame-ancestors 'none'\r\nReferrer-Policy: no-referrer\r\n");
+        return null;
     }
 }

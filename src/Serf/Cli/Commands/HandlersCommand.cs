@@ -56,7 +56,7 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
 
         IReadOnlyList<HandlerState> handlers = client.Handlers().Handlers;
         context.Output.Write(
-            isJson ? AddTo(new JsonBytes(isIndented: true), handlers) + "\n" : Text(handlers));
+            isJson ? ReportJson.Handlers(new JsonBytes(isIndented: true), handlers) + "\n" : Text(handlers));
         return 0;
     }
 
@@ -80,27 +80,5 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         return handlers.Count == 0 ? "" : Output.Columns(rows) + "\n";
-    }
-
-    /// <summary>Adds an array with an object for each handler.</summary>
-    public static JsonBytes AddTo(JsonBytes json, IReadOnlyList<HandlerState> handlers)
-    {
-        json.BeginArray();
-        foreach (HandlerState handler in handlers)
-        {
-            json.BeginObject()
-                .Text("events"u8, handler.Events)
-                .Text("command"u8, handler.Command)
-                .Key("worker"u8).Bool(handler.IsWorker)
-                .Key("running"u8).Bool(handler.IsRunning)
-                .Number("waiting"u8, handler.Waiting)
-                .Key("position"u8);
-            (handler.Position < 0 ? json.Literal("null"u8) : json.Number(handler.Position))
-                .Text("last_status"u8, handler.LastStatus)
-                .Text("pause"u8, handler.Pause);
-            (handler.Item.Length > 0 ? json.Text("item"u8, handler.Item) : json).EndObject();
-        }
-
-        return json.EndArray();
     }
 }

@@ -1,8 +1,8 @@
 using System;
-using System.Collections.Generic;
 using System.Globalization;
 using Serf.Agent;
 using Serf.Agent.Handlers;
+using Serf.Agent.Runs;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Rpc;
@@ -15,14 +15,12 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
 {
     private readonly Flag<TimeSpan> _since = flags.AddDuration("since", TimeSpan.FromHours(1));
     private readonly Flag<string> _name = flags.AddText("name");
+    private readonly Flag<string> _node = flags.AddText("node");
     private readonly Flag<bool> _follow = flags.AddBool("follow");
     private readonly Flag<string> _id = flags.AddText("id");
     private readonly Flag<string> _format = flags.AddText("format", "text");
 
     private bool _isJson;
-
-    // Names of members by their hashes, for done marks and for events of earlier releases.
-    private readonly Dictionary<uint, string> _names = [];
 
     public override string Help => $$"""
         Usage: serf history [options]
@@ -40,6 +38,9 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
           -id=ID                    Show how the handlers of every node have run for
                                     this event, with their output. Default: none.
           -name=NAME                Only events and queries of this name. Default: all.
+          -node=NODE                Only what concerns this node: its changes, what it
+                                    has sent, the items that it has done, and its runs
+                                    if it is the agent's own. Default: all.
           -since=TIME               How far to go back. Default: 1h.
         {{ConnectionHelp}}
 
@@ -57,6 +58,11 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
     protected override int Run(CliContext context)
     {
         _isJson = IsJson(_format);
+        if (_id.IsSet && _node.IsSet)
+        {
+            throw Misuse("-id takes no -node.");
+        }
+
         Hint.IgnoredArguments(context, Flags.Arguments);
         using RpcClient client = Connect(context, "Error reading history: ");
         using Interrupt interrupt = new(client.Interrupt);
@@ -68,16 +74,15 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             return 0;
         }
 
-        foreach (RpcMember member in client.Members())
+        HistoryView view =
+            new(client.Members(), _node.Value, (_node.IsSet ? client.OwnName() : null) ?? "");
+        if (!_follow.Value || view.Fault is null)
         {
-            _names[EventOrigin.HashOf(member.Name.Span)] = member.Name.ToString();
+            client.Call(RpcCommands.History, HistoryView.Request(_since.Value, _name.Value, _follow.Value));
+            client.Follow<HistoryRecord>(record => TakeEntry(record, view, context));
         }
 
-        long since = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (long)_since.Value.TotalMilliseconds;
-        client.Call(
-            RpcCommands.History, new HistoryRequest(Math.Max(since, 0), _name.Value, _follow.Value));
-        client.Follow<HistoryRecord>(record => TakeEntry(record, context));
-        return 0;
+        return view.Fault is { } fault ? throw new CommandException(Failure + VisibleText.Of(fault)) : 0;
     }
 
     private bool TakeRun(RunsRecord record, CliContext context)
@@ -119,22 +124,22 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         return true;
     }
 
-    private bool TakeEntry(HistoryRecord record, CliContext context)
+    private bool TakeEntry(HistoryRecord record, HistoryView view, CliContext context)
     {
-        if (!record.IsEnd)
+        if (!record.IsEnd && view.Takes(record.Entry))
         {
-            context.Output.Write(_isJson ? Json(record.Entry) : Text(record.Entry) + "\n");
+            context.Output.Write(_isJson ? view.Json(record.Entry) : Text(record.Entry, view) + "\n");
         }
 
         return !record.IsEnd;
     }
 
-    private string Text(HistoryEntry entry)
+    private static string Text(HistoryEntry entry, HistoryView view)
     {
         string at = WorkerLine.TimeOf(entry.At).ToString(
             "yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
         string payload = entry.Payload is null ? "" : " " + ByteText.FromBytes(entry.Payload);
-        string name = NodeOf(entry);
+        string name = view.NodeOf(entry);
         string sender = name.Length > 0 ? $", from {name}" : "";
         string target = entry.Target.Length > 0 ? $", for {entry.Target}" : "";
         string status = entry.Detail.Length == 0 ? "ok" : "failed: " + entry.Detail;
@@ -152,60 +157,5 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             _ => entry.Detail.Length == 0 ? entry.Name : $"{entry.Name}: {entry.Detail}",
         };
         return $"{at}  {entry.Kind,-13}  {VisibleText.Of(text)}";
-    }
-
-    private string NodeOf(HistoryEntry entry) =>
-        entry.SenderName.Length > 0 ? entry.SenderName : _names.GetValueOrDefault(entry.Sender, "");
-
-    private string Json(HistoryEntry entry)
-    {
-        using JsonBytes json = new();
-        json.BeginObject();
-        json.Text("time"u8, WorkerLine.TimeText(entry.At));
-        json.Text("kind"u8, entry.Kind);
-        if (entry.Kind is not (HistoryEntry.Run or HistoryEntry.Done))
-        {
-            json.Text("name"u8, entry.Name);
-        }
-
-        if (entry.Id != default)
-        {
-            json.Text("id"u8, entry.Id.ToString());
-        }
-
-        if (entry.IsOfQuery)
-        {
-            json.Number("ltime"u8, entry.QueryTime);
-            json.Text("sender"u8, entry.SenderName);
-        }
-
-        switch (entry.Kind)
-        {
-            case HistoryEntry.Query:
-                json.Text("payload"u8, entry.Payload ?? []);
-                _ = entry.Detail.Length > 0 ? json.Text("note"u8, entry.Detail) : json;
-                break;
-            case HistoryEntry.Event:
-                json.Text("payload"u8, entry.Payload ?? []);
-                json.Text("sender"u8, NodeOf(entry));
-                _ = entry.Target.Length > 0 ? json.Text("target"u8, entry.Target) : json;
-                break;
-            case HistoryEntry.Run or HistoryEntry.QueryRun:
-                json.Text("command"u8, entry.Command);
-                json.Text("failure"u8, entry.Detail);
-                json.Number("milliseconds"u8, (long)entry.Duration.TotalMilliseconds);
-                break;
-            case HistoryEntry.Done:
-                json.Text("node"u8, NodeOf(entry));
-                json.Text("outcome"u8, entry.Detail);
-                json.Key("again"u8).Bool(entry.IsAgain);
-                break;
-            default:
-                json.Text("reason"u8, entry.Detail);
-                break;
-        }
-
-        json.EndObject();
-        return json.Take() + "\n";
     }
 }

@@ -1,8 +1,6 @@
-using System.Collections.Generic;
 using System.Text;
 using Serf.Agent;
 using Serf.Primitives;
-using Serf.Rpc;
 using Serf.Wire;
 using Sections = System.Collections.Generic.List<System.Collections.Generic.KeyValuePair<
     string, Serf.Wire.Tags>>;
@@ -41,36 +39,12 @@ internal sealed class InfoCommand(FlagSet flags) : ClientCommand(flags)
     {
         Hint.IgnoredArguments(context, Flags.Arguments);
         using RpcClient client = Connect(context, "Error querying agent: ");
-        Sections sections = client.Stats();
-        if (Releases(client) is { Count: > 0 } releases)
-        {
-            sections.Add(new("releases", releases));
-        }
-
-        sections.Sort(static (left, right) => string.CompareOrdinal(left.Key, right.Key));
-        context.Output.Write(IsJson(_format) ? Json(sections) : Output.Trimmed(Text(sections)));
+        Sections sections =
+            ReportJson.Sections(client.Stats(), client.FilterMembers(new() { Release = true }, out _));
+        context.Output.Write(IsJson(_format)
+            ? ReportJson.Info(new JsonBytes(isIndented: true), sections) + "\n"
+            : Output.Trimmed(Text(sections)));
         return 0;
-    }
-
-    // Counts the members by their release of Serf.Native. An agent of the original does not know any.
-    private static Tags Releases(RpcClient client)
-    {
-        Dictionary<string, int> counts = [];
-        foreach (RpcMember member in client.FilterMembers(new() { Release = true }, out _))
-        {
-            if (member.Release.Length > 0)
-            {
-                counts[member.Release] = counts.GetValueOrDefault(member.Release) + 1;
-            }
-        }
-
-        List<KeyValuePair<ByteString, ByteString>> entries = [];
-        foreach ((string release, int count) in counts)
-        {
-            entries.Add(new(ByteString.FromText(release), ByteString.FromText($"{count}")));
-        }
-
-        return Tags.From(entries);
     }
 
     private static string Text(Sections sections)
@@ -87,17 +61,5 @@ internal sealed class InfoCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         return text.ToString();
-    }
-
-    private static string Json(Sections sections)
-    {
-        JsonBytes json = new(isIndented: true);
-        json.BeginObject();
-        foreach ((string section, Tags entries) in sections)
-        {
-            json.Key(ByteText.ToBytes(section)).Texts(entries.Entries);
-        }
-
-        return json.EndObject() + "\n";
     }
 }

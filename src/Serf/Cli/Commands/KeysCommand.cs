@@ -114,8 +114,7 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
         string? fault = client.RotateKeys(_force.Value, out List<string> lines);
         if (isJson)
         {
-            JsonBytes steps = new JsonBytes(isIndented: true).BeginObject().Key("steps"u8).Texts(lines);
-            context.Output.Write(End(steps, fault));
+            context.Output.Write(ReportJson.Rotation(new JsonBytes(isIndented: true), lines, fault) + "\n");
             return fault is null ? 0 : 1;
         }
 
@@ -207,26 +206,9 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
     }
 
     // The original has no JSON here.
-    private static string Json(KeyOperation operation, KeyReport report, string? error)
-    {
-        JsonBytes json = new(isIndented: true);
-        json.BeginObject().Number("nodes"u8, report.NodeCount);
-        if (operation == KeyOperation.List)
-        {
-            json.Key("keys"u8).BeginObject();
-            foreach ((string listed, int count) in report.Keys)
-            {
-                json.Number(ByteText.ToBytes(listed), count);
-            }
-
-            json.EndObject();
-        }
-
-        return End(json.Key("messages"u8).Texts([.. report.Messages]), error);
-    }
-
-    private static string End(JsonBytes json, string? error) =>
-        json.Text("error"u8, error).EndObject() + "\n";
+    private static string Json(KeyOperation operation, KeyReport report, string? error) =>
+        ReportJson.Keys(new JsonBytes(isIndented: true), report, operation == KeyOperation.List, error)
+        + "\n";
 
     private static (string Begin, string Success, string Failure) Texts(KeyOperation operation) =>
         operation switch

@@ -188,7 +188,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             ? json.Literal(ByteText.ToBytes(rate.ToString("0.###", CultureInfo.InvariantCulture)))
             : json.Literal("null"u8);
         json.Number("waiting"u8, state.WaitingCount).Key("handlers"u8);
-        HandlersCommand.AddTo(json, state.Handlers ?? []);
+        ReportJson.Handlers(json, state.Handlers ?? []);
         return json.EndObject().ToString();
     }
 }

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Text;
 using System.Text.Unicode;
 using Serf.Cluster;
 using Serf.Primitives;
@@ -88,45 +87,4 @@ internal sealed class QueryFeed(HttpSession session, IClientAgent agent) : IQuer
         _json.EndObject();
         session.Send([.. _json.Written, (byte)'\n']);
     }
-}
-
-/// <summary>One client that gets a line for each node about the handlers of one event.</summary>
-internal sealed class RunFeed(HttpSession session, IClientAgent agent) : IRunSink, IHttpFeed
-{
-    // Time that nodes have to report their present state.
-    private static readonly TimeSpan _lookTime = TimeSpan.FromSeconds(2);
-
-    /// <param name="wait">Time that the handlers have to end; zero to report their present state.</param>
-    /// <param name="first">A line that comes first; may be empty.</param>
-    public static HttpRefusal? Begin(
-        HttpSession session, IClientAgent agent, EventId id, TimeSpan wait, string first)
-    {
-        RunFeed feed = new(session, agent);
-        bool follows = wait > TimeSpan.Zero;
-        FollowRunsRequest request = new() { Follow = follows, OutputSize = Limits.RunOutputSizeMax };
-
-        // The first report comes after this call.
-        if (agent.FollowRuns(id, request, follows ? wait : _lookTime, feed) is { } refusal)
-        {
-            return new HttpRefusal(503, refusal);
-        }
-
-        if (session.Begin(HttpSite.LinesType, feed))
-        {
-            session.Send(Encoding.UTF8.GetBytes(first));
-        }
-        else
-        {
-            feed.Abandoned();
-        }
-
-        return null;
-    }
-
-    public void Reported(ByteString node, EventReport report) =>
-        session.Send(Encoding.UTF8.GetBytes(RunJson.Line(node.ToString(), report)));
-
-    public void Ended() => session.End();
-
-    public void Abandoned() => agent.AbandonRecords(this);
 }

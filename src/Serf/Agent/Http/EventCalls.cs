@@ -1,0 +1,152 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Rpc;
+using Serf.Wire;
+
+namespace Serf.Agent.Http;
+
+/// <summary>Events and queries over HTTP (<c>docs/http.md</c>).</summary>
+internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
+{
+    private const string EventStreamType = "text/event-stream";
+
+    /// <summary>Follows events. A client that names its last event gets the later ones first.</summary>
+    public HttpRefusal? Follow(HttpRequest request)
+    {
+        HttpParameters parameters = request.Parameters;
+        bool isResumed = request.LastEventId.Length > 0;
+        bool withMembers = false;
+        ByteString types = parameters.Take("type");
+        int recentCount = 0;
+        HttpRefusal? refusal = parameters.Take("members", ref withMembers)
+            ?? parameters.Take("recent", Limits.HistoryCountMax, ref recentCount)
+            ?? parameters.Rest();
+        List<EventFilter> filters = [.. EventFilter.ParseList(types.Span)];
+        List<string> results = [HistoryEntry.Run, HistoryEntry.Done];
+        results.RemoveAll(kind => filters.RemoveAll(filter => filter.Type == kind) == 0);
+        EventFilter? wrong = filters.Find(static filter => !filter.IsValid || filter.Type == "query");
+        EventId last = default;
+        if (isResumed && !EventId.TryParse(request.LastEventId, out last))
+        {
+            refusal ??= new HttpRefusal(400, "Last-Event-ID is no ID of an event");
+        }
+
+        refusal ??= wrong is not null ? new HttpRefusal(400, $"no such type of event: {wrong}")
+            : feeds.HasRoom ? null
+            : new HttpRefusal(503, "too many clients follow events");
+        if (refusal is null)
+        {
+            EventFeed feed = new(request.Session, feeds, filters, results);
+            if (request.Session.Begin(EventStreamType, feed))
+            {
+                feed.Start(isResumed ? last : null, withMembers, recentCount);
+            }
+        }
+
+        return refusal;
+    }
+
+    /// <summary>Reports how the handlers of all nodes have run for an event.</summary>
+    /// <param name="isRetry">Those that have failed run again first.</param>
+    public HttpRefusal? FollowRuns(HttpRequest request, bool isRetry)
+    {
+        TimeSpan wait = TimeSpan.Zero;
+        bool counts = false;
+        HttpRefusal? refusal = request.Parameters.Take("wait", ref wait)
+            ?? request.Parameters.Take("counts", ref counts)
+            ?? request.Parameters.Rest();
+        if (refusal is not null || !EventId.TryParse(request.Name.ToString(), out EventId id))
+        {
+            return refusal ?? new HttpRefusal(400, "this is no ID of an event");
+        }
+
+        RunFeed feed = new(request.Session, agent, wait, counts) { IsRetry = isRetry };
+        request.Session.Hold(feed);
+        feeds.Past.FindPosition(id, position => feed.Start(id, isKnown: position is not null));
+        return null;
+    }
+
+    public HttpRefusal? SendEvent(HttpRequest request)
+    {
+        HttpParameters parameters = request.Parameters;
+        bool counts = false;
+        bool coalesce = true;
+        TimeSpan expires = TimeSpan.Zero;
+        TimeSpan wait = TimeSpan.Zero;
+        List<ByteString> nodes = parameters.TakeAll("node");
+        HttpRefusal? refusal = parameters.Take("tag", out Tags tags)
+            ?? parameters.Take("coalesce", ref coalesce)
+            ?? parameters.Take("expires", ref expires)
+            ?? parameters.Take("wait", ref wait)
+            ?? parameters.Take("counts", ref counts)
+            ?? parameters.Rest()
+            ?? (counts && wait == TimeSpan.Zero ? new HttpRefusal(400, "counts needs wait") : null);
+
+        // Asked before the event is sent: a client that gets an error sends it again.
+        if (refusal is null && wait > TimeSpan.Zero && agent.Obstacle is { } obstacle)
+        {
+            refusal = new HttpRefusal(503, RpcNames.NotJoined + obstacle);
+        }
+
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        request.Hold();
+        uint lifetime = (uint)Math.Min(Math.Ceiling(expires.TotalSeconds), uint.MaxValue);
+        EventTarget? target = nodes.Count + tags.Count > 0 ? new(nodes, tags) : null;
+        EventRequest order = new(request.Name, request.Body, coalesce, lifetime) { Target = target };
+        agent.Publish(order, (id, refused) =>
+        {
+            string sent = $$"""{"id":"{{id}}"}""" + "\n";
+            if (refused is not null)
+            {
+                request.Session.Refuse(HttpRefusal.Of(refused));
+            }
+            else if (wait == TimeSpan.Zero)
+            {
+                request.Session.Reply(200, HttpSite.JsonType, ByteText.ToBytes(sent));
+            }
+            else if (!request.IsGone)
+            {
+                new RunFeed(request.Session, agent, wait, counts).Start(id, isKnown: true, sent);
+            }
+        });
+        return null;
+    }
+
+    public HttpRefusal? SendQuery(HttpRequest request)
+    {
+        HttpParameters parameters = request.Parameters;
+        bool wantsAcks = false;
+        TimeSpan timeout = TimeSpan.Zero;
+        List<ByteString> nodes = parameters.TakeAll("node");
+        HttpRefusal? refusal = parameters.Take("tag", out Tags tags)
+            ?? parameters.Take("ack", ref wantsAcks)
+            ?? parameters.Take("timeout", ref timeout)
+            ?? parameters.Rest();
+        if (refusal is null && request.Name.Span.StartsWith("_serf_"u8))
+        {
+            refusal = new HttpRefusal(400, RpcNames.ReservedQueryName);
+        }
+
+        List<MemberInfo> members = nodes.Count == 0 ? [] : [.. agent.Members()];
+        foreach (ByteString node in nodes)
+        {
+            refusal ??= members.Exists(member => member.Name == node) ? null : MemberCalls.Unknown(400, node);
+        }
+
+        return refusal ?? QueryFeed.Begin(request.Session, agent, new QueryParameters
+        {
+            Name = request.Name,
+            Payload = request.Body,
+            FilterNodes = nodes,
+            FilterTags = tags,
+            RequestAck = wantsAcks,
+            Timeout = timeout,
+        });
+    }
+}

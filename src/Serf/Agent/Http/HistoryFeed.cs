@@ -1,0 +1,87 @@
+using System;
+using System.Text;
+using Serf.Agent.Runs;
+using Serf.Cluster;
+using Serf.Rpc;
+
+namespace Serf.Agent.Http;
+
+/// <summary>One client that reads the history (<c>docs/http.md#history</c>).</summary>
+internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, EventFeeds feeds, HistoryView view)
+    : IHistorySink, IHttpFeed
+{
+    private bool _hasBegun;
+    private bool _isOver;
+
+    public bool HasRoom => session.HasRoom;
+
+    public static HttpRefusal? Begin(HttpRequest request, IClientAgent agent, EventFeeds feeds)
+    {
+        TimeSpan since = TimeSpan.FromHours(1);
+        bool follow = false;
+        string name = request.Parameters.Take("name").ToString();
+        string node = request.Parameters.Take("node").ToString();
+        HistoryView view = new(new RpcMembers(agent.Members()), node, feeds.Node.ToString());
+        HttpRefusal? refusal = request.Parameters.Take("since", ref since)
+            ?? request.Parameters.Take("follow", ref follow)
+            ?? request.Parameters.Rest()
+            ?? (follow && view.Fault is { } fault ? new HttpRefusal(400, fault)
+                : feeds.HasRoom ? null
+                : new HttpRefusal(503, "too many clients follow events"));
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        // For a node that is no member, the answer begins with its first entry.
+        HistoryFeed feed = new(request.Session, agent, feeds, view);
+        request.Session.Hold(feed);
+        if (view.Fault is not null || feed.TryBegin())
+        {
+            feeds.Others.Add(feed);
+            agent.ReadHistory(HistoryView.Request(since, name, follow), feed);
+        }
+
+        return null;
+    }
+
+    public void Take(HistoryEntry entry)
+    {
+        if (view.Takes(entry) && TryBegin())
+        {
+            session.Send(Encoding.UTF8.GetBytes(view.Json(entry)));
+        }
+    }
+
+    public void Ended(string error = "")
+    {
+        feeds.Others.Remove(this);
+        if (!_hasBegun && !_isOver)
+        {
+            session.Refuse(new HttpRefusal(400, view.Fault ?? error));
+        }
+        else if (!_isOver)
+        {
+            session.End();
+        }
+    }
+
+    public void Abandoned()
+    {
+        _isOver = true;
+        feeds.Others.Remove(this);
+        agent.AbandonRecords(this);
+    }
+
+    /// <returns>Whether the client takes entries.</returns>
+    private bool TryBegin()
+    {
+        if (!_hasBegun && !_isOver)
+        {
+            _hasBegun = true;
+            _isOver = !session.Begin(HttpSite.LinesType, this);
+        }
+
+        return !_isOver;
+    }
+}

@@ -1,0 +1,40 @@
+using Serf.Primitives;
+
+namespace Serf.Agent.Http;
+
+/// <summary>A whole request that may be answered. As a feed it stands for one answer that comes
+/// later.</summary>
+internal sealed class HttpRequest(HttpSession session, HttpParameters parameters) : IHttpFeed
+{
+    public HttpSession Session => session;
+
+    public HttpParameters Parameters => parameters;
+
+    /// <summary>The name in the path, decoded; empty for none.</summary>
+    public ByteString Name { get; init; }
+
+    /// <summary>Null if it is empty.</summary>
+    public byte[]? Body { get; init; }
+
+    /// <summary>The header Last-Event-ID; empty for none.</summary>
+    public string LastEventId { get; init; } = "";
+
+    public Instant Now { get; init; }
+
+    /// <summary>The client has not waited for the answer.</summary>
+    public bool IsGone { get; private set; }
+
+    /// <summary>The answer comes later.</summary>
+    public void Hold() => session.Hold(this);
+
+    public void Abandoned() => IsGone = true;
+
+    /// <summary>Answers with a whole JSON value, and frees it.</summary>
+    /// <returns>Null, for a route to return.</returns>
+    public HttpRefusal? Reply(JsonBytes json, int status = 200)
+    {
+        session.Reply(status, HttpSite.JsonType, [.. json.Written, (byte)'\n']);
+        json.Dispose();
+        return null;
+    }
+}

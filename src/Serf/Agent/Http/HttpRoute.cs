@@ -1,0 +1,68 @@
+using System;
+using System.Text;
+
+namespace Serf.Agent.Http;
+
+/// <summary>What a client needs for a request.</summary>
+internal enum HttpRight : byte
+{
+    None,
+
+    /// <summary>The token, if the agent has one.</summary>
+    Token,
+
+    /// <summary>The token, and the setting <c>http_control</c>.</summary>
+    Control,
+}
+
+/// <summary>One path of the HTTP port.</summary>
+/// <param name="line">Method and path. A star stands for one part of the path, which is a name.</param>
+/// <param name="answer">Returns null if it has answered, or will answer.</param>
+internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, HttpRefusal?> answer)
+{
+    private readonly byte[] _path = Encoding.ASCII.GetBytes(line[line.IndexOf('/')..]);
+    private readonly bool _isPost = line.StartsWith("POST", StringComparison.Ordinal);
+
+    public HttpRight Right => right;
+
+    /// <summary>The body has a meaning. Otherwise a POST must have none.</summary>
+    public bool TakesBody { get; init; }
+
+    /// <summary>The header that names the methods, with its end of line.</summary>
+    public string Allow => _isPost ? "Allow: POST, OPTIONS\r\n" : "Allow: GET, HEAD, OPTIONS\r\n";
+
+    /// <param name="name">The part in place of the star, still encoded.</param>
+    public bool Matches(ReadOnlySpan<byte> path, out ReadOnlySpan<byte> name)
+    {
+        name = default;
+        ReadOnlySpan<byte> own = _path;
+        int star = own.IndexOf((byte)'*');
+        if (star < 0 || path.Length < own.Length)
+        {
+            return path.SequenceEqual(own);
+        }
+
+        name = path.Slice(star, path.Length - own.Length + 1);
+        return path.StartsWith(own[..star]) && path.EndsWith(own[(star + 1)..]) && !name.Contains((byte)'/');
+    }
+
+    /// <returns>Null if the path can be asked for in this way.</returns>
+    public HttpRefusal? CheckMethod(in HttpHead head)
+    {
+        bool isKnown = head.IsOptions || (_isPost
+            ? head.Method.SequenceEqual("POST"u8)
+            : head.Method.SequenceEqual("GET"u8) || head.Method.SequenceEqual("HEAD"u8));
+        if (!isKnown)
+        {
+            return new HttpRefusal(
+                405, _isPost ? "send it with POST" : "this can only be read: use GET", Allow);
+        }
+
+        // Parameters in the body would be ignored without a word.
+        return _isPost && !TakesBody && head.BodySize > 0
+            ? new HttpRefusal(400, "this takes no body: parameters belong in the address")
+            : null;
+    }
+
+    public HttpRefusal? Answer(HttpRequest request) => answer(request);
+}

@@ -1,0 +1,274 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using Serf.Cluster;
+using Serf.Coordinates;
+using Serf.Primitives;
+using Serf.Rpc;
+using Serf.Wire;
+
+namespace Serf.Agent.Http;
+
+/// <summary>Members over HTTP (<c>docs/http.md#members</c>).</summary>
+internal sealed class MemberCalls(IClientAgent agent, EventFeeds feeds)
+{
+    private const double NanosecondsPerMillisecond = 1e6;
+
+    public static MemberInfo? Find(IClientAgent agent, ByteString name) =>
+        new List<MemberInfo>(agent.Members()).Find(member => member.Name == name);
+
+    public static HttpRefusal Unknown(int status, ByteString name) =>
+        new(status, $"no member is named '{name}'");
+
+    public HttpRefusal? List(HttpRequest request)
+    {
+        HttpParameters parameters = request.Parameters;
+        TimeSpan wait = TimeSpan.Zero;
+        bool isSorted = parameters.Has("near");
+        bool hasVersion = parameters.Has("version") || parameters.Has("wait");
+        ByteString near = parameters.Take("near");
+        string version = parameters.Take("version").ToString();
+        HttpRefusal? refusal = parameters.Take("wait", ref wait);
+        HttpRefusal? unfit =
+            Select(parameters, "", out MembersFilteredRequest filter, out List<MemberInfo> found);
+        refusal ??= unfit ?? (near.IsEmpty || Find(agent, near) is not null ? null : Unknown(400, near));
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        ByteString center = !isSorted ? default : near.IsEmpty ? feeds.Node : near;
+        string present = hasVersion ? VersionOf(found) : "";
+        if (wait == TimeSpan.Zero || (version.Length > 0 && version != present))
+        {
+            return request.Reply(Write(found, center, present));
+        }
+
+        if (!feeds.HasRoom)
+        {
+            return new HttpRefusal(503, "too many clients wait");
+        }
+
+        // The head goes first, so that spaces can keep a proxy from ending a long wait.
+        ListWait feed = new(request.Session, End);
+        if (request.Session.Begin(HttpSite.JsonType, feed))
+        {
+            feed.Start(feeds, request.Now + wait);
+        }
+
+        return null;
+
+        JsonBytes? End(bool isOver)
+        {
+            if (MemberFilter.Select(filter, agent, out List<MemberInfo> members) is { } error)
+            {
+                return new JsonBytes().BeginObject().Text("error"u8, error).EndObject();
+            }
+
+            string next = VersionOf(members);
+            return isOver || next != present ? Write(members, center, next) : null;
+        }
+    }
+
+    public HttpRefusal? Show(HttpRequest request)
+    {
+        HttpRefusal? refusal = request.Parameters.Rest();
+        if (refusal is not null || Find(agent, request.Name) is not { } member)
+        {
+            return refusal ?? Unknown(404, request.Name);
+        }
+
+        RpcMember shown = new RpcMembers([member], isDetailed: true)[0];
+        return request.Reply(MemberJson.Begin(shown, new JsonBytes()).EndObject());
+    }
+
+    /// <summary>The list that <c>http_sd_configs</c> of Prometheus reads.</summary>
+    public HttpRefusal? ListTargets(HttpRequest request)
+    {
+        int port = 0;
+        HttpRefusal? refusal = request.Parameters.Take("port", ushort.MaxValue, ref port);
+
+        // A failed member stays a target: otherwise no alert could tell that it is down.
+        HttpRefusal? unfit = Select(request.Parameters, "(alive|failed)", out _, out List<MemberInfo> found);
+
+        // After an error Prometheus keeps its targets. An agent that is not ready knows only itself.
+        refusal ??= unfit ?? (port == 0 ? new HttpRefusal(400, "the parameter port is missing")
+            : agent.Obstacle is { } obstacle ? new HttpRefusal(503, RpcNames.NotJoined + obstacle)
+            : null);
+        if (refusal is not null)
+        {
+            return refusal;
+        }
+
+        JsonBytes json = new JsonBytes().BeginArray();
+        foreach (MemberInfo member in found)
+        {
+            json.BeginObject().Key("targets"u8).Texts([member.Address.WithPort((ushort)port).ToString()]);
+            json.Key("labels"u8).BeginObject().Text("__meta_serf_node"u8, member.Name.Span);
+            json.Text("__meta_serf_status"u8, member.Status.Label());
+            HashSet<string> labels = [];
+            foreach ((ByteString key, ByteString value) in member.Tags.Entries)
+            {
+                byte[] label = [.. "__meta_serf_tag_"u8, .. key.Span];
+                for (int index = 0; index < label.Length; index++)
+                {
+                    label[index] = char.IsAsciiLetterOrDigit((char)label[index]) ? label[index] : (byte)'_';
+                }
+
+                _ = labels.Add(ByteText.FromBytes(label)) ? json.Text(label, value.Span) : json;
+            }
+
+            json.EndObject().EndObject();
+        }
+
+        return request.Reply(json.EndArray());
+    }
+
+    public HttpRefusal? ListCoordinates(HttpRequest request)
+    {
+        if (request.Parameters.Rest() is { } refusal)
+        {
+            return refusal;
+        }
+
+        JsonBytes json = new JsonBytes().BeginObject().Key("coordinates"u8).BeginArray();
+        foreach (MemberInfo member in agent.Members())
+        {
+            if (PlaceOf(member.Name) is not { } coordinate)
+            {
+                continue;
+            }
+
+            json.BeginObject().Text("node"u8, member.Name.Span).Key("vec"u8).BeginArray();
+            foreach (double component in coordinate.Vector)
+            {
+                json.Number(component);
+            }
+
+            json.EndArray().Number("height"u8, coordinate.Height);
+            json.Number("adjustment"u8, coordinate.Adjustment).EndObject();
+        }
+
+        return request.Reply(json.EndArray().EndObject());
+    }
+
+    // Without the times and reasons of changes, so that it is the same at every node.
+    private static string VersionOf(List<MemberInfo> members)
+    {
+        List<MemberInfo> ordered = [.. members];
+        ordered.Sort(static (left, right) => left.Name.CompareTo(right.Name));
+        using JsonBytes json = new();
+        MemberJson.WriteAll(new RpcMembers(ordered), json);
+        return EventId.Of(0, default, json.Written).Hash.ToString("x16", CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>Takes the last parameters, which select members.</summary>
+    /// <param name="usual">The status if the client names none.</param>
+    private HttpRefusal? Select(
+        HttpParameters parameters, string usual, out MembersFilteredRequest filter,
+        out List<MemberInfo> found)
+    {
+        found = [];
+        HttpRefusal? refusal = parameters.Take("tag", out Tags tags);
+        ByteString status = parameters.Take("status");
+        filter = new(tags, status.IsEmpty ? ByteString.FromText(usual) : status, parameters.Take("name"));
+        refusal ??= parameters.Rest();
+        string? error = refusal is not null
+            ? null
+            : MemberFilter.CheckStatus(status) ?? MemberFilter.Select(filter, agent, out found);
+        return error is null ? refusal : new HttpRefusal(400, error);
+    }
+
+    private Coordinate? PlaceOf(ByteString node) =>
+        agent.GetCoordinate(node.Span) is { IsValid: true } coordinate ? coordinate : null;
+
+    /// <param name="center">Orders the members by their distance from this one; empty for no such
+    /// order.</param>
+    /// <param name="version">Empty to leave it out.</param>
+    private JsonBytes Write(List<MemberInfo> members, ByteString center, string version)
+    {
+        Coordinate? origin = center.IsEmpty ? null : PlaceOf(center);
+        List<Neighbour> rows = members.ConvertAll(member => new Neighbour(
+            member,
+            member.Name == center ? 0
+                : origin is not null && PlaceOf(member.Name) is { } place && place.IsCompatibleWith(origin)
+                ? origin.NanosecondsTo(place)
+                : long.MaxValue));
+        if (!center.IsEmpty)
+        {
+            rows.Sort(static (left, right) => left.Nanoseconds == right.Nanoseconds
+                ? left.Member.Name.CompareTo(right.Member.Name)
+                : left.Nanoseconds.CompareTo(right.Nanoseconds));
+        }
+
+        RpcMembers shown = new(rows.ConvertAll(static row => row.Member), isDetailed: true);
+        JsonBytes json = new JsonBytes().BeginObject().Key("members"u8).BeginArray();
+        for (int index = 0; index < rows.Count; index++)
+        {
+            MemberJson.Begin(shown[index], json);
+            if (!center.IsEmpty && rows[index].Nanoseconds != long.MaxValue)
+            {
+                json.Number("rtt_ms"u8, Math.Round(rows[index].Nanoseconds / NanosecondsPerMillisecond, 3));
+            }
+
+            json.EndObject();
+        }
+
+        json.EndArray();
+        return (version.Length == 0 ? json : json.Text("version"u8, version)).EndObject();
+    }
+
+    private sealed class Neighbour(MemberInfo member, long nanoseconds)
+    {
+        public MemberInfo Member => member;
+
+        /// <summary>The largest number if it is not known.</summary>
+        public long Nanoseconds => nanoseconds;
+    }
+}
+
+/// <summary>One client that waits for a change of a list of members.</summary>
+/// <param name="look">Gives the answer, or null if nothing has changed. Its argument says that the time is
+/// over.</param>
+internal sealed class ListWait(HttpSession session, Func<bool, JsonBytes?> look) : IHttpFeed
+{
+    // Each look goes through all members. Many changes of others must not keep the node busy.
+    private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
+
+    private EventFeeds? _feeds;
+    private Instant _end;
+    private Instant _nextAt;
+    private bool _isChanged;
+
+    public void Start(EventFeeds feeds, Instant end)
+    {
+        (_feeds, _end) = (feeds, end);
+        feeds.Others.Add(this);
+    }
+
+    // The node is in the middle of its work. The server calls Advance after it.
+    public void MembersChanged()
+    {
+        _isChanged = true;
+        session.AwaitRoom();
+    }
+
+    public void Advance(Instant now)
+    {
+        if (now < _end && (!_isChanged || now < _nextAt))
+        {
+            return;
+        }
+
+        (_isChanged, _nextAt) = (false, now + _pause);
+        using JsonBytes? answer = look(now >= _end);
+        if (answer is not null)
+        {
+            Abandoned();
+            session.Send([.. answer.Written, (byte)'\n']);
+            session.End();
+        }
+    }
+
+    public void Abandoned() => _feeds?.Others.Remove(this);
+}

@@ -1,0 +1,140 @@
+using System;
+using System.Collections.Generic;
+using System.Text;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Rpc;
+
+namespace Serf.Agent.Http;
+
+/// <summary>
+/// One client that gets a line for each node about the handlers of one event. The answer begins when some
+/// node knows the event, because it is an error if none does.
+/// </summary>
+/// <param name="wait">Time that the handlers have to end; zero to report their present state.</param>
+/// <param name="hasCounts">A line with counts comes last.</param>
+internal sealed class RunFeed(HttpSession session, IClientAgent agent, TimeSpan wait, bool hasCounts)
+    : IRunSink, IHttpFeed
+{
+    // Time that nodes have to report their present state.
+    private static readonly TimeSpan _lookTime = TimeSpan.FromSeconds(2);
+
+    // The last report of each node.
+    private readonly Dictionary<ByteString, EventReport> _reports = new(ByteString.Comparer);
+    private Instant _lookEnd = Instant.Never;
+    private bool _hasBegun;
+    private bool _isOver;
+
+    /// <summary>Handlers whose last run has failed run again.</summary>
+    public bool IsRetry { get; init; }
+
+    /// <param name="isKnown">This node knows the event.</param>
+    /// <param name="first">A line that comes first, if the event is known; may be empty.</param>
+    public void Start(EventId id, bool isKnown, string first = "")
+    {
+        if (_isOver)
+        {
+            return;
+        }
+
+        bool follows = wait > TimeSpan.Zero && !session.IsHead;
+        FollowRunsRequest request =
+            new() { Follow = follows, Retry = IsRetry, OutputSize = Limits.RunOutputSizeMax };
+        session.Hold(this);
+        _lookEnd = agent.Clock + _lookTime;
+
+        // The first report comes after this call.
+        if (agent.FollowRuns(id, request, follows ? wait : _lookTime, this) is { } refusal)
+        {
+            session.Refuse(new HttpRefusal(503, refusal));
+        }
+        else if (isKnown)
+        {
+            Begin();
+            Send(first);
+        }
+    }
+
+    public void Reported(ByteString node, EventReport report)
+    {
+        // A node without handlers and without a store says "no handler" of any event.
+        if (report.State is not (RunState.Unknown or RunState.Down or RunState.Foreign)
+            && (report.State != RunState.NoHandler || report.KeepsEvents))
+        {
+            Begin();
+        }
+
+        _reports[node] = report;
+        Send(RunJson.Line(node.ToString(), report));
+    }
+
+    public void Ended()
+    {
+        if (!_hasBegun && !_isOver)
+        {
+            session.Refuse(new HttpRefusal(404, "no living node knows this event"));
+        }
+        else if (!_isOver)
+        {
+            Send(hasCounts ? Counts() : "");
+            session.End();
+        }
+
+        _isOver = true;
+    }
+
+    // A wrong ID must not take the whole time of the wait.
+    public void Advance(Instant now)
+    {
+        if (!_hasBegun && now >= _lookEnd && new List<MemberInfo>(agent.Members()).TrueForAll(
+            member => member.Status != MemberStatus.Alive || _reports.ContainsKey(member.Name)))
+        {
+            agent.AbandonRecords(this);
+            Ended();
+        }
+    }
+
+    public void Abandoned()
+    {
+        _isOver = true;
+        agent.AbandonRecords(this);
+    }
+
+    private void Begin()
+    {
+        if (_hasBegun || _isOver)
+        {
+            return;
+        }
+
+        _hasBegun = true;
+        _isOver = !session.Begin(HttpSite.LinesType, this);
+        foreach ((ByteString node, EventReport report) in _reports)
+        {
+            Send(RunJson.Line(node.ToString(), report));
+        }
+    }
+
+    private void Send(string line)
+    {
+        if (_hasBegun && !_isOver)
+        {
+            session.Send(Encoding.UTF8.GetBytes(line));
+        }
+    }
+
+    private string Counts()
+    {
+        (int counted, int succeeded, int failed) = (0, 0, 0);
+        foreach ((_, EventReport report) in _reports)
+        {
+            counted += report.IsCounted ? 1 : 0;
+            succeeded += report.IsSuccess ? 1 : 0;
+            failed += report.State == RunState.Ended && !report.IsSuccess ? 1 : 0;
+        }
+
+        using JsonBytes json = new();
+        json.BeginObject().Text("kind"u8, RpcNames.Done).Number("counted"u8, counted);
+        return json.Number("succeeded"u8, succeeded).Number("failed"u8, failed).EndObject() + "\n";
+    }
+}
