@@ -21,9 +21,9 @@ public sealed partial class PageTests : BlackboxTest
     public void The_examples_of_a_page_print_what_it_says(string page, int stepCountMin) =>
         Follow(page, stepCountMin);
 
-    [IsolatedTheory("curl")]
-    [InlineData("docs/http.md", 2)]
-    public void The_examples_with_curl_print_what_the_page_says(string page, int stepCountMin) =>
+    [IsolatedTheory("curl", "python3")]
+    [InlineData("docs/http.md", 4)]
+    public void The_examples_with_curl_and_Python_print_what_the_page_says(string page, int stepCountMin) =>
         Follow(page, stepCountMin);
 
     private void Follow(string page, int stepCountMin)

@@ -12,10 +12,10 @@ public sealed class IsolatedTheoryAttribute : TheoryAttribute
         "sh", Path.Combine(Binaries.RepositoryRoot(), "build", "isolated.sh"), "printenv", "SERF_COMPARE_ISOLATED")
         .Output == "1\n");
 
-    /// <param name="tool">A program of the system that the test needs; empty for none.</param>
-    public IsolatedTheoryAttribute(string tool = "")
+    /// <param name="tools">Programs of the system that the test needs.</param>
+    public IsolatedTheoryAttribute(params string[] tools)
     {
-        Skip = tool.Length > 0 ? Missing.Tool(tool) : null;
+        Skip = Array.Find(Array.ConvertAll(tools, Missing.Tool), reason => reason is not null);
         if (!_isPermitted.Value)
         {
             Skip = "Namespaces for a network and processes are not permitted here.";
