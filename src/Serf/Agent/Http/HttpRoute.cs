@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Serf.Agent.Http;
 
-/// <summary>What a client needs for a request.</summary>
+/// <summary>The right that a client needs for a request.</summary>
 internal enum HttpRight : byte
 {
     None,
