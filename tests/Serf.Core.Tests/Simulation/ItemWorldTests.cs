@@ -26,6 +26,7 @@ public sealed class ItemWorldTests
     }
 
     [Theory]
+    [InlineData(3_000_568UL)] // a cut in one direction has a short break
     [InlineData(3_000_826UL)] // a handler is edited and then removed during its run
     [InlineData(3_001_084UL)] // a power failure damages the file that has the new times of early events
     [InlineData(3_001_523UL)] // a silent member returns before it was taken for failed

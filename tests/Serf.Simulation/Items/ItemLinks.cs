@@ -71,7 +71,8 @@ internal sealed class ItemLinks(SimWorld world)
         bool areStrangers = !Lists(one, other) || !Lists(other, one);
         if (isCut || areStrangers)
         {
-            link.BadSince = now < link.BadAt + _claimTime ? link.BadSince : now;
+            // A short break in a cut does not end a member's silence if nobody asks it meanwhile.
+            link.BadSince = now < link.BadAt + _silenceMemory ? link.BadSince : now;
             link.BadAt = now;
             TimeSpan memory = link.BadSince + _silenceTime <= now ? _silenceMemory : areStrangers ? _claimTime : default;
             link.ApartUntil = Instant.Max(link.ApartUntil, now + memory);

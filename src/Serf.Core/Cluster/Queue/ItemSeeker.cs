@@ -165,6 +165,12 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
             }
         }
 
+        TryFinish(round, won, now);
+    }
+
+    /// <param name="won">Items that their sender has given.</param>
+    private void TryFinish(ItemRound round, List<OpenItem> won, Instant now)
+    {
         if (round.Awaited.Count == 0 || round.Left.Count == 0)
         {
             open.Give(round.Taker, round.Target is null ? round.Left : won);
@@ -182,6 +188,15 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
         }
 
         _rounds.FindAll(round => round.EndAt <= now).ForEach(End);
+
+        // A silent member gets a moment in each claim, because the way to it may be open again.
+        List<ItemRound> slow = _rounds.FindAll(one => one.Target is null && one.BegunAt + _patience <= now);
+        foreach (ItemRound round in slow)
+        {
+            round.Awaited.RemoveWhere(peer => peer.IsSilent(now));
+            TryFinish(round, [], now);
+        }
+
         DueAt = Instant.Never;
         foreach (ItemTaker taker in open.Takers)
         {
@@ -308,18 +323,7 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
 
         // A claim names more items than it is for: a node that was away finds those that are done sooner.
         items[..(target is null ? count : items.Count)].ForEach(item => item.Round = round);
-        foreach (QueuePeer peer in target is null ? peers.Alive : [target])
-        {
-            if (!peer.IsSilent(now))
-            {
-                round.Awaited.Add(peer);
-            }
-            else
-            {
-                Ask(peer, question, now);
-            }
-        }
-
+        round.Awaited.UnionWith(target is null ? peers.Alive : [target]);
         _rounds.Add(round);
     }
 
@@ -330,15 +334,10 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
         {
             if (round.Awaited.Contains(peer))
             {
-                Ask(peer, round.Question, now);
+                peer.NoteAsked(round.Question.Token, now);
+                peers.Send(peer, round.Question);
             }
         }
-    }
-
-    private void Ask(QueuePeer peer, ItemQuestion question, Instant now)
-    {
-        peer.NoteAsked(question.Token, now);
-        peers.Send(peer, question);
     }
 
     private void End(ItemRound round)

@@ -7,8 +7,8 @@ namespace Serf.Cluster;
 /// <summary>A member that knows the messages of the work queue. It may be this node.</summary>
 internal sealed class QueuePeer(NodeContext node, ClusterMember member)
 {
-    // A living member that leaves questions unanswered for this time is not waited for: a firewall may drop
-    // the packets between two nodes that reach each other through a third.
+    // A living member that leaves questions unanswered for this time is hardly waited for: a firewall may
+    // drop the packets between two nodes that reach each other through a third.
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
 
     // After a longer pause between two questions the time of silence begins anew.
