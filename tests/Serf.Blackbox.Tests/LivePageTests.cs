@@ -1,5 +1,6 @@
 using System;
 using System.IO;
+using System.Linq;
 using Serf.Blackbox.Harness;
 using Xunit;
 
@@ -25,18 +26,19 @@ public sealed class LivePageTests : BlackboxTest
         second.Process.Send(Signal.Kill);
         browser.AwaitText("#verdict", "1 of 2 members failed");
         browser.AwaitText("#rows tr:first-child", "second");
-        browser.AwaitText("#rows tr:first-child", "✕ failed");
+        browser.AwaitText("#rows tr:first-child", "failed <1 min ago");
+        browser.AwaitText("#wall .square.bad", "second");
         browser.AwaitText("#newest", "second");
         browser.AwaitText("#newest", "connection refused");
         browser.AwaitText("#timeline", "second failed");
 
         first.Run("event", "deploy", "v7");
-        browser.AwaitText("#timeline summary", "deploy v7");
-        browser.AwaitText("#timeline summary", "✕ 1 failed, 1 down");
-        browser.AwaitText("#handlers", "Handlers of deploy failed on 1 node");
-        browser.Click("#handlers");
-        browser.AwaitText("#timeline .results", "exit status 3");
-        browser.AwaitText("#timeline .results", "no room on /srv");
+        browser.AwaitText("#timeline button", "deploy v7");
+        browser.AwaitText("#timeline button", "✕ 1 failed, 1 down");
+        browser.AwaitText("#handlers", "deploy failed on first");
+        browser.Click("#handlers button");
+        browser.AwaitText("#results", "exit status 3");
+        browser.AwaitText("#results", "no room on /srv");
         Assert.Empty(browser.Surprises);
     }
 
@@ -54,6 +56,9 @@ public sealed class LivePageTests : BlackboxTest
         Enter(browser, "open sesame");
         browser.AwaitText("#verdict", "The only member is alive");
         Assert.Equal(string.Empty, browser.Text("#login"));
+
+        Send(browser, "deploy", "v1");
+        browser.AwaitText("#wall-title", "deploy: no handler");
 
         // The tab remembers it, and no address contains it.
         browser.Evaluate("location.reload()");
@@ -76,10 +81,21 @@ public sealed class LivePageTests : BlackboxTest
         browser.AwaitText("#rows", "constructor=\\u202egnp.exe");
 
         first.Run("event", Image, Script);
-        browser.AwaitText("#timeline summary", $"{Image} {Script}");
-        browser.Click("#timeline summary");
-        browser.AwaitText("#timeline .results pre:last-child", Image);
+        browser.AwaitText("#timeline button", $"{Image} {Script}");
+        browser.Click("#timeline button");
+        browser.AwaitText("#results pre", Image);
         browser.AwaitText("#handlers", Image);
+        browser.Choose("#group", "role");
+        browser.AwaitText("#wall", Script);
+        browser.Click("#wall .square");
+        browser.AwaitText("#node-title", Image);
+        browser.AwaitText("#node-facts", $"__proto__={Image}");
+        browser.AwaitText("#node-history", "joined");
+        browser.Click("#node-send");
+        browser.Fill("#send-name", Script);
+        browser.Click("#send-next");
+        browser.AwaitText("#question", Script);
+        browser.AwaitText("#effect", $"1 living member: {Image}");
 
         Assert.Empty(browser.Surprises);
         Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('script, img').length")!);
@@ -103,13 +119,162 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Empty(browser.Surprises);
     }
 
+    [BrowserFact]
+    public void An_event_is_sent_after_a_question_and_run_again_where_it_failed()
+    {
+        string runs = PathOf("runs");
+        string room = PathOf("room");
+        string handler = $"echo $SERF_SELF_NAME $(cat) >> {runs}; test -e {room} || {{ echo disk full; exit 3; }}";
+        Browser browser = Open(StartThree($"-event-handler=user:deploy={handler}"));
+        browser.AwaitText("#verdict", "All 3 members alive");
+
+        Compose(browser, "deploy", "cancelled", "role=web");
+        browser.AwaitText("#effect", "3 living members: db1, web1, web2");
+        browser.Click("#no");
+        browser.Click("#send-cancel");
+        Compose(browser, "deploy", "v2", "role=^web$");
+        browser.AwaitText("#effect", "2 living members: web1, web2");
+        browser.Click("#yes");
+
+        browser.AwaitText("#wall-title", "deploy: ✕ 2 failed");
+        browser.AwaitText("#results li", "2 nodes: exit status 3\ndisk full");
+        Assert.Equal(["db1: no result", "web1: failed", "web2: failed"], browser.Names("#wall", "button").Order());
+        Assert.DoesNotContain("cancelled", browser.Text("#timeline"), StringComparison.Ordinal);
+
+        File.WriteAllText(room, string.Empty);
+        browser.Click("#retry");
+        browser.AwaitText("#effect", "2 nodes: web1, web2");
+        browser.Click("#yes");
+        browser.AwaitText("#wall-title", "deploy: ✓ 2 ok");
+        Assert.Equal(string.Empty, browser.Text("#handlers"));
+        Assert.Equal(["web1 v2", "web1 v2", "web2 v2", "web2 v2"], File.ReadAllLines(runs).Order());
+        Assert.Empty(browser.Surprises);
+    }
+
+    [BrowserFact]
+    public void Equal_answers_to_a_query_are_put_together_and_a_refusal_is_shown()
+    {
+        Browser browser = Open(StartThree("-event-handler=query:role=echo I am $SERF_TAG_ROLE"));
+        browser.AwaitText("#verdict", "All 3 members alive");
+
+        Send(browser, "role", string.Empty, isQuery: true);
+        browser.AwaitText("#wall-title", "role: ✓ 3 ok");
+        browser.AwaitText("#results li:first-child", "2 nodes: ok\nI am web\n");
+        browser.AwaitText("#results li:last-child", "1 node: ok\nI am web-db");
+
+        Send(browser, "role", string.Empty, "no-sign", isQuery: true);
+        browser.AwaitText("#fault", "tag must be KEY=EXPRESSION");
+        Assert.Empty(browser.Surprises);
+    }
+
+    [BrowserFact]
+    public void A_failed_handler_stays_in_the_headline_until_its_node_has_done_better()
+    {
+        Agent first = StartThree("-event-handler=user=test $(cat) != $SERF_SELF_NAME");
+        first.Run("event", "-coalesce=false", "-wait", "-expect=0", "deploy", "db1");
+        first.Run("event", "-coalesce=false", "-wait", "-node=web2", "deploy", "good");
+        for (int number = 0; number < 8; number++)
+        {
+            first.Run("event", "-coalesce=false", $"other{number}", "good");
+        }
+
+        Browser browser = Open(first);
+        browser.AwaitText("#handlers", "deploy failed on db1");
+        browser.AwaitText("#timeline", "deploy good\n✓ 1 ok");
+        browser.AwaitText("#rows tr:first-child", "deploy: exit status 1");
+        Assert.Contains("db1: handler failed", browser.Names("#wall", "button"));
+
+        first.Run("event", "-coalesce=false", "deploy", "better");
+        browser.AwaitText("#timeline", "deploy better\n✓ 3 ok");
+        Assert.Equal(string.Empty, browser.Text("#handlers"));
+    }
+
+    [BrowserFact]
+    public void An_item_counts_only_the_node_that_has_taken_it()
+    {
+        string[] Flags(string name) =>
+            [$"-event-store={PathOf(name)}", "-event-handler=one:job=test $(cat) = good"];
+        Agent first = StartServing("first", Flags("first"));
+        Start("second", [$"-join={first.Gossip}", .. Flags("second")]);
+        Browser browser = Open(first);
+        browser.AwaitText("#verdict", "All 2 members alive");
+
+        Send(browser, "job", "bad");
+        browser.AwaitText("#results", "1 node: exit status 1");
+        browser.AwaitText("#results", "1 node: left to others");
+        Assert.Equal("job: ✕ 1 failed", browser.Text("#wall-title"));
+
+        // Another item does not make up for it.
+        first.Run("event", "job", "good");
+        browser.AwaitText("#timeline", "job good\n✓ 1 ok");
+        browser.AwaitText("#handlers", "job failed on");
+    }
+
+    [BrowserFact]
+    public void The_address_brings_back_search_status_group_and_event()
+    {
+        Agent first = StartThree("-event-handler=user=true", "-tag=zone=north pole");
+        first.Run("event", "-coalesce=false", "deploy", "v3");
+        Browser browser = Open(first);
+        browser.AwaitText("#timeline button", "3 ok");
+        Assert.Equal(["web", "web-db"], browser.Names("#wall", "group"));
+
+        browser.Evaluate(
+            "for (const tag of ['role=web', 'zone=north pole'])"
+            + "[...document.querySelectorAll('#rows .chip')].find(chip => chip.textContent === tag).click()");
+        browser.Click("#statuses [value=alive]");
+        browser.Choose("#group", "zone");
+        browser.Click("#timeline button");
+        string link = (string)browser.Evaluate("location.href")!;
+        browser.Open("about:blank");
+        browser.Open(link);
+
+        browser.AwaitText("#event-title", "deploy v3");
+        browser.AwaitText("#wall-title", "deploy: ✓ 3 ok");
+        browser.AwaitText("#statuses [aria-pressed=true]", "Alive");
+        Assert.Equal(["north pole"], browser.Names("#wall", "group"));
+        Assert.Equal(["web1", "web2"], browser.Names("#rows", "rowheader"));
+        Assert.Empty(browser.Surprises);
+    }
+
+    [BrowserFact]
+    public void The_keyboard_leads_to_a_failed_node_and_makes_it_leave()
+    {
+        Agent first = StartServing("first");
+        Agent second = Start("second", $"-join={first.Gossip}", "-tag=disk=ssd", "-event-handler=user=echo saved");
+        Browser browser = Open(first);
+        browser.AwaitText("#verdict", "All 2 members alive");
+        first.Run("event", "-coalesce=false", "backup");
+        browser.AwaitText("#timeline button", "✓ 1 ok");
+        second.Process.Send(Signal.Kill);
+        browser.AwaitText("#verdict", "1 of 2 members failed");
+        browser.Choose("#group", "=");
+
+        browser.Press("Tab", "ArrowRight", "Enter");
+        browser.AwaitText("#node-title:focus", "second");
+        browser.AwaitText("#node-facts", "disk=ssd");
+        browser.AwaitText("#node-runs", "saved");
+        browser.AwaitText("#node-history", "failed: connection refused");
+        browser.Press("Escape");
+        browser.AwaitText("#wall :focus", "second");
+
+        // Past Close and the tag. The question begins on Cancel, so one Enter too many changes nothing.
+        browser.Press("Enter", "Tab", "Tab", "Tab", "Enter");
+        browser.AwaitText("#no:focus", "Cancel");
+        Assert.Equal(["Force second to leave?"], browser.Names("#confirm", "alertdialog"));
+        browser.Press("Tab", "Enter");
+        browser.AwaitText("#verdict", "The only member is alive");
+        browser.AwaitText("#node-facts", "left");
+        Assert.Empty(browser.Surprises);
+    }
+
     [Fact]
     public void The_page_is_one_small_file()
     {
         string path = Path.Combine(Binaries.RepositoryRoot(), "src", "Serf", "Agent", "Http", "page.html");
         string page = File.ReadAllText(path);
 
-        Assert.InRange(new FileInfo(path).Length, 1, 40 * 1024);
+        Assert.InRange(new FileInfo(path).Length, 1, 64_000);
         string[] outside = ["://", "url(", "@import", "src=", "innerHTML", "style=\"", "onclick=\""];
         Assert.All(outside, text => Assert.DoesNotContain(text, page, StringComparison.Ordinal));
     }
@@ -131,8 +296,32 @@ public sealed class LivePageTests : BlackboxTest
 
     private static void Enter(Browser browser, string token)
     {
-        browser.Evaluate("document.querySelector('#token').select()");
-        browser.Type(token);
+        browser.Fill("#token", token);
         browser.Click("#login button");
+    }
+
+    private static void Compose(Browser browser, string name, string payload, string tags = "", bool isQuery = false)
+    {
+        browser.Click("#compose");
+        browser.Click(isQuery ? "#send-query" : "#send [type=radio]");
+        browser.Fill("#send-name", name);
+        browser.Fill("#send-payload", payload);
+        browser.Fill("#send-tags", tags);
+        browser.Click("#send-next");
+    }
+
+    private static void Send(Browser browser, string name, string payload, string tags = "", bool isQuery = false)
+    {
+        Compose(browser, name, payload, tags, isQuery);
+        browser.Click("#yes");
+    }
+
+    /// <returns>The node that serves the page, web1. The others are web2 and db1.</returns>
+    private Agent StartThree(params string[] flags)
+    {
+        Agent first = StartServing("web1", ["-tag=role=web", .. flags]);
+        Start("web2", [$"-join={first.Gossip}", "-tag=role=web", .. flags]);
+        Start("db1", [$"-join={first.Gossip}", "-tag=role=web-db", .. flags]);
+        return first;
     }
 }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using System.Linq;
 using System.Net.WebSockets;
 using System.Text;
 using System.Text.Json.Nodes;
@@ -13,6 +14,8 @@ namespace Serf.Blackbox.Harness;
 public sealed class Browser : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
+    private static readonly Dictionary<string, int> _keyCodes =
+        new() { ["Tab"] = 9, ["Enter"] = 13, ["Escape"] = 27, ["ArrowRight"] = 39 };
 
     private readonly SerfProcess _process;
     private readonly ClientWebSocket _socket = new();
@@ -57,13 +60,25 @@ public sealed class Browser : IDisposable
             : answer["result"]!["value"];
     }
 
-    /// <summary>The text that a person sees, without the marks around names in sentences.</summary>
+    /// <summary>The text that a person sees, without empty lines.</summary>
     public string Text(string selector = "body")
     {
-        string query = $"document.querySelector({JsonValue.Create(selector).ToJsonString()})";
-        return ((string?)Evaluate($"{query}?.checkVisibility() ? {query}.innerText : ''"))!
-            .Replace("\u2068", string.Empty, StringComparison.Ordinal)
-            .Replace("\u2069", string.Empty, StringComparison.Ordinal);
+        string query = Query(selector);
+        return WithoutMarks((string)Evaluate($"{query}?.checkVisibility() ? {query}.innerText : ''")!)
+            .Replace("\n\n", "\n", StringComparison.Ordinal);
+    }
+
+    /// <summary>The names that a screen reader gives to the elements of a role.</summary>
+    public string[] Names(string selector, string role)
+    {
+        JsonNode area = Call("Runtime.evaluate", new() { ["expression"] = Query(selector) })["result"]!;
+        JsonObject request = new() { ["objectId"] = (string)area["objectId"]!, ["role"] = role };
+        return
+        [
+            .. Call("Accessibility.queryAXTree", request)["nodes"]!.AsArray()
+                .Where(node => !(bool)node!["ignored"]!)
+                .Select(node => WithoutMarks((string)node!["name"]!["value"]!)),
+        ];
     }
 
     public void AwaitText(string selector, string text)
@@ -75,13 +90,38 @@ public sealed class Browser : IDisposable
             () => $"{Text()}\n{string.Join('\n', Surprises)}");
     }
 
-    public void Click(string selector)
+    public void Click(string selector) => Use(selector, "it.click()");
+
+    /// <summary>Types a text in place of what a field holds.</summary>
+    public void Fill(string selector, string text)
     {
-        Evaluate($"document.querySelector({JsonValue.Create(selector).ToJsonString()}).click()");
+        Use(selector, "it.focus(); it.value = ''");
+        Call("Input.insertText", new() { ["text"] = text });
     }
 
-    /// <summary>Types into the element that has the focus.</summary>
-    public void Type(string text) => Call("Input.insertText", new() { ["text"] = text });
+    /// <summary>Chooses an option of a list, which keeps the focus.</summary>
+    public void Choose(string selector, string value)
+    {
+        Use(selector, $"it.focus(); it.value = {Quoted(value)}; it.dispatchEvent(new Event('change'))");
+    }
+
+    /// <summary>Presses keys, one after the other.</summary>
+    public void Press(params string[] keys)
+    {
+        foreach (string key in keys)
+        {
+            foreach (string type in (string[])["keyDown", "keyUp"])
+            {
+                Call("Input.dispatchKeyEvent", new()
+                {
+                    ["type"] = type,
+                    ["key"] = key,
+                    ["windowsVirtualKeyCode"] = _keyCodes[key],
+                    ["text"] = key == "Enter" ? "\r" : string.Empty,
+                });
+            }
+        }
+    }
 
     public void Dispose()
     {
@@ -95,6 +135,21 @@ public sealed class Browser : IDisposable
 
         _socket.Dispose();
         _process.Dispose();
+    }
+
+    private static string Quoted(string text) => JsonValue.Create(text).ToJsonString();
+
+    private static string Query(string selector) => $"document.querySelector({Quoted(selector)})";
+
+    // The page puts these marks around names in sentences.
+    private static string WithoutMarks(string text) => text
+        .Replace("\u2068", string.Empty, StringComparison.Ordinal)
+        .Replace("\u2069", string.Empty, StringComparison.Ordinal);
+
+    // A script could also use what is hidden, but a person could not.
+    private void Use(string selector, string statements)
+    {
+        Evaluate($"{{ const it = {Query(selector)}; if (!it.checkVisibility()) throw 'hidden'; {statements} }}");
     }
 
     private string[] AwaitPlace(string file)
