@@ -45,6 +45,7 @@ public sealed class TelemetryTests : BlackboxTest
         ["g HOST.memberlist.health.score"] = "a probe under load may be late for either",
         ["c memberlist.degraded.probe"] = "likewise",
         ["c memberlist.degraded.timeout"] = "likewise",
+        ["c memberlist.ping.lost"] = "only ours counts them",
         ["c serf.query_duplicate_acks"] = "ours answers twice, in case an answer was lost",
         ["c serf.query_duplicate_responses"] = "likewise",
     };

@@ -12,6 +12,9 @@ public static partial class Limits
     /// </summary>
     public const int MetricNameCountMax = 256;
 
+    /// <summary>Failed members that the metrics name. Every node reports each of them.</summary>
+    public const int MetricMemberCountMax = 20;
+
     /// <summary>A name in the key of a metric: one line for a sink must fit into a packet.</summary>
     public const int MetricNameSizeMax = 256;
 

@@ -103,6 +103,9 @@ public sealed class Metric
     /// <summary>One probe, from the ping to the answer or the verdict.</summary>
     public static readonly Metric ProbeTime = new("memberlist.probeNode", MetricKind.Sample);
 
+    /// <summary>A probe whose ping got no answer in time. The original has no such key.</summary>
+    public static readonly Metric PingLost = new("memberlist.ping.lost", MetricKind.Counter);
+
     /// <summary>One exchange of states that this node began.</summary>
     public static readonly Metric PushPullTime = new("memberlist.pushPullNode", MetricKind.Sample);
 

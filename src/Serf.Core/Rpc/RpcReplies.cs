@@ -277,6 +277,10 @@ public record struct HandlerState(
     string Events, string Command, bool IsWorker, bool IsRunning, long Waiting, long Position,
     string LastStatus, string Pause = "", string Item = "") : IRecord
 {
+    /// <summary>When the run in progress began, in milliseconds of the agent's steady clock. It is not
+    /// sent.</summary>
+    public long BegunAt { get; init; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Command = fields.Text(1, "Command"u8, Command);

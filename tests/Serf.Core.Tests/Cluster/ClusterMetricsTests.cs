@@ -54,6 +54,7 @@ public sealed class ClusterMetricsTests
             ["serf.queue.Intent", "serf.queue.Event", "serf.queue.Query", "memberlist.queue.broadcasts"];
         Assert.All(depths, key => Assert.Equal([0.0, 0.0], metrics[key]));
         Assert.Empty(metrics["memberlist.degraded.probe"]);
+        Assert.Empty(metrics["memberlist.ping.lost"]);
         Assert.Empty(metrics["memberlist.health.score"]);
     }
 
@@ -146,5 +147,6 @@ public sealed class ClusterMetricsTests
 
         Assert.Contains(1.0, metrics["memberlist.health.score"]);
         Assert.NotEmpty(metrics["memberlist.degraded.probe"]);
+        Assert.NotEmpty(metrics["memberlist.ping.lost"]);
     }
 }

@@ -79,6 +79,9 @@ public sealed class HandlerQueue
     /// <summary>The run in progress.</summary>
     public HandlerInvocation? RunningInvocation { get; set; }
 
+    /// <summary>When the last run began, by <see cref="IHandlerHost.Now"/>.</summary>
+    public long BegunAt { get; set; }
+
     /// <summary>The event of the run in progress.</summary>
     public SerfEvent? Running => RunningInvocation?.Event;
 

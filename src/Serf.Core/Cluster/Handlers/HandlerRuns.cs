@@ -197,6 +197,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         Count++;
         ChangeCount++;
         _processCount += queue.IsWorker ? 0 : 1;
+        queue.BegunAt = host.Now;
         HandlerInvocation invocation = queue.Take();
         ReadStored(queue);
         if (invocation.Source is not { } source)

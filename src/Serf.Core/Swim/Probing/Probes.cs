@@ -361,6 +361,11 @@ internal sealed class Probes(
     {
         streams.Drop(probe.Stream);
         Node.Metrics.Add(Metric.ProbeTime, (now - probe.BegunAt).TotalMilliseconds);
+        if (end != ProbeEnd.Answered || (probe.Phase != Probe.Step.Direct && !probe.IsSecondLook))
+        {
+            Node.Metrics.Add(Metric.PingLost, 1);
+        }
+
         _all.Remove(probe);
         _deadlines.Remove(probe);
         probe.User.Ended(probe, end, now);

@@ -75,7 +75,10 @@ internal sealed partial class HandlerLoop
             queue.Stored is null ? -1 : (long)queue.Stored.Checkpoint.Progress.Next,
             queue.LastStatus,
             queue.Stored?.Pause ?? "",
-            queue is { TakesItems: true, Running: UserEvent item } ? item.Id.ToString() : ""));
+            queue is { TakesItems: true, Running: UserEvent item } ? item.Id.ToString() : "")
+        {
+            BegunAt = queue.BegunAt,
+        });
     }
 
     /// <inheritdoc cref="HandlerRunner.BeginDrain"/>

@@ -36,6 +36,7 @@ internal sealed class MetricsPage(
         {
             _text.Clear();
             WriteCluster();
+            WriteStatistics();
             WriteTotals(metrics.Totals(out (Metric Metric, ByteString Name)[] names), names);
             WriteHandlers();
             WriteProcess();
@@ -59,8 +60,14 @@ internal sealed class MetricsPage(
             [MemberStatus.Leaving.Label()] = 0,
             [MemberStatus.Left.Label()] = 0,
         };
+        List<MemberInfo> failed = [];
         foreach (MemberInfo member in agent.Members())
         {
+            if (member.Status == MemberStatus.Failed)
+            {
+                failed.Add(member);
+            }
+
             string status = member.Status.Label();
             counts[status] = counts.GetValueOrDefault(status) + 1;
         }
@@ -71,6 +78,29 @@ internal sealed class MetricsPage(
             Add("serf_members", count, ("status", status));
         }
 
+        WriteFailed(failed);
+    }
+
+    // The latest ones, so that a new failure raises an alert however many old ones there are.
+    private void WriteFailed(List<MemberInfo> failed)
+    {
+        failed.Sort(static (left, right) =>
+            left.Since == right.Since ? left.Name.CompareTo(right.Name) : right.Since.CompareTo(left.Since));
+        Begin("serf_member_failed", Gauge, "1 for each of the members that have failed last.");
+        HashSet<string> names = [];
+        for (int index = 0; index < failed.Count && names.Count < Limits.MetricMemberCountMax; index++)
+        {
+            // Two names may look alike.
+            string name = VisibleText.Of(failed[index].Name.ToString());
+            if (names.Add(name))
+            {
+                Add("serf_member_failed", 1, ("member", name));
+            }
+        }
+    }
+
+    private void WriteStatistics()
+    {
         Dictionary<string, string> stats = [];
         foreach ((string section, Tags list) in agent.Stats())
         {
@@ -93,6 +123,12 @@ internal sealed class MetricsPage(
         {
             Add("serf_lost_total", Number(stats, "loss." + kind), ("kind", kind));
         }
+
+        Begin("serf_lost_events_total", Counter, "Events that this node or one of its handlers never got.");
+        foreach (string reason in (string[])["handler", "late", "missed", "refused"])
+        {
+            Add("serf_lost_events_total", Number(stats, $"loss.{reason}_events"), ("reason", reason));
+        }
     }
 
     private void WriteTotals(MetricInterval totals, (Metric Metric, ByteString Name)[] names)
@@ -113,6 +149,8 @@ internal sealed class MetricsPage(
         MetricTotals probes = totals[Metric.ProbeTime.Place];
         Add("serf_probe_seconds_sum", probes.Sum / 1000);
         Add("serf_probe_seconds_count", probes.Count);
+        Begin("serf_lost_pings_total", Counter, "Pings that got no answer in time.");
+        Add("serf_lost_pings_total", totals[Metric.PingLost.Place].Count);
         Begin("serf_udp_received_bytes_total", Counter, "Bytes of gossip that came in datagrams.");
         Add("serf_udp_received_bytes_total", totals[Metric.PacketReceived.Place].Sum);
         Begin("serf_udp_sent_bytes_total", Counter, "Bytes of gossip that were sent in datagrams.");
@@ -136,6 +174,13 @@ internal sealed class MetricsPage(
 
     private void WriteHandlers()
     {
+        // Prometheus sees no increase in the first value of a series, so that must be 0.
+        IReadOnlyList<HandlerState> handlers = agent.Handlers().Handlers;
+        foreach (HandlerState handler in handlers)
+        {
+            runs.Include(handler.Command);
+        }
+
         KeyValuePair<string, (long Runs, long Failures, TimeSpan Time)>[] commands = runs.ToArray();
         Begin("serf_handler_run_seconds", Summary, "Runs of event handlers, and how long they took.");
         foreach ((string command, (long count, _, TimeSpan time)) in commands)
@@ -150,17 +195,36 @@ internal sealed class MetricsPage(
             Add("serf_handler_failures_total", failures, ("command", command));
         }
 
+        WriteQueues(handlers);
+    }
+
+    private void WriteQueues(IReadOnlyList<HandlerState> handlers)
+    {
         // Two handlers may have one command.
-        SortedDictionary<string, long> waiting = new(StringComparer.Ordinal);
-        foreach (HandlerState handler in agent.Handlers().Handlers)
+        SortedDictionary<string, CommandLoad> loads = new(StringComparer.Ordinal);
+        long now = Environment.TickCount64;
+        foreach (HandlerState handler in handlers)
         {
-            waiting[handler.Command] = waiting.GetValueOrDefault(handler.Command) + handler.Waiting;
+            CommandLoad load = loads.GetValueOrDefault(handler.Command) ?? new CommandLoad(0, 0, 0);
+            loads[handler.Command] = new CommandLoad(
+                load.Waiting + handler.Waiting,
+                load.Running + (handler.IsRunning ? 1 : 0),
+                Math.Max(load.Age, handler.IsRunning ? now - handler.BegunAt : 0));
         }
 
-        Begin("serf_handler_waiting_events", Gauge, "Events that wait for an event handler.");
-        foreach ((string command, long count) in waiting)
+        Write("serf_handler_waiting_events", "Events that wait for an event handler.", load => load.Waiting);
+        Write("serf_handler_running", "Runs of event handlers in progress.", load => load.Running);
+        Write(
+            "serf_handler_oldest_run_seconds", "Age of the oldest run in progress; 0 without one.",
+            load => load.Age / 1000.0);
+
+        void Write(string metric, string help, Func<CommandLoad, double> value)
         {
-            Add("serf_handler_waiting_events", count, ("command", command));
+            Begin(metric, Gauge, help);
+            foreach ((string command, CommandLoad load) in loads)
+            {
+                Add(metric, value(load), ("command", command));
+            }
         }
     }
 
@@ -210,6 +274,9 @@ internal sealed class MetricsPage(
         _text.Append(labels.IsEmpty ? " " : "} ");
         _text.Append(CultureInfo.InvariantCulture, $"{value}\n");
     }
+
+    /// <param name="Age">Milliseconds.</param>
+    private sealed record CommandLoad(long Waiting, int Running, long Age);
 }
 
 /// <summary>
@@ -228,6 +295,15 @@ internal sealed class RunTotals
         {
             (long runs, long failures, TimeSpan time) = _commands.GetValueOrDefault(command);
             _commands[command] = (runs + 1, failures + (outcome.IsSuccess ? 0 : 1), time + outcome.Duration);
+        }
+    }
+
+    /// <summary>Lists a command, also if it has not run yet.</summary>
+    public void Include(string command)
+    {
+        lock (_gate)
+        {
+            _commands[command] = _commands.GetValueOrDefault(command);
         }
     }
 

@@ -1,0 +1,76 @@
+using System;
+using System.Globalization;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Rpc;
+using Serf.Wire;
+using Xunit;
+
+namespace Serf.Tests.Http;
+
+public sealed class MetricsPageTests
+{
+    private readonly HttpBed _bed = new();
+
+    [Fact]
+    public void A_handler_has_its_series_before_the_first_run()
+    {
+        _bed.Agent.HandlerList.Add(new HandlerState("user", "./new", false, false, 0, -1, ""));
+        _bed.Agent.HandlerList.Add(new HandlerState("user", "./old", false, false, 0, -1, ""));
+        _bed.Runs.Add("./old", new RunOutcome("exit status 1"));
+
+        Assert.Equal(["{command=\"./new\"} 0", "{command=\"./old\"} 1"], Series("serf_handler_failures_total"));
+        Assert.Equal(["{command=\"./new\"} 0", "{command=\"./old\"} 0"], Series("serf_handler_oldest_run_seconds"));
+    }
+
+    [Fact]
+    public void Handlers_with_one_command_show_their_oldest_run()
+    {
+        long now = Environment.TickCount64;
+        foreach ((bool isRunning, long age) in ((bool, long)[])[(true, 700_000), (true, 1000), (false, 9_000_000)])
+        {
+            _bed.Agent.HandlerList.Add(new HandlerState("user", "a", false, isRunning, 2, -1, "") { BegunAt = now - age });
+        }
+
+        Assert.Equal(["{command=\"a\"} 2"], Series("serf_handler_running"));
+        Assert.Equal(["{command=\"a\"} 6"], Series("serf_handler_waiting_events"));
+        string seconds = Assert.Single(Series("serf_handler_oldest_run_seconds")).Split(' ')[1];
+        Assert.InRange(double.Parse(seconds, CultureInfo.InvariantCulture), 700, 1000);
+    }
+
+    [Fact]
+    public void Only_the_members_that_have_failed_last_are_named()
+    {
+        for (int number = 1; number <= 100; number++)
+        {
+            MemberStatus status = number == 100 ? MemberStatus.Left : MemberStatus.Failed;
+            _bed.Agent.MemberList.Add(new(ByteString.FromText($"n{number}"), default, Tags.Empty, status, default) { Since = number });
+        }
+
+        Assert.Equal(
+            Enumerable.Range(80, 20).Reverse().Select(number => $"{{member=\"n{number}\"}} 1"), Series("serf_member_failed"));
+        Assert.Contains("{status=\"failed\"} 99", Series("serf_members"));
+    }
+
+    [Fact]
+    public void Lost_events_are_apart_from_other_losses()
+    {
+        _bed.Agent.Sections.Add(new("loss", Tags.From(
+        [
+            new(ByteString.FromText("missed_events"), ByteString.FromText("3")),
+            new(ByteString.FromText("packets"), ByteString.FromText("9")),
+        ])));
+
+        Assert.Equal(
+            ["{reason=\"handler\"} 0", "{reason=\"late\"} 0", "{reason=\"missed\"} 3", "{reason=\"refused\"} 0"],
+            Series("serf_lost_events_total"));
+        Assert.Contains("{kind=\"missed_events\"} 3", Series("serf_lost_total"));
+    }
+
+    private string[] Series(string name) =>
+    [
+        .. _bed.Get("/metrics").Body.Split('\n')
+            .Where(line => line.StartsWith(name + "{", StringComparison.Ordinal)).Select(line => line[name.Length..]),
+    ];
+}
