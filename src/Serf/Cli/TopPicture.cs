@@ -15,6 +15,9 @@ namespace Serf.Cli;
 internal sealed record TopState(
     string Node, List<RpcMember> Members, IReadOnlyList<HandlerState>? Handlers, double? EventRate)
 {
+    /// <summary>The last user events, the newest first. Only a terminal shows them.</summary>
+    public List<TopEvent> Events { get; init; } = [];
+
     public long WaitingCount
     {
         get
@@ -61,40 +64,54 @@ internal sealed record TopState(
 /// <summary>Shows a <see cref="TopState"/> in rows of text.</summary>
 internal static class TopPicture
 {
-    // A later table keeps at least an empty row, its heading, one row and the count of the others.
-    private const int RowCountMin = 4;
-
-    /// <param name="rowCount">The height. Rows that do not fit are counted.</param>
     /// <param name="now">Milliseconds since 1970.</param>
-    public static List<string> Draw(TopState state, int rowCount, long now)
+    /// <param name="filter">The tables have only rows with this text, in upper or lower case.</param>
+    /// <param name="fieldWidth">Longer fields are cut, except for the last one of a row.</param>
+    /// <returns>The summary, then each table after an empty row.</returns>
+    public static List<ScreenRow> Draw(
+        TopState state, long now, string filter = "", int fieldWidth = int.MaxValue)
     {
-        List<string> rows = [$"{VisibleText.Of(state.Node)}: {Summary(state)}"];
-        List<List<string[]>> tables =
-        [
-            Table(["GONE", "STATUS", "SINCE", "ADDRESS", "REASON"], state.Gone, member =>
-            [
-                member.Name.ToString(), member.Status, Age(member.Since, now), member.Address.ToString(),
-                member.Reason.Length > 0 ? member.Reason : "-",
-            ]),
-            Table(["WAITING", "LAST RUN", "EVENTS", "HANDLER"], state.Handlers ?? [], static handler =>
-            [
-                handler.Waiting.ToString(CultureInfo.InvariantCulture),
-                (handler.LastStatus.Length > 0 ? handler.LastStatus : "none")
-                    + (handler.IsRunning ? ", running now" : ""),
-                handler.Events, handler.Command,
-            ]),
-            Table(["ALIVE", "ADDRESS", "TAGS"], state.Alive, static member =>
-                [member.Name.ToString(), member.Address.ToString(), MemberList.TextOf(member.Tags)]),
-        ];
-        tables.RemoveAll(static table => table.Count == 0);
-        for (int index = 0; index < tables.Count; index++)
+        List<RpcMember> gone = state.Gone;
+        bool isBad = gone.Exists(static member => member.Status == "failed");
+        List<ScreenRow> rows =
+            [new($"{VisibleText.Of(state.Node)}: {Summary(state)}", isBad ? Colour.Bad : Colour.Good)];
+        Table table = new(rows, filter, fieldWidth);
+        foreach (RpcMember member in gone)
         {
-            int left = rowCount - rows.Count - (RowCountMin * (tables.Count - index - 1));
-            Add(rows, tables[index], left);
+            table.Add(
+                member.Status == "failed" ? Colour.Bad : Colour.Faint, member.Name.ToString(), member.Status,
+                Age(member.Since, now), member.Address.ToString(),
+                member.Reason.Length > 0 ? member.Reason : "-");
         }
 
-        // In a very small window the first rows matter most.
-        return rows.Count > rowCount ? rows[..rowCount] : rows;
+        table.End("GONE", "STATUS", "SINCE", "ADDRESS", "REASON");
+        foreach (TopEvent last in state.Events)
+        {
+            table.Add(last.Colour, LastEvents.TextOf(last.Entry), Age(last.Entry.At, now), last.Result);
+        }
+
+        table.End("EVENT", "AGE", "RESULT");
+        foreach (HandlerState handler in state.Handlers ?? [])
+        {
+            string status = handler.LastStatus.Length > 0 ? handler.LastStatus : "none";
+            table.Add(
+                status is not ("ok" or "none") ? Colour.Bad
+                : handler.Waiting > 0 ? Colour.Warning
+                : Colour.None,
+                handler.Waiting.ToString(CultureInfo.InvariantCulture),
+                status + (handler.IsRunning ? ", running now" : ""), handler.Events, handler.Command);
+        }
+
+        table.End("WAITING", "LAST RUN", "EVENTS", "HANDLER");
+        foreach (RpcMember member in state.Alive)
+        {
+            table.Add(
+                Colour.None, member.Name.ToString(), member.Address.ToString(),
+                MemberList.TextOf(member.Tags));
+        }
+
+        table.End("ALIVE", "ADDRESS", "TAGS");
+        return rows;
     }
 
     /// <summary>How long ago something was, in its largest unit: <c>3m</c>.</summary>
@@ -129,31 +146,47 @@ internal static class TopPicture
             CultureInfo.InvariantCulture, $", {state.WaitingCount} waiting for handlers").ToString();
     }
 
-    /// <returns>The heading and a row for each item, or nothing without items.</returns>
-    private static List<string[]> Table<T>(string[] heading, IReadOnlyList<T> items, Func<T, string[]> row)
+    /// <summary>Collects the rows of one table after the other.</summary>
+    private sealed class Table(List<ScreenRow> rows, string filter, int fieldWidth)
     {
-        List<string[]> table = [];
-        for (int index = 0; index < items.Count; index++)
+        private readonly List<string[]> _fields = [];
+        private readonly List<ScreenRow> _styles = [];
+
+        public void Add(Colour colour, params string[] fields)
         {
-            table.Add(row(items[index]));
+            fields = Array.ConvertAll(fields, static field => VisibleText.Of(field.Trim()));
+            if (!string.Join(' ', fields).Contains(filter, StringComparison.OrdinalIgnoreCase))
+            {
+                return;
+            }
+
+            for (int index = 0; index < fields.Length - 1; index++)
+            {
+                fields[index] = ScreenText.Cut(fields[index], fieldWidth);
+            }
+
+            _fields.Add(fields);
+            _styles.Add(new ScreenRow("", colour));
         }
 
-        if (table.Count > 0)
+        /// <summary>Adds the table to the picture, unless it is empty.</summary>
+        public void End(params string[] heading)
         {
-            table.Insert(0, heading);
-        }
+            if (_fields.Count == 0)
+            {
+                return;
+            }
 
-        return table;
-    }
+            string[] lines = Output.Columns([heading, .. _fields]).Split('\n');
+            rows.Add(new ScreenRow(""));
+            rows.Add(new ScreenRow(lines[0], Colour.Heading));
+            for (int index = 0; index < _styles.Count; index++)
+            {
+                rows.Add(_styles[index] with { Text = lines[index + 1] });
+            }
 
-    private static void Add(List<string> rows, List<string[]> table, int rowCount)
-    {
-        int shown = table.Count < rowCount ? table.Count : Math.Min(Math.Max(rowCount - 2, 2), table.Count);
-        rows.Add("");
-        rows.AddRange(Output.Columns(table[..shown]).Split('\n'));
-        if (shown < table.Count)
-        {
-            rows.Add($"and {table.Count - shown} more");
+            _fields.Clear();
+            _styles.Clear();
         }
     }
 }

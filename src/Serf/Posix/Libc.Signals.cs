@@ -16,6 +16,7 @@ internal static partial class Libc
     public const int SignalTerminate = 15;
     public const int SignalChild = 17;
     public const int SignalContinue = 18;
+    public const int SignalTerminalStop = 20;
     public const int SignalProcessorLimit = 24;
     public const int SignalFileLimit = 25;
     public const int SignalVirtualAlarm = 26;

@@ -1,6 +1,6 @@
 using System;
 using System.Runtime.InteropServices;
-using System.Threading;
+using System.Text;
 
 namespace Serf.Posix;
 
@@ -24,6 +24,7 @@ internal sealed unsafe partial class Terminal : IDisposable
 
     private readonly uint[] _settings = new uint[SettingsSize / sizeof(uint)];
     private readonly bool _hasKeys;
+    private bool _isInputOver;
 
     /// <summary>Takes over the keyboard, if there is one.</summary>
     public Terminal()
@@ -31,14 +32,9 @@ internal sealed unsafe partial class Terminal : IDisposable
         fixed (uint* settings = _settings)
         {
             _hasKeys = GetSettings(Input, settings) == 0;
-            if (_hasKeys)
-            {
-                uint before = _settings[LocalFlags];
-                _settings[LocalFlags] &= ~(KeySignals | LineMode | Echo);
-                _ = SetSettings(Input, Now, settings);
-                _settings[LocalFlags] = before;
-            }
         }
+
+        Take();
     }
 
     /// <summary>The number of rows and columns, or a usual one if it is not known.</summary>
@@ -53,23 +49,32 @@ internal sealed unsafe partial class Terminal : IDisposable
         }
     }
 
-    /// <summary>Waits for a key.</summary>
-    /// <param name="isOver">Another thread may end the wait with it.</param>
-    /// <returns>The zero character if none was pressed.</returns>
-    public char ReadKey(TimeSpan time, ref bool isOver)
+    /// <summary>Takes over the keyboard again, after a shell has had it.</summary>
+    public void Take()
     {
-        const int Step = 50;
-        PollEntry entry = new() { Descriptor = _hasKeys ? Input : -1, Events = Libc.PollIn };
-        byte key = 0;
-        for (int left = (int)time.TotalMilliseconds; left > 0 && !Volatile.Read(ref isOver); left -= Step)
+        uint[] taken = [.. _settings];
+        taken[LocalFlags] &= ~(KeySignals | LineMode | Echo);
+        fixed (uint* settings = taken)
         {
-            if (Libc.Poll(&entry, 1, Step) > 0)
-            {
-                return Libc.ReadDescriptor(Input, &key, 1) == 1 ? (char)key : '\0';
-            }
+            _ = _hasKeys ? SetSettings(Input, Now, settings) : 0;
+        }
+    }
+
+    /// <summary>Waits for keys.</summary>
+    /// <returns>Empty if none was pressed.</returns>
+    public string ReadKeys(int milliseconds)
+    {
+        const int SizeMax = 1024;
+        PollEntry entry = new() { Descriptor = _hasKeys && !_isInputOver ? Input : -1, Events = Libc.PollIn };
+        if (Libc.Poll(&entry, 1, milliseconds) <= 0)
+        {
+            return "";
         }
 
-        return '\0';
+        byte* keys = stackalloc byte[SizeMax];
+        int size = (int)Libc.ReadDescriptor(Input, keys, SizeMax);
+        _isInputOver = size == 0;
+        return Encoding.UTF8.GetString(keys, Math.Max(size, 0));
     }
 
     /// <summary>Gives the keyboard back.</summary>

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text.Json;
 using Serf.Cli;
+using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Rpc;
 using Serf.Wire;
@@ -41,31 +42,75 @@ public sealed class TopCommandTests
             ALIVE  ADDRESS         TAGS
             web1   127.0.0.1:7946  role=web
             """,
-            string.Join('\n', TopPicture.Draw(state, int.MaxValue, Now)));
+            string.Join('\n', TopPicture.Draw(state, Now).Select(row => row.Text)));
     }
 
     [Theory]
-    [InlineData(10)]
-    [InlineData(24)]
-    [InlineData(60)]
-    public void A_picture_fits_its_terminal_and_counts_the_rest(int rowCount)
+    [InlineData("", "ALIVE", "rows 1-21 of 501")]
+    [InlineData("jj\e[B\eOBk", "n2 ", "rows 4-24 of 501")]
+    [InlineData("\e[6~ \e[5~", "n20 ", "rows 22-42 of 501")]
+    [InlineData("\e[F", "n479 ", "rows 481-501 of 501")]
+    [InlineData("G\e[Hk", "ALIVE", "rows 1-21 of 501")]
+    [InlineData("G/N4q\x7f\rj", "n4 ", "rows 2-22 of 112  ↑↓ scroll  /N4 ")]
+    [InlineData("/nothing", "No row has this text.", "/nothing_")]
+    [InlineData("/nothing\r\e", "ALIVE", "rows 1-21 of 501")]
+    public void Keys_scroll_and_filter(string keys, string first, string last)
     {
-        List<RpcMember> members = [.. Enumerable.Range(0, 500).Select(
-            number => Member($"n{number}", number % 2 == 0 ? "alive" : "failed", Now, "no answer"))];
-        List<string> rows = TopPicture.Draw(new TopState("n0", members, null, null), rowCount, Now);
-        Assert.InRange(rows.Count, rowCount - 4, rowCount);
-        Assert.Equal(2, rows.Count(row => row.StartsWith("and ", StringComparison.Ordinal)));
-        int shown = rows.Count(row => row.StartsWith('n') && row[1] != '0');
-        int hidden = rows.Where(row => row.StartsWith("and ", StringComparison.Ordinal)).Sum(row => int.Parse(row.Split(' ')[1]));
-        Assert.InRange(shown + hidden, 498, 500);
+        TopScreen screen = new(hasColours: false);
+        screen.Draw(Crowd(), null, Now, 24, 80);
+        Assert.True(screen.Press(keys));
+        List<string> rows = screen.Draw(Crowd(), null, Now, 24, 80);
+
+        Assert.Equal((24, "n0: 500 alive"), (rows.Count, rows[0]));
+        Assert.StartsWith(first, rows[2], StringComparison.Ordinal);
+        Assert.StartsWith(last, rows[^1], StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("q")]
+    [InlineData("/a\rq")]
+    [InlineData("/a\x03")]
+    public void Keys_quit(string keys) => Assert.False(new TopScreen(hasColours: false).Press(keys));
+
+    [Fact]
+    public void Text_of_nodes_is_cut_and_has_no_colours_of_its_own()
+    {
+        TopState state = new("a", [Member("\e[5m" + new string('x', 99), "failed", Now, "no answer")], null, null);
+
+        Assert.Equal(
+            "\e[31m\\x1b[5mxxxxxxxxxxxxx…  failed  0s    …\e[m", new TopScreen(hasColours: true).Draw(state, null, Now, 9, 39)[3]);
+        Assert.DoesNotContain(new TopScreen(hasColours: false).Draw(state, "\e", Now, 9, 39), row => row.Contains('\e'));
+        Assert.Equal(("abcd", "abc…", "日…"), (ScreenText.Cut("abcd", 4), ScreenText.Cut("abcde", 4), ScreenText.Cut("日本語", 4)));
+    }
+
+    [Fact]
+    public void The_last_events_have_the_results_of_all_nodes()
+    {
+        using CliServer server = new();
+        server.Entries.AddRange(Enumerable.Range(1, 7).Select(
+            number => new HistoryEntry(Now, HistoryEntry.Event, $"e{number}", new EventId((ulong)number, 6))));
+        server.Reports.AddRange(
+            [("a", Ended("")), ("b", Ended("exit status 3")), ("c", new(RunState.Down, [])), ("d", new(RunState.NoHandler, []))]);
+        using RpcClient client = RpcClient.Connect(server.Address, "");
+        TopEvents events = new(client);
+
+        List<TopEvent> last = events.Look(7, 0, memberCount: 1000);
+
+        Assert.Equal(["e7", "e6", "e5", "e4", "e3"], last.Select(one => one.Entry.Name));
+        Assert.Equal(("1 failed, 1 ok, 1 down; b: exit status 3: no space", Colour.Bad), (last[0].Result, last[0].Colour));
+        Assert.Single(server.Calls, call => call.StartsWith("runs ", StringComparison.Ordinal));
+        server.Calls.Clear();
+        Assert.Empty(events.Look(9007, 9000, memberCount: 1000));
+        Assert.Empty(server.Calls);
     }
 
     [Fact]
     public void The_first_rows_stay_in_a_tiny_window()
     {
         TopState state = new("web1", [Member("db1", "failed", Now, "no answer"), Member("web1", "alive")], null, null);
-        List<string> rows = TopPicture.Draw(state, 4, Now);
-        Assert.Equal(4, rows.Count);
+        List<string> rows = new TopScreen(hasColours: false).Draw(state, null, Now, 5, 80);
+        Assert.Equal(5, rows.Count);
+        Assert.Single(new TopScreen(hasColours: false).Draw(state, null, Now, 1, 1));
         Assert.StartsWith("web1: 1 alive, 1 failed", rows[0], StringComparison.Ordinal);
         Assert.StartsWith("db1", rows[3], StringComparison.Ordinal);
     }
@@ -84,7 +129,13 @@ public sealed class TopCommandTests
         Assert.Equal(1, CliRun.Of(server, "top", "-format=xml").Status);
     }
 
-    private static RpcMember Member(string name, string status, long since = 0, string reason = "") => new(
+    private static TopState Crowd() => new(
+        "n0", [.. Enumerable.Range(0, 500).Select(number => Member($"n{number}", "alive"))], null, null);
+
+    private static EventReport Ended(string failure) =>
+        new(RunState.Ended, [new HandlerResult("./d", 1, failure, TimeSpan.Zero, 0, "a\nno space\n"u8.ToArray(), IsOver: true)]);
+
+    internal static RpcMember Member(string name, string status, long since = 0, string reason = "") => new(
         ByteString.FromText(name),
         NodeAddress.FromIPv4(0x7F000001, 7946),
         Tags.From([new(ByteString.FromText("role"), ByteString.FromText("web"))]),

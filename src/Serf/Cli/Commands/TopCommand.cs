@@ -1,13 +1,10 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
-using System.Runtime.InteropServices;
-using System.Text;
 using System.Threading;
 using Serf.Agent;
 using Serf.Agent.Handlers;
 using Serf.Host;
-using Serf.Posix;
 using Serf.Primitives;
 using Serf.Rpc;
 
@@ -16,13 +13,6 @@ namespace Serf.Cli.Commands;
 /// <summary><c>serf top</c>: shows the state of the cluster, and draws it anew each second.</summary>
 internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
 {
-    // Enter switches to another screen, hides the cursor and turns line wrapping off. Leave undoes all three.
-    private const string Enter = "\x1b[?1049h\x1b[?25l\x1b[?7l";
-    private const string Leave = "\x1b[?7h\x1b[?25h\x1b[?1049l";
-    private const string Home = "\x1b[H";
-    private const string EndOfRow = "\x1b[K\r\n";
-    private const string EndOfScreen = "\x1b[J";
-
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
 
     private readonly Flag<string> _format = flags.AddText("format", "text");
@@ -31,6 +21,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
     private RpcClient? _client;
     private string _node = "";
     private (long Count, Instant At)? _events;
+    private TopEvents? _last;
 
     public override string Help => $$"""
         Usage: serf top [options]
@@ -38,7 +29,11 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
           Shows the state of the cluster as the agent sees it: members that are gone,
           since when and why, user events a second, event handlers with the events that
           wait for them, and the living members. A terminal is drawn anew each second,
-          until Ctrl-C or q. Other outputs get the state once.
+          and also shows the last events with their results on all nodes. Other outputs
+          get the state once.
+
+          Arrow keys, Page Up, Page Down, Home and End scroll. / begins a filter, Esc
+          clears it. q or Ctrl-C ends the command. NO_COLOR=1 turns colours off.
 
         Options:
 
@@ -60,72 +55,31 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
     {
         bool isJson = IsJson(_format);
         Hint.IgnoredArguments(context, Flags.Arguments);
-        using AgentPoll<TopState> poll = new(
-            () => Connect(context, "Error looking at the cluster: ", PollTimeout), Look);
+        Func<RpcClient> connect = () => Connect(context, "Error looking at the cluster: ", PollTimeout);
         if (context.IsTerminal && !isJson)
         {
-            Watch(context, poll);
+            new TopSession(context, connect, LookWithEvents).Run();
             return 0;
         }
 
         // Two looks, because events are counted between them.
+        using AgentPoll<TopState> poll = new(connect, Look);
         _ = poll.Need();
         Thread.Sleep(_interval);
         TopState state = poll.Need();
         long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         context.Output.Write(isJson
             ? Json(state) + "\n"
-            : string.Join('\n', TopPicture.Draw(state, int.MaxValue, now)) + "\n");
+            : string.Join('\n', TopPicture.Draw(state, now).ConvertAll(static row => row.Text)) + "\n");
         return 0;
     }
 
-    private static void Watch(CliContext context, AgentPoll<TopState> poll)
+    private TopState LookWithEvents(RpcClient client)
     {
-        const char ControlC = '\x03';
-        bool isOver = false;
-        using Terminal terminal = new();
-        using Interrupt interrupt = new(() => Volatile.Write(ref isOver, true));
-        using PosixSignalRegistration terminate = PosixSignalRegistration.Create(PosixSignal.SIGTERM, End);
-        using PosixSignalRegistration hangup = PosixSignalRegistration.Create(PosixSignal.SIGHUP, End);
-        List<string> rows = [];
-        context.Output.Write(Enter);
-        try
-        {
-            while (!Volatile.Read(ref isOver))
-            {
-                StringBuilder picture = new(Home);
-                if ((rows.Count == 0 ? poll.Need() : poll.Look()) is { } state)
-                {
-                    long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-                    rows = TopPicture.Draw(state, Terminal.Size.Rows - 1, now);
-                }
-                else
-                {
-                    // The last picture stays.
-                    picture.Append("The agent does not answer, trying again: ");
-                    picture.Append(VisibleText.Of(poll.Fault!)).Append(EndOfRow);
-                }
-
-                rows.ForEach(row => picture.Append(row).Append(EndOfRow));
-                context.Output.Write(picture.Append(EndOfScreen).ToString());
-                context.Output.Flush();
-                if (terminal.ReadKey(_interval, ref isOver) is 'q' or 'Q' or ControlC)
-                {
-                    break;
-                }
-            }
-        }
-        finally
-        {
-            context.Output.Write(Leave);
-            context.Output.Flush();
-        }
-
-        void End(PosixSignalContext signal)
-        {
-            signal.Cancel = true;
-            Volatile.Write(ref isOver, true);
-        }
+        TopState state = Look(client);
+        return _events is { } events && state.EventRate is { } rate
+            ? state with { Events = _last!.Look(events.Count, rate, state.Members.Count) }
+            : state;
     }
 
     private TopState Look(RpcClient client)
@@ -135,6 +89,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             _client = client;
             _node = client.OwnName() ?? "";
             _events = null;
+            _last = new TopEvents(client);
         }
 
         List<RpcMember> members = client.FilterMembers(new() { Release = true }, out _);

@@ -1,0 +1,49 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Rpc;
+
+namespace Serf.Cli;
+
+/// <summary>Finds the last user events in the history of an agent.</summary>
+internal static class LastEvents
+{
+    /// <summary>Looks a day back at most.</summary>
+    /// <param name="floor">Earlier events are not wanted. Milliseconds since 1970.</param>
+    /// <returns>The newest first.</returns>
+    public static List<HistoryEntry> Read(RpcClient client, int count, long floor = 0)
+    {
+        long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        List<HistoryEntry> events = [];
+
+        // The history is read forwards, and may be long. So this goes back only as far as it must.
+        foreach (long span in (ReadOnlySpan<long>)[2000, 60_000, 3_600_000, 86_400_000])
+        {
+            events.Clear();
+            client.Call(RpcCommands.History, new HistoryRequest(Math.Max(now - span, floor), "", false));
+            client.Follow<HistoryRecord>(Take);
+            if (events.Count == count || now - span <= floor)
+            {
+                break;
+            }
+        }
+
+        return events;
+
+        bool Take(HistoryRecord record)
+        {
+            if (record.Entry.Kind == HistoryEntry.Event)
+            {
+                events.Insert(0, record.Entry);
+                events.RemoveRange(Math.Min(count, events.Count), Math.Max(events.Count - count, 0));
+            }
+
+            return !record.IsEnd;
+        }
+    }
+
+    /// <summary>Name and payload, as visible text.</summary>
+    public static string TextOf(HistoryEntry entry) =>
+        VisibleText.Of($"{entry.Name} {ByteText.FromBytes(entry.Payload ?? [])}".TrimEnd());
+}

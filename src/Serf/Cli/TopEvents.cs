@@ -1,0 +1,163 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Handlers;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Rpc;
+
+namespace Serf.Cli;
+
+/// <summary>A user event, and how the handlers of all nodes have run for it.</summary>
+internal sealed record TopEvent(HistoryEntry Entry, string Result = "-", Colour Colour = Colour.None)
+{
+    /// <summary>When the nodes are asked again, in milliseconds of the steady clock.</summary>
+    public long DueAt { get; init; }
+
+    /// <summary>The time between the last two questions.</summary>
+    public long Pause { get; init; }
+}
+
+/// <summary>Keeps the last user events and their results for <c>serf top</c>, over one connection.</summary>
+internal sealed class TopEvents(RpcClient client)
+{
+    private const int CountMax = 5;
+
+    // To read more events than this in a second would be a load on the agent.
+    private const int RateMax = 1000;
+
+    // Members that one look asks, if it asks for more than one event.
+    private const int AnswerCountMax = 200;
+
+    private const long Second = 1000;
+    private const long PauseMax = 30 * Second;
+
+    private readonly List<TopEvent> _events = [];
+    private long _readCount = -1;
+    private long _floor;
+
+    /// <param name="count">The events that the agent has got since its start.</param>
+    /// <param name="rate">Those in the last second.</param>
+    /// <returns>The newest first.</returns>
+    public List<TopEvent> Look(long count, double rate, int memberCount)
+    {
+        try
+        {
+            if (rate > RateMax)
+            {
+                _floor = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - Second;
+                _events.Clear();
+            }
+            else if (count != _readCount)
+            {
+                _readCount = count;
+                ReadNew();
+            }
+        }
+        catch (RpcClientException refusal) when (!refusal.IsAway)
+        {
+            // An earlier release has no history.
+        }
+
+        for (int index = 0, asked = 0; index < _events.Count && asked < AnswerCountMax; index++)
+        {
+            if (_events[index].DueAt <= Environment.TickCount64)
+            {
+                asked += memberCount;
+                _events[index] = Ask(_events[index]);
+            }
+        }
+
+        return [.. _events];
+    }
+
+    /// <summary>Counts the nodes by outcome, and gives the first failure.</summary>
+    public static TopEvent Judge(HistoryEntry entry, SortedDictionary<string, EventReport> reports)
+    {
+        string[] words = ["failed", "ok", "running", "down", "silent"];
+        int[] counts = new int[words.Length];
+        string failure = "";
+        string other = "no handler";
+        foreach ((string node, EventReport report) in reports)
+        {
+            int place = report.State switch
+            {
+                RunState.Ended => report.IsSuccess ? 1 : 0,
+                RunState.Waiting or RunState.Taken => 2,
+                RunState.Down => 3,
+                RunState.Silent => 4,
+                _ => -1,
+            };
+            if (place >= 0)
+            {
+                counts[place]++;
+            }
+            else if (report.State != RunState.NoHandler && other != "queued")
+            {
+                other = report.State == RunState.Queued ? "queued"
+                    : report.State == RunState.Merged ? "merged"
+                    : "no result";
+            }
+
+            if (failure.Length == 0 && report.LastResults.Find(static run => !run.IsSuccess) is { } failed)
+            {
+                string line = ByteText.FromBytes(HandlerText.LastLine(failed.Output));
+                failure = $"; {node}: {failed.Failure}{(line.Length > 0 ? ": " : "")}{line}";
+            }
+        }
+
+        List<string> parts = counts[0] + counts[1] + counts[2] == 0 ? [other] : [];
+        for (int place = 0; place < words.Length; place++)
+        {
+            parts.AddRange(counts[place] > 0 ? [$"{counts[place]} {words[place]}"] : []);
+        }
+
+        Colour colour = failure.Length > 0 ? Colour.Bad
+            : counts[2] + counts[3] + counts[4] > 0 ? Colour.Warning
+            : counts[1] > 0 ? Colour.Good
+            : Colour.None;
+        return new TopEvent(entry, string.Join(", ", parts) + failure, colour);
+    }
+
+    private void ReadNew()
+    {
+        List<HistoryEntry> found = LastEvents.Read(client, CountMax, _floor);
+        found.RemoveAll(entry => _events.Exists(known => known.Entry.Id == entry.Id));
+        _events.InsertRange(0, found.ConvertAll(static entry => new TopEvent(entry)));
+        if (_events.Count > 0)
+        {
+            _events.RemoveRange(Math.Min(CountMax, _events.Count), Math.Max(_events.Count - CountMax, 0));
+            _floor = _events[0].Entry.At;
+        }
+    }
+
+    // Each question goes to all members, so they become rare. A failed run may be repeated at any time.
+    private TopEvent Ask(TopEvent known)
+    {
+        TopEvent next = known;
+        try
+        {
+            SortedDictionary<string, EventReport> reports = new(StringComparer.Ordinal);
+            client.Call(RpcCommands.Runs, new FollowRunsRequest(
+                known.Entry.Id.ToString(), Follow: false, Retry: false, Second * 1_000_000 / 2,
+                Limits.RunBurstOutputSizeMax));
+            client.Follow<RunsRecord>(record =>
+            {
+                EventReport? report = record.ToReport();
+                if (report is not null)
+                {
+                    reports[record.Node.ToString()] = report;
+                }
+
+                return report is not null;
+            });
+            next = Judge(known.Entry, reports);
+        }
+        catch (RpcClientException refusal) when (!refusal.IsAway)
+        {
+            // The agent is asked too much at the moment.
+        }
+
+        long pause = Math.Clamp(known.Pause * 3 / 2, Second / 2, PauseMax);
+        return next with { Pause = pause, DueAt = Environment.TickCount64 + pause };
+    }
+}

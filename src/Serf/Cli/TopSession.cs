@@ -1,0 +1,137 @@
+using System;
+using System.Collections.Generic;
+using System.Runtime.InteropServices;
+using System.Threading;
+using Serf.Posix;
+using Serf.Primitives;
+
+namespace Serf.Cli;
+
+/// <summary>
+/// <c>serf top</c> on a terminal. Another thread asks the agent, so that keys and signals work while it
+/// hangs.
+/// </summary>
+/// <param name="connect">Makes a connection to the agent.</param>
+/// <param name="look">Asks for the state.</param>
+internal sealed class TopSession(CliContext context, Func<RpcClient> connect, Func<RpcClient, TopState> look)
+{
+    // Enter switches to another screen, hides the cursor and turns line wrapping off. Leave undoes all three.
+    private const string Enter = "\x1b[?1049h\x1b[?25l\x1b[?7l";
+    private const string Leave = "\x1b[?7h\x1b[?25h\x1b[?1049l";
+    private const string Home = "\x1b[H";
+    private const string EndOfRow = "\x1b[K";
+
+    private const int KeyMilliseconds = 50;
+    private const int LookMilliseconds = 1000;
+    private const int SilenceMilliseconds = 5000;
+
+    private volatile TopState? _state;
+    private volatile string? _fault;
+    private volatile Exception? _refusal;
+    private volatile bool _isOver;
+    private volatile bool _isContinued;
+
+    /// <summary>Ends with a key or a signal.</summary>
+    /// <exception cref="RpcClientException">There is no agent at the start, or it refuses.</exception>
+    public void Run()
+    {
+        // The other thread may use the connection until the program ends.
+        AgentPoll<TopState> poll = new(connect, look);
+        _state = poll.Need();
+        using Interrupt interrupt = new(() => _isOver = true);
+        List<PosixSignalRegistration> signals = [];
+        foreach (int signal in (ReadOnlySpan<int>)
+        [
+            Libc.SignalHangup, Libc.SignalQuit, Libc.SignalTerminate, Libc.SignalUser1, Libc.SignalUser2,
+            Libc.SignalAlarm, Libc.SignalTerminalStop, Libc.SignalContinue,
+        ])
+        {
+            signals.Add(PosixSignalRegistration.Create((PosixSignal)signal, Receive));
+        }
+
+        new Thread(() => Follow(poll)) { IsBackground = true }.Start();
+        using Terminal terminal = new();
+        try
+        {
+            context.Output.Write(Enter);
+            Show(terminal);
+        }
+        finally
+        {
+            context.Output.Write(Leave);
+            context.Output.Flush();
+            GC.KeepAlive(signals);
+        }
+
+        if (_refusal is { } refusal)
+        {
+            throw refusal;
+        }
+    }
+
+    private void Receive(PosixSignalContext signal)
+    {
+        signal.Cancel = true;
+        if ((int)signal.Signal == Libc.SignalContinue)
+        {
+            _isContinued = true;
+        }
+        else if ((int)signal.Signal != Libc.SignalTerminalStop)
+        {
+            _isOver = true;
+        }
+    }
+
+    private void Follow(AgentPoll<TopState> poll)
+    {
+        try
+        {
+            for (int pause = LookMilliseconds / 5; !_isOver; pause = LookMilliseconds)
+            {
+                Thread.Sleep(pause);
+
+                // Without an answer the last picture stays.
+                _state = poll.Look() ?? _state;
+                _fault = poll.Fault;
+            }
+        }
+        catch (Exception refusal) when (refusal is RpcClientException or SerfException or CommandException)
+        {
+            _refusal = refusal;
+            _isOver = true;
+        }
+    }
+
+    private void Show(Terminal terminal)
+    {
+        TopScreen screen = new(ScreenText.HasColours(context));
+        TopState? shown = null;
+        (int Rows, int Columns) size = default;
+        long newsAt = 0;
+        long drawnAt = 0;
+        for (string keys = ""; !_isOver && screen.Press(keys); keys = terminal.ReadKeys(KeyMilliseconds))
+        {
+            if (_isContinued)
+            {
+                _isContinued = false;
+                terminal.Take();
+                context.Output.Write(Enter);
+                size = default;
+            }
+
+            long now = Environment.TickCount64;
+            TopState state = _state!;
+            bool isNew = !ReferenceEquals(state, shown);
+            newsAt = isNew ? now : newsAt;
+            if (isNew || keys.Length > 0 || size != Terminal.Size || now - drawnAt >= LookMilliseconds)
+            {
+                (shown, size, drawnAt) = (state, Terminal.Size, now);
+                string? fault = _fault ?? (now - newsAt > SilenceMilliseconds ? "it is silent" : null);
+                List<string> rows = screen.Draw(
+                    state, fault, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), size.Rows, size.Columns);
+                context.Output.Write(Home + string.Join(EndOfRow + "\r\n", rows) + EndOfRow);
+                context.Output.Flush();
+            }
+        }
+    }
+}
