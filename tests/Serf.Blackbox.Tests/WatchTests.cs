@@ -29,6 +29,20 @@ public sealed class WatchTests : BlackboxTest
     }
 
     [Fact]
+    public void A_watch_tells_what_has_changed()
+    {
+        Agent first = Start("first");
+        using SerfProcess command = new(Binaries.Ours, ["watch", $"-rpc-addr={first.Rpc}", "-changes"]);
+        command.WaitForOutput("first  ", _patience);
+        Agent second = Start("second", $"-join={first.Gossip}");
+        command.WaitForOutput($" second joined: {second.Gossip}", _patience);
+        second.Process.Send(Signal.Kill);
+        command.WaitForOutput(" second alive → failed: ", _patience);
+
+        Assert.Matches(@"^first .*\n(\d\d:\d\d:\d\d second .*\n){2}$", command.Output);
+    }
+
+    [Fact]
     public void A_watch_gives_a_program_the_list_after_each_change_also_across_a_restart()
     {
         string script = Write("note", $"""

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Agent;
 using Serf.Agent.Handlers;
 using Serf.Cluster;
+using Serf.Posix;
 using Serf.Primitives;
 using Serf.Rpc;
 
@@ -15,6 +16,9 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
     /// <summary>Bytes of output that are asked for: enough for the last line.</summary>
     public const int OutputSizeMax = 1024;
 
+    // A terminal shows no more nodes one by one, if all is well with them.
+    private const int UnfoldedCountMax = 20;
+
     // Erases the line with the live count, which only a terminal shows.
     private readonly string _erase = context.IsTerminal ? "\r\x1b[K" : "";
 
@@ -23,6 +27,9 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
 
     // Nodes that were down before they had got the event.
     private readonly HashSet<string> _absent = [];
+
+    // Nodes that share one line at the end.
+    private readonly List<string> _folded = [];
     private bool _isItem;
 
     /// <summary>The name of the event; null if it is not known.</summary>
@@ -133,6 +140,14 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
             return;
         }
 
+        bool isPlain = !report.IsCounted
+            || (report.IsSuccess && report.LastResults.TrueForAll(static result => result.Attempt <= 1));
+        if (isPlain && context.IsTerminal && Expected.Count > UnfoldedCountMax)
+        {
+            _folded.Add(node);
+            return;
+        }
+
         foreach (string line in Lines(node, isRetry ? NewsOf(report) : report))
         {
             context.Output.Write(_erase + VisibleText.Of(line) + "\n");
@@ -151,7 +166,10 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
                 [.. Nodes(static report => report.IsCounted && !report.IsFinal), .. silent];
             string names =
                 missing.Count == 0 ? "" : VisibleText.Of($"; waiting for {NameList.Of(missing, 3)}");
-            context.Output.Write($"{_erase}{ended} of {counted} nodes done, {failed} failed{names}");
+
+            // Only one row can be erased.
+            context.Output.Write(_erase + ScreenText.Cut(
+                $"{ended} of {counted} nodes done, {failed} failed{names}", Terminal.Size.Columns - 1));
         }
     }
 
@@ -166,6 +184,39 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         foreach ((string node, EventReport report) in _reports)
         {
             Print(node, report);
+        }
+
+        _folded.Sort(StringComparer.Ordinal);
+        while (_folded.Count > 0)
+        {
+            RunState state = _reports[_folded[0]].State;
+            PrintFolded(_folded.FindAll(node => _reports[node].State == state));
+            _folded.RemoveAll(node => _reports[node].State == state);
+        }
+    }
+
+    /// <param name="nodes">All have the same state.</param>
+    private void PrintFolded(List<string> nodes)
+    {
+        TimeSpan shortest = TimeSpan.MaxValue;
+        TimeSpan longest = TimeSpan.Zero;
+        foreach (string node in nodes)
+        {
+            foreach (HandlerResult result in _reports[node].Results)
+            {
+                shortest = result.Duration < shortest ? result.Duration : shortest;
+                longest = result.Duration > longest ? result.Duration : longest;
+            }
+        }
+
+        string names = NameList.Of(nodes, 3);
+        EventReport first = _reports[nodes[0]];
+        IEnumerable<string> lines = first.IsSuccess && shortest <= longest
+            ? [$"{names}: ok after {Shown(shortest)} to {Shown(longest)}"]
+            : Lines(names, first with { Results = [] });
+        foreach (string line in lines)
+        {
+            context.Output.Write(_erase + VisibleText.Of(line) + "\n");
         }
     }
 

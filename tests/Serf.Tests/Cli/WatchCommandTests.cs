@@ -21,4 +21,11 @@ public sealed class WatchCommandTests
         Assert.Equal(1, run.Status);
         Assert.Contains(expected, run.Output + run.Error, StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("-format=json")]
+    [InlineData("cat")]
+    public void Programs_get_no_changes(string word) => Assert.EndsWith(
+        "-changes takes no command and no JSON.\n",
+        CliRun.Of(null, "watch", "-rpc-addr=127.0.0.1:1", "-changes", word).Error, StringComparison.Ordinal);
 }

@@ -16,20 +16,24 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<TimeSpan> _settle = flags.AddDuration("settle");
     private readonly Flag<string> _keep = flags.AddText("keep", "100%");
     private readonly Flag<TimeSpan> _keepTime = flags.AddDuration("keep-time", TimeSpan.FromMinutes(1));
+    private readonly Flag<bool> _changes = flags.AddBool("changes");
     private readonly MemberFilterFlags _filter = new(flags);
     private bool _isFirst = true;
 
     public override string Help => $$"""
         Usage: serf watch [options] [-- COMMAND [ARGUMENT ...]]
 
-          Prints the living members, and the whole list again after each change, with
-          an empty line in between. Or runs a command instead, without a shell, and
-          gives it the list on standard input. A command that fails runs again, at
-          first after a second, then less often. A restart of the agent does not end
-          the watch, and there is no list before the agent has joined its cluster.
+          Prints the living members. After each change a terminal gets a line that says
+          what has changed, and other outputs get an empty line and the whole list
+          again. Or runs a command instead, without a shell, and gives it the list on
+          standard input. A command that fails runs again, at first after a second, then
+          less often. A restart of the agent does not end the watch, and there is no
+          list before the agent has joined its cluster.
 
         Options:
 
+          -changes=true|false       Print a line for each change, not the whole list.
+                                    Default: true for text on a terminal.
           -format=text|json         The form of the list. Default: text.
           -keep=PERCENT             Keep the old list if more than this share of it
                                     would go at once, such as 50%. Default: 100%, never.
@@ -57,6 +61,8 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
     {
         bool isJson = IsJson(_format);
         SteadyList steady = ReadRules(context);
+        MemberChanges? changes = WantsChanges(context, isJson) ? new MemberChanges() : null;
+        List<RpcMember> known = [];
         string? lastHint = null;
         ListOutlet outlet = new(list => Show(context, list), () => Environment.TickCount64);
         string? obstacle = null;
@@ -67,6 +73,7 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
             {
                 bool isCutOff = steady.MayBeCutOff && steady.IsCutOff(client.Members());
                 List<RpcMember> present = client.FilterMembers(request, out obstacle);
+                known = changes is null ? known : client.FilterMembers(new() { Release = true }, out _);
                 obstacle ??= isCutOff ? "it has come back alone, keeping the old list" : null;
                 return present;
             });
@@ -84,7 +91,15 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
             lastHint = hint;
             if (members is not null && hint is null)
             {
-                outlet.Offer(MemberList.Format(steady.Update(members, Environment.TickCount64), isJson));
+                members = steady.Update(members, Environment.TickCount64);
+                if (changes?.Update(members, known) is { } rows)
+                {
+                    Show(context, rows);
+                }
+                else
+                {
+                    outlet.Offer(MemberList.Format(members, isJson));
+                }
             }
             else
             {
@@ -94,6 +109,25 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
             outlet.Advance();
             Thread.Sleep(PollInterval);
         }
+    }
+
+    private static void Show(CliContext context, List<ScreenRow> changes)
+    {
+        foreach (ScreenRow change in changes)
+        {
+            string time = DateTime.Now.ToString("HH:mm:ss", CultureInfo.InvariantCulture);
+            Colour colour = ScreenText.HasColours(context) ? change.Colour : Colour.None;
+            context.Output.Write($"{time} {ScreenText.Paint(change.Text, colour)}\n");
+            context.Output.Flush();
+        }
+    }
+
+    private bool WantsChanges(CliContext context, bool isJson)
+    {
+        bool isForPrograms = isJson || !Flags.Arguments.IsEmpty;
+        return _changes.Value && isForPrograms ? throw Misuse("-changes takes no command and no JSON.")
+            : _changes.IsSet ? _changes.Value
+            : context.IsTerminal && !isForPrograms;
     }
 
     private SteadyList ReadRules(CliContext context)
