@@ -122,6 +122,19 @@ public sealed class CompletionTests : BlackboxTest
     }
 
     [Fact]
+    public void Bash_completes_tags_and_events()
+    {
+        Agent agent = Start("alpha", "-tag=role=web", "-tag=dc=eu", "-event-handler=user=true");
+        string id = agent.Run("event", "-wait", "-coalesce=false", "deploy").Split('\n')[0]["Event ".Length..];
+
+        Assert.Equal("dc=eu role=web", InBash(agent.Rpc, "members", "-tag", "="));
+        Assert.Equal("web", InBash(agent.Rpc, "members", "-tag", "=", "role", "="));
+        Assert.Equal("eu", InBash(agent.Rpc, "query", "--tag", "dc", "=", "e"));
+        Assert.Equal("role", InBash(agent.Rpc, "tags", "-delete", "r"));
+        Assert.Equal(id, InBash(agent.Rpc, "event", "-retry", "="));
+    }
+
+    [Fact]
     public void Bash_runs_nothing_that_stands_in_the_name_of_a_member()
     {
         Agent agent = Start($"a$(touch${{IFS}}{PathOf("ran")})`touch${{IFS}}{PathOf("ran")}` b;*");

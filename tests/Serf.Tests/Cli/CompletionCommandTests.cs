@@ -3,6 +3,7 @@ using System.Linq;
 using Serf.Cli;
 using Serf.Cli.Commands;
 using Serf.Cli.Completion;
+using Serf.Cluster;
 using Xunit;
 
 namespace Serf.Tests.Cli;
@@ -53,21 +54,39 @@ public sealed class CompletionCommandTests
     [InlineData("bash", "'members -format') kind=words words='text json' ;;")]
     [InlineData("bash", "'event -coalesce') kind=words words='true false' ;;")]
     [InlineData("bash", "'agent -config-file') kind=files ;;")]
-    [InlineData("bash", "'force-leave ') kind=members ;;")]
+    [InlineData("bash", "'force-leave ') kind=list list=nodes ;;")]
     [InlineData("bash", "'completion ') kind=words words='bash zsh fish' ;;")]
     [InlineData("zsh", "'members:List the members of the cluster'")]
     [InlineData("zsh", "'monitor:Print the agent'\\''s log and the cluster'\\''s events as they come'")]
     [InlineData("zsh", "'-format=[How to print it]:value:(text json)'")]
     [InlineData("zsh", "'-coalesce=-[Receivers may merge this event with others of the same name that arrive close together]:value:(true false)'")]
-    [InlineData("zsh", "'*-node=[Ask only this node]:node:_serf_members'")]
-    [InlineData("zsh", "'*:node:_serf_members'")]
+    [InlineData("zsh", "'*-node=[Ask only this node]:node: _serf_list nodes'")]
+    [InlineData("zsh", "'*:node: _serf_list nodes'")]
     [InlineData("zsh", "'-node=[Unique name of this node]:name:'")]
     [InlineData("fish", "complete -c serf -n '__fish_seen_subcommand_from members' -o format -l format -x -a 'text json' -d 'How to print it'")]
     [InlineData("fish", "-l config-file -r -F -d 'JSON file with settings'")]
-    [InlineData("fish", "complete -c serf -n '__fish_seen_subcommand_from rtt' -a '(__serf_members)'")]
+    [InlineData("fish", "complete -c serf -n '__fish_seen_subcommand_from rtt' -a '(__serf_list nodes)'")]
     [InlineData("fish", "-d 'Print the agent\\'s log and the cluster\\'s events as they come'")]
     public void Values_are_offered_in_the_words_of_the_shell(string shell, string line) =>
         Assert.Contains(line, CliRun.Of(null, "completion", shell).Output, StringComparison.Ordinal);
+
+    [Theory]
+    [InlineData("nodes", "a  b\nc\n")]
+    [InlineData("tags", "role=web\nv=1.2\\+3\n")]
+    [InlineData("tag-keys", "role\nv\nx\n")]
+    [InlineData("events", "2-0000000000000006\tnew\\n v1\n1-0000000000000006\told\n")]
+    public void An_agent_gives_the_values_that_can_be_typed(string list, string expected)
+    {
+        using CliServer server = new();
+        server.AddMember("c", 1, MemberStatus.Alive, ("role", "web"), ("v", "1.2+3"));
+        server.AddMember("a  b", 2, MemberStatus.Failed, ("role", "web"));
+        server.AddMember("d\ne", 3, MemberStatus.Alive, ("x", "\e[5m"));
+        server.Entries.Add(new HistoryEntry(1, HistoryEntry.Event, "old", new EventId(1, 6)));
+        server.Entries.Add(new HistoryEntry(2, "member-join", "c"));
+        server.Entries.Add(new HistoryEntry(3, HistoryEntry.Event, "new\n", new EventId(2, 6), "v1"u8.ToArray()));
+
+        Assert.Equal(new CliRun(0, expected, ""), CliRun.Of(server, "completion", list));
+    }
 
     [Fact]
     public void A_flag_takes_the_next_word_unless_it_is_Boolean()

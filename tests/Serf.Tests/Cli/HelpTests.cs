@@ -133,7 +133,7 @@ public sealed class HelpTests
 
         Assert.Equal(new HelpOption("a", "b|c", "One v1.2 thing, and more: the rest. Default: b."), option);
         Assert.Equal("One v1.2 thing, and more", option.Summary);
-        Assert.Equal("b c", CommandOptions.Complete(option.Operand, "files", "members", words => words));
+        Assert.Equal("b c", CommandOptions.Complete(option.Operand, "files", list => list, words => words));
     }
 
     [Theory]

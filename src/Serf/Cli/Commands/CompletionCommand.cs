@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cli.Completion;
 using Serf.Primitives;
@@ -8,13 +9,15 @@ namespace Serf.Cli.Commands;
 /// <c>serf completion</c>: prints a completion script for a shell. The original has no such command.
 /// </summary>
 /// <param name="table">All commands, including this one.</param>
-internal sealed class CompletionCommand(FlagSet flags, CommandEntry[] table) : Command(flags)
+internal sealed class CompletionCommand(FlagSet flags, CommandEntry[] table) : ClientCommand(flags)
 {
     public override string Help => """
         Usage: serf completion bash|zsh|fish
 
           Prints a script for that shell. With it the shell completes commands, flags,
-          their values, files, and the names of members where an agent answers. The
+          their values and files. Where an agent answers within a second, it also
+          completes names of members, tags and IDs of events. The script gets these from
+          this command, with nodes, tags, tag-keys or events in place of the shell. The
           original serf has no such command.
 
         Options:
@@ -44,6 +47,13 @@ internal sealed class CompletionCommand(FlagSet flags, CommandEntry[] table) : C
         }
 
         string shell = Flags.Arguments[0];
+        if (CompletionLists.Has(shell))
+        {
+            using RpcClient client = Connect(context, "Error listing values: ", TimeSpan.FromSeconds(1));
+            CompletionLists.Read(client, shell).ForEach(line => context.Output.Write(line + "\n"));
+            return 0;
+        }
+
         List<CommandOptions> commands = new List<CommandEntry>(table).ConvertAll(CommandOptions.Of);
         context.Output.Write(shell switch
         {

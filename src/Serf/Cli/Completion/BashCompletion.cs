@@ -10,9 +10,9 @@ internal static class BashCompletion
     private const string Begin = """
         # Completion of serf for bash. Load it with: source <(serf completion bash)
 
-        # The members' names, from an agent that answers at once; else nothing. Other nodes choose them, so
+        # Names, tags or IDs from an agent that answers at once; else nothing. Other nodes choose them, so
         # they are quoted, and never given to "compgen -W", which would run what looks like a command in them.
-        _serf_members() {
+        _serf_list() {
             local -a rpc=()
             local flag list
             for flag in rpc-addr rpc-auth rpc-auth-file; do
@@ -20,13 +20,14 @@ internal static class BashCompletion
                     rpc+=("-$flag=${BASH_REMATCH[1]}")
                 fi
             done
-            list=$(timeout 1 "$1" members "${rpc[@]}" 2>/dev/null </dev/null) || return 0
-            while IFS= read -r flag; do printf '%s\n' "${flag%%  *}"; done <<<"$list"
+            list=$(timeout 1 "$1" completion "${rpc[@]}" "$2" 2>/dev/null </dev/null) || return 0
+            [[ -n "$list" ]] || return 0
+            while IFS= read -r flag; do printf '%s\n' "${flag%%$'\t'*}"; done <<<"$list"
         }
 
         _serf() {
             local program=$1 current=${COMP_WORDS[COMP_CWORD]} previous='' value='' word index
-            local command='' flags='' takes='' words='' kind=''
+            local command='' flags='' takes='' words='' kind='' list='' key=''
             COMPREPLY=()
             if ((COMP_CWORD > 0)); then
                 previous=${COMP_WORDS[COMP_CWORD - 1]}
@@ -35,6 +36,10 @@ internal static class BashCompletion
                 value=$previous current=''
             elif [[ "$previous" == = ]] && ((COMP_CWORD > 1)); then
                 value=${COMP_WORDS[COMP_CWORD - 2]}
+            fi
+            word=${COMP_WORDS[*]:0:COMP_CWORD}
+            if [[ "$value" == [^-]* && "$word" =~ \ --?tag\ (=\ )?"$value"(\ =)?$ ]]; then
+                key=$value= value=-tag
             fi
             for ((index = 1; index < COMP_CWORD; index++)); do
                 word=${COMP_WORDS[index]}
@@ -66,11 +71,12 @@ internal static class BashCompletion
                     compopt -o filenames 2>/dev/null
                     mapfile -t COMPREPLY < <(compgen -f -- "$current")
                     ;;
-                members)
+                list)
                     while IFS= read -r word; do
-                        printf -v word %q "$word"
+                        [[ "$word" == "$key"?* ]] || continue
+                        printf -v word %q "${word#"$key"}"
                         [[ "$word" != "$current"* ]] || COMPREPLY+=("$word")
-                    done < <(_serf_members "$program")
+                    done < <(_serf_list "$program" "$list")
                     ;;
                 words)
                     # Flags have two dashes where the one that is typed has.
@@ -136,7 +142,8 @@ internal static class BashCompletion
     private static void AppendKind(StringBuilder script, string place, string operand)
     {
         string kind = CommandOptions.Complete(
-            operand, "kind=files", "kind=members", static words => $"kind=words words='{words}'");
+            operand, "kind=files", static list => "kind=list list=" + list,
+            static words => $"kind=words words='{words}'");
         if (kind.Length > 0)
         {
             script.Append("            '").Append(place).Append("') ").Append(kind).Append(" ;;\n");

@@ -58,17 +58,22 @@ internal sealed record CommandOptions(
             entry.Name,
             entry.Synopsis,
             ReadPositional(command.Help),
-            options.ConvertAll(option => (option, command.Flags.TakesNext(option.Name))));
+            options.ConvertAll(option => (Precise(option), command.Flags.TakesNext(option.Name))));
     }
 
     /// <summary>Chooses the code that completes an operand. Empty if nothing is known about its
     /// values.</summary>
+    /// <param name="list">Makes the code for one of the lists of <see cref="CompletionLists"/>.</param>
     /// <param name="words">Makes the code for a list of values, which are separated by spaces.</param>
-    public static string Complete(string operand, string files, string members, Func<string, string> words) =>
+    public static string Complete(
+        string operand, string files, Func<string, string> list, Func<string, string> words) =>
         operand switch
         {
             "PATH" => files,
-            "NODE" => members,
+            "NODE" => list("nodes"),
+            "KEY=EXPRESSION" => list("tags"),
+            "TAG" => list("tag-keys"),
+            "ID" => list("events"),
             _ => operand.Contains('|') ? words(operand.Replace('|', ' ')) : "",
         };
 
@@ -78,4 +83,12 @@ internal sealed record CommandOptions(
         string last = words[^1].Trim('[', ']');
         return words.Length > 3 && last is not ("options" or "...") ? last : "";
     }
+
+    // Other flags have the same operands in their help, and take something else.
+    private static HelpOption Precise(HelpOption option) => option switch
+    {
+        { Name: "name", Operand: "EXPRESSION" } => option with { Operand = "NODE" },
+        { Name: "delete", Operand: "KEY" } => option with { Operand = "TAG" },
+        _ => option,
+    };
 }

@@ -10,8 +10,8 @@ internal static class FishCompletion
         # Completion of serf for fish. Load it with: serf completion fish | source
         # or keep it as ~/.config/fish/completions/serf.fish.
 
-        # The members' names, from an agent that answers at once; else nothing.
-        function __serf_members
+        # Names, tags or IDs from an agent that answers at once; else nothing.
+        function __serf_list
             set -l words (commandline -opc)
             set -l rpc
             set -l value
@@ -25,8 +25,8 @@ internal static class FishCompletion
                     end
                 end
             end
-            set -l list (timeout 1 $words[1] members $rpc 2>/dev/null </dev/null)
-            and string replace -r '  .*' '' -- $list
+            set -l list (timeout 1 $words[1] completion $rpc $argv 2>/dev/null </dev/null)
+            and string join \n -- $list
         end
 
         complete -c serf -e
@@ -68,7 +68,7 @@ internal static class FishCompletion
     private static string Requires(string operand) => operand == "PATH" ? " -r -F" : " -x";
 
     private static string Choices(string operand) => CommandOptions.Complete(
-        operand, files: "", members: " -a '(__serf_members)'", static words => $" -a '{words}'");
+        operand, files: "", static list => $" -a '(__serf_list {list})'", static words => $" -a '{words}'");
 
     private static string Quoted(string text) => "'" + text.Replace("\\", "\\\\").Replace("'", "\\'") + "'";
 }

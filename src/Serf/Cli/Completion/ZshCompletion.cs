@@ -12,18 +12,23 @@ internal static class ZshCompletion
         # Completion of serf for zsh. Load it with: source <(serf completion zsh)
         # or keep it as _serf in a folder of $fpath.
 
-        # The members' names, from an agent that answers at once; else nothing.
-        _serf_members() {
-            local -a rpc names
+        # Names, tags or IDs from an agent that answers at once; else nothing.
+        _serf_list() {
+            local -a rpc names shown
             local flag list
             for flag in rpc-addr rpc-auth rpc-auth-file; do
                 if [[ -n ${opt_args[-$flag]} ]]; then
                     rpc+=("-$flag=${opt_args[-$flag]//\\:/:}")
                 fi
             done
-            list=$(timeout 1 "$_serf_program" members $rpc 2>/dev/null </dev/null) || return 1
-            names=(${${(f)list}%%  *})
-            compadd -a names
+            list=$(timeout 1 "$_serf_program" completion $rpc $1 2>/dev/null </dev/null) || return 1
+            names=(${${(f)list}%%$'\t'*})
+            if [[ $1 == events ]]; then
+                shown=(${${(f)list}//$'\t'/  })
+                compadd -V events -l -d shown -a names
+            else
+                compadd -a names
+            fi
         }
 
         _serf() {
@@ -109,8 +114,9 @@ internal static class ZshCompletion
         return name + ":" + Action(operand);
     }
 
-    private static string Action(string operand) =>
-        CommandOptions.Complete(operand, "_files", "_serf_members", static words => $"({words})");
+    // With a space before it, a function gets no further arguments.
+    private static string Action(string operand) => CommandOptions.Complete(
+        operand, "_files", static list => " _serf_list " + list, static words => $"({words})");
 
     private static string Escaped(string text) => text
         .Replace("\\", "\\\\").Replace("[", "\\[").Replace("]", "\\]").Replace(":", "\\:");

@@ -1,0 +1,59 @@
+using System;
+using System.Collections.Generic;
+using System.Text;
+using Serf.Primitives;
+using Serf.Rpc;
+
+namespace Serf.Cli.Completion;
+
+/// <summary>The values that the scripts get from an agent.</summary>
+internal static class CompletionLists
+{
+    private const int EventCount = 20;
+    private const int DescriptionWidth = 50;
+
+    public static bool Has(string list) => list is "nodes" or "tags" or "tag-keys" or "events";
+
+    /// <returns>A line for each value. An event has a tab and its name behind the ID.</returns>
+    public static List<string> Read(RpcClient client, string list)
+    {
+        if (list == "events")
+        {
+            return LastEvents.Read(client, EventCount).ConvertAll(
+                static entry => $"{entry.Id}\t{ScreenText.Cut(LastEvents.TextOf(entry), DescriptionWidth)}");
+        }
+
+        HashSet<string> values = [];
+        foreach (RpcMember member in client.Members())
+        {
+            if (list == "nodes")
+            {
+                values.Add(member.Name.ToString());
+                continue;
+            }
+
+            foreach ((ByteString key, ByteString value) in member.Tags.Entries)
+            {
+                values.Add(list == "tags" ? $"{key}={ExpressionOf(value.ToString())}" : key.ToString());
+            }
+        }
+
+        // What cannot be shown cannot be typed either.
+        List<string> lines = [.. values];
+        lines.RemoveAll(static value => VisibleText.Of(value) != value);
+        lines.Sort(StringComparer.Ordinal);
+        return lines;
+    }
+
+    // A dot matches itself too, and stays readable.
+    private static string ExpressionOf(string value)
+    {
+        StringBuilder expression = new();
+        foreach (char character in value)
+        {
+            expression.Append(@"\+*?()|[]{}^$".Contains(character) ? "\\" : "").Append(character);
+        }
+
+        return expression.ToString();
+    }
+}
