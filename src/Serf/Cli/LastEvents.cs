@@ -17,7 +17,7 @@ internal static class LastEvents
         long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         List<HistoryEntry> events = [];
 
-        // The history is read forwards, and may be long. So this goes back only as far as it must.
+        // The history is read forwards, and may be long. The search goes back only as far as it must.
         foreach (long span in (ReadOnlySpan<long>)[2000, 60_000, 3_600_000, 86_400_000])
         {
             events.Clear();

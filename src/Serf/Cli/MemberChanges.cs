@@ -56,7 +56,7 @@ internal sealed class MemberChanges
     private static void Describe(Entry? old, RpcMember member, List<ScreenRow> rows)
     {
         string tags = MemberList.TextOf(member.Tags);
-        string reason = member.Reason.Length > 0 && member.Reason != member.Status ? ": " + member.Reason : "";
+        string reason = member.Reason == "" || member.Reason == member.Status ? "" : ": " + member.Reason;
         List<string> changes = [];
         if (old?.Member is { } before)
         {

@@ -38,7 +38,7 @@ internal static class CompletionLists
             }
         }
 
-        // What cannot be shown cannot be typed either.
+        // A value with control characters could not be typed.
         List<string> lines = [.. values];
         lines.RemoveAll(static value => VisibleText.Of(value) != value);
         lines.Sort(StringComparer.Ordinal);
