@@ -14,6 +14,10 @@ namespace Serf.Blackbox.Cross;
 public sealed record AllowedDifference(
     string Cases, Side Side, string Pattern, string Replacement, string Reason)
 {
+    public static AllowedDifference QueryLines { get; } = new(
+        ".*", Side.Agent, @"(?m)^.*\[INFO\] agent: Query '[^']*' from .*\n", string.Empty,
+        "the log has the sender and the result of a query");
+
     /// <summary>Our command line prints a line on standard error where the original says nothing.</summary>
     public static AllowedDifference Hint(string cases, string reason) =>
         new(cases, Side.Cli, @"(?m)^Hint: .*\n", string.Empty, reason);

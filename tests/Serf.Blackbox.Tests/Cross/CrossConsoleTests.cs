@@ -67,7 +67,7 @@ public sealed class CrossConsoleTests : CrossTest
             })),
             new("IPv6", SixthVersion),
         ];
-        RunMatrix(corners, script, new DifferenceTable([]));
+        RunMatrix(corners, script, new DifferenceTable(AllowedDifference.QueryLines));
     }
 
     [PeerFact]

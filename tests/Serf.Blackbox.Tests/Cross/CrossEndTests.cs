@@ -59,6 +59,7 @@ public sealed class CrossEndTests : CrossTest
         ];
         RunMatrix(corners, script, new DifferenceTable(
         [
+            AllowedDifference.QueryLines,
             new("monitor sees .*", Side.Agent, @"TIME \[DEBUG\] serf: messageQueryResponseType: alpha\n",
                 string.Empty,
                 "a name of the original's insides; the answer itself is in the query's records"),

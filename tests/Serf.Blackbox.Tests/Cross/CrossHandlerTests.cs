@@ -75,7 +75,9 @@ public sealed class CrossHandlerTests : CrossTest
             $"-event-handler=*=RECORDS='{Records(corner)}' sh {script}",
         ]);
         StartEverywhere(corners, Odd, _ => ["-profile=local"]);
-        RunMatrix(corners, _script, new DifferenceTable([]));
+        RunMatrix(corners, _script, new DifferenceTable(new AllowedDifference(
+            ".*", Side.Agent, @"(?m)^SERF_(RPC_ADDR|SENDER)=.*\n", string.Empty,
+            "handlers get the address of their agent, and the name of the sender")));
     }
 
     private static string Records(Corner corner) =>

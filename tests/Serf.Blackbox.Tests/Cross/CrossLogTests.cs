@@ -82,7 +82,7 @@ public sealed class CrossLogTests : CrossTest
             }),
             new("the log", Log, IsUnordered: true),
         ];
-        RunMatrix(corners, script, new DifferenceTable(_plain));
+        RunMatrix(corners, script, new DifferenceTable([AllowedDifference.QueryLines, .. _plain]));
     }
 
     [PeerFact]
