@@ -40,6 +40,9 @@ public sealed class EventStoreTests : MixedTest
         AwaitAll();
         End(agents[2], ending);
         Send(agents[1], count);
+
+        // Only the events of one sender keep their order. The next sender must have got all earlier ones.
+        Await("n0");
         agents[2] = Life("n2", agents[0]);
         Send(agents[0], 5);
         AwaitAll();
