@@ -85,14 +85,16 @@ internal sealed class SwimContext
 
     /// <summary>Encodes the claim that a member is dead because its host refuses packets.</summary>
     /// <param name="isForAll">The receiver is to tell all members.</param>
-    public ReadOnlySpan<byte> EncodeRefusing(Member member, bool isForAll = false) => Encode(new Dead
-    {
-        Incarnation = member.Incarnation,
-        Node = member.Name.Span,
-        From = Self.Name.Span,
-        Refused = member.Witness.Span,
-        IsForAll = isForAll,
-    });
+    public ReadOnlySpan<byte> EncodeRefusing(Member member, bool isForAll = false, bool isToAll = false) =>
+        Encode(new Dead
+        {
+            Incarnation = member.Incarnation,
+            Node = member.Name.Span,
+            From = Self.Name.Span,
+            Refused = member.Witness.Span,
+            IsForAll = isForAll,
+            IsToAll = isToAll,
+        });
 
     /// <summary>Encodes the claim that a member is alive, as this node knows the member.</summary>
     public ReadOnlySpan<byte> EncodeAlive(Member member) =>

@@ -72,7 +72,7 @@ public sealed class SwimNode : IGossipNode
         _own = new OwnClaims(_node, Broadcasts, accepted, packet, _health, _exchanges);
         Doubts doubts = new(_node, _own, packet, _exchanges);
         _moves = new Moves(_node, _own, packet);
-        _verdicts = new Verdicts(_node, packet);
+        _verdicts = new Verdicts(_node, packet, Broadcasts);
         _accusations = new Accusations(_node, accepted, _own, doubts, _exchanges, packet, _verdicts);
         AliveClaims alive = new(_node, accepted, _own, _moves, _accusations, doubts);
         _returns = new Returns(_node, _own, doubts, packet, _exchanges);

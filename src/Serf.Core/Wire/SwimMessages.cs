@@ -158,6 +158,9 @@ public ref struct Dead : IRecord
     /// <summary>The receiver is to tell all members.</summary>
     public bool IsForAll;
 
+    /// <summary>The announcer has sent the claim to all members.</summary>
+    public bool IsToAll;
+
     public static byte? TypeByte => (byte)MessageType.Dead;
 
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -173,6 +176,11 @@ public ref struct Dead : IRecord
         if (fields.IncludesOwn(IsForAll))
         {
             fields.Flag(4, "ForAll"u8, ref IsForAll);
+        }
+
+        if (fields.IncludesOwn(IsToAll))
+        {
+            fields.Flag(5, "ToAll"u8, ref IsToAll);
         }
     }
 }

@@ -26,6 +26,26 @@ public sealed class SwimAnnouncerTests
         Assert.Equal([2, 3, 4, 5], Told(host));
         Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(host.Sent[^1].First(MessageType.Dead), out Dead claim));
         Assert.False(claim.IsForAll);
+        Assert.True(claim.IsToAll);
+    }
+
+    [Theory]
+    [InlineData(100, true, false)]
+    [InlineData(100, false, true)]
+    [InlineData(30, true, true)]
+    public void Only_a_large_cluster_delays_the_gossip_about_an_announced_death(int count, bool isToAll, bool isAtOnce)
+    {
+        (SwimWorld world, SwimHost host) = Joined(count, options: Options with { GossipNodes = 3 });
+        world.Run(TimeSpan.FromSeconds(20));
+        host.Sent.Clear();
+        Ask(world, host, "m1", isForAll: false, isToAll);
+        world.Run(TimeSpan.FromSeconds(2.9));
+        Assert.Equal(isAtOnce, Told(host).Length > 0);
+        world.Run(TimeSpan.FromSeconds(1));
+
+        // Gossip must not carry the key, or each node on its way would delay it again.
+        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(host.Sent.Last(packet => packet.Has(MessageType.Dead)).First(MessageType.Dead), out Dead claim));
+        Assert.False(claim.IsToAll);
     }
 
     [Fact]
@@ -83,7 +103,7 @@ public sealed class SwimAnnouncerTests
         return packet.Target.WriteIp(ip) == 4 ? ip[3] + packet.Target.Port - Port : 0;
     }
 
-    private static void Ask(SwimWorld world, SwimHost host, string name, bool isForAll = true)
+    private static void Ask(SwimWorld world, SwimHost host, string name, bool isForAll = true, bool isToAll = false)
     {
         Dead dead = new()
         {
@@ -92,6 +112,7 @@ public sealed class SwimAnnouncerTests
             From = "m5"u8,
             Refused = "m4"u8,
             IsForAll = isForAll,
+            IsToAll = isToAll,
         };
         byte[] packet = new byte[WireCodec.SizeOf(dead)];
         WireCodec.Write(dead, packet);
@@ -99,10 +120,10 @@ public sealed class SwimAnnouncerTests
         world.Run(TimeSpan.FromMilliseconds(1));
     }
 
-    private static (SwimWorld World, SwimHost Host) Joined(int count, bool hasOneIp = false)
+    private static (SwimWorld World, SwimHost Host) Joined(int count, bool hasOneIp = false, SwimOptions? options = null)
     {
         SwimWorld world = new(1);
-        SwimHost host = world.Add("n0", Options);
+        SwimHost host = world.Add("n0", options ?? Options);
         host.Records = true;
         host.KnowsSerfNodes = true;
         byte[] meta = EagerMark.AddTo([0xFF, 0x80]);

@@ -33,6 +33,27 @@ public sealed class SwimRefusalTests
         Assert.Equal($"connection refused, confirmed by {relay.Name}", host.Node.Find("m1"u8)!.GoneReason);
     }
 
+    [Theory]
+    [InlineData(true, MemberState.Alive)]
+    [InlineData(false, MemberState.Dead)]
+    public void A_large_cluster_asks_more_relays_in_place_of_a_suspicion(bool isReached, MemberState state)
+    {
+        (SwimWorld world, SwimHost host, NodeAddress gone) = Refused(100);
+        SentPacket request = Requests(host)[0];
+        host.Sent.Clear();
+        host.Node.Refused(gone, world.Now);
+        host.Node.Receive(request.Target, Nack(NumberOf(request), isRefused: true), world.Now);
+        Assert.Equal(48, Requests(host).Count);
+        Assert.Equal(MemberState.Alive, host.StateOf("m1"));
+        if (isReached)
+        {
+            host.Node.Receive(Requests(host)[^1].Target, SwimMessage.Ack(NumberOf(request)), world.Now);
+        }
+
+        world.Run(TimeSpan.FromMilliseconds(260));
+        Assert.Equal(state, host.StateOf("m1"));
+    }
+
     [Fact]
     public void The_next_member_announces_the_death_if_the_host_of_the_first_refuses()
     {
@@ -108,9 +129,9 @@ public sealed class SwimRefusalTests
     }
 
     /// <summary>The host of <c>m1</c> has refused a ping a second ago.</summary>
-    private static (SwimWorld World, SwimHost Host, NodeAddress Gone) Refused()
+    private static (SwimWorld World, SwimHost Host, NodeAddress Gone) Refused(int count = 5)
     {
-        (SwimWorld world, SwimHost host, NodeAddress gone) = Joined();
+        (SwimWorld world, SwimHost host, NodeAddress gone) = Joined(count);
         while (!host.Sent.Exists(packet => packet.Has(MessageType.Ping) && packet.Target == gone))
         {
             AnswerPings(world, host);
@@ -126,14 +147,14 @@ public sealed class SwimRefusalTests
         return (world, host, gone);
     }
 
-    private static (SwimWorld World, SwimHost Host, NodeAddress Gone) Joined()
+    private static (SwimWorld World, SwimHost Host, NodeAddress Gone) Joined(int count = 5)
     {
         SwimWorld world = new(1);
         SwimHost host = world.Add("n0", Options);
         host.Records = true;
         host.KnowsSerfNodes = true;
         byte[] meta = EagerMark.AddTo([0xFF, 0x80]);
-        for (int number = 1; number <= 5; number++)
+        for (int number = 1; number <= count; number++)
         {
             NodeAddress address = AddressOf(number);
             host.Node.Receive(address, SwimMessage.Alive("m" + number, address, meta: meta), world.Now);

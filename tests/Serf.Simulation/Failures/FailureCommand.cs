@@ -26,7 +26,7 @@ internal static class FailureCommand
             string value = index + 1 < arguments.Length ? arguments[index + 1] : "";
             bool isValid = arguments[index] switch
             {
-                "-failures" => int.TryParse(value, out nodeCount) && nodeCount is >= 3 and <= 64,
+                "-failures" => int.TryParse(value, out nodeCount) && nodeCount is >= 3 and <= 200,
                 "-seeds" => int.TryParse(value, out seedCount) && seedCount > 0,
                 "-jobs" => int.TryParse(value, out jobs) && jobs > 0,
                 "-suspicion" => TrySet(value, ref swim),

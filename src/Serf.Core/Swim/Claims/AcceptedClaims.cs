@@ -74,14 +74,18 @@ internal sealed class AcceptedClaims(SwimContext node, GossipQueue queue)
     }
 
     /// <param name="ended">As for <see cref="GossipQueue.Add"/>.</param>
-    public void AcceptDead(Member member, in Dead dead, Instant now, Action<bool>? ended = null)
+    /// <param name="isGossiped">False if the claim is gossiped later.</param>
+    public void AcceptDead(
+        Member member, in Dead dead, Instant now, Action<bool>? ended = null, bool isGossiped = true)
     {
-        Dead claim = dead;
-        claim.IsForAll = false;
-        queue.Add(node.Encode(claim), member.Name, ended);
         node.Metrics.Add(Metric.DeadTaken, 1);
         member = node.Members.EnsureWritable(member);
-        node.Members.NoteClaim(member, now);
+        if (isGossiped)
+        {
+            queue.Add(node.Encode(dead with { IsForAll = false, IsToAll = false }), member.Name, ended);
+            node.Members.NoteClaim(member, now);
+        }
+
         member.Incarnation = dead.Incarnation;
         member.Witness = dead.Refused.IsEmpty ? default : ByteString.Copy(dead.Refused);
         member.IsAnnounced = false;

@@ -15,6 +15,9 @@ internal sealed class Accusations(
 
     public override Instant Deadline => _suspicions.Earliest;
 
+    /// <inheritdoc cref="Verdicts.DelayedCount"/>
+    public int RecentDeathCount => verdicts.DelayedCount;
+
     /// <summary>A peer accuses a member.</summary>
     public void Hear(in Suspect suspect, Instant now)
     {
@@ -29,7 +32,7 @@ internal sealed class Accusations(
     {
         if (doubts.IsRefutable(dead.Node, dead.Incarnation, now))
         {
-            Handle(dead, now);
+            Handle(dead, now, isAnnounced: (dead.IsForAll || dead.IsToAll) && !dead.Refused.IsEmpty);
             if (dead.IsForAll)
             {
                 verdicts.Announce(dead.Node, now);
@@ -82,18 +85,19 @@ internal sealed class Accusations(
     /// which this node perhaps cannot.</summary>
     public void Forward(Member suspect, in NodeAddress relay) => doubts.ProvokeRefutation(suspect, relay);
 
-    /// <summary>Declares a suspect dead because its host refuses packets.</summary>
-    /// <param name="witness">The member that has confirmed it; empty for none.</param>
+    /// <summary>Declares a member dead because its host refuses packets.</summary>
     /// <returns>False if the member has refuted the suspicion.</returns>
-    public bool Condemn(ByteString name, uint incarnation, ByteString witness, Instant now)
+    public bool Condemn(Probe probe, Instant now)
     {
+        (ByteString name, uint incarnation, ByteString witness) =
+            (probe.Name, probe.Incarnation, probe.Witness);
         if (Node.Members.Find(name.Span) is not { } member || member.Incarnation != incarnation
-            || member.State == MemberState.Alive)
+            || (member.State == MemberState.Alive && probe.HasAccused))
         {
             return false;
         }
 
-        if (member.State == MemberState.Suspect)
+        if (!member.IsGone)
         {
             Node.Log.Write(LogLevel.Info, $"memberlist: Marking {name} as failed, connection refused");
             ReadOnlySpan<byte> self = Node.Self.Name.Span;
@@ -104,7 +108,7 @@ internal sealed class Accusations(
                 From = self,
                 Refused = witness.IsEmpty ? self : witness.Span,
             };
-            Handle(dead, now);
+            Handle(dead, now, isAnnounced: true);
             verdicts.Add(member.Name);
         }
 
@@ -187,7 +191,7 @@ internal sealed class Accusations(
         }
     }
 
-    private void Handle(in Dead dead, Instant now)
+    private void Handle(in Dead dead, Instant now, bool isAnnounced = false)
     {
         Member? member = Node.Members.Find(dead.Node);
         if (member is null || dead.Incarnation < member.Incarnation)
@@ -202,7 +206,8 @@ internal sealed class Accusations(
         else if (!member.IsGone)
         {
             Forget(member);
-            accepted.AcceptDead(member, dead, now);
+            bool isDelayed = isAnnounced && verdicts.TryDelay(member, now);
+            accepted.AcceptDead(member, dead, now, isGossiped: !isDelayed);
         }
     }
 

@@ -11,13 +11,17 @@ namespace Serf.Swim;
 /// have died as well. All nodes leave it to the same member, the announcer. The deaths that many nodes have
 /// noticed then share packets.
 /// </summary>
-internal sealed class Verdicts(SwimContext node, OutgoingPacket packet) : SwimPart(node)
+internal sealed class Verdicts(SwimContext node, OutgoingPacket packet, GossipQueue queue) : SwimPart(node)
 {
     // Deaths that the announcer hears of in this time share packets.
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
     // Only deaths of this time are announced. A packet that somebody sends again later has no effect.
     private static readonly TimeSpan NewsTime = TimeSpan.FromSeconds(2);
+
+    // In a large cluster, gossip about an announced death begins after this time. Its packets would delay
+    // the announcements of further deaths.
+    private static readonly TimeSpan GossipDelay = TimeSpan.FromSeconds(3);
 
     // Members that have never answered may be forged, all with the address of one victim.
     private const int StrangerCountMax = 16;
@@ -26,12 +30,32 @@ internal sealed class Verdicts(SwimContext node, OutgoingPacket packet) : SwimPa
     private readonly List<ByteString> _found = [];
     private readonly List<ByteString> _own = [];
     private readonly List<ByteString> _asked = [];
+    private readonly Queue<(ByteString Name, Instant Due)> _delayed = [];
     private readonly Dictionary<NodeAddress, int> _strangers = [];
     private NodeAddress _announcer;
     private Instant _nextAt = Member.LongAgo;
 
-    public override Instant Deadline =>
-        _found.Count > 0 ? Member.LongAgo : _own.Count > 0 ? _nextAt : Instant.Never;
+    public override Instant Deadline => Instant.Min(
+        _found.Count > 0 ? Member.LongAgo : _own.Count > 0 ? _nextAt : Instant.Never,
+        _delayed.Count > 0 ? _delayed.Peek().Due : Instant.Never);
+
+    /// <summary>The number of deaths whose gossip is delayed: those of the last seconds.</summary>
+    public int DelayedCount => _delayed.Count;
+
+    /// <summary>Delays the gossip about a death that the announcer sends to all members, if the cluster is
+    /// large.</summary>
+    /// <returns>False if the caller must gossip the claim now.</returns>
+    public bool TryDelay(Member dead, Instant now)
+    {
+        bool isDelayed = Node.Members.IsEagerCrowd && Node.Members.AliveCount <= Limits.VerdictTellCount + 1
+            && _delayed.Count < Limits.VerdictTellCount;
+        if (isDelayed)
+        {
+            _delayed.Enqueue((dead.Name, now + GossipDelay));
+        }
+
+        return isDelayed;
+    }
 
     /// <summary>This node has declared the member dead.</summary>
     public void Add(ByteString dead) => _found.Add(dead);
@@ -74,6 +98,15 @@ internal sealed class Verdicts(SwimContext node, OutgoingPacket packet) : SwimPa
             others.RemoveAll(IsOneTooMany);
             Send(others, _own, isRequest: false, now);
             _own.Clear();
+        }
+
+        while (_delayed.Count > 0 && _delayed.Peek().Due <= now)
+        {
+            if (Node.Members.Find(_delayed.Dequeue().Name.Span) is { State: MemberState.Dead } member)
+            {
+                queue.Add(Node.EncodeRefusing(member), member.Name);
+                Node.Members.NoteClaim(Node.Members.EnsureWritable(member), now);
+            }
         }
     }
 
@@ -118,7 +151,7 @@ internal sealed class Verdicts(SwimContext node, OutgoingPacket packet) : SwimPa
                 continue;
             }
 
-            ReadOnlySpan<byte> claim = Node.EncodeRefusing(member, isRequest);
+            ReadOnlySpan<byte> claim = Node.EncodeRefusing(member, isRequest, !isRequest);
             if (!packet.TryAdd(claim))
             {
                 packet.Send();

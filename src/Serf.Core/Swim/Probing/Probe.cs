@@ -36,7 +36,7 @@ internal sealed class Probe : DeadlineEntry
         /// <summary>Others were asked to ping the member, too.</summary>
         Indirect,
 
-        /// <summary>The member is accused because its host refuses. It has a moment to refute.</summary>
+        /// <summary>The host refuses. The member has a moment to refute that, or to answer a relay.</summary>
         Verdict,
     }
 
@@ -91,6 +91,9 @@ internal sealed class Probe : DeadlineEntry
     /// <summary>The relay to which the host has refused a packet, too; empty for none.</summary>
     public ByteString Witness { get; set; }
 
+    /// <summary>A suspicion was gossiped before the verdict.</summary>
+    public bool HasAccused { get; set; }
+
     public void Begin(
         IProbeUser user, Member target, uint number, bool isSecondLook, LagAllowance allowance, Instant now)
     {
@@ -113,6 +116,7 @@ internal sealed class Probe : DeadlineEntry
         HasStreamContact = false;
         IsRefused = false;
         Witness = default;
+        HasAccused = false;
     }
 
     /// <summary>Adds the time that this node has lost. Called when a phase is over.</summary>

@@ -21,6 +21,12 @@ internal sealed class Probes(
     private const byte ProtocolStreamPing = 3;
     private const byte ProtocolNack = 4;
 
+    // Relays that ping a member before the verdict: as many as gossip would bring a suspicion to it. Fewer
+    // are asked when many members die at once, because a firewall is then an unlikely cause.
+    private const int LastRelayCount = 48;
+    private const int OutageRelayCount = 4;
+    private const int OutageDeathCount = 3;
+
     private readonly List<Probe> _all = [];
     private readonly Stack<Probe> _free = new();
     private readonly DeadlineIndex<Probe> _deadlines = new();
@@ -132,7 +138,11 @@ internal sealed class Probes(
             {
                 if (probe.IsSecondLook && probe.Witnesses.Remove(address))
                 {
-                    AskAnother(probe, now);
+                    if (probe.Witnesses.Count == 0 && probe.Phase == Probe.Step.Indirect)
+                    {
+                        AskAnother(probe, now);
+                    }
+
                     Judge(probe, now);
                 }
             }
@@ -298,7 +308,7 @@ internal sealed class Probes(
                 _deadlines.Set(probe, probe.PhaseEnd);
                 break;
             case Probe.Step.Verdict:
-                bool isDead = accusations.Condemn(probe.Name, probe.Incarnation, probe.Witness, now);
+                bool isDead = accusations.Condemn(probe, now);
                 End(probe, isDead ? ProbeEnd.Failed : ProbeEnd.Answered, now);
                 break;
             case Probe.Step.Indirect when probe.HasStreamContact:
@@ -334,7 +344,22 @@ internal sealed class Probes(
         probe.End = now + (Node.Options.ProbeTimeout / 2);
         _deadlines.Set(probe, probe.PhaseEnd);
         Node.Log.Write(LogLevel.Info, $"memberlist: Suspect {probe.Name} has failed, connection refused");
-        accusations.Suspect(probe.Name, probe.Incarnation, now);
+        probe.HasAccused = !Node.Members.IsEagerCrowd;
+        if (probe.HasAccused)
+        {
+            accusations.Suspect(probe.Name, probe.Incarnation, now);
+            return;
+        }
+
+        // In a large cluster, gossip about each suspect would delay the verdicts. More relays look for it.
+        bool isOutage = accusations.RecentDeathCount >= OutageDeathCount
+            || probe.Asked.Count > Node.Options.IndirectChecks;
+        int count = isOutage ? OutageRelayCount : LastRelayCount;
+        foreach (Member relay in
+            Node.Draws.Pick(count, PickRule.Alive, now, Node.Members.Find(probe.Name.Span)))
+        {
+            sender.SendIndirectPing(relay, probe.Name.Span, probe.Address, probe.Number, wantsNack: false);
+        }
     }
 
     private void Fail(Probe probe, Instant now)
