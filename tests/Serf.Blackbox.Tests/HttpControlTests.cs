@@ -42,12 +42,13 @@ public sealed class HttpControlTests : BlackboxTest
         Assert.Equal(404, port.Get("/v1/events/99-0000000000000001?wait=1h").Status);
 
         using HttpPort other = new(b.Address);
-        Assert.Equal(["event"], Kinds(other.Get("/v1/history?name=deploy&node=a").Body));
+        Assert.Equal(["event", "run"], Kinds(other.Get("/v1/history?name=deploy&node=a").Body).Order());
         Eventually.True(
             "both runs are in the history", _patience,
             () => Kinds(other.Get("/v1/history?name=deploy&node=b").Body) is ["run", "run"]);
         Assert.Equal(b.Run("history", "-format=json", "-name=deploy"), other.Get("/v1/history?name=deploy").Body);
         Assert.Equal(["run", "run"], Kinds(b.Run("history", "-format=json", "-name=deploy", "-node=b")));
+        Assert.Equal(b.Run("history", "-name=deploy", "-node=b"), a.Run("history", "-name=deploy", "-node=b"));
         CliResult wrong = b.Cli("history", "-node=nobody");
         Assert.Equal((1, "Error reading history: no member is named 'nobody'\n"), (wrong.ExitCode, wrong.Output));
     }

@@ -390,8 +390,9 @@ public sealed partial class SerfNode
         int outputSizeMax,
         TimeSpan limit,
         IRunSink sink,
-        Instant now) =>
-        _runs.Watch(id, follows, retry, outputSizeMax, limit, sink, now);
+        Instant now,
+        ByteString only = default) =>
+        _runs.Watch(id, follows, retry, outputSizeMax, limit, sink, now, only);
 
     /// <summary>A member waits for the results of some event, and wants <see cref="NoteRuns"/>.</summary>
     public bool AreRunsAwaited => _runs.Answers.IsAwaited;

@@ -253,12 +253,14 @@ public record struct FollowRunsRequest(
 /// <param name="Since">Milliseconds since 1970.</param>
 /// <param name="Name">Only events of this name; empty for everything.</param>
 /// <param name="Follow">Later entries follow until the client ends the connection.</param>
-public record struct HistoryRequest(long Since, string Name, bool Follow) : IRecord
+/// <param name="Node">The runs of this member are added to the past; empty for none.</param>
+public record struct HistoryRequest(long Since, string Name, bool Follow, string Node = "") : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Follow = fields.Flag(2, "Follow"u8, Follow);
         Name = fields.Text(1, "Name"u8, Name);
+        Node = fields.Includes(Node is { Length: > 0 }) ? fields.Text(3, "Node"u8, Node) : "";
         Since = fields.Number(0, "Since"u8, Since);
     }
 }

@@ -91,7 +91,17 @@ internal sealed partial class SerfAgent
             id, request.Follow, retry, request.OutputSize, limit, sink, MonotonicClock.Now);
     }
 
-    void IClientAgent.ReadHistory(HistoryRequest request, IHistorySink sink) => _history.Read(request, sink);
+    void IClientAgent.ReadHistory(HistoryRequest request, IHistorySink sink)
+    {
+        if (request.Node.Length > 0 && request.Node != _node.Name.ToString())
+        {
+            _history.ReadOf(_node, request, sink, work => _loop.Post(_ => work()));
+        }
+        else
+        {
+            _history.Read(request, sink);
+        }
+    }
 
     void IClientAgent.AbandonRecords(object sink)
     {

@@ -133,6 +133,14 @@ public sealed class HttpSessionTests
     public void A_page_of_another_site_is_refused(string origin, int status) =>
         Assert.Equal(status, new HttpBed().Get("/v1/members", $"Origin: {origin}\n").Status);
 
+    [Theory]
+    [InlineData("http://10.0.0.5:8080", 200)]
+    [InlineData("https://web1:8443", 200)]
+    [InlineData("http://rebound.example", 403)]
+    [InlineData("null", 403)]
+    public void The_page_works_behind_a_proxy_under_the_names_that_Host_may_have(string origin, int status) =>
+        Assert.Equal(status, new HttpBed().Get("/v1/members", $"Origin: {origin}\nSerf-Page: 1\n").Status);
+
     [Fact]
     public void The_token_guards_everything_but_health_and_the_page()
     {

@@ -30,9 +30,11 @@ internal sealed class RunDesk(
     /// <param name="id">The event.</param>
     /// <param name="follows">Asks until all handlers have ended; else until every node has answered.</param>
     /// <param name="retry">See <see cref="IRunBook.Find"/>.</param>
+    /// <param name="only">The one member to ask; empty for all.</param>
     /// <returns>Null, or the reason why the event is not watched. The sink is not called then.</returns>
     public string? Watch(
-        EventId id, bool follows, ulong retry, int outputSizeMax, TimeSpan limit, IRunSink sink, Instant now)
+        EventId id, bool follows, ulong retry, int outputSizeMax, TimeSpan limit, IRunSink sink, Instant now,
+        ByteString only)
     {
         if (_watches.Count >= Limits.RunWatchCountMax)
         {
@@ -76,6 +78,11 @@ internal sealed class RunDesk(
             {
                 watch.Add(name);
             }
+        }
+
+        if (!only.IsEmpty)
+        {
+            watch.KeepOnly(name => name == only);
         }
 
         _watches.Add(watch);

@@ -39,7 +39,7 @@ internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, Event
         if (view.Fault is not null || feed.TryBegin())
         {
             feeds.Others.Add(feed);
-            agent.ReadHistory(HistoryView.Request(since, name, follow), feed);
+            agent.ReadHistory(view.Request(since, name, follow), feed);
         }
 
         return null;

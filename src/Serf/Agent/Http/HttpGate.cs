@@ -41,11 +41,17 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
         }
 
         int scheme = head.Origin.IndexOf("://"u8);
-        return head.Origin.IsNil()
-            || (scheme > 0 && Ascii.EqualsIgnoreCase(head.Origin[(scheme + 3)..], head.Host))
-            ? null
-            : new HttpRefusal(
-                403, "pages of other sites may not use this port; a proxy must pass on the header Host");
+        ReadOnlySpan<byte> site = scheme > 0 ? head.Origin[(scheme + 3)..] : default;
+        if (head.Origin.IsNil() || (scheme > 0 && Ascii.EqualsIgnoreCase(site, head.Host)))
+        {
+            return null;
+        }
+
+        // A proxy may have replaced Host. The page's header then shows that Origin has the replaced name.
+        return scheme <= 0 || head.Page.IsNil()
+            ? new HttpRefusal(403, "pages of other sites may not use this port")
+            : IsOwn(site) ? null
+            : new HttpRefusal(403, "this node does not have the name of the page: add it to http_hosts");
     }
 
     public static bool HasBearer(ReadOnlySpan<byte> authorization) =>

@@ -22,6 +22,10 @@ internal ref struct HttpHead
 
     public ReadOnlySpan<byte> Authorization;
 
+    /// <summary>The header <c>Serf-Page</c>. A browser sends it only to the site of the page that has set
+    /// it.</summary>
+    public ReadOnlySpan<byte> Page;
+
     // The host of a target such as http://web1/v1/members; empty for a path.
     private ReadOnlySpan<byte> _authority;
     private bool _hasLength;
@@ -170,6 +174,7 @@ internal ref struct HttpHead
             4 when Is(name, "host"u8) => TakeOnce("Host", value, ref Host),
             6 when Is(name, "origin"u8) => TakeOnce("Origin", value, ref Origin),
             6 when Is(name, "expect"u8) => TakeExpect(value),
+            9 when Is(name, "serf-page"u8) => TakeOnce("Serf-Page", value, ref Page),
             10 when Is(name, "connection"u8) => TakeConnection(value),
             13 when Is(name, "authorization"u8) => TakeOnce("Authorization", value, ref Authorization),
             13 when Is(name, "last-event-id"u8) => TakeLastEvent(value),

@@ -18,6 +18,7 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
 
     private readonly List<Reader> _readers = [];
+    private readonly Dictionary<object, RemoteRuns> _remotes = [];
     private Instant _nextAt = Instant.Never;
     private volatile bool _isFollowed;
 
@@ -40,9 +41,23 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
         }
     }
 
-    public void Read(HistoryRequest request, IHistorySink sink)
+    /// <summary>Reads the history with the runs of the other node that the request names.</summary>
+    /// <param name="post">Does work on the node's thread, later.</param>
+    public void ReadOf(SerfNode node, HistoryRequest request, IHistorySink sink, Action<Action> post)
     {
-        Reader reader = new(request, sink);
+        RemoteRuns remote = new(node, request.Node, post, runs =>
+        {
+            _remotes.Remove(sink);
+            Read(request, sink, runs);
+        });
+        _remotes[sink] = remote;
+        Read(request with { Follow = false }, remote);
+    }
+
+    /// <param name="added">Entries that are merged into the past, in the order of their times.</param>
+    public void Read(HistoryRequest request, IHistorySink sink, List<HistoryEntry>? added = null)
+    {
+        Reader reader = new(request, sink, new(added ?? []));
         _readers.Add(reader);
         _isFollowed |= request.Follow;
         ReadNext(reader);
@@ -50,7 +65,12 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
 
     public void Abandon(object sink)
     {
-        _readers.RemoveAll(reader => reader.Sink == sink);
+        if (_remotes.Remove(sink, out RemoteRuns? remote))
+        {
+            remote.IsAbandoned = true;
+        }
+
+        _readers.RemoveAll(reader => reader.Sink == sink || reader.Sink == remote);
         _isFollowed = _readers.Exists(reader => reader.Request.Follow);
     }
 
@@ -112,7 +132,7 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
     }
 
     /// <summary>One client that reads the history.</summary>
-    private sealed class Reader(HistoryRequest request, IHistorySink sink)
+    private sealed class Reader(HistoryRequest request, IHistorySink sink, Queue<HistoryEntry> added)
     {
         // The store may have an earlier time for an event than its delivery.
         private readonly long _startedAt = DateTimeOffset.UtcNow.AddMinutes(-1).ToUnixTimeMilliseconds();
@@ -144,6 +164,7 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
                 return;
             }
 
+            GiveAdded(entry.At);
             bool isNew = entry.Kind != HistoryEntry.Event || Request.Name.Length == 0
                 || _events.Add(entry.Id);
             if (isNew && entry.At >= Request.Since)
@@ -194,6 +215,7 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
 
         public void EndPast()
         {
+            GiveAdded(long.MaxValue);
             PastEntries past = _past!;
             _past = null;
             foreach (HistoryEntry entry in past.Waiting)
@@ -202,6 +224,14 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
                 {
                     Give(entry);
                 }
+            }
+        }
+
+        private void GiveAdded(long before)
+        {
+            while (added.Count > 0 && added.Peek().At < before)
+            {
+                Sink.Take(added.Dequeue());
             }
         }
 

@@ -39,18 +39,20 @@ internal sealed class HistoryView
     public string? Fault => _isKnown ? null : $"no member is named '{_node}'";
 
     /// <param name="since">How far to go back.</param>
-    public static HistoryRequest Request(TimeSpan since, string name, bool follow) => new(
+    public HistoryRequest Request(TimeSpan since, string name, bool follow) => new(
         Math.Max(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (long)since.TotalMilliseconds, 0),
         name,
-        follow);
+        follow,
+        _node);
 
-    /// <summary>Whether an entry is shown. The runs in a history are those of its own agent.</summary>
+    /// <summary>Whether an entry is shown. Only the runs of other nodes have a name.</summary>
     public bool Takes(HistoryEntry entry)
     {
         bool isShown = _node.Length == 0 || entry.Kind switch
         {
             HistoryEntry.Gap => true,
-            HistoryEntry.Run or HistoryEntry.QueryRun => _isOwn,
+            HistoryEntry.Run => _isOwn || entry.SenderName == _node,
+            HistoryEntry.QueryRun => _isOwn,
             HistoryEntry.Event or HistoryEntry.Query or HistoryEntry.Done => NodeOf(entry) == _node,
             _ => entry.Name == _node,
         };

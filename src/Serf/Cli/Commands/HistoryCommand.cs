@@ -40,7 +40,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
           -name=NAME                Only events and queries of this name. Default: all.
           -node=NODE                Only what concerns this node: its changes, what it
                                     has sent, the items that it has done, and its runs
-                                    if it is the agent's own. Default: all.
+                                    for the last 200 events. Default: all.
           -since=TIME               How far to go back. Default: 1h.
         {{ConnectionHelp}}
 
@@ -78,7 +78,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             new(client.Members(), _node.Value, (_node.IsSet ? client.OwnName() : null) ?? "");
         if (!_follow.Value || view.Fault is null)
         {
-            client.Call(RpcCommands.History, HistoryView.Request(_since.Value, _name.Value, _follow.Value));
+            client.Call(RpcCommands.History, view.Request(_since.Value, _name.Value, _follow.Value));
             client.Follow<HistoryRecord>(record => TakeEntry(record, view, context));
         }
 
