@@ -95,7 +95,7 @@ internal sealed partial class SerfAgent
     {
         if (request.Node.Length > 0 && request.Node != _node.Name.ToString())
         {
-            _history.ReadOf(_node, request, sink, work => _loop.Post(_ => work()));
+            _history.ReadOf(_node, request, sink);
         }
         else
         {

@@ -19,13 +19,14 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
 
     private readonly List<Reader> _readers = [];
     private readonly Dictionary<object, RemoteRuns> _remotes = [];
+    private readonly Queue<Action> _later = [];
     private Instant _nextAt = Instant.Never;
     private volatile bool _isFollowed;
 
     /// <summary>A client waits for new entries. Any thread.</summary>
     public bool IsFollowed => _isFollowed;
 
-    public Instant NextDeadline => _nextAt;
+    public Instant NextDeadline => _later.Count > 0 ? default : _nextAt;
 
     /// <summary>Passes a new entry to the clients that wait for it.</summary>
     public void Follow(HistoryEntry entry)
@@ -42,10 +43,9 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
     }
 
     /// <summary>Reads the history with the runs of the other node that the request names.</summary>
-    /// <param name="post">Does work on the node's thread, later.</param>
-    public void ReadOf(SerfNode node, HistoryRequest request, IHistorySink sink, Action<Action> post)
+    public void ReadOf(SerfNode node, HistoryRequest request, IHistorySink sink)
     {
-        RemoteRuns remote = new(node, request.Node, post, runs =>
+        RemoteRuns remote = new(node, request.Node, _later.Enqueue, runs =>
         {
             _remotes.Remove(sink);
             Read(request, sink, runs);
@@ -76,6 +76,11 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
 
     public void Advance(Instant now)
     {
+        for (int count = _later.Count; count > 0; count--)
+        {
+            _later.Dequeue()();
+        }
+
         if (_nextAt > now)
         {
             return;
