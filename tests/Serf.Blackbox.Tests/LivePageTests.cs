@@ -255,6 +255,7 @@ public sealed class LivePageTests : BlackboxTest
         browser.AwaitText("#node-facts", "disk=ssd");
         browser.AwaitText("#node-runs", "saved");
         browser.AwaitText("#node-history", "failed: connection refused");
+        browser.AwaitText("#node-history", "the runs of 1 event are missing: second does not answer");
         browser.Press("Escape");
         browser.AwaitText("#wall :focus", "second");
 
