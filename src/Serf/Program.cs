@@ -27,7 +27,7 @@ internal static class Program
             static flags => new HistoryCommand(flags)),
         new("info", "Print statistics of the agent, for debugging", static flags => new InfoCommand(flags)),
         new("join", "Tell the agent to join a cluster", static flags => new JoinCommand(flags)),
-        new("keygen", "Print a new encryption key", static _ => new KeygenCommand()),
+        new("keygen", "Make an encryption key or a signing key", static flags => new KeygenCommand(flags)),
         new(
             "keys", "Manage the encryption keys of the whole cluster",
             static flags => new KeysCommand(flags)),

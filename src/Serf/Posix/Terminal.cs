@@ -20,6 +20,11 @@ internal sealed unsafe partial class Terminal : IDisposable
     private const uint LineMode = 2;
     private const uint Echo = 8;
 
+    // Offsets in bytes of c_cc[VINTR] and c_cc[VEOL], and the longest line that the kernel collects.
+    private const int InterruptKey = 17;
+    private const int LineEndKey = 28;
+    private const int LineSizeMax = 4096;
+
     private const nuint AskSize = 0x5413;
 
     private readonly uint[] _settings = new uint[SettingsSize / sizeof(uint)];
@@ -47,6 +52,36 @@ internal sealed unsafe partial class Terminal : IDisposable
                 ? (size[0], size[1])
                 : (24, 80);
         }
+    }
+
+    /// <summary>
+    /// Asks on the controlling terminal, whatever standard input is, and reads a line without echo. Ctrl-C
+    /// ends the line and is no signal, so that the echo is always restored.
+    /// </summary>
+    /// <returns>Null if there is no terminal. Empty after Ctrl-C or Ctrl-D.</returns>
+    public static byte[]? AskSecret(string question)
+    {
+        int terminal = Libc.OpenFile("/dev/tty", Libc.OpenReadWrite);
+        uint* before = stackalloc uint[SettingsSize / sizeof(uint)];
+        uint* silent = stackalloc uint[SettingsSize / sizeof(uint)];
+        if (terminal < 0 || GetSettings(terminal, before) != 0 || GetSettings(terminal, silent) != 0)
+        {
+            Spawn.Close(ref terminal);
+            return null;
+        }
+
+        silent[LocalFlags] = (silent[LocalFlags] | LineMode) & ~(KeySignals | Echo);
+        ((byte*)silent)[LineEndKey] = ((byte*)silent)[InterruptKey];
+        Span<byte> line = stackalloc byte[LineSizeMax];
+        _ = SetSettings(terminal, Now, silent);
+        _ = Libc.WriteAll(terminal, Encoding.UTF8.GetBytes(question), out _);
+        _ = Libc.Read(terminal, line, out int size);
+        _ = SetSettings(terminal, Now, before);
+        _ = Libc.WriteAll(terminal, "\n"u8, out _);
+        Spawn.Close(ref terminal);
+        byte[] answer = line[..size] is [.., (byte)'\n'] ? line[..(size - 1)].ToArray() : [];
+        line.Clear();
+        return answer;
     }
 
     /// <summary>Takes over the keyboard again, after a shell has had it.</summary>

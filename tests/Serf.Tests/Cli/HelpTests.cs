@@ -13,7 +13,7 @@ public sealed class HelpTests
     private const int WidthMax = 80;
 
     // Their help shows the flag -help, which all commands have.
-    private static readonly string[] _flagless = ["completion", "keygen", "settings", "version"];
+    private static readonly string[] _flagless = ["completion", "settings", "version"];
 
     public static TheoryData<string> Names => [.. Program.Commands.Select(entry => entry.Name)];
 
@@ -107,7 +107,7 @@ public sealed class HelpTests
     [InlineData("event", "returns at|-wait|-coalesce|[PAYLOAD]")]
     [InlineData("force-leave", "\"left\"|24 hours|comes back by itself|-prune")]
     [InlineData("join", "ADDRESS ...|one or more|-replay")]
-    [InlineData("keygen", "-encrypt|keys -install")]
+    [InlineData("keygen", "-encrypt|keys -install|must not exist|SERF_SIGN_PASSPHRASE")]
     [InlineData("keys", "primary|secondary|repeated|exit status|away|-install=|-use=|-remove=|-list|-rotate")]
     [InlineData("leave", "shut down")]
     [InlineData("members", "-detailed|-role=|Deprecated|-status=|-tag=|match the whole value")]

@@ -1,25 +1,42 @@
 using System;
+using System.Text;
 using Serf.Posix;
+using Serf.Primitives;
 
 namespace Serf.Cli.Commands;
 
-/// <summary><c>serf keygen</c>: prints a new encryption key. It ignores all arguments.</summary>
-internal sealed class KeygenCommand() : Command(new FlagSet())
+/// <summary><c>serf keygen</c>: prints a new encryption key, or makes a signing key.</summary>
+internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
 {
     // Bytes of a key for AES-256.
     private const int KeySize = 32;
+    private const uint OwnerOnly = 0b110_000_000;
+
+    private readonly Flag<string> _sign = flags.AddText("sign");
+    private readonly Flag<bool> _passphrase = flags.AddBool("passphrase");
+    private readonly Flag<string> _public = flags.AddText("public");
 
     public override string Help => """
-        Usage: serf keygen
+        Usage: serf keygen [options]
 
           Prints a new random key of 32 bytes in base64, as it can be given to "serf
           agent -encrypt", to "serf keys -install", to encrypt_key in a configuration
-          file, or be put into a keyring file. No agent is asked.
+          file, or be put into a keyring file. With -sign, it makes a person's key for
+          signed events instead. No agent is asked.
 
         Options:
 
-          -help                     Show this text; nothing else has an effect.
+          -sign=FILE                Write a new Ed25519 private key to this file, which
+                                    must not exist, and print the public key.
+                                    Default: none.
+
+          -passphrase               With -sign: encrypt the file with a passphrase from
+                                    SERF_SIGN_PASSPHRASE, or else from the terminal.
                                     Default: false.
+
+          -public=SOURCE            Print the public key of a signing key: a key file,
+                                    fd:N, ssh-agent, or the .pub file of an Ed25519 key
+                                    that the ssh agent has. Default: none.
 
         Examples:
 
@@ -30,16 +47,92 @@ internal sealed class KeygenCommand() : Command(new FlagSet())
           Give a running cluster a new key, which no process list shows:
 
           $ serf keygen | tee new.key | serf keys -install -
+
+          Make a signing key, and keep its public key for the agents' configuration:
+
+          $ serf keygen -sign anna.key > anna.pub
         """;
 
-    public override int Run(ReadOnlySpan<string> arguments, CliContext context) => base.Run([], context);
+    // The original ignores all arguments. So does this command, unless one of them is a flag of its own.
+    public override int Run(ReadOnlySpan<string> arguments, CliContext context)
+    {
+        bool hasFlag = false;
+        foreach (string argument in arguments)
+        {
+            hasFlag |= argument is ['-', ..]
+                && argument.Split('=', 2)[0].TrimStart('-') is "sign" or "passphrase" or "public";
+        }
+
+        return base.Run(hasFlag ? arguments : [], context);
+    }
 
     protected override int Run(CliContext context)
+    {
+        string? mistake =
+            !Flags.Arguments.IsEmpty ? "Unexpected argument: " + Flags.Arguments[0]
+            : _sign.IsSet && _public.IsSet ? "Give either -sign or -public."
+            : _passphrase.Value && !_sign.IsSet ? "-passphrase needs -sign."
+            : _sign is { IsSet: true, Value: "" or ['-', ..] } ? "-sign needs the name of a file."
+            : null;
+        byte[] key = mistake is not null ? throw Misuse(mistake)
+            : _sign.IsSet ? MakeSigningKey(_sign.Value, context)
+            : _public.IsSet ? PublicKeyOf(_public.Value, context)
+            : MakeEncryptionKey();
+        context.Output.Write(Convert.ToBase64String(key) + "\n");
+        return 0;
+    }
+
+    private static byte[] PublicKeyOf(string source, CliContext context)
+    {
+        using SigningKey key = SigningKey.Open(source, context);
+        return key.PublicKey;
+    }
+
+    /// <returns>0, or the number of the error.</returns>
+    private static int Create(string path, string text)
+    {
+        int file = Libc.OpenFile(path, Libc.OpenWriteOnly | Libc.OpenCreate | Libc.OpenExclusive, OwnerOnly);
+        if (file < 0)
+        {
+            return -file;
+        }
+
+        int error = Libc.WriteAll(file, Encoding.UTF8.GetBytes(text), out _);
+        error = error != 0 ? error : Libc.SyncFile(file);
+        Spawn.Close(ref file);
+        if (error != 0)
+        {
+            Libc.RemoveFile(path);
+        }
+
+        Libc.SyncFolderOf(path);
+        return error;
+    }
+
+    private byte[] MakeEncryptionKey()
     {
         Failure = "Error reading random data: ";
         byte[] key = new byte[KeySize];
         Libc.FillRandom(key);
-        context.Output.Write(Convert.ToBase64String(key) + "\n");
-        return 0;
+        return key;
+    }
+
+    /// <returns>The public key.</returns>
+    private byte[] MakeSigningKey(string path, CliContext context)
+    {
+        Failure = $"Error creating signing key '{path}': ";
+
+        // Nobody should type a passphrase in vain. The exclusive open is what protects an existing file.
+        if (Libc.CheckAccess(path) == 0)
+        {
+            throw new SerfException(Spawn.ErrorText(Libc.ErrorExists));
+        }
+
+        byte[]? passphrase = _passphrase.Value ? Passphrase.AskNew(path, context) : null;
+        byte[] seed = new byte[Sodium.SeedSize];
+        Libc.FillRandom(seed);
+        byte[] privateKey = Sodium.PrivateKeyOf(seed);
+        int error = Create(path, SigningKeyFile.Format(privateKey, passphrase));
+        return error == 0 ? privateKey[Sodium.SeedSize..] : throw new SerfException(Spawn.ErrorText(error));
     }
 }

@@ -42,7 +42,7 @@ internal sealed class VersionCommand() : Command(new FlagSet())
         {
             context.Output.Write(
                 $"  .NET {Environment.Version}\n  OpenSSL {Encryption.LibraryVersion}\n"
-                + $"  glibc {Libc.Version()}\n");
+                + $"  libsodium {Sodium.Version()}\n  glibc {Libc.Version()}\n");
         }
 
         return 0;
