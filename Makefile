@@ -201,10 +201,11 @@ out/serf: $(SOURCES) artifacts/settings | prerequisites-aot
 	dotnet publish src/Serf/Serf.csproj -c Release -o out $(QUIET) $(PROGRAM)
 	@touch $@
 
-# Changes with a variable, the version, the SDK or OpenSSL, so that the program is built again.
+# Changes with a variable, the version, the SDK, OpenSSL or libsodium, so that the program is built again.
 artifacts/settings: FORCE | prerequisites-aot
 	@mkdir -p artifacts
 	@echo "$(PROGRAM) $$(dotnet --version 2>&1) $$(echo OPENSSL_VERSION_TEXT | $(LINKER) -E -P -include openssl/opensslv.h - 2>&1 | tail -n 1)" >$@.new
+	@cksum "$$($(LINKER) -print-file-name=libsodium.a)" >>$@.new 2>&1 || :
 	@cmp -s $@.new $@ || cp $@.new $@
 
 prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb: prerequisites-%:

@@ -34,5 +34,7 @@ for folder in $folders; do
 done
 openssl=$(macro '<openssl/opensslv.h>' OPENSSL_FULL_VERSION_STR)
 echo "OpenSSL $openssl pkg:generic/openssl@$openssl Apache-2.0"
+sodium=$(macro '<sodium/version.h>' SODIUM_VERSION_STRING)
+echo "libsodium $sodium pkg:generic/libsodium@$sodium ISC"
 libc=$(macro '<gnu/libc-version.h>' '__GLIBC__.__GLIBC_MINOR__')
 echo "glibc $libc pkg:generic/glibc@$libc LGPL-2.1-or-later"

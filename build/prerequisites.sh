@@ -1,7 +1,7 @@
 #!/bin/sh
 # Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|shells|deb
 #
-#   aot        the C compiler that links the program (LINKER), the static C library and OpenSSL's
+#   aot        the C compiler that links the program (LINKER), and the static C library, OpenSSL and libsodium
 #   test       what the tests need beside the SDK
 #   peer       the original serf, for the tests in mixed clusters
 #   browser    Chromium, for the tests of the live page
@@ -40,6 +40,11 @@ links_static_cipher() {
         "$linker" -x c -w -static -o "$1" - -lcrypto -lm -lpthread -ldl 2>/dev/null
 }
 
+links_static_sodium() {
+    printf '#include <sodium.h>\nint main(void) { return sodium_version_string() == 0; }\n' |
+        "$linker" -x c -w -static -o "$1" - -lsodium 2>/dev/null
+}
+
 check_sdk() {
     if ! command -v dotnet >/dev/null 2>&1 || ! dotnet --list-sdks 2>/dev/null | grep -q '^1[0-9]\.'; then
         echo "The .NET SDK 10 is missing: https://dotnet.microsoft.com/download/dotnet/10.0" >&2
@@ -59,10 +64,21 @@ check_tls() {
     fi
 }
 
+# The tests load libsodium.so, and only the development package has that name.
+check_sodium() {
+    for folder in /lib /lib64 /usr/lib /usr/lib64 /usr/local/lib "/usr/lib/$(uname -m)-linux-gnu"; do
+        if [ -e "$folder/libsodium.so" ]; then
+            return
+        fi
+    done
+    need libsodium-dev
+}
+
 check_linker() {
+    sodium=libsodium-dev
     case $linker in
     *-linux-gnu-gcc)
-        # For another processor than this machine's: Debian's cross compiler, and that processor's OpenSSL.
+        # For another processor than this machine's: Debian's cross compiler, and that processor's libraries.
         case $linker in
         aarch64*) foreign=arm64 ;;
         *) foreign=amd64 ;;
@@ -70,6 +86,7 @@ check_linker() {
         compiler=gcc-${linker%-gcc}
         compiler=$(echo "$compiler" | tr _ -)
         library=libssl-dev:$foreign
+        sodium=libsodium-dev:$foreign
         headers=libc6-dev-$foreign-cross
         ;;
     gcc | clang)
@@ -91,12 +108,16 @@ check_linker() {
         need "$compiler"
         need "$headers"
         need "$library"
+        need "$sodium"
         return
     fi
     probe=$(mktemp)
     if ! links_static_cipher "$probe"; then
         need "$headers"
         need "$library"
+    fi
+    if ! links_static_sodium "$probe"; then
+        need "$sodium"
     fi
     rm -f "$probe"
 }
@@ -190,6 +211,7 @@ check() {
         ;;
     test)
         check_tls
+        check_sodium
         ;;
     peer)
         if [ ! -x "$peer" ]; then
@@ -227,7 +249,7 @@ fi
 if ! can_install || ! install; then
     echo "Missing packages:$packages" >&2
     echo "On Debian or Ubuntu: sudo apt-get install$packages" >&2
-    echo "Elsewhere: the packages that hold the same (a C compiler with the static C library, OpenSSL 3)." >&2
+    echo "Elsewhere: the packages that hold the same (a C compiler with the static C library, OpenSSL 3, libsodium)." >&2
     exit 1
 fi
 check

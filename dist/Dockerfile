@@ -8,7 +8,7 @@
 # The image has Alpine's shell and tools for event handlers. With `--target=program` it holds the program alone; clients
 # then follow events on the control port.
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
-RUN apt-get update && apt-get install -y --no-install-recommends make git gcc libc6-dev libssl-dev
+RUN apt-get update && apt-get install -y --no-install-recommends make git gcc libc6-dev libssl-dev libsodium-dev
 WORKDIR /build
 COPY . .
 RUN make aot

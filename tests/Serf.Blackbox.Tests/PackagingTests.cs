@@ -176,6 +176,7 @@ public sealed partial class PackagingTests : BlackboxTest
 
         Assert.Superset(referenced.ToHashSet(), names.ToHashSet());
         Assert.Contains("OpenSSL", names);
+        Assert.Contains("libsodium", names);
         Assert.Contains("glibc", names);
         Assert.All(listed, line => Assert.Equal(4, line.Split(' ').Length));
 
