@@ -4,15 +4,15 @@
 #
 #   1.8.51            commit 851: the last one that changed the program
 #   1.8.51.3600       the same with changes that are not committed, the latest an hour after the commit
-#   1.11.0.20261222   without the history, as in an unpacked archive or a shallow clone: the date of the latest change
+#   1.11.68.20261222  without the history, as in an unpacked archive or a shallow clone: the date of the latest change
 #
-# The property Version in Directory.Build.props has the first number, and the second one of a build without the history.
+# The property Version in Directory.Build.props has the first number, and all three of a build without the history.
 # Raise it with new messages between members: other nodes decide by the version whether they may send them.
 set -eu
 
 cd "$(dirname "$0")/.."
-least=$(sed -n 's:.*<Version>\([0-9]*\.[0-9]*\).*</Version>.*:\1:p' Directory.Build.props)
-major=${least%.*}
+least=$(sed -n 's:.*<Version>\([0-9]*\.[0-9]*\.[0-9]*\).*</Version>.*:\1:p' Directory.Build.props)
+major=${least%%.*}
 program='src build dist rd.xml Makefile Directory.Build.props Directory.Build.targets Directory.Packages.props'
 
 # Root may build what belongs to somebody else.
@@ -27,7 +27,7 @@ latest() {
 
 # shellcheck disable=SC2086
 if [ "$(history rev-parse --show-prefix --is-shallow-repository 2>/dev/null | tr '\n' ' ')" != ' false ' ]; then
-    echo "$least.0.$(date -u -d "@$(find $program -type f | latest)" +%Y%m%d)"
+    echo "$least.$(date -u -d "@$(find $program -type f | latest)" +%Y%m%d)"
     exit
 fi
 

@@ -37,6 +37,7 @@ internal static class FuzzTargets
         ("file", new JsonFileTarget()),
         ("store", new StoreTarget()),
         ("votes", new VoteTarget()),
+        ("signatures", new SignatureTarget()),
     ];
 
     public static FuzzTarget Find(string name) => All.Single(entry => entry.Name == name).Target;

@@ -18,6 +18,7 @@ public sealed partial class PageTests : BlackboxTest
     [InlineData("README.md", 5)]
     [InlineData("docs/tutorial.md", 20)]
     [InlineData("docs/commands.md", 12)]
+    [InlineData("docs/signing.md", 3)]
     public void The_examples_of_a_page_print_what_it_says(string page, int stepCountMin) =>
         Follow(page, stepCountMin);
 

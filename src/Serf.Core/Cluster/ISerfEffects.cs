@@ -18,6 +18,9 @@ public interface ISerfEffects
     /// <summary>The results of the host's handlers; null if it has none.</summary>
     IRunBook? Runs => null;
 
+    /// <summary>Null if the host checks no signatures.</summary>
+    SignatureGate? Gate => null;
+
     /// <summary>The votes of this node; null if the host has no disk for them. Read once.</summary>
     VoteBook? Votes => null;
 

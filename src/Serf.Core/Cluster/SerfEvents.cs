@@ -40,6 +40,9 @@ public abstract class SerfEvent(SerfEventKind kind)
 {
     public SerfEventKind Kind { get; } = kind;
 
+    /// <summary>Null if the name needs no signature. It is set before other threads get the event.</summary>
+    public Admission? Admission { get; set; }
+
     /// <summary>The label, <c>user-event: NAME</c> or <c>query: NAME</c>.</summary>
     public abstract override string ToString();
 }
@@ -53,36 +56,56 @@ public sealed class MemberEvent(SerfEventKind kind, IReadOnlyList<MemberInfo> me
 }
 
 /// <summary>A custom event.</summary>
-/// <param name="lamportTime">The time of the event clock.</param>
-/// <param name="wireName">See <see cref="WireName"/>.</param>
-/// <param name="payload">Null for none.</param>
-/// <param name="coalesce">The event may be merged with others of its name.</param>
-public sealed class UserEvent(ulong lamportTime, ByteString wireName, byte[]? payload, bool coalesce)
-    : SerfEvent(SerfEventKind.User)
+public sealed class UserEvent : SerfEvent
 {
     private bool _isSelected;
 
-    public ulong LamportTime { get; } = lamportTime;
+    /// <param name="lamportTime">The time of the event clock.</param>
+    /// <param name="wireName">See <see cref="WireName"/>.</param>
+    /// <param name="payload">Null for none.</param>
+    /// <param name="coalesce">The event may be merged with others of its name.</param>
+    public UserEvent(ulong lamportTime, ByteString wireName, byte[]? payload, bool coalesce)
+        : base(SerfEventKind.User)
+    {
+        (LamportTime, Payload, Coalesce) = (lamportTime, payload, coalesce);
+        WireName = MergeName = Name = wireName;
+        if (wireName.Span.Contains((byte)0))
+        {
+            MergeName = Signature.TakeFrom(wireName, out Signature? signature);
+            Name = EventTarget.NameIn(MergeName);
+            Signature = signature;
+        }
+    }
 
-    /// <summary>
-    /// The name as it travels, is stored and is merged by: with the target, if there is one.
-    /// </summary>
-    public ByteString WireName { get; } = wireName;
+    public ulong LamportTime { get; }
+
+    /// <summary>The name as it travels and is stored: with the signature and the target, if any.</summary>
+    public ByteString WireName { get; }
+
+    /// <summary>The name with the target. Events are merged by it.</summary>
+    public ByteString MergeName { get; }
+
+    /// <summary>Null for none. <see cref="SignatureGate"/> checks it.</summary>
+    public Signature? Signature { get; }
+
+    public SignedContent Content =>
+        new(SignedKind.Event, Name, ByteString.Copy(MergeName.Span[Name.Length..]), Payload);
 
     /// <summary>The name for handlers and clients.</summary>
-    public ByteString Name { get; } = EventTarget.NameIn(wireName);
+    public ByteString Name { get; }
 
     /// <summary>The nodes whose handlers run for the event; null for all.</summary>
-    public EventTarget? Target => Name.Length == WireName.Length ? null : field ??= EventTarget.In(WireName);
+    public EventTarget? Target =>
+        Name.Length == MergeName.Length ? null : field ??= EventTarget.In(MergeName);
 
     /// <summary>
     /// Handlers and streams of this node get the event. With a target that needs <see cref="CheckTarget"/>.
     /// </summary>
-    public bool IsForThisNode => Name.Length == WireName.Length || _isSelected;
+    public bool IsForThisNode => Name.Length == MergeName.Length || _isSelected;
 
-    public byte[]? Payload { get; } = payload;
+    public byte[]? Payload { get; }
 
-    public bool Coalesce { get; } = coalesce;
+    public bool Coalesce { get; }
 
     /// <summary>The name of the node that has sent the event; empty if it is not known.</summary>
     public ByteString Sender { get; init; }
@@ -144,6 +167,9 @@ public sealed class QueryEvent(
     public byte RelayFactor { get; } = relayFactor;
 
     public Instant Deadline { get; } = deadline;
+
+    /// <inheritdoc cref="UserEvent.Signature"/>
+    public Signature? Signature { get; init; }
 
     /// <summary>The sender wants to know why there is no answer.</summary>
     public bool WantsReport { get; init; }

@@ -380,13 +380,12 @@ public sealed partial class SerfNode
 
     /// <summary>Asks all members how their handlers have run for an event.</summary>
     /// <param name="follows">Asks until all handlers have ended; else until every node has answered.</param>
-    /// <param name="retry">See <see cref="IRunBook.Find"/>.</param>
     /// <param name="outputSizeMax">Maximum bytes of each output.</param>
     /// <returns>Null, or the reason why the request was refused. The sink is not called then.</returns>
     public string? BeginRunWatch(
         EventId id,
         bool follows,
-        ulong retry,
+        RetryOrder retry,
         int outputSizeMax,
         TimeSpan limit,
         IRunSink sink,

@@ -137,6 +137,9 @@ public static partial class Limits
     /// <summary>Events whose handlers are followed at the same time.</summary>
     public const int RunWatchCountMax = 256;
 
+    /// <summary>Signatures that a node remembers: 8 MiB on the disk. Older ones are refused.</summary>
+    public const int UsedSignatureCountMax = 1 << 18;
+
     /// <summary>
     /// Nodes that are asked for results at one moment. Their answers fit into a small receive buffer.
     /// </summary>

@@ -360,8 +360,8 @@ internal struct StreamRecord(SerfEvent happened, ulong id) : IRecord
 /// </summary>
 /// <param name="State">Empty at the end.</param>
 public record struct RunsRecord(
-    ByteString Node, string State, bool KeepsEvents, IReadOnlyList<ResultRecord> Results, string Nearest = "")
-    : IRecord
+    ByteString Node, string State, bool KeepsEvents, IReadOnlyList<ResultRecord> Results, string Nearest = "",
+    string Signer = "") : IRecord
 {
     private static readonly (RunState State, string Name)[] _states =
     [
@@ -377,7 +377,8 @@ public record struct RunsRecord(
             NameOf(report.State),
             report.KeepsEvents,
             new List<HandlerResult>(report.Results).ConvertAll(static result => new ResultRecord(result)),
-            report.Nearest)
+            report.Nearest,
+            report.Signer)
     {
     }
 
@@ -393,7 +394,7 @@ public record struct RunsRecord(
             : new EventReport(
                 Array.Find(_states, entry => entry.Name == name).State,
                 new List<ResultRecord>(Results).ConvertAll(static record => record.Result),
-                KeepsEvents) { Nearest = Nearest ?? "" };
+                KeepsEvents) { Nearest = Nearest ?? "", Signer = Signer ?? "" };
     }
 
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -406,6 +407,7 @@ public record struct RunsRecord(
 
         Node = fields.Text(0, "Node"u8, Node);
         Results = fields.Records(3, "Results"u8, Results);
+        Signer = fields.Includes(Signer is { Length: > 0 }) ? fields.Text(5, "Signer"u8, Signer ?? "") : "";
         State = fields.Text(1, "State"u8, State);
     }
 }
@@ -459,6 +461,8 @@ public record struct HistoryRecord(HistoryEntry Entry) : IRecord
             SenderName = fields.Includes(entry.SenderName.Length > 0)
                 ? fields.Text(11, "SenderName"u8, entry.SenderName)
                 : "",
+            Signer =
+                fields.Includes(entry.Signer.Length > 0) ? fields.Text(13, "Signer"u8, entry.Signer) : "",
             Target =
                 fields.Includes(entry.Target.Length > 0) ? fields.Text(10, "Target"u8, entry.Target) : "",
         };

@@ -237,7 +237,7 @@ public record struct SkipHandlerRequest(string Command) : IRecord
 /// <param name="Timeout">Nanoseconds; 0 leaves it to the agent.</param>
 /// <param name="OutputSize">Bytes of each output, at most.</param>
 public record struct FollowRunsRequest(
-    string Id, bool Follow, bool Retry, long Timeout, int OutputSize) : IRecord
+    string Id, bool Follow, bool Retry, long Timeout, int OutputSize, byte[]? Signature = null) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -245,6 +245,7 @@ public record struct FollowRunsRequest(
         Id = fields.Text(0, "ID"u8, Id);
         OutputSize = fields.Number(4, "OutputSize"u8, OutputSize);
         Retry = fields.Flag(2, "Retry"u8, Retry);
+        Signature = fields.Includes(Signature is not null) ? fields.Bytes(5, "Signature"u8, Signature) : null;
         Timeout = fields.Number(3, "Timeout"u8, Timeout);
     }
 }

@@ -284,6 +284,7 @@ public sealed partial class RpcSession
     /// <summary>An open stream. It gets the events that at least one filter matches.</summary>
     private sealed record EventStream(ulong Sequence, List<EventFilter> Filters)
     {
-        public bool Matches(SerfEvent happened) => Filters.Exists(filter => filter.Matches(happened));
+        public bool Matches(SerfEvent happened) =>
+            happened.Admission?.Refusal is null && Filters.Exists(filter => filter.Matches(happened));
     }
 }

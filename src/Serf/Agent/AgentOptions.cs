@@ -50,6 +50,8 @@ internal sealed record AgentOptions
     public bool TakesItems =>
         new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Filter.IsForItems);
 
+    public Signers Signers => field ??= new(Get(Settings.Signers));
+
     public HandlerRetries HandlerRetries => new(
         Get(Settings.HandlerRetries), Get(Settings.HandlerRetryOrder), Get(Settings.HandlerAgeMax));
 

@@ -15,6 +15,7 @@ internal static class RunJson
         json.Text("node"u8, node);
         json.Text("state"u8, RunsRecord.NameOf(report.State));
         json.Key("success"u8).Bool(report.IsSuccess);
+        _ = report.Signer.Length > 0 ? json.Text("signer"u8, report.Signer) : json;
         json.Key("results"u8);
         json.BeginArray();
         foreach (HandlerResult result in report.Results)

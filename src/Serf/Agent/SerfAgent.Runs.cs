@@ -17,6 +17,8 @@ internal sealed partial class SerfAgent
 
     IRunBook? ISerfEffects.Runs => _runs;
 
+    SignatureGate? ISerfEffects.Gate => _gate;
+
     void ISerfEffects.Deliver(SerfEvent happened)
     {
         _log.Write(LogLevel.Info, Describe(happened));
@@ -86,7 +88,8 @@ internal sealed partial class SerfAgent
             return RpcNames.NotJoined + obstacle;
         }
 
-        ulong retry = request.Retry ? Math.Max((ulong)Now, 1) : 0;
+        RetryOrder retry =
+            request.Retry ? new(Math.Max((ulong)Now, 1), Signature.Read(request.Signature)) : default;
         return _node.BeginRunWatch(
             id, request.Follow, retry, request.OutputSize, limit, sink, MonotonicClock.Now);
     }
@@ -163,15 +166,26 @@ internal sealed partial class SerfAgent
     private HandlerInvocation InvocationOf(SerfEvent happened) =>
         new(happened, _node.Name, _node.LocalMember.Tags);
 
-    // The node has checked the targets of live events only.
+    // The node has checked the targets and signatures of live events only.
     private HandlerInvocation StoredInvocationOf(UserEvent happened)
     {
         happened.CheckTarget(_node.Name, _node.Tags);
+        if (happened is { Admission: null, Position: not EventStore.NoPosition })
+        {
+            happened.Admission = _gate.Admit(happened, Now);
+        }
+
         return InvocationOf(happened);
     }
 
     private void NoteEvent(UserEvent happened)
     {
+        if (happened.Admission is { Signer: { } signer, Refusal: null })
+        {
+            _log.Write(
+                LogLevel.Info, $"agent: Event {happened.Name} {happened.Id} is signed by {signer.Name}");
+        }
+
         _eventCount++;
         long now = Now;
         ulong position = _past.Add(happened, now);

@@ -4,6 +4,7 @@ using System.Collections.Generic;
 using System.Threading;
 using Serf.Agent.Handlers;
 using Serf.Agent.Http;
+using Serf.Agent.Signing;
 using Serf.Agent.Store;
 using Serf.Agent.Logging;
 using Serf.Agent.Clients;
@@ -56,6 +57,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     private readonly List<RpcSession> _eventSessions = [];
     private readonly QueryReports _queryReports;
     private readonly QueryHistory _queryHistory;
+    private readonly SignatureGate _gate;
     private readonly RunBook _runs;
     private readonly HistoryBook _history;
     private readonly RpcPort _rpcPort;
@@ -87,6 +89,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         GossipSockets? sockets = null;
         try
         {
+            _gate = SignatureFile.OpenGate(options, SaveLater, log);
             sockets = _listen.Run(() => GossipSockets.Open(network.Bind));
             Bound = sockets.Address;
             _advertise = _listen.Run(() => network.Advertised(Bound));
@@ -119,9 +122,10 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
             network, _effects, _node, log, keys.Exist, address => _joins.ChangeAddress(address));
         _queryHistory = new QueryHistory(log, NoteEntry);
         _rpcPort = new RpcPort(options.Get(Settings.RpcAddress));
-        _handlers = new HandlerRunner(this) { Loop = { RpcAddress = _rpcPort.Address } };
-        _runs = new RunBook(_handlers, _past, StoredInvocationOf, work => _loop.Post(_ => work()));
-        _history = new HistoryBook(_past);
+        _handlers =
+            new HandlerRunner(this) { Loop = { RpcAddress = _rpcPort.Address, Runs = { Gate = _gate } } };
+        _runs = new RunBook(_handlers, _past, StoredInvocationOf, work => _loop.Post(_ => work()), _gate);
+        _history = new HistoryBook(_past, _gate);
         _loop.Add(_history);
         if (_store is not null)
         {
@@ -232,6 +236,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _loop.Post(_ =>
         {
             _loop.Add(server);
+            server.Feeds.Gate = _gate;
             server.Feeds.Begin();
             server.Start();
             _http = server;
@@ -361,6 +366,8 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         orphans?.EndOthers(() => _handlers.IsRunning);
         _handlers.Dispose();
 
+        _ = _gate.Save();
+
         // Closed after the handlers, because their last results are written to it.
         _store?.Close();
         _log.Write(LogLevel.Info, "agent: shutdown complete");
@@ -399,7 +406,17 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
             _handlers.Fill(
                 queue, new List<UserEvent>(events).ConvertAll(StoredInvocationOf), next, lostCount));
 
-    void IHandlerObserver.RunOnDisk(Action work) => _store!.Run(work);
+    void IHandlerObserver.RunOnDisk(Action work)
+    {
+        if (_store is null)
+        {
+            work();
+        }
+        else
+        {
+            _store.Run(work);
+        }
+    }
 
     void IHandlerObserver.RunAtDesk(Action<IItemDesk, Instant> work) =>
         _loop.Post(now => work(_node.Items, now));
@@ -416,8 +433,11 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         }
     });
 
+    private void SaveLater(Action save) => _handlers.Do(_ => ((IHandlerObserver)this).RunOnDisk(save));
+
     private void ConfigureHandlers(AgentOptions options)
     {
+        _gate.Signers = options.Signers;
         _handlers.SetRetries(options.HandlerRetries);
         _handlers.SetLimits(options.Get(Settings.HandlerTimeout), options.Get(Settings.HandlerConcurrency));
         _handlers.Configure(options.EventHandlers);

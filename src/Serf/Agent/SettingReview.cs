@@ -3,6 +3,8 @@ using System.Buffers;
 using System.Collections.Generic;
 using System.IO;
 using Serf.Agent.Logging;
+using Serf.Agent.Signing;
+using Serf.Cluster;
 using Serf.Net;
 using Serf.Posix;
 using Serf.Primitives;
@@ -41,6 +43,7 @@ internal sealed class SettingReview(AgentConfig config)
         review.ReviewPorts();
         review.ReviewFiles();
         review.ReviewHandlers();
+        review.ReviewSigners();
         int more = review._warnings.Count - Limits.ConfigFaultCountMax;
         if (more > 0)
         {
@@ -303,6 +306,35 @@ internal sealed class SettingReview(AgentConfig config)
             {
                 string shown = GoText.Quote(specification);
                 Warn(Settings.EventHandlers, $"The event handler {shown} {fault}", specification);
+            }
+        }
+    }
+
+    private void ReviewSigners()
+    {
+        Signers signers = new(config.Get(Settings.Signers));
+        if (!signers.IsEmpty && SignatureFile.PathOf(config).Length == 0)
+        {
+            Warn(
+                Settings.Signers,
+                "signers without event_store or snapshot_path: "
+                + "only the clocks prevent a replay after a restart");
+        }
+
+        foreach (ListSetting setting in (ListSetting[])[Settings.EventHandlers, Settings.EventWorkers])
+        {
+            foreach (string specification in signers.IsEmpty || signers.CoversAll ? [] : config.Get(setting))
+            {
+                if (new List<HandlerRule>(HandlerRule.Parse(specification)).Exists(rule =>
+                    !rule.Filter.Type.StartsWith("member-", StringComparison.Ordinal)
+                    && signers.Of(rule.Filter.Name) is null))
+                {
+                    Warn(
+                        setting,
+                        $"The event handler {GoText.Quote(specification)} is open to all: "
+                        + "signers does not cover its events",
+                        specification);
+                }
             }
         }
     }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Agent.Signing;
 using Serf.Primitives;
 using Serf.Swim;
 
@@ -269,6 +270,14 @@ internal static class Settings
             + "\"=\" needs an event in front, or `*=` for every event.",
         IsReloaded = true,
         WrongNames = ["handler", "handlers", "events", "event_script", "event_scripts"],
+    };
+
+    public static readonly SignersSetting Signers = new("signers", Events)
+    {
+        Help = "Who may run the handlers of each event or query name. Each name has a list of "
+            + "`PERSON:PUBLIC_KEY`, and may end with `*`. See [Signed events](signing.md).",
+        IsReloaded = true,
+        WrongNames = ["signer", "signing_keys", "allowed_signers"],
     };
 
     public static readonly DurationSetting HandlerTimeout = new("handler_timeout", Events)

@@ -9,7 +9,8 @@ namespace Serf.Cli;
 /// <summary>Asks the nodes of one batch, and prints a line for each.</summary>
 internal static class QueryBatch
 {
-    public static BatchResult Run(CliContext context, RpcClient client, QueryRequest request, bool isJson)
+    public static BatchResult Run(
+        CliContext context, RpcClient client, QueryRequest request, SignFlag sign, bool isJson)
     {
         // A node that fails while it works gets no record.
         SortedDictionary<string, (string Kind, string Text)> ends = new(StringComparer.Ordinal);
@@ -18,7 +19,7 @@ internal static class QueryBatch
             ends[node.ToString()] = (RpcNames.Missing, "");
         }
 
-        client.Call(RpcCommands.Query, request);
+        client.Call(RpcCommands.Query, sign.Sign(request));
         QueryEnd end = client.FollowQuery(record =>
         {
             string node = record.From.ToString();

@@ -66,11 +66,12 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
     {
         foreach (HandlerResult result in report.Results)
         {
-            string status = result.IsSuccess ? "ok" : "failed: " + result.Failure;
+            string status = Status(result.Failure, result.Duration);
             string attempt = result.Attempt > 1 ? $", run {result.Attempt}" : "";
+            string signer = report.Signer.Length > 0 ? $", signed by {report.Signer}" : "";
             string last = ByteText.FromBytes(HandlerText.LastLine(result.Output));
             string text = last.Length > 0 ? $": {last}" : "";
-            yield return $"{node}: {status} after {Shown(result.Duration)}{attempt} ({result.Command}){text}";
+            yield return $"{node}: {status}{attempt}{signer} ({result.Command}){text}";
         }
 
         string? state = report.State switch
@@ -99,6 +100,11 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         State = report.IsCounted ? report.State : RunState.Ended,
         Results = report.LastResults.FindAll(static result => result.Attempt > 1 || !result.IsSuccess),
     };
+
+    /// <returns><c>ok after 2s</c>, <c>failed: REASON after 2s</c> or <c>refused: REASON</c>.</returns>
+    public static string Status(string failure, TimeSpan duration) =>
+        failure.StartsWith(SignatureGate.Refused, StringComparison.Ordinal) ? failure
+        : $"{(failure.Length == 0 ? "ok" : "failed: " + failure)} after {Shown(duration)}";
 
     public static string Shown(TimeSpan duration) =>
         GoDuration.ToText(TimeSpan.FromMilliseconds(Math.Round(duration.TotalMilliseconds)));

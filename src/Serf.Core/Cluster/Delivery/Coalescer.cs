@@ -66,10 +66,10 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
     /// <returns>False if a later event of the name is held back. This one is never delivered then.</returns>
     public bool Absorb(UserEvent happened, Instant now)
     {
-        if (!_byName.TryGetValue(happened.WireName, out List<UserEvent>? events))
+        if (!_byName.TryGetValue(happened.MergeName, out List<UserEvent>? events))
         {
             events = [];
-            _byName.Add(happened.WireName, events);
+            _byName.Add(happened.MergeName, events);
             _held.Add(events);
         }
 

@@ -59,7 +59,14 @@ internal sealed class EventOutlet : NodePart
         Node.Metrics.Add(Metric.UserEvents, 1);
         Node.Metrics.Add(Metric.UserEventsByName, happened.Name.Span, 1);
         Node.Snapshot?.RecordUserEvent(happened.LamportTime, now);
-        if (happened.Coalesce && !happened.IsFetched && _users is not null)
+        if (Node.Effects.Gate is { Signers.IsEmpty: false } gate)
+        {
+            happened.Admission = gate.Admit(happened, Node.Effects.WallTime);
+        }
+
+        // A refused event must not replace one that may run.
+        if (happened is { Coalesce: true, IsFetched: false } and not { Admission.Refusal: not null }
+            && _users is not null)
         {
             happened.IsSuperseded = !_users.Absorb(happened, now);
             Node.Effects.Merging(happened);

@@ -39,8 +39,12 @@ public sealed class EventTarget
     /// <summary>There is no filter.</summary>
     public bool IsEverybody => _nodes.Count + _tags.Count == 0;
 
-    // No text has these bytes. A handler of a program without targets cannot even start for such a name.
-    private static ReadOnlySpan<byte> Separator => [0x00, 0xC1];
+    /// <summary>The bytes that follow a name; empty for all nodes.</summary>
+    public ByteString Bytes => Encode(_nodes, _tags);
+
+    /// <summary>No text has these bytes. A handler of a program without targets cannot even start for such a
+    /// name.</summary>
+    internal static ReadOnlySpan<byte> Separator => [0x00, 0xC1];
 
     /// <summary>Takes the target off a name as it travels.</summary>
     public static ByteString NameIn(ByteString wireName) =>
@@ -53,14 +57,20 @@ public sealed class EventTarget
         Read(wireName.Span[(wireName.Span.IndexOf(Separator) + Separator.Length)..]);
 
     /// <returns>The name as it travels.</returns>
-    public ByteString AddTo(ByteString name)
+    public ByteString AddTo(ByteString name) => Write(name, _nodes, _tags);
+
+    /// <inheritdoc cref="Bytes"/>
+    public static ByteString Encode(IReadOnlyList<ByteString> nodes, Tags tags) =>
+        nodes.Count + tags.Count == 0 ? default : Write(default, [.. nodes], tags);
+
+    private static ByteString Write(ByteString name, List<ByteString> nodes, Tags tags)
     {
         using ByteBuffer output = new();
         output.Write(name.Span);
         output.Write(Separator);
-        Varint.Write((ulong)_nodes.Count, output);
-        _nodes.ForEach(node => Varint.WriteText(node.Span, output));
-        foreach ((ByteString tag, ByteString expression) in _tags.Entries)
+        Varint.Write((ulong)nodes.Count, output);
+        nodes.ForEach(node => Varint.WriteText(node.Span, output));
+        foreach ((ByteString tag, ByteString expression) in tags.Entries)
         {
             Varint.WriteText(tag.Span, output);
             Varint.WriteText(expression.Span, output);

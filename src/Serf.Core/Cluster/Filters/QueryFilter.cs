@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Primitives;
 using Serf.Wire;
 
@@ -43,6 +44,32 @@ internal static class QueryFilter
         }
 
         return true;
+    }
+
+    /// <summary>Encodes filters that have passed as <see cref="EventTarget.Bytes"/>, for a signature. Added
+    /// or repeated filters cannot widen a query, because all must pass.</summary>
+    public static ByteString TargetOf(ReadOnlySpan<byte> filters)
+    {
+        List<ByteString> nodes = [];
+        List<KeyValuePair<ByteString, ByteString>> tags = [];
+        ListReader<QueryFilterElement> reader = new(filters);
+        while (reader.TryNext(out QueryFilterElement element))
+        {
+            if (element.Value is [WireCodec.NodeFilterKind, ..])
+            {
+                ListReader<TextElement> names = new(element.Value[1..]);
+                while (names.TryNext(out TextElement name))
+                {
+                    nodes.Add(ByteString.Copy(name.Value));
+                }
+            }
+            else if (WireCodec.TryRead(element.Value[1..], out TagFilter filter) == ReadStatus.Ok)
+            {
+                tags.Add(new(ByteString.Copy(filter.Tag), ByteString.Copy(filter.Expression)));
+            }
+        }
+
+        return EventTarget.Encode(nodes, Tags.From(tags));
     }
 
     private static bool PassesNode(ReadOnlySpan<byte> body, ByteString name, out string? fault)

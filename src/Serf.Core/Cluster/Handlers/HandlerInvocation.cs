@@ -15,6 +15,9 @@ public sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, Tag
     /// <summary>A user has requested the run. It does not move the position of a handler.</summary>
     public bool IsRepeat { get; init; }
 
+    /// <summary>The decision about that request; null if the name needs no signature.</summary>
+    public Admission? Retry { get; init; }
+
     /// <summary>The queue of the event, if its run moves the position of a handler; otherwise null.</summary>
     public StoredQueue? Source { get; init; }
 

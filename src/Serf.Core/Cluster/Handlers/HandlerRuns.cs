@@ -22,6 +22,9 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
 
     public HandlerRetries Retries { get; set; } = new(0, KeepsOrder: true, TimeSpan.Zero);
 
+    /// <summary>Null if no signatures are checked.</summary>
+    public SignatureGate? Gate { get; set; }
+
     /// <summary>The agent ends, and the next one continues with the events in the store.</summary>
     public bool LeavesStored { get; set; }
 
@@ -200,17 +203,17 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         queue.BegunAt = host.Now;
         HandlerInvocation invocation = queue.Take();
         ReadStored(queue);
-        if (invocation.Source is not { } source)
+        if (invocation.Source is { } source)
         {
-            Start(queue, invocation);
-            return;
+            // If the agent is killed, the next one knows of this run.
+            Table.Save(source.Checkpoint);
         }
 
-        // If the agent is killed, the next one knows of this run.
-        Table.Save(source.Checkpoint);
-        if (source.MustSync)
+        HandlerCheckpoint? synced =
+            invocation.Source is { MustSync: true } ? invocation.Source.Checkpoint : null;
+        if (synced is not null || Gate?.IsUnsaved(invocation) == true)
         {
-            StartSynced(queue, invocation, source.Checkpoint);
+            StartSynced(queue, invocation, synced);
         }
         else
         {
@@ -350,18 +353,27 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
     }
 
     // A handler may stop the machine the hard way.
-    private void StartSynced(HandlerQueue queue, HandlerInvocation invocation, HandlerCheckpoint checkpoint)
+    private void StartSynced(HandlerQueue queue, HandlerInvocation invocation, HandlerCheckpoint? checkpoint)
     {
         _syncing.Add((queue, invocation));
         observer.RunOnDisk(() =>
         {
-            Table.Sync(checkpoint);
+            string? fault = Gate?.IsUnsaved(invocation) == true ? Gate.Save() : null;
+            if (checkpoint is not null)
+            {
+                Table.Sync(checkpoint);
+            }
+
             host.Post(() =>
             {
                 _syncing.Remove((queue, invocation));
                 if (host.IsEnding)
                 {
                     GiveBack(queue, invocation);
+                }
+                else if (fault is not null && !invocation.IsCut)
+                {
+                    Complete(queue, invocation, new RunOutcome(fault, IsAttempt: false));
                 }
                 else
                 {
@@ -374,7 +386,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
     // The run does not take place before the end of the agent.
     private void GiveBack(HandlerQueue queue, HandlerInvocation invocation)
     {
-        _ = invocation.Source!.End(invocation, new RunOutcome("", IsAttempt: false), Retries);
+        _ = invocation.Source?.End(invocation, new RunOutcome("", IsAttempt: false), Retries);
         Free(queue);
     }
 
@@ -440,7 +452,21 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
     private RunOutcome? OutcomeWithoutRun(HandlerQueue queue, HandlerInvocation invocation) =>
         invocation.IsCut ? invocation.Source!.CutOutcome
         : IsExpired(queue, invocation) ? RunOutcome.Expired
-        : null;
+        : RefusalOf(queue, invocation);
+
+    private RunOutcome? RefusalOf(HandlerQueue queue, HandlerInvocation invocation)
+    {
+        if (Gate is null || (Gate.Signers.IsEmpty && invocation.Event.Admission is null)
+            || Gate.RefusalOf(invocation, host.WallTime) is not { } reason)
+        {
+            return null;
+        }
+
+        observer.Report(
+            LogLevel.Warn,
+            $"agent: Script '{queue.Command}' does not run for {Describe(invocation)}: {reason}");
+        return new RunOutcome(SignatureGate.Refused + reason) { IsFinal = true };
+    }
 
     private bool IsExpired(HandlerQueue queue, HandlerInvocation invocation)
     {

@@ -201,13 +201,13 @@ public sealed partial class StoredQueue
 
         if (IsBehind)
         {
-            Progress.Supersede(happened.WireName, happened.LamportTime);
+            Progress.Supersede(happened.MergeName, happened.LamportTime);
             return;
         }
 
         if (CountMatches(happened) > 0 && !happened.IsSuperseded)
         {
-            Progress.TakeToMerge(happened.WireName, happened.LamportTime, happened.Position);
+            Progress.TakeToMerge(happened.MergeName, happened.LamportTime, happened.Position);
         }
         else
         {
@@ -232,7 +232,7 @@ public sealed partial class StoredQueue
         if (happened.Position < Progress.Next)
         {
             // It has waited to be merged (Merging), or the handler has read it from the store already.
-            if (Progress.EndMerging(happened.WireName, happened.Position))
+            if (Progress.EndMerging(happened.MergeName, happened.Position))
             {
                 Enqueue(invocation);
             }

@@ -27,7 +27,8 @@ internal sealed class QueryInbox(
         }
 
         node.Metrics.Add(Metric.Queries, 1);
-        node.Metrics.Add(Metric.QueriesByName, query.Name, 1);
+        int end = Signature.IndexIn(query.Name);
+        node.Metrics.Add(Metric.QueriesByName, end < 0 ? query.Name : query.Name[..end], 1);
         if (IsForThisNode(query, now))
         {
             Receive(query, now);
@@ -99,7 +100,7 @@ internal sealed class QueryInbox(
         QueryEvent happened = new(
             query.LamportTime,
             query.Id,
-            ByteString.Copy(query.Name),
+            Signature.TakeFrom(ByteString.Copy(query.Name), out Signature? signature),
             query.Payload.IsNil() ? null : query.Payload.ToArray(),
             ByteString.Copy(query.SourceNode),
             source,
@@ -107,6 +108,7 @@ internal sealed class QueryInbox(
             now + new TimeSpan(query.Timeout / TimeSpan.NanosecondsPerTick))
         {
             WantsReport = (query.Flags & QueryMessage.FlagReports) != 0,
+            Signature = signature,
         };
         if ((query.Flags & QueryMessage.FlagAck) != 0)
         {
@@ -120,6 +122,8 @@ internal sealed class QueryInbox(
         }
         else
         {
+            ByteString target = signature is null ? default : QueryFilter.TargetOf(query.Filters);
+            happened.Admission = node.Effects.Gate?.Admit(happened, target, node.Effects.WallTime);
             outlet.Emit(happened);
         }
     }

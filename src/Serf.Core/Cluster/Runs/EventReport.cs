@@ -65,6 +65,9 @@ public sealed record EventReport(
     /// <summary>The node has no handler for the event, but one for this similar name. Mostly empty.</summary>
     public string Nearest { get; init; } = "";
 
+    /// <summary>The signer of the event, by this node's setting; empty for none.</summary>
+    public string Signer { get; init; } = "";
+
     /// <summary>The nodes that the event is for; null for all. Other nodes do not get this.</summary>
     public EventTarget? Target { get; init; }
 
@@ -98,13 +101,16 @@ public sealed record EventReport(
         State == RunState.Ended && LastResults.TrueForAll(static result => result.IsSuccess);
 }
 
+/// <summary>A request to run the handlers again whose last run has failed.</summary>
+/// <param name="Number">0 for no request. The same number has no effect twice.</param>
+/// <param name="Signature">Null for none.</param>
+public readonly record struct RetryOrder(ulong Number, Signature? Signature = null);
+
 /// <summary>The host's knowledge of how its handlers have ended. Calls come on the node's thread.</summary>
 public interface IRunBook
 {
-    /// <param name="retry">If it is not 0, handlers whose last run failed run again. The same number has no
-    /// effect twice.</param>
     /// <param name="found">Called at once or later, on the node's thread.</param>
-    void Find(EventId id, ulong retry, Action<EventReport> found);
+    void Find(EventId id, RetryOrder retry, Action<EventReport> found);
 }
 
 /// <summary>Receives what the nodes say of one event. It must not call the node.</summary>

@@ -36,6 +36,12 @@ public sealed record HistoryEntry(
     /// <summary>The node that has sent an event or a query; empty if it is not known.</summary>
     public string SenderName { get; init; } = "";
 
+    /// <summary>The signer of an event or a query; empty for none.</summary>
+    public string Signer { get; init; } = "";
+
+    /// <summary>A signed event whose <see cref="Signer"/> is still to be found; otherwise null.</summary>
+    public UserEvent? Unchecked { get; init; }
+
     /// <summary>The Lamport time of a query.</summary>
     public ulong QueryTime { get; init; }
 
@@ -54,6 +60,7 @@ public sealed record HistoryEntry(
     {
         Target = happened.Target?.ToString() ?? "",
         SenderName = happened.Sender.ToString(),
+        Unchecked = happened.Signature is null ? null : happened,
     };
 
     /// <summary>Entries that a reader has missed, because it was too slow.</summary>

@@ -29,7 +29,7 @@ internal sealed class RunAnswers(
     /// <summary>A member waits for the results of some event.</summary>
     public bool IsAwaited => _askers.Count > 0;
 
-    public void Answer(ClusterMember member, ulong token, EventId id, ulong retry, int outputSizeMax)
+    public void Answer(ClusterMember member, ulong token, EventId id, RetryOrder retry, int outputSizeMax)
     {
         if (_askers.Count >= Limits.RunWatchCountMax)
         {
@@ -56,11 +56,11 @@ internal sealed class RunAnswers(
     public override void Advance(Instant now)
     {
         DueAt = Instant.Never;
-        _due.ForEach(asker => Look(asker, retry: 0, isAsked: false));
+        _due.ForEach(asker => Look(asker, retry: default, isAsked: false));
         _due.Clear();
     }
 
-    private void Look(Asker asker, ulong retry, bool isAsked)
+    private void Look(Asker asker, RetryOrder retry, bool isAsked)
     {
         bool isSelf = asker.Member.Name == Node.Name;
         if (Node.Effects.Runs is not { } runs || (!isSelf && _answerCount >= Limits.RunAnswerCountMax))
@@ -93,6 +93,7 @@ internal sealed class RunAnswers(
         using ByteBuffer message = new();
         message.WriteByte((byte)SerfMessageType.RunsAnswer);
         report = asker.Member.Release.SharesWork ? report : report.ForEarlierRelease;
+        report = asker.Member.Release.KnowsSignatures ? report : report with { Signer = "" };
         RunsAnswer.Write(asker.Token, Node.Name.Span, report, asker.OutputSizeMax, message);
         NodeAddress address = asker.Member.Address;
         if (message.Length <= Node.Options.QueryResponseSizeMax)

@@ -29,12 +29,11 @@ internal sealed class RunDesk(
 
     /// <param name="id">The event.</param>
     /// <param name="follows">Asks until all handlers have ended; else until every node has answered.</param>
-    /// <param name="retry">See <see cref="IRunBook.Find"/>.</param>
     /// <param name="only">The one member to ask; empty for all.</param>
     /// <returns>Null, or the reason why the event is not watched. The sink is not called then.</returns>
     public string? Watch(
-        EventId id, bool follows, ulong retry, int outputSizeMax, TimeSpan limit, IRunSink sink, Instant now,
-        ByteString only)
+        EventId id, bool follows, RetryOrder retry, int outputSizeMax, TimeSpan limit, IRunSink sink,
+        Instant now, ByteString only)
     {
         if (_watches.Count >= Limits.RunWatchCountMax)
         {
@@ -158,16 +157,6 @@ internal sealed class RunDesk(
             (watch.IsBegun ? watch.Open() : [Node.Name]).ForEach(watch.Unasked.Enqueue);
         }
 
-        using ByteBuffer message = new();
-        message.WriteByte((byte)SerfMessageType.RunsRequest);
-        new RunsRequest
-        {
-            Token = watch.Token,
-            Id = watch.Id,
-            Retry = watch.Retry,
-            OutputSizeMax = watch.OutputSizeMax,
-            Node = Node.Name.Span,
-        }.Write(message);
         for (int count = Math.Min(watch.Unasked.Count, Limits.RunBurstCountMax); count > 0; count--)
         {
             ByteString name = watch.Unasked.Dequeue();
@@ -186,12 +175,27 @@ internal sealed class RunDesk(
             }
             else
             {
-                Node.Swim.SendUserMessage(member.Address, message.Written, checksum: false);
+                Ask(watch, member);
             }
         }
 
         watch.Postpone(now);
         EndIfComplete(watch, now);
+    }
+
+    private void Ask(RunWatch watch, ClusterMember member)
+    {
+        using ByteBuffer message = new();
+        message.WriteByte((byte)SerfMessageType.RunsRequest);
+        new RunsRequest
+        {
+            Token = watch.Token,
+            Id = watch.Id,
+            Retry = member.Release.KnowsSignatures ? watch.Retry : new(watch.Retry.Number),
+            OutputSizeMax = watch.OutputSizeMax,
+            Node = Node.Name.Span,
+        }.Write(message);
+        Node.Swim.SendUserMessage(member.Address, message.Written, checksum: false);
     }
 
     private void HearOwn(EventReport report, ulong token, Instant now)
@@ -275,7 +279,7 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
     /// <summary>Asks until all handlers have ended.</summary>
     public required bool Follows { get; init; }
 
-    public required ulong Retry { get; init; }
+    public required RetryOrder Retry { get; init; }
 
     public required int OutputSizeMax { get; init; }
 
@@ -354,7 +358,7 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
     // An event whose handlers run again was sent long ago. A node that does not know it will not get it any
     // more.
     private bool IsLast(EventReport report) =>
-        report.IsFinal || (Retry != 0 && report.State == RunState.Unknown);
+        report.IsFinal || (Retry.Number != 0 && report.State == RunState.Unknown);
 
     public void Postpone(Instant now)
     {

@@ -14,8 +14,7 @@ public readonly ref struct RunsRequest
 
     public EventId Id { get; init; }
 
-    /// <summary>See <see cref="IRunBook.Find"/>.</summary>
-    public ulong Retry { get; init; }
+    public RetryOrder Retry { get; init; }
 
     /// <summary>Most bytes of each output that the sender wants.</summary>
     public int OutputSizeMax { get; init; }
@@ -28,21 +27,23 @@ public readonly ref struct RunsRequest
         Varint.Write(Token, output);
         Varint.Write(Id.Time, output);
         Varint.Write(Id.Hash, output);
-        Varint.Write(Retry, output);
+        Varint.Write(Retry.Number, output);
         Varint.Write((ulong)OutputSizeMax, output);
-        output.Write(Node);
+        output.Write(Retry.Signature is { } signature ? signature.AddTo(ByteString.Copy(Node)).Span : Node);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> source, out RunsRequest request)
     {
         VarintReader parts = new(source);
+        (ulong token, EventId id, ulong retry) =
+            (parts.Number(), new EventId(parts.Number(), parts.Number()), parts.Number());
         request = new RunsRequest
         {
-            Token = parts.Number(),
-            Id = new EventId(parts.Number(), parts.Number()),
-            Retry = parts.Number(),
+            Token = token,
+            Id = id,
             OutputSizeMax = (int)Math.Min(parts.Number(), Limits.RunOutputSizeMax),
-            Node = parts.Rest,
+            Node = Signature.TakeFrom(ByteString.Copy(parts.Rest), out Signature? signature).Span,
+            Retry = new(retry, signature),
         };
         return !parts.IsDamaged;
     }
@@ -54,6 +55,8 @@ public static class RunsAnswer
     private const byte KeepsEvents = 0x80;
     private const byte IsItem = 0x40;
     private const byte HasNearest = 0x20;
+    private const byte HasSigner = 0x10;
+    private const byte StateBits = 0x0F;
 
     public static void Write(
         ulong token, ReadOnlySpan<byte> node, EventReport report, int outputSizeMax, ByteBuffer output)
@@ -61,11 +64,16 @@ public static class RunsAnswer
         Varint.Write(token, output);
         Varint.WriteText(node, output);
         int flags = (report.KeepsEvents ? KeepsEvents : 0) | (report.IsItem ? IsItem : 0)
-            | (report.Nearest.Length > 0 ? HasNearest : 0);
+            | (report.Nearest.Length > 0 ? HasNearest : 0) | (report.Signer.Length > 0 ? HasSigner : 0);
         output.WriteByte((byte)((byte)report.State | flags));
         if (report.Nearest.Length > 0)
         {
             Varint.WriteText(ByteText.ToBytes(report.Nearest), output);
+        }
+
+        if (report.Signer.Length > 0)
+        {
+            Varint.WriteText(ByteText.ToBytes(report.Signer), output);
         }
 
         // The reader refuses an answer with more results. The newest ones count.
@@ -84,6 +92,7 @@ public static class RunsAnswer
         node = parts.Text();
         byte state = (byte)parts.Fixed(sizeof(byte));
         string nearest = (state & HasNearest) != 0 ? ByteText.FromBytes(parts.Text()) : "";
+        string signer = (state & HasSigner) != 0 ? ByteText.FromBytes(parts.Text()) : "";
         List<HandlerResult> results = [];
         while (!parts.Rest.IsEmpty && results.Count < Limits.RunResultCountMax)
         {
@@ -92,11 +101,11 @@ public static class RunsAnswer
 
         return parts.IsDamaged || !parts.Rest.IsEmpty
             ? null
-            : new EventReport(
-                (RunState)(state & ~(KeepsEvents | IsItem | HasNearest)), results, (state & KeepsEvents) != 0)
+            : new EventReport((RunState)(state & StateBits), results, (state & KeepsEvents) != 0)
             {
                 IsItem = (state & IsItem) != 0,
                 Nearest = nearest,
+                Signer = signer,
             };
     }
 }

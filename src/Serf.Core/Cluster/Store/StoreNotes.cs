@@ -35,6 +35,7 @@ public static class StoreNotes
             Varint.WriteText(ByteText.ToBytes(entry.Command), output);
             Varint.Write((ulong)entry.Duration.TotalMilliseconds, output);
             Varint.WriteText(entry.Payload, output);
+            output.Write(ByteText.ToBytes(entry.Signer));
         }
 
         StoreRecord.End(start, output);
@@ -100,6 +101,7 @@ public static class StoreNotes
                 Command = ByteText.FromBytes(parts.Text()),
                 Duration = TimeSpan.FromMilliseconds(parts.Number(uint.MaxValue)),
                 Payload = parts.Text() is { IsEmpty: false } payload ? payload.ToArray() : null,
+                Signer = ByteText.FromBytes(parts.Rest),
             };
         }
 

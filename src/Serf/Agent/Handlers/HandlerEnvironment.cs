@@ -28,6 +28,7 @@ internal sealed unsafe class HandlerEnvironment
         "SERF_USER_EVENT"u8.ToArray(), "SERF_USER_LTIME"u8.ToArray(),
         "SERF_EVENT_ID"u8.ToArray(), "SERF_EVENT_ATTEMPT"u8.ToArray(), "SERF_EVENT_TIME"u8.ToArray(),
         "SERF_QUERY_NAME"u8.ToArray(), "SERF_QUERY_LTIME"u8.ToArray(), "SERF_SENDER"u8.ToArray(),
+        "SERF_SIGNER"u8.ToArray(),
         "NOTIFY_SOCKET"u8.ToArray(), "WATCHDOG_USEC"u8.ToArray(), "WATCHDOG_PID"u8.ToArray(),
 
         Encoding.ASCII.GetBytes(AgentOptions.EventStoreVariable),
@@ -35,6 +36,7 @@ internal sealed unsafe class HandlerEnvironment
         // Secrets of the agent.
         Encoding.ASCII.GetBytes(AgentSecrets.KeyVariable),
         Encoding.ASCII.GetBytes(AgentSecrets.RpcAuthVariable),
+        "SERF_SIGN_PASSPHRASE"u8.ToArray(),
     ];
 
     // On the pinned heap, because the C library gets pointers into these arrays.
@@ -118,7 +120,9 @@ internal sealed unsafe class HandlerEnvironment
         bool valid = (!withEvent || AddText("SERF_EVENT="u8, invocation.Event.Kind.Label()))
             && Add("SERF_SELF_NAME="u8, invocation.SelfName.Span)
             && Add("SERF_SELF_ROLE="u8, invocation.SelfTags["role"u8].Span)
-            && (!withEvent || AddEvent(invocation));
+            && (!withEvent || AddEvent(invocation))
+            && (!withEvent || invocation.Event.Admission?.Signer is not { } signer
+                || AddText("SERF_SIGNER="u8, signer.Name));
         int firstTag = _ownOffsets.Count;
         foreach (KeyValuePair<ByteString, ByteString> tag in invocation.SelfTags.Entries)
         {

@@ -39,7 +39,14 @@ internal static class WorkerLine
                 break;
         }
 
+        WriteSigner(invocation.Event.Admission, json);
         json.EndObject();
+    }
+
+    public static void WriteSigner(Admission? admission, JsonBytes json)
+    {
+        _ = admission?.Signer is { } signer ? json.Text("signer"u8, signer.Name) : json;
+        _ = admission?.Refusal is { } refusal ? json.Text("refused"u8, refusal) : json;
     }
 
     /// <param name="milliseconds">Since 1970.</param>

@@ -54,7 +54,9 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
     {
         TimeSpan wait = TimeSpan.Zero;
         bool counts = false;
+        Signature? signature = null;
         HttpRefusal? refusal = request.Parameters.Take("wait", ref wait)
+            ?? (isRetry ? TakeSignature(request.Parameters, out signature) : null)
             ?? request.Parameters.Take("counts", ref counts)
             ?? request.Parameters.Rest();
         if (refusal is not null || !EventId.TryParse(request.Name.ToString(), out EventId id))
@@ -62,7 +64,7 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
             return refusal ?? new HttpRefusal(400, "this is no ID of an event");
         }
 
-        RunFeed feed = new(request.Session, agent, wait, counts) { IsRetry = isRetry };
+        RunFeed feed = new(request.Session, agent, wait, counts) { IsRetry = isRetry, Signature = signature };
         request.Session.Hold(feed);
         feeds.Past.FindPosition(id, position => feed.Start(id, isKnown: position is not null));
         return null;
@@ -76,7 +78,9 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
         TimeSpan expires = TimeSpan.Zero;
         TimeSpan wait = TimeSpan.Zero;
         List<ByteString> nodes = parameters.TakeAll("node");
+        HttpRefusal? unreadable = TakeSignature(parameters, out Signature? signature);
         HttpRefusal? refusal = parameters.Take("tag", out Tags tags)
+            ?? unreadable
             ?? parameters.Take("coalesce", ref coalesce)
             ?? parameters.Take("expires", ref expires)
             ?? parameters.Take("wait", ref wait)
@@ -98,7 +102,8 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
         request.Hold();
         uint lifetime = (uint)Math.Min(Math.Ceiling(expires.TotalSeconds), uint.MaxValue);
         EventTarget? target = nodes.Count + tags.Count > 0 ? new(nodes, tags) : null;
-        EventRequest order = new(request.Name, request.Body, coalesce, lifetime) { Target = target };
+        ByteString name = signature?.AddTo(request.Name) ?? request.Name;
+        EventRequest order = new(name, request.Body, coalesce, lifetime) { Target = target };
         agent.Publish(order, (id, refused) =>
         {
             string sent = $$"""{"id":"{{id}}"}""" + "\n";
@@ -124,7 +129,9 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
         bool wantsAcks = false;
         TimeSpan timeout = TimeSpan.Zero;
         List<ByteString> nodes = parameters.TakeAll("node");
+        HttpRefusal? unreadable = TakeSignature(parameters, out Signature? signature);
         HttpRefusal? refusal = parameters.Take("tag", out Tags tags)
+            ?? unreadable
             ?? parameters.Take("ack", ref wantsAcks)
             ?? parameters.Take("timeout", ref timeout)
             ?? parameters.Rest();
@@ -141,12 +148,23 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
 
         return refusal ?? QueryFeed.Begin(request.Session, agent, new QueryParameters
         {
-            Name = request.Name,
+            Name = signature?.AddTo(request.Name) ?? request.Name,
             Payload = request.Body,
             FilterNodes = nodes,
             FilterTags = tags,
             RequestAck = wantsAcks,
             Timeout = timeout,
         });
+    }
+
+    private static HttpRefusal? TakeSignature(HttpParameters parameters, out Signature? signature)
+    {
+        ByteString text = parameters.Take("signature");
+        byte[] bytes = new byte[Signature.Size];
+        _ = Convert.FromHexString(text.Span, bytes, out int read, out int size);
+        signature = read == text.Length ? Signature.Read(bytes.AsSpan(0, size)) : null;
+        return text.IsEmpty || signature is not null
+            ? null
+            : new HttpRefusal(400, $"signature must be {Signature.Size} bytes in hexadecimal");
     }
 }

@@ -129,6 +129,9 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         return EndPiece(default);
     }
 
+    /// <summary>Finds the signers of events; null for none.</summary>
+    public SignatureGate? Gate { get; set; }
+
     /// <summary>A record about events that the client has missed. Valid until the next call.</summary>
     /// <param name="lostCount">0 if it is not known.</param>
     public ReadOnlySpan<byte> Gap(ulong lostCount)
@@ -157,6 +160,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         WorkerLine.WriteMessage(happened.Name, happened.LamportTime, happened.Payload, _json);
         ByteString sender = happened.Sender.IsEmpty ? NameOf(happened.Origin.Sender) : happened.Sender;
         WorkerLine.WriteSender(sender, _json);
+        WorkerLine.WriteSigner(Gate?.Review(happened), _json);
         if (happened.Target is { } target)
         {
             _json.Text("target"u8, target.ToString());

@@ -28,6 +28,9 @@ internal sealed class RunFeed(HttpSession session, IClientAgent agent, TimeSpan 
     /// <summary>Handlers whose last run has failed run again.</summary>
     public bool IsRetry { get; init; }
 
+    /// <summary>The signature of the retry; null for none.</summary>
+    public Signature? Signature { get; init; }
+
     /// <param name="isKnown">This node knows the event.</param>
     /// <param name="first">A line that comes first, if the event is known; may be empty.</param>
     public void Start(EventId id, bool isKnown, string first = "")
@@ -39,7 +42,7 @@ internal sealed class RunFeed(HttpSession session, IClientAgent agent, TimeSpan 
 
         bool follows = wait > TimeSpan.Zero && !session.IsHead;
         FollowRunsRequest request =
-            new() { Follow = follows, Retry = IsRetry, OutputSize = Limits.RunOutputSizeMax };
+            new("", follows, IsRetry, Timeout: 0, Limits.RunOutputSizeMax, Signature?.Bytes.ToArray());
         session.Hold(this);
         _lookEnd = agent.Clock + _lookTime;
 

@@ -12,7 +12,7 @@ namespace Serf.Agent.Runs;
 /// The clients that read the history: what has happened, and for some of them what happens next. Node thread
 /// only.
 /// </summary>
-internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
+internal sealed class HistoryBook(IPastEvents past, SignatureGate? gate = null) : ILoopTimer
 {
     // Pause before a slow client may get more.
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
@@ -34,7 +34,7 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
         // A reader may end during the call.
         foreach (Reader reader in _isFollowed ? _readers.ToArray() : [])
         {
-            reader.Follow(entry);
+            reader.Follow(WithSigner(entry));
             if (reader.IsWaiting && _nextAt == Instant.Never)
             {
                 _nextAt = MonotonicClock.Now + _pause;
@@ -109,7 +109,8 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
                 return;
             }
 
-            entries?.ForEach(reader.TakePast);
+            entries?.ForEach(entry =>
+                reader.TakePast(entry.At < reader.Request.Since ? entry : WithSigner(entry)));
             reader.Place = place;
             if (entries is null)
             {
@@ -125,6 +126,10 @@ internal sealed class HistoryBook(IPastEvents past) : ILoopTimer
                 _nextAt = now + _pause;
             }
         });
+
+    private HistoryEntry WithSigner(HistoryEntry entry) => entry.Unchecked is { } happened
+        ? entry with { Unchecked = null, Signer = gate?.Review(happened)?.Signer?.Name ?? "" }
+        : entry;
 
     private void EndPast(Reader reader)
     {

@@ -88,6 +88,7 @@ internal sealed class HistoryView
             json.Text("sender"u8, entry.SenderName);
         }
 
+        _ = entry.Signer.Length > 0 ? json.Text("signer"u8, entry.Signer) : json;
         switch (entry.Kind)
         {
             case HistoryEntry.Query:

@@ -64,6 +64,7 @@ internal sealed class QueryHistory(ILog log, Action<HistoryEntry> note)
         {
             SenderName = ByteText.FromBytes(Cut(query.SourceNode.Span)),
             QueryTime = query.LamportTime,
+            Signer = query.Admission?.Signer?.Name ?? "",
         };
 
     private static ReadOnlySpan<byte> Cut(ReadOnlySpan<byte> text) =>
@@ -72,6 +73,7 @@ internal sealed class QueryHistory(ILog log, Action<HistoryEntry> note)
     private void Log(HistoryEntry entry, string text)
     {
         string sender = entry.SenderName.Length == 0 ? "" : " from " + entry.SenderName;
+        sender += entry.Signer.Length == 0 ? "" : ", signed by " + entry.Signer;
         log.Write(LogLevel.Info, $"agent: Query '{entry.Name}'{sender}: {text}");
     }
 

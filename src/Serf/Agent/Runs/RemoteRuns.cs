@@ -85,7 +85,7 @@ internal sealed class RemoteRuns(
             Finish($"{member} is asked only about the last {EventCountMax}");
         }
         else if (node.BeginRunWatch(
-            _events.Last!.Value.Id, false, 0, 0, _end - now, this, now, ByteString.FromText(member))
+            _events.Last!.Value.Id, false, default, 0, _end - now, this, now, ByteString.FromText(member))
             is { } refusal)
         {
             Finish(refusal);

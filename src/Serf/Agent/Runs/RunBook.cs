@@ -17,7 +17,7 @@ namespace Serf.Agent.Runs;
 /// <param name="post">Does work on the node's thread, after all results that came before.</param>
 internal sealed class RunBook(
     HandlerRunner handlers, IPastEvents past, Func<UserEvent, HandlerInvocation> invocation,
-    Action<Action> post)
+    Action<Action> post, SignatureGate gate)
     : IRunBook
 {
     // A node that waits for results asks about once a second, and some of its packets get lost.
@@ -57,9 +57,9 @@ internal sealed class RunBook(
         Entry entry = Add(happened);
         entry.IsWhole = true;
         entry.State = RunState.Waiting;
-        if (!_merging.TryGetValue(happened.WireName, out List<Entry>? same))
+        if (!_merging.TryGetValue(happened.MergeName, out List<Entry>? same))
         {
-            _merging.Add(happened.WireName, same = []);
+            _merging.Add(happened.MergeName, same = []);
         }
 
         same.Add(entry);
@@ -78,7 +78,7 @@ internal sealed class RunBook(
         Entry entry = Add(happened);
         entry.IsWhole = true;
         entry.RunCount = runCount;
-        bool isNew = !_merging.TryGetValue(happened.WireName, out List<Entry>? same)
+        bool isNew = !_merging.TryGetValue(happened.MergeName, out List<Entry>? same)
             || !EndMerging(entry, same);
         Settle(entry);
         return isNew;
@@ -102,7 +102,7 @@ internal sealed class RunBook(
 
         if (same.Count == 0)
         {
-            _merging.Remove(happened.WireName);
+            _merging.Remove(happened.MergeName);
         }
 
         return true;
@@ -119,7 +119,7 @@ internal sealed class RunBook(
         Settle(entry);
     }
 
-    public void Find(EventId id, ulong retry, Action<EventReport> found)
+    public void Find(EventId id, RetryOrder retry, Action<EventReport> found)
     {
         Volatile.Write(ref _askedAt, Environment.TickCount64);
         if (_entries.TryGetValue(id, out Entry? entry) && entry.IsWhole)
@@ -152,7 +152,7 @@ internal sealed class RunBook(
         command.Length > Limits.RunTextSizeMax ? command[..Limits.RunTextSizeMax] : command;
 
     // Only the thread of the handlers knows which of them still have to run.
-    private void Look(Entry entry, ulong retry, Action<EventReport> found) => handlers.Do(runs =>
+    private void Look(Entry entry, RetryOrder retry, Action<EventReport> found) => handlers.Do(runs =>
     {
         EventHandling handling = runs.Table.Describe(entry.Event);
         post(() =>
@@ -161,23 +161,29 @@ internal sealed class RunBook(
             {
                 Target = entry.Event.Target,
                 Nearest = NameOf(handling.Nearest ?? ""),
+                Signer = entry.Event.Admission?.Signer?.Name ?? "",
             };
-            if (retry == 0 || retry == entry.LastRetry || report.State != RunState.Ended || report.IsSuccess)
+            if (retry.Number == 0 || retry.Number == entry.LastRetry || report.State != RunState.Ended
+                || report.IsSuccess)
             {
                 found(report);
                 return;
             }
 
-            entry.LastRetry = retry;
-            Repeat(entry, report);
+            entry.LastRetry = retry.Number;
+            Repeat(entry, report, retry.Signature);
             Look(entry, retry, found);
         });
     });
 
     // Runs the handlers again whose last run has failed.
-    private void Repeat(Entry entry, EventReport report)
+    private void Repeat(Entry entry, EventReport report, Signature? signature)
     {
-        HandlerInvocation again = invocation(entry.Event) with { IsRepeat = true };
+        HandlerInvocation again = invocation(entry.Event) with
+        {
+            IsRepeat = true,
+            Retry = gate.AdmitRetry(entry.Event, signature, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()),
+        };
         foreach (HandlerResult result in report.LastResults.FindAll(static result => !result.IsSuccess))
         {
             entry.RepeatCount++;

@@ -56,6 +56,7 @@ internal sealed class RecentEvents : IPastEvents
                     Origin = happened.Origin,
                     Sender = happened.Sender,
                     AcceptedAt = at,
+                    Admission = happened.Admission,
                 });
             }
         }

@@ -25,6 +25,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<List<string>> _nodes = flags.AddList("node");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
     private readonly Rollout _rollout = new(flags);
+    private readonly SignFlag _sign = new(flags);
 
     public override string Help => $$"""
         Usage: serf event [options] NAME [PAYLOAD]
@@ -47,7 +48,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     that are down. Default: 100%.
           -expires=TIME             No handler runs for the event after this time, such
                                     as 10m: a node that comes back later passes over
-                                    it. Default: no limit.
+                                    it. Default: no limit; with -sign 24h.
           -format=text|json         With -wait: how to print results; json has one
                                     object a line. Default: text.
           -node=NODE                Only this node runs its handlers. May be repeated.
@@ -58,6 +59,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
           -retry=ID                 Instead of sending an event, run this one again on
                                     the nodes where it has failed, and wait.
                                     Default: none.
+        {{SignFlag.Help}}
           -wait=TIME                Wait for the handlers of all living nodes, for this
                                     time at most; -wait alone means 5m.
                                     Default: do not wait.
@@ -105,6 +107,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                 isRetry ? "-retry takes no -node, -tag or -batch." : "-batch takes -failures, not -expect.");
         }
 
+        using SigningKey? key = _sign.Open(context);
         if (!isRetry && !isRollout && !_wait.IsSet)
         {
             return expectation is null ? Send(context, target) : throw Misuse("-expect needs -wait.");
@@ -122,7 +125,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                 context,
                 ["event", .. Words],
                 Rollout.Select(client.Members(), target),
-                EventRoom - request.Name.Length - (request.Payload?.Length ?? 0),
+                EventRoom - _sign.Size - request.Name.Length - (request.Payload?.Length ?? 0),
                 names => Begin(context, client, request with { Target = new(names, Tags.Empty) }, isJson)
                     .FollowBatch(client));
         }
@@ -139,14 +142,15 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         expected.RemoveAll(member =>
             !Rollout.IsAlive(member) || request?.Target?.Selects(member.Name, member.Tags) == false);
         Failure = request is null ? Failure : "Error sending event: ";
-        string id = request is { } sent ? client.Publish(sent) : _retry.Value;
+        string id = request is { } sent ? client.Publish(_sign.Sign(sent)) : _retry.Value;
         Failure = "Error waiting for event: ";
         client.Call(RpcCommands.Runs, new FollowRunsRequest(
             id,
             Follow: true,
             Retry: request is null,
             Patience().Ticks * TimeSpan.NanosecondsPerTick,
-            RunPrinter.OutputSizeMax));
+            RunPrinter.OutputSizeMax,
+            request is null ? _sign.SignRetry(id) : null));
         return new RunPrinter(context, isJson, isRetry: request is null, id)
         {
             Name = request?.Name.ToString(),
@@ -183,11 +187,11 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         using RpcClient client = Connect(context, "Error sending event: ");
         if (target.IsEverybody)
         {
-            client.Call(RpcCommands.Event, Request(target));
+            client.Call(RpcCommands.Event, _sign.Sign(Request(target)));
         }
         else
         {
-            client.Publish(Request(target));
+            client.Publish(_sign.Sign(Request(target)));
         }
 
         string merged = _coalesce.Value ? "true" : "false";

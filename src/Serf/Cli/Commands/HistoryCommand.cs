@@ -141,17 +141,16 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         string payload = entry.Payload is null ? "" : " " + ByteText.FromBytes(entry.Payload);
         string name = view.NodeOf(entry);
         string sender = name.Length > 0 ? $", from {name}" : "";
+        sender += entry.Signer.Length > 0 ? $", signed by {entry.Signer}" : "";
         string target = entry.Target.Length > 0 ? $", for {entry.Target}" : "";
-        string status = entry.Detail.Length == 0 ? "ok" : "failed: " + entry.Detail;
+        string status = RunPrinter.Status(entry.Detail, entry.Duration);
         string text = entry.Kind switch
         {
             HistoryEntry.Event => $"{entry.Name}{payload}{sender}{target} ({entry.Id})",
-            HistoryEntry.Run =>
-                $"{entry.Command}: {status} after {RunPrinter.Shown(entry.Duration)} ({entry.Id})",
+            HistoryEntry.Run => $"{entry.Command}: {status} ({entry.Id})",
             HistoryEntry.Query =>
                 $"{entry.Name}{payload}{sender}{(entry.Detail.Length > 0 ? $" ({entry.Detail})" : "")}",
-            HistoryEntry.QueryRun =>
-                $"{entry.Command}: {status} after {RunPrinter.Shown(entry.Duration)} ({entry.Name}{sender})",
+            HistoryEntry.QueryRun => $"{entry.Command}: {status} ({entry.Name}{sender})",
             HistoryEntry.Done => $"by {(name.Length > 0 ? name : "a former member")}: {entry.Detail}"
                 + $"{(entry.IsAgain ? ", done twice" : "")} ({entry.Id})",
             _ => entry.Detail.Length == 0 ? entry.Name : $"{entry.Name}: {entry.Detail}",

@@ -25,6 +25,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<long> _relayFactor = flags.AddInt("relay-factor");
     private readonly Flag<string> _expect = flags.AddText("expect");
     private readonly Rollout _rollout = new(flags);
+    private readonly SignFlag _sign = new(flags);
 
     public override string Help => $$"""
         Usage: serf query [options] NAME [PAYLOAD]
@@ -48,6 +49,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
           -relay-factor=NUMBER      Send copies of each answer through that many other
                                     nodes, 0 to 255, where answers may be lost.
                                     Default: 0.
+        {{SignFlag.Help}}
           -tag=KEY=EXPRESSION       Ask only nodes whose tag matches; a missing tag is
                                     empty text. An expression matches anywhere in the
                                     value. May be repeated: all must match.
@@ -102,6 +104,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("-batch takes -failures, not -expect.");
         }
 
+        using SigningKey? key = _sign.Open(context);
         using RpcClient client = Connect(context, "Error sending query: ");
         using Interrupt interrupt = new(client.Interrupt);
         if (_format.Value is not ("text" or "json"))
@@ -118,7 +121,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         {
             bool isFiltered = request.FilterNodes.Count + request.FilterTags.Count > 0;
             List<string> hints = isFiltered ? MemberHints.OfQuery(request, client.Members()) : [];
-            client.Call(RpcCommands.Query, request);
+            client.Call(RpcCommands.Query, _sign.Sign(request));
             hints.ForEach(hint => Hint.Write(context, hint));
         }
         catch (RpcClientException) when (client.IsInterrupted)
@@ -147,9 +150,9 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             context,
             ["query", .. Words],
             members.FindAll(Rollout.IsAlive),
-            QueryRoom - request.Name.Length - (request.Payload?.Length ?? 0),
+            QueryRoom - _sign.Size - request.Name.Length - (request.Payload?.Length ?? 0),
             names => QueryBatch.Run(
-                context, client, request with { FilterNodes = names }, _format.Value == "json"));
+                context, client, request with { FilterNodes = names }, _sign, _format.Value == "json"));
     }
 
     private int Follow(

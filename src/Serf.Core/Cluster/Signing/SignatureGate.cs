@@ -1,0 +1,167 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>Checks an Ed25519 signature.</summary>
+public delegate bool ProofCheck(
+    ReadOnlySpan<byte> publicKey, ReadOnlySpan<byte> message, ReadOnlySpan<byte> proof);
+
+/// <summary>This node's decision about an event, a query or a retry whose name needs a signature.</summary>
+/// <param name="Signer">Null if there is no valid signature. A replay has one.</param>
+/// <param name="Refusal">Null, or why no handler may run.</param>
+/// <param name="ExpiresAt">No run begins after this time, in milliseconds since 1970.</param>
+/// <param name="Number">Handlers wait until <see cref="ISignatureFile.SavedCount"/> has reached it.</param>
+public sealed record Admission(Signer? Signer, string? Refusal, long ExpiresAt = 0, long Number = 0);
+
+/// <summary>
+/// Decides whether handlers may run for a name in <see cref="Signers"/> (<c>docs/signing.md</c>). Each event
+/// is checked when it arrives, also if no handler runs for it then: a node must refuse the replay of an
+/// event that was merged, or of an item that another node has taken. The node's thread calls the methods,
+/// unless their comment names another one.
+/// </summary>
+/// <param name="file">That of <paramref name="used"/>.</param>
+public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignatureFile? file)
+{
+    /// <summary>The beginning of the failure of a run that was refused.</summary>
+    public const string Refused = "refused: ";
+
+    private const long LeadMillisecondsMax = 10 * 60 * 1000;
+    private const string Expired = "the signature has expired";
+    private const string Replayed = "the signature was used before";
+
+    private volatile Signers _signers = Signers.None;
+
+    /// <summary>Any thread.</summary>
+    public Signers Signers
+    {
+        get => _signers;
+        set => _signers = value;
+    }
+
+    /// <summary>Decides about a live event, or about one that is read from the store for a handler.</summary>
+    /// <returns>Null if the name needs no signature.</returns>
+    public Admission? Admit(UserEvent happened, long wallTime) => _signers.Of(happened.Name) is { } signers
+        ? Admit(signers, happened.Signature, happened.Content, happened.Position, wallTime)
+        : null;
+
+    /// <param name="target">The filters of the query, as <see cref="EventTarget.Bytes"/>.</param>
+    /// <inheritdoc cref="Admit(UserEvent, long)"/>
+    public Admission? Admit(QueryEvent query, ByteString target, long wallTime) =>
+        _signers.Of(query.Name) is { } signers
+            ? Admit(
+                signers, query.Signature, new(SignedKind.Query, query.Name, target, query.Payload),
+                EventStore.NoPosition, wallTime)
+            : null;
+
+    /// <summary>Decides about the request to run the failed handlers of an event again.</summary>
+    /// <inheritdoc cref="Admit(UserEvent, long)"/>
+    public Admission? AdmitRetry(UserEvent happened, Signature? signature, long wallTime) =>
+        _signers.Of(happened.Name) is not { } signers ? null
+        : signature is null ? new(null, "the retry is not signed")
+        : Admit(signers, signature, RetryOf(happened.Id), EventStore.NoPosition, wallTime);
+
+    public static SignedContent RetryOf(EventId id) =>
+        new(SignedKind.Retry, ByteString.FromText(id.ToString()));
+
+    /// <summary>Describes a past event for a client. It records nothing, and leaves out the time
+    /// limit.</summary>
+    /// <inheritdoc cref="Admit(UserEvent, long)"/>
+    public Admission? Review(UserEvent happened)
+    {
+        if (happened.Admission is not null || _signers.Of(happened.Name) is not { } signers)
+        {
+            return happened.Admission;
+        }
+
+        Admission found = Verify(signers, happened.Signature, happened.Content);
+        return found.Refusal is null
+            && (used.Find(happened.Signature!) ?? happened.Position) != happened.Position
+            ? found with { Refusal = Replayed }
+            : found;
+    }
+
+    /// <summary>The last check before a run, because time has passed and a key may have been removed. The
+    /// thread of the handlers.</summary>
+    /// <returns>Null if the handler may run.</returns>
+    public string? RefusalOf(HandlerInvocation invocation, long wallTime)
+    {
+        List<Signer>? signers = _signers.IsEmpty ? null : invocation.Event switch
+        {
+            UserEvent user => _signers.Of(user.Name),
+            QueryEvent query => _signers.Of(query.Name),
+            _ => null,
+        };
+        return RefusalOf(invocation.Event.Admission, signers, wallTime)
+            ?? (invocation.IsRepeat ? RefusalOf(invocation.Retry, signers, wallTime) : null);
+    }
+
+    /// <summary>A signature of the run is not on the disk yet. After a crash, a replay would run again. Any
+    /// thread.</summary>
+    public bool IsUnsaved(HandlerInvocation invocation) =>
+        (invocation.Retry ?? invocation.Event.Admission) is { } admission
+        && admission.Number > file?.SavedCount;
+
+    /// <inheritdoc cref="ISignatureFile.Save"/>
+    public string? Save() => file?.Save();
+
+    private static string? RefusalOf(Admission? admission, List<Signer>? signers, long wallTime) =>
+        admission is null ? (signers is null ? null : "it arrived before this name needed a signature")
+        : admission.Refusal ?? (wallTime > admission.ExpiresAt ? Expired
+            : signers?.Exists(signer => signer.Key == admission.Signer!.Key) == false
+            ? $"the key of {admission.Signer!.Name} was removed"
+            : null);
+
+    private Admission Admit(
+        List<Signer> signers, Signature? signature, in SignedContent content, ulong position, long wallTime)
+    {
+        Admission found = Verify(signers, signature, content);
+        if (found.Refusal is not null)
+        {
+            return found;
+        }
+
+        // Only the store brings one event twice: each handler reads it from there after a restart.
+        ulong? first = used.Find(signature!);
+        string? refusal = first is not null
+                ? (first == position && position != EventStore.NoPosition ? null : Replayed)
+            : wallTime > signature!.ExpiresAt ? Expired
+            : signature.SignedAt > wallTime + LeadMillisecondsMax
+                ? "the signer's clock is more than 10 minutes ahead of this node's"
+            : signature.SignedAt >= used.Floor ? null
+            : file is null
+                ? "it was signed before the start of this agent, which has no event store or snapshot"
+            : "the signature is older than those that this node remembers";
+        if (first is null && refusal is null)
+        {
+            used.Add(signature!, position, wallTime);
+        }
+
+        return found with { Refusal = refusal, Number = refusal is null ? used.AddedCount : 0 };
+    }
+
+    private Admission Verify(List<Signer> signers, Signature? signature, in SignedContent content)
+    {
+        if (signature is null)
+        {
+            return new(null, "it is not signed");
+        }
+
+        string refusal = "the key is not among the signers of this name";
+        foreach (Signer signer in signers)
+        {
+            if (signer.Key.Span.StartsWith(signature.KeyHint))
+            {
+                if (check(signer.Key.Span, signature.Message(content), signature.Proof))
+                {
+                    return new(signer, null, signature.ExpiresAt);
+                }
+
+                refusal = "the signature is not valid";
+            }
+        }
+
+        return new(null, refusal);
+    }
+}

@@ -1,0 +1,97 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>A person or a program that may sign, with an Ed25519 public key.</summary>
+public sealed record Signer(string Name, ByteString Key)
+{
+    private const int KeySize = 32;
+    private const int NameSizeMax = 64;
+
+    // An OpenSSH public key has its type and two lengths in front.
+    private static ReadOnlySpan<byte> SshPrefix => "\0\0\0\vssh-ed25519\0\0\0 "u8;
+
+    /// <summary>Parses <c>NAME:BASE64</c> or <c>NAME:ssh-ed25519 BASE64 [COMMENT]</c>.</summary>
+    /// <returns>Null if the text is neither.</returns>
+    public static Signer? Parse(string text)
+    {
+        int colon = text.IndexOf(':', StringComparison.Ordinal);
+        if (colon is < 1 or > NameSizeMax || text.AsSpan(0, colon).ContainsAnyExceptInRange('!', '~'))
+        {
+            return null;
+        }
+
+        string[] words = text[(colon + 1)..].Trim().Split(' ');
+        bool isSsh = words is ["ssh-ed25519", _, ..];
+        Span<byte> key = stackalloc byte[2 * KeySize];
+        int start = isSsh ? SshPrefix.Length : 0;
+        return (isSsh || words.Length == 1)
+            && Convert.TryFromBase64String(words[isSsh ? 1 : 0], key, out int size) && size == start + KeySize
+            && (!isSsh || key.StartsWith(SshPrefix))
+            ? new(text[..colon], ByteString.Copy(key[start..size]))
+            : null;
+    }
+}
+
+/// <summary>
+/// The setting <c>signers</c>: who may run the handlers of each name (<c>docs/signing.md</c>). It never
+/// changes, so any thread may use it.
+/// </summary>
+public sealed class Signers
+{
+    private readonly Dictionary<ByteString, List<Signer>> _names = new(ByteString.Comparer);
+
+    // Entries that end with a star, without it. The longest comes first.
+    private readonly List<ByteString> _prefixes = [];
+    private readonly Dictionary<ByteString, List<Signer>> _byPrefix = new(ByteString.Comparer);
+
+    /// <param name="entries">Names, each with texts for <see cref="Signer.Parse"/>.</param>
+    public Signers(IEnumerable<KeyValuePair<string, List<string>>> entries)
+    {
+        foreach ((string name, List<string> texts) in entries)
+        {
+            List<Signer> signers = texts.ConvertAll(static text =>
+                Signer.Parse(text) ?? throw new SerfException($"Invalid signer: '{text}'"));
+            if (name.EndsWith('*'))
+            {
+                _prefixes.Add(ByteString.FromText(name[..^1]));
+                _byPrefix[_prefixes[^1]] = signers;
+            }
+            else
+            {
+                _names[ByteString.FromText(name)] = signers;
+            }
+        }
+
+        _prefixes.Sort(static (one, other) => other.Length.CompareTo(one.Length));
+    }
+
+    public static Signers None { get; } = new([]);
+
+    public bool IsEmpty => _names.Count + _prefixes.Count == 0;
+
+    /// <summary>There is an entry <c>*</c>.</summary>
+    public bool CoversAll => _prefixes is [.., { IsEmpty: true }];
+
+    /// <summary>Finds the entry of the name itself, or else that of its longest prefix.</summary>
+    /// <returns>Null if the name needs no signature.</returns>
+    public List<Signer>? Of(ByteString name)
+    {
+        if (_names.TryGetValue(name, out List<Signer>? signers))
+        {
+            return signers;
+        }
+
+        foreach (ByteString prefix in _prefixes)
+        {
+            if (name.Span.StartsWith(prefix.Span))
+            {
+                return _byPrefix[prefix];
+            }
+        }
+
+        return null;
+    }
+}

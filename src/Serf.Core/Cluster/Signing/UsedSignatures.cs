@@ -1,0 +1,146 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>The file of <see cref="UsedSignatures"/>. Any thread.</summary>
+public interface ISignatureFile
+{
+    /// <summary>The number of the last <see cref="Add"/> that has reached the disk.</summary>
+    long SavedCount { get; }
+
+    /// <summary>Queues bytes for the end of the file, without waiting for the disk.</summary>
+    /// <param name="replaces">The bytes are the whole file.</param>
+    /// <returns>The number of this call: 1 for the first.</returns>
+    long Add(ReadOnlySpan<byte> bytes, bool replaces);
+
+    /// <summary>Writes and syncs what is queued.</summary>
+    /// <returns>Null, or why that has failed. The bytes then stay queued.</returns>
+    string? Save();
+}
+
+/// <summary>
+/// The valid signatures that this node has seen, so that it detects a replay
+/// (<c>docs/protocol/signatures.md#file-of-used-signatures</c>).
+/// </summary>
+public sealed class UsedSignatures
+{
+    public const int RecordSize = 4 * sizeof(ulong);
+
+    // An expired signature is kept this long, in case the clock is set back.
+    private const long GraceMilliseconds = 24 * 60 * 60 * 1000;
+    private const int CountMin = 1024;
+
+    private readonly Dictionary<ulong, Use> _uses = [];
+    private readonly ISignatureFile? _file;
+    private readonly int _countMax;
+
+    // The first new signature rewrites the file, which removes a record that a crash has cut.
+    private int _tidyCount;
+
+    /// <param name="content">The file; empty if there is none yet.</param>
+    /// <param name="file">Null if the node has no disk. Earlier signatures are then unknown.</param>
+    /// <exception cref="SerfException">The content has another format.</exception>
+    public UsedSignatures(
+        ReadOnlySpan<byte> content, ISignatureFile? file, long wallTime,
+        int countMax = Limits.UsedSignatureCountMax)
+    {
+        (_file, _countMax) = (file, countMax);
+        Floor = file is null ? wallTime : 0;
+        if (content.IsEmpty)
+        {
+            return;
+        }
+
+        if (!content.StartsWith(Magic) || content.Length < Magic.Length + sizeof(ulong))
+        {
+            throw new SerfException("it is damaged, or a later version has written it");
+        }
+
+        VarintReader parts = new(content[Magic.Length..]);
+        Floor = (long)parts.Fixed(sizeof(ulong));
+        while (parts.Rest.Length >= RecordSize)
+        {
+            ulong fingerprint = parts.Fixed(sizeof(ulong));
+            _uses.TryAdd(fingerprint, new(
+                fingerprint, parts.Fixed(sizeof(ulong)), (long)parts.Fixed(sizeof(ulong)),
+                (long)parts.Fixed(sizeof(ulong))));
+        }
+    }
+
+    /// <summary>Signatures from before this time may have been used and forgotten.</summary>
+    public long Floor { get; private set; }
+
+    /// <summary>The number that the file has given to the last signature; 0 for none.</summary>
+    public long AddedCount { get; private set; }
+
+    private static ReadOnlySpan<byte> Magic => "serf-signatures 1\n"u8;
+
+    /// <returns>The position of the event that has brought the signature first; null if it is new.</returns>
+    public ulong? Find(Signature signature) =>
+        _uses.TryGetValue(signature.Fingerprint, out Use? use) ? use.Position : null;
+
+    /// <param name="position">That of the event, or <see cref="EventStore.NoPosition"/>.</param>
+    public void Add(Signature signature, ulong position, long wallTime)
+    {
+        Use use = new(signature.Fingerprint, position, signature.SignedAt, signature.ExpiresAt);
+        _uses.Add(use.Fingerprint, use);
+        bool replaces = _uses.Count > _tidyCount;
+        using ByteBuffer output = new();
+        if (replaces)
+        {
+            Tidy(wallTime, output);
+        }
+        else
+        {
+            use.Write(output);
+        }
+
+        AddedCount = _file?.Add(output.Written, replaces) ?? 0;
+    }
+
+    private void Tidy(long wallTime, ByteBuffer output)
+    {
+        List<Use> kept = new List<Use>(_uses.Values).FindAll(
+            use => use.ExpiresAt + GraceMilliseconds > wallTime);
+        kept.Sort(static (one, other) => one.SignedAt != other.SignedAt
+            ? one.SignedAt.CompareTo(other.SignedAt)
+            : one.Fingerprint.CompareTo(other.Fingerprint));
+        int excess = kept.Count - (_countMax * 3 / 4);
+        if (excess > 0)
+        {
+            Floor = Math.Max(Floor, kept[excess - 1].SignedAt + 1);
+            kept.RemoveRange(0, excess);
+        }
+
+        _tidyCount = Math.Min(Math.Max(2 * kept.Count, CountMin), _countMax);
+        _uses.Clear();
+        output.Write(Magic);
+        Varint.WriteFixed((ulong)Floor, sizeof(ulong), output);
+        foreach (Use use in kept)
+        {
+            _uses.Add(use.Fingerprint, use);
+            use.Write(output);
+        }
+    }
+
+    private sealed class Use(ulong fingerprint, ulong position, long signedAt, long expiresAt)
+    {
+        public ulong Fingerprint => fingerprint;
+
+        public ulong Position => position;
+
+        public long SignedAt => signedAt;
+
+        public long ExpiresAt => expiresAt;
+
+        public void Write(ByteBuffer output)
+        {
+            Varint.WriteFixed(fingerprint, sizeof(ulong), output);
+            Varint.WriteFixed(position, sizeof(ulong), output);
+            Varint.WriteFixed((ulong)signedAt, sizeof(ulong), output);
+            Varint.WriteFixed((ulong)expiresAt, sizeof(ulong), output);
+        }
+    }
+}

@@ -1,0 +1,42 @@
+using System;
+using Serf.Posix;
+using Serf.Primitives;
+
+namespace Serf.Agent;
+
+/// <summary>A file that is read once, and then grows by records. <see cref="AtomicFile"/> rewrites
+/// it.</summary>
+internal static class RecordFile
+{
+    /// <returns>Empty if there is no such file.</returns>
+    /// <exception cref="SerfException">The file cannot be read.</exception>
+    public static ReadOnlySpan<byte> Read(string path, int sizeMax)
+    {
+        int descriptor = Libc.OpenFile(path, Libc.OpenReadOnly);
+        int error = descriptor == -Libc.ErrorNotFound ? 0 : Math.Max(-descriptor, 0);
+        byte[] content = [];
+        int count = 0;
+        if (descriptor >= 0 && Libc.TryGetFacts(descriptor, out FileFacts facts))
+        {
+            content = new byte[Math.Min(facts.Size, sizeMax)];
+            error = Libc.ReadAt(descriptor, 0, content, out count);
+        }
+
+        Spawn.Close(ref descriptor);
+        return AtomicFile.Fault(path, error) is { } fault
+            ? throw new SerfException(fault)
+            : content.AsSpan(0, count);
+    }
+
+    /// <summary>Appends and syncs. A deleted file is an error: the caller must write all of it
+    /// again.</summary>
+    /// <returns>0, or the number of the error.</returns>
+    public static int Append(string path, ReadOnlySpan<byte> bytes)
+    {
+        int descriptor = Libc.OpenFile(path, Libc.OpenWriteOnly | Libc.OpenAppend);
+        int error = descriptor < 0 ? -descriptor : Libc.WriteAll(descriptor, bytes, out _);
+        error = error != 0 ? error : Libc.SyncFile(descriptor);
+        Spawn.Close(ref descriptor);
+        return error;
+    }
+}

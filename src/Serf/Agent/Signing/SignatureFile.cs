@@ -1,0 +1,116 @@
+using System;
+using System.IO;
+using System.Threading;
+using Serf.Cluster;
+using Serf.Posix;
+using Serf.Primitives;
+
+namespace Serf.Agent.Signing;
+
+/// <summary>The file of <see cref="UsedSignatures"/>: in the event store, or else beside the
+/// snapshot.</summary>
+/// <param name="schedule">Calls <see cref="Save"/> soon, on a thread that may wait for the disk.</param>
+internal sealed class SignatureFile(string path, Action<Action> schedule, ILog log) : ISignatureFile
+{
+    // Guards the queue. Another lock guards the disk, so that the node's thread never waits for that.
+    private readonly Lock _queueLock = new();
+    private readonly Lock _diskLock = new();
+    private readonly ByteBuffer _queued = new();
+    private bool _isQueuedWhole;
+    private long _addedCount;
+
+    // The whole file as it should be, so that a failed write can be repeated from the beginning.
+    private readonly ByteBuffer _content = new();
+    private int _savedSize;
+    private long _savedCount;
+    private string? _lastFault;
+
+    public long SavedCount => Volatile.Read(ref _savedCount);
+
+    /// <returns>The path; empty if the agent has neither an event store nor a snapshot.</returns>
+    public static string PathOf(AgentConfig config) =>
+        config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "signatures")
+        : config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + ".signatures"
+        : "";
+
+    /// <inheritdoc cref="SignatureFile" path="/param"/>
+    /// <exception cref="SerfException">The file cannot be read.</exception>
+    public static SignatureGate OpenGate(AgentOptions options, Action<Action> schedule, ILog log)
+    {
+        string path = PathOf(options.Config);
+        SignatureFile? file = path.Length == 0 ? null : new(path, schedule, log);
+        ReadOnlySpan<byte> content = file is null
+            ? default
+            : RecordFile.Read(path, 2 * Limits.UsedSignatureCountMax * UsedSignatures.RecordSize);
+        try
+        {
+            UsedSignatures used = new(content, file, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            return new SignatureGate(Sodium.Verify, used, file) { Signers = options.Signers };
+        }
+        catch (SerfException fault)
+        {
+            throw new SerfException($"read {path}: {fault.Message}");
+        }
+    }
+
+    public long Add(ReadOnlySpan<byte> bytes, bool replaces)
+    {
+        bool isFirst;
+        lock (_queueLock)
+        {
+            isFirst = _queued.Length == 0;
+            _queued.Truncate(replaces ? 0 : _queued.Length);
+            _queued.Write(bytes);
+            _isQueuedWhole |= replaces;
+            _addedCount++;
+        }
+
+        if (isFirst)
+        {
+            schedule(() => Save());
+        }
+
+        return _addedCount;
+    }
+
+    public string? Save()
+    {
+        lock (_diskLock)
+        {
+            long count = TakeQueued();
+            if (count == _savedCount)
+            {
+                return null;
+            }
+
+            int error = _savedSize == 0
+                ? AtomicFile.TryWrite(path, _content.Written)
+                : RecordFile.Append(path, _content.Written[_savedSize..]);
+            _savedSize = error == 0 ? _content.Length : 0;
+            Volatile.Write(ref _savedCount, error == 0 ? count : _savedCount);
+            string? fault = error == 0 ? null : $"write {path}: {Spawn.ErrorText(error)}";
+            if (fault is not null && fault != _lastFault)
+            {
+                log.Write(LogLevel.Err, "agent: Handlers of signed events cannot run: " + fault);
+            }
+
+            return _lastFault = fault;
+        }
+    }
+
+    private long TakeQueued()
+    {
+        lock (_queueLock)
+        {
+            if (_isQueuedWhole)
+            {
+                _content.Clear();
+                (_savedSize, _isQueuedWhole) = (0, false);
+            }
+
+            _content.Write(_queued.Written);
+            _queued.Clear();
+            return _addedCount;
+        }
+    }
+}

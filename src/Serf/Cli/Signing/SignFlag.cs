@@ -1,0 +1,69 @@
+using System;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Rpc;
+
+namespace Serf.Cli;
+
+/// <summary>The flag <c>-sign</c>. Without it, requests stay as they are.</summary>
+internal sealed class SignFlag(FlagSet flags)
+{
+    /// <summary>The part of the help about the flag.</summary>
+    public const string Help = """
+          -sign=KEY                 Sign with this key, for nodes that have "signers":
+                                    a file from "serf keygen -sign", fd:NUMBER or
+                                    ssh-agent. Default: none.
+        """;
+
+    private static readonly TimeSpan _eventLimit = TimeSpan.FromHours(24);
+
+    // Queries and retries are not stored. The time allows for clocks that differ.
+    private static readonly TimeSpan _requestLimit = TimeSpan.FromMinutes(10);
+
+    private readonly Flag<string> _source = flags.AddText("sign");
+    private SigningKey? _key;
+
+    /// <summary>Bytes that the signature takes in a message, with those for the length of the name.</summary>
+    public int Size => _source.IsSet ? Signature.SizeInName + 2 : 0;
+
+    /// <summary>Reads the key, and asks for its passphrase.</summary>
+    /// <returns>The caller disposes of it; null without the flag.</returns>
+    public SigningKey? Open(CliContext context) => _key = !_source.IsSet ? null
+        : _source.Value.Length > 0 ? SigningKey.Open(_source.Value, context)
+        : throw new CommandException("-sign needs a key.", isUsage: true);
+
+    /// <summary>The signature takes over the time limit, so that the agent needs no event store.</summary>
+    public EventRequest Sign(EventRequest request)
+    {
+        TimeSpan limit = request.Lifetime > 0 ? TimeSpan.FromSeconds(request.Lifetime) : _eventLimit;
+        SignedContent content =
+            new(SignedKind.Event, request.Name, request.Target?.Bytes ?? default, request.Payload);
+        return Sign(content, limit) is { } signature
+            ? request with { Name = signature.AddTo(request.Name), Lifetime = 0 }
+            : request;
+    }
+
+    public QueryRequest Sign(QueryRequest request)
+    {
+        ByteString target = EventTarget.Encode(request.FilterNodes, request.FilterTags);
+        SignedContent content = new(SignedKind.Query, request.Name, target, request.Payload);
+        return Sign(content, _requestLimit) is { } signature
+            ? request with { Name = signature.AddTo(request.Name) }
+            : request;
+    }
+
+    /// <returns>Null without the flag, or for a wrong ID, which the agent refuses.</returns>
+    public byte[]? SignRetry(string id) => EventId.TryParse(id, out EventId parsed)
+        ? Sign(SignatureGate.RetryOf(parsed), _requestLimit)?.Bytes.ToArray()
+        : null;
+
+    private Signature? Sign(in SignedContent content, TimeSpan limit) => _key is null ? null
+        : limit > Signature.LimitMax
+            ? throw new CommandException("With -sign, -expires is at most 4660h (194 days).", isUsage: true)
+        : Signature.Make(
+            content,
+            (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond,
+            limit,
+            _key.PublicKey,
+            message => _key.Sign(message));
+}

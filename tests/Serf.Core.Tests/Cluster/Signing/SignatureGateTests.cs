@@ -1,0 +1,184 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using System.Runtime.CompilerServices;
+using System.Security.Cryptography;
+using Serf.Cluster;
+using Serf.Primitives;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster;
+
+/// <summary>The rules around signatures. A keyed hash takes the place of Ed25519, which the black-box tests use.</summary>
+public sealed class SignatureGateTests : ISignatureFile
+{
+    private const long Start = 1_800_000_000_000;
+    private const long Minute = 60_000;
+    private static readonly byte[] _anna = [.. Enumerable.Repeat((byte)1, 32)];
+    private static readonly byte[] _bob = [.. Enumerable.Repeat((byte)2, 32)];
+
+    private byte[] _file = [];
+    private long _addedCount;
+    private long _microseconds;
+    private SignatureGate _gate;
+
+    public SignatureGateTests() => _gate = Open();
+
+    public long SavedCount { get; private set; }
+
+    [Fact]
+    public void A_signature_takes_at_most_80_bytes_and_leaves_name_and_target_readable()
+    {
+        EventTarget target = new([Text("web1")], Tags.Empty);
+        UserEvent happened = Event("deploy", target: target);
+
+        Assert.Equal(78, happened.WireName.Length - target.AddTo(Text("deploy")).Length);
+        Assert.Equal(("deploy", "web1"), (happened.Name.ToString(), happened.Target!.ToString()));
+        Assert.Equal(target.AddTo(Text("deploy")), happened.MergeName);
+    }
+
+    [Fact]
+    public void Each_changed_bit_of_name_signature_or_target_is_refused()
+    {
+        UserEvent signed = Event("deploy", target: new([Text("web1")], Tags.Empty));
+        _gate.Signers = Of(("*", _anna));
+        for (int bit = 0; bit < 8 * signed.WireName.Length; bit++)
+        {
+            byte[] name = signed.WireName.Span.ToArray();
+            name[bit / 8] ^= (byte)(1 << (bit % 8));
+            Assert.NotNull(_gate.Admit(new UserEvent(1, new ByteString(name), signed.Payload, false), Start)!.Refusal);
+        }
+
+        ByteString untargeted = signed.Signature!.AddTo(signed.Name);
+        Assert.NotNull(_gate.Admit(new UserEvent(1, untargeted, signed.Payload, false), Start)!.Refusal);
+        Assert.Null(_gate.Admit(signed, Start)!.Refusal);
+    }
+
+    [Fact]
+    public void The_signature_of_an_event_is_not_valid_for_a_query()
+    {
+        UserEvent happened = Event("deploy");
+        QueryEvent query = new(1, 1, happened.Name, happened.Payload, default, default, 0, default) { Signature = happened.Signature };
+        Assert.Equal("the signature is not valid", _gate.Admit(query, default, Start)!.Refusal);
+    }
+
+    [Theory]
+    [InlineData("db-backup", "bob")]
+    [InlineData("db-restore", "anna")]
+    [InlineData("db-main-stop", "anna")]
+    [InlineData("db", null)]
+    public void A_name_has_the_signers_of_its_own_entry_or_of_the_longest_prefix(string name, string? signer) =>
+        Assert.Equal(signer, Of(("db-*", _bob), ("db-main-*", _anna), ("db-restore", _anna)).Of(Text(name))?.Single().Name);
+
+    [Theory]
+    [InlineData(-9, true)]
+    [InlineData(-11, false)]
+    [InlineData((7 * 24 * 60) - 1, true)]
+    [InlineData((7 * 24 * 60) + 1, false)]
+    public void An_event_may_arrive_from_ten_minutes_before_its_time_until_its_limit(int minutes, bool isAdmitted) =>
+        Assert.Equal(isAdmitted, _gate.Admit(Event("deploy"), Start + (minutes * Minute))!.Refusal is null);
+
+    [Fact]
+    public void Only_the_same_stored_event_is_admitted_again_after_a_restart()
+    {
+        UserEvent stored = Event("deploy", position: 5);
+        UserEvent live = Event("deploy");
+        Assert.All([stored, live], happened => Assert.Null(_gate.Admit(happened, Start)!.Refusal));
+
+        // A crash has cut the next record.
+        _file = [.. _file, 1, 2, 3];
+        _gate = Open();
+        Assert.Null(_gate.Admit(Event("deploy"), Start)!.Refusal);
+        _gate = Open();
+
+        Assert.Null(_gate.Admit(stored, Start)!.Refusal);
+        stored.Position = 6;
+        Assert.All([stored, live], happened => Assert.Equal("the signature was used before", _gate.Admit(happened, Start)!.Refusal));
+    }
+
+    [Fact]
+    public void A_signature_that_was_forgotten_for_lack_of_room_stays_refused()
+    {
+        _gate = Open(countMax: 8);
+        UserEvent[] events = [.. Enumerable.Range(0, 50).Select(_ => Event("deploy"))];
+        Assert.All(events, happened => Assert.Null(_gate.Admit(happened, Start)!.Refusal));
+        Assert.InRange(_file.Length, 1, 10 * UsedSignatures.RecordSize);
+
+        _gate = Open(countMax: 8);
+        Assert.All(events, happened => Assert.NotNull(_gate.Admit(happened, Start)!.Refusal));
+    }
+
+    [Fact]
+    public void A_run_waits_for_the_disk_and_is_checked_again_before_it_begins()
+    {
+        UserEvent happened = Event("deploy");
+        happened.Admission = _gate.Admit(happened, Start);
+        HandlerInvocation run = new(happened, default, Tags.Empty);
+        Assert.True(_gate.IsUnsaved(run));
+        _gate.Save();
+        Assert.False(_gate.IsUnsaved(run));
+
+        Assert.Null(_gate.RefusalOf(run, Start));
+        Assert.Equal("the signature has expired", _gate.RefusalOf(run, Start + (8 * 24 * 60 * Minute)));
+        _gate.Signers = Of(("deploy", _bob));
+        Assert.Equal("the key of anna was removed", _gate.RefusalOf(run, Start));
+    }
+
+    [Fact]
+    public void A_file_of_version_1_opens_and_one_of_a_later_version_does_not()
+    {
+        byte[] content = File.ReadAllBytes(Version1());
+        UsedSignatures used = new(content, this, Start);
+
+        Assert.Equal((1000L, 7UL), (used.Floor, used.Find(Signature.Read([.. Enumerable.Repeat((byte)1, Signature.Size)])!)));
+        content["serf-signatures ".Length] = (byte)'2';
+        Assert.Throws<SerfException>(() => new UsedSignatures(content, this, Start));
+    }
+
+    [Theory]
+    [InlineData("anna:AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=", true)]
+    [InlineData("anna:ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB anna@host", true)]
+    [InlineData("AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=", false)]
+    [InlineData("an na:AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=", false)]
+    [InlineData("anna:AQEB", false)]
+    public void A_signer_has_a_name_and_a_plain_or_an_OpenSSH_key(string text, bool isValid) =>
+        Assert.Equal(isValid ? new Signer("anna", new ByteString(_anna)) : null, Signer.Parse(text));
+
+    long ISignatureFile.Add(ReadOnlySpan<byte> bytes, bool replaces)
+    {
+        _file = replaces ? [.. bytes] : [.. _file, .. bytes];
+        return ++_addedCount;
+    }
+
+    string? ISignatureFile.Save()
+    {
+        SavedCount = _addedCount;
+        return null;
+    }
+
+    private static string Version1([CallerFilePath] string path = "") =>
+        Path.Combine(Path.GetDirectoryName(path)!, "version1", "signatures");
+
+    private static ByteString Text(string text) => ByteString.FromText(text);
+
+    private static Signers Of(params (string Name, byte[] Key)[] entries) => new(entries.Select(entry =>
+        KeyValuePair.Create(entry.Name, (List<string>)[$"{(entry.Key == _anna ? "anna" : "bob")}:{Convert.ToBase64String(entry.Key)}"])));
+
+    private SignatureGate Open(int countMax = 1000) => new(
+        (key, message, proof) => proof.SequenceEqual(HMACSHA512.HashData(key, message)),
+        new UsedSignatures(_file, this, Start, countMax),
+        this)
+    {
+        Signers = Of(("deploy", _anna)),
+    };
+
+    private UserEvent Event(string name, EventTarget? target = null, ulong position = EventStore.NoPosition)
+    {
+        SignedContent content = new(SignedKind.Event, Text(name), target?.Bytes ?? default, [1, 2]);
+        ByteString signed = Signature.Make(
+            content, (Start * 1000) + (_microseconds += 1000), TimeSpan.FromDays(7), _anna,
+            message => HMACSHA512.HashData(_anna, message)).AddTo(content.Name);
+        return new UserEvent(1, target?.AddTo(signed) ?? signed, content.Payload, false) { Position = position };
+    }
+}
