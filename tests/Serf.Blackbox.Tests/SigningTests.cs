@@ -158,7 +158,7 @@ public sealed class SigningTests : MixedTest
     {
         Agent hub = Nodes("store", "hub")[0];
         Configure("bob");
-        hub.Process.Send(Signal.HangUp);
+        hub.Process.Send(Signal.Hangup);
 
         Eventually.True("bob may deploy", Patience, () => hub.Cli("event", "-wait", "-coalesce=false", Sign("bob"), "deploy").ExitCode == 0);
         Assert.Equal(1, hub.Cli("event", "-wait", "-coalesce=false", Sign("anna"), "deploy").ExitCode);

@@ -4,6 +4,7 @@ using Serf.Cluster;
 using Serf.Fuzz.Engine;
 using Serf.Posix;
 using Serf.Primitives;
+using Serf.Wire;
 
 namespace Serf.Fuzz.Targets;
 
@@ -21,7 +22,7 @@ internal sealed class SignatureTarget : FuzzTarget, ISignatureFile
 
     public SignatureTarget()
     {
-        byte[] key = Sodium.KeyOf(new byte[Sodium.SeedSize]);
+        byte[] key = Sodium.PrivateKeyOf(new byte[Sodium.SeedSize]);
         byte[] publicKey = key[Sodium.SeedSize..];
         EventTarget target = new([ByteString.FromText("web1")], Tags.Empty);
         SignedContent content = new(SignedKind.Event, ByteString.FromText("deploy"), target.Bytes);

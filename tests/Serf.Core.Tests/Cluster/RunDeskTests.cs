@@ -113,7 +113,7 @@ public sealed class RunDeskTests
         world.Hosts.ForEach(host => host.Runs ??= new Book());
         Sink sink = new();
         Assert.Null(asker.Serf.BeginRunWatch(
-            new EventId(1, 2), true, 0, 0, TimeSpan.FromMinutes(1), sink, world.Now));
+            new EventId(1, 2), true, default, 0, TimeSpan.FromMinutes(1), sink, world.Now));
         return sink;
     }
 
@@ -125,7 +125,7 @@ public sealed class RunDeskTests
 
         public int AskedCount { get; private set; }
 
-        public void Find(EventId id, ulong retry, Action<EventReport> found)
+        public void Find(EventId id, RetryOrder retry, Action<EventReport> found)
         {
             AskedCount++;
             found(new EventReport(State, []) { Target = Target });

@@ -30,7 +30,7 @@ public class RunsAnswerTests
         ByteString node = ByteString.FromText("n1");
         RunWatch watch = new(default, token: 1, sink: null!)
         {
-            Follows = true, Retry = 0, OutputSizeMax = 0, End = Instant.Never, NextAt = default,
+            Follows = true, Retry = default, OutputSizeMax = 0, End = Instant.Never, NextAt = default,
         };
         watch.Add(node);
         HandlerResult first = new("command", 1, "exit status 1", TimeSpan.Zero, EndedAt: 1, [], IsOver: false);

@@ -137,8 +137,12 @@ public sealed class RunBookTests
         Assert.Equal(RunState.Ended, Report(book, happened, retry: 7).State);
     }
 
-    private static RunBook BookOf(HandlerBed bed) =>
-        new(bed.Runner, new RecentEvents(), happened => HandlerBed.Invocation(happened), work => work());
+    private static RunBook BookOf(HandlerBed bed) => new(
+        bed.Runner,
+        new RecentEvents(),
+        happened => HandlerBed.Invocation(happened),
+        work => work(),
+        new SignatureGate((_, _, _) => false, new UsedSignatures([], null, 0), null));
 
     private static void End(RunBook book, HandlerInvocation run, string command, RunOutcome outcome, bool isOver) =>
         book.Ended(run, RunBook.ResultOf(run, command, outcome, isOver));
@@ -156,7 +160,7 @@ public sealed class RunBookTests
     private static EventReport Report(RunBook book, UserEvent happened, ulong retry = 0)
     {
         TaskCompletionSource<EventReport> report = new();
-        book.Find(happened.Id, retry, report.SetResult);
+        book.Find(happened.Id, new RetryOrder(retry), report.SetResult);
         Assert.True(report.Task.Wait(TimeSpan.FromSeconds(60)), "No answer");
         return report.Task.Result;
     }

@@ -2,10 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Linq;
-using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using Serf.Cluster;
 using Serf.Primitives;
+using Serf.Wire;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster;
@@ -128,7 +128,7 @@ public sealed class SignatureGateTests : ISignatureFile
     [Fact]
     public void A_file_of_version_1_opens_and_one_of_a_later_version_does_not()
     {
-        byte[] content = File.ReadAllBytes(Version1());
+        byte[] content = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Signatures/version1/signatures"));
         UsedSignatures used = new(content, this, Start);
 
         Assert.Equal((1000L, 7UL), (used.Floor, used.Find(Signature.Read([.. Enumerable.Repeat((byte)1, Signature.Size)])!)));
@@ -156,9 +156,6 @@ public sealed class SignatureGateTests : ISignatureFile
         SavedCount = _addedCount;
         return null;
     }
-
-    private static string Version1([CallerFilePath] string path = "") =>
-        Path.Combine(Path.GetDirectoryName(path)!, "version1", "signatures");
 
     private static ByteString Text(string text) => ByteString.FromText(text);
 

@@ -122,7 +122,7 @@ public class EqualEventsTests
         {
             EventId first = Assert.Single(host.Delivered.OfType<UserEvent>()).Id;
             Assert.Null(host.Serf.BeginRunWatch(
-                first, true, 0, 0, TimeSpan.FromMinutes(1), new Sink(), world.Now));
+                first, true, default, 0, TimeSpan.FromMinutes(1), new Sink(), world.Now));
             books.Add(new Book());
             host.Runs = books[^1];
         }
@@ -156,7 +156,7 @@ public class EqualEventsTests
     {
         public HashSet<EventId> Asked { get; } = [];
 
-        public void Find(EventId id, ulong retry, Action<EventReport> found)
+        public void Find(EventId id, RetryOrder retry, Action<EventReport> found)
         {
             Asked.Add(id);
             found(new EventReport(RunState.Waiting, []));
