@@ -50,6 +50,12 @@ The token to show to it.
 .B SERF_RPC_AUTH_FILE
 A file that holds this token.
 .TP
+.B SERF_SIGN_PASSPHRASE
+The passphrase of a signing key, so that the terminal is not asked.
+.TP
+.B SSH_AUTH_SOCK
+The socket of the ssh agent that holds a signing key.
+.TP
 .B SERF_ENCRYPT_KEY
 The key of the agent's gossip, where no setting gives one.
 .TP

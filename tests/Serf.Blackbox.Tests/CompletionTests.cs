@@ -46,6 +46,7 @@ public sealed class CompletionTests : BlackboxTest
     [InlineData("bash zsh fish", "completion", "")]
     [InlineData("/dev/null", "agent", "-config-file", "/dev/nul")]
     [InlineData("/dev/null", "info", "-rpc-auth-file", "=", "/dev/nul")]
+    [InlineData("/dev/null", "keygen", "-public", "/dev/nul")]
     [InlineData("", "bogus", "")]
     [InlineData("", "rtt", "")]
     public void Bash_completes_commands_flags_values_and_files(string expected, params string[] words) =>

@@ -69,7 +69,7 @@ internal sealed record CommandOptions(
         string operand, string files, Func<string, string> list, Func<string, string> words) =>
         operand switch
         {
-            "PATH" => files,
+            "PATH" or "FILE" or "SOURCE" => files,
             "NODE" => list("nodes"),
             "KEY=EXPRESSION" => list("tags"),
             "TAG" => list("tag-keys"),
