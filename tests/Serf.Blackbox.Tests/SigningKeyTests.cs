@@ -86,7 +86,7 @@ public sealed class SigningKeyTests : BlackboxTest
     private string KeyOf(string name) =>
         Convert.ToBase64String(Convert.FromBase64String(File.ReadAllText(PathOf(name + ".pub")).Split(' ')[1])[^32..]);
 
-    /// <returns>What the terminal has shown.</returns>
+    /// <returns>The text on the terminal.</returns>
     private string Type(string first, string second)
     {
         string shown = Shell($$"""

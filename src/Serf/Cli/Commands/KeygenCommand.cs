@@ -53,7 +53,7 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
           $ serf keygen -sign anna.key > anna.pub
         """;
 
-    // The original ignores all arguments. So does this command, unless one of them is a flag of its own.
+    // Like the original, the command ignores its arguments, unless one of them is a flag of its own.
     public override int Run(ReadOnlySpan<string> arguments, CliContext context)
     {
         bool hasFlag = false;
