@@ -120,6 +120,25 @@ public sealed class SigningTests : MixedTest
         Assert.Equal(2, Recorded("runs").Length);
         hub.Run("event", $"-retry={id}", Sign("anna"));
         Assert.Equal(4, Recorded("runs").Length);
+        Assert.DoesNotContain("refused", hub.Run("history"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_retry_of_an_open_name_does_not_run_a_handler_that_is_now_for_a_covered_one()
+    {
+        string Handler(string filter) => Write("signers.json", $$"""
+            {"signers": {"stop": []}, "event_handlers": ["{{filter}}=sh {{PathOf("run.sh")}} any"]}
+            """);
+        Handler("user");
+        Write("broken", "");
+        Agent hub = Nodes("snapshot", "hub")[0];
+        string id = hub.Cli("event", "-wait", "-coalesce=false", "open", "evil").Output.Split('\n')[0][6..];
+        Handler("user:stop");
+        hub.Process.Send(Signal.Hangup);
+        Eventually.True("the reload", Patience, () => hub.Run("handlers").Contains("user:stop", StringComparison.Ordinal));
+
+        Assert.Equal(1, hub.Cli("event", $"-retry={id}").ExitCode);
+        Assert.Single(Recorded("runs"));
     }
 
     [Theory]

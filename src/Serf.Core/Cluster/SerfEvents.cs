@@ -132,10 +132,11 @@ public sealed class UserEvent : SerfEvent
     public bool IsSuperseded { get; internal set; }
 
     /// <summary>
-    /// When the event was sent, in milliseconds since 1970. If the sender has not added that, the time of
-    /// acceptance; 0 if that is not known either.
+    /// When the event was sent, in milliseconds since 1970. A valid signature decides. If the sender has not
+    /// added a time, the time of acceptance; 0 if that is not known either.
     /// </summary>
-    public long SentAt => Origin.SentAt != 0 ? Origin.SentAt : AcceptedAt;
+    public long SentAt => Admission?.Signer is not null ? Signature!.SignedAt
+        : Origin.SentAt != 0 ? Origin.SentAt : AcceptedAt;
 
     /// <summary>The same on every node.</summary>
     public EventId Id => EventId.Of(LamportTime, WireName.Span, Payload);

@@ -28,6 +28,8 @@ namespace Serf.Agent;
 /// </summary>
 internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
 {
+    private const int DiskStackSize = 256 * 1024;
+
     private static readonly StartStep _listen = new("Failed to create memberlist: ");
 
     // Limit for sending the last answers to clients.
@@ -89,7 +91,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         GossipSockets? sockets = null;
         try
         {
-            _gate = SignatureFile.OpenGate(options, SaveLater, log);
+            _gate = SignatureFile.OpenGate(options, ((IHandlerObserver)this).RunOnDisk, log);
             sockets = _listen.Run(() => GossipSockets.Open(network.Bind));
             Bound = sockets.Address;
             _advertise = _listen.Run(() => network.Advertised(Bound));
@@ -366,8 +368,6 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         orphans?.EndOthers(() => _handlers.IsRunning);
         _handlers.Dispose();
 
-        _ = _gate.Save();
-
         // Closed after the handlers, because their last results are written to it.
         _store?.Close();
         _log.Write(LogLevel.Info, "agent: shutdown complete");
@@ -410,7 +410,8 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     {
         if (_store is null)
         {
-            work();
+            // Only for signatures: one write at a time for the node, and one for each handler.
+            new Thread(() => work(), DiskStackSize) { IsBackground = true, Name = "disk" }.Start();
         }
         else
         {
@@ -432,8 +433,6 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
                 $"agent: Failed to respond to query '{query}': failed to respond to key query: {error}");
         }
     });
-
-    private void SaveLater(Action save) => _handlers.Do(_ => ((IHandlerObserver)this).RunOnDisk(save));
 
     private void ConfigureHandlers(AgentOptions options)
     {

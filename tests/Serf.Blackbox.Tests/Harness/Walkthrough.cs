@@ -95,9 +95,9 @@ public sealed partial class Walkthrough
         return string.Join('\n', lines.Where(line => line.Length > 0).Order(StringComparer.Ordinal));
     }
 
-    /// <summary>A time of the log, a key, a round trip, the version of a build.</summary>
+    /// <summary>A time of the log, a key, a round trip, the version of a build, the time of a run, an ID.</summary>
     [GeneratedRegex(@"\d{4}/\d\d/\d\d \d\d:\d\d:\d\d|[A-Za-z0-9+/]{43}=|[\d.]+ ms|""rtt_ms"": .*|(?<=Serf\.Native ).*"
-        + @"|""serf_native"":""[^""]*""|\d{4}-\d\d-\d\dT[\d:.]+Z")]
+        + @"|""serf_native"":""[^""]*""|\d{4}-\d\d-\d\dT[\d:.]+Z|(?<= after )[\d.]+m?s\b|\b\d+-[0-9a-f]{16}\b")]
     private static partial Regex Moment();
 
     [GeneratedRegex(@"> (?<file>\w+\.log) &")]

@@ -45,6 +45,9 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
     /// <summary>Runs in progress, those of workers included.</summary>
     public int Count { get; private set; }
 
+    /// <summary>A run waits for the disk, and no event store would keep it for the next start.</summary>
+    public bool IsSyncing => _syncing.Exists(static run => run.Invocation.Source is null);
+
     /// <summary>Changes with the beginning and the end of each run.</summary>
     public long ChangeCount { get; private set; }
 
@@ -159,7 +162,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
     /// <returns>False if there is no such handler.</returns>
     public bool Repeat(HandlerInvocation invocation, Func<string, bool> isWanted)
     {
-        if (Table.Find(isWanted) is not { } queue)
+        if (Table.Find(isWanted, invocation.Event) is not { } queue)
         {
             return false;
         }

@@ -140,8 +140,10 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
     }
 
     /// <param name="isWanted">Returns whether the handler with this command is meant.</param>
-    public HandlerQueue? Find(Func<string, bool> isWanted) =>
-        _queues.Find(one => one.Filters.Count > 0 && isWanted(one.Command));
+    /// <param name="happened">The handler must be for its name. The right to run one name is no right to run
+    /// the handler of another.</param>
+    public HandlerQueue? Find(Func<string, bool> isWanted, SerfEvent happened) =>
+        _queues.Find(one => one.Filters.Exists(filter => filter.Names(happened)) && isWanted(one.Command));
 
     /// <summary>Writes the checkpoints of all handlers, and has another thread sync them.</summary>
     public void SaveCheckpoints()

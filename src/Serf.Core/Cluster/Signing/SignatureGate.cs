@@ -65,10 +65,9 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
     public static SignedContent RetryOf(EventId id) =>
         new(SignedKind.Retry, ByteString.FromText(id.ToString()));
 
-    /// <summary>Describes a past event for a client. It records nothing, and leaves out the time
-    /// limit.</summary>
+    /// <summary>Describes a past event for a client. It records nothing.</summary>
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
-    public Admission? Review(UserEvent happened)
+    public Admission? Review(UserEvent happened, long wallTime)
     {
         if (happened.Admission is not null || _signers.Of(happened.Name) is not { } signers)
         {
@@ -76,10 +75,11 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
         }
 
         Admission found = Verify(signers, happened.Signature, happened.Content);
-        return found.Refusal is null
-            && (used.Find(happened.Signature!) ?? happened.Position) != happened.Position
-            ? found with { Refusal = Replayed }
-            : found;
+        return found.Refusal is not null ? found
+            : used.Find(happened.Signature!) is not { } first
+                ? found with { Refusal = TimeFault(happened.Signature!, wallTime) }
+            : first == happened.Position ? found
+            : found with { Refusal = Replayed };
     }
 
     /// <summary>The last check before a run, because time has passed and a key may have been removed. The
@@ -124,15 +124,9 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
 
         // Only the store brings one event twice: each handler reads it from there after a restart.
         ulong? first = used.Find(signature!);
-        string? refusal = first is not null
-                ? (first == position && position != EventStore.NoPosition ? null : Replayed)
-            : wallTime > signature!.ExpiresAt ? Expired
-            : signature.SignedAt > wallTime + LeadMillisecondsMax
-                ? "the signer's clock is more than 10 minutes ahead of this node's"
-            : signature.SignedAt >= used.Floor ? null
-            : file is null
-                ? "it was signed before the start of this agent, which has no event store or snapshot"
-            : "the signature is older than those that this node remembers";
+        string? refusal = first is null ? TimeFault(signature!, wallTime)
+            : first == position && position != EventStore.NoPosition ? null
+            : Replayed;
         if (first is null && refusal is null)
         {
             used.Add(signature!, position, wallTime);
@@ -140,6 +134,14 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
 
         return found with { Refusal = refusal, Number = refusal is null ? used.AddedCount : 0 };
     }
+
+    private string? TimeFault(Signature signature, long wallTime) =>
+        wallTime > signature.ExpiresAt ? Expired
+        : signature.SignedAt > wallTime + LeadMillisecondsMax
+            ? "the signer's clock is more than 10 minutes ahead of this node's"
+        : signature.SignedAt >= used.Floor ? null
+        : file is null ? "it was signed before the start of this agent, which has no event store or snapshot"
+        : "the signature is older than those that this node remembers";
 
     private Admission Verify(List<Signer> signers, Signature? signature, in SignedContent content)
     {

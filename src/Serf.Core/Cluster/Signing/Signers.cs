@@ -84,6 +84,12 @@ public sealed class Signers
             return signers;
         }
 
+        // A shell drops this byte, so a worker could take the name for one that needs a signature.
+        if (!IsEmpty && name.Span.Contains((byte)0))
+        {
+            return [];
+        }
+
         foreach (ByteString prefix in _prefixes)
         {
             if (name.Span.StartsWith(prefix.Span))

@@ -125,7 +125,7 @@ internal sealed partial class HandlerLoop
             }
         }
 
-        return false;
+        return Runs.IsSyncing;
     }
 
     private void Show(long now)

@@ -160,7 +160,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         WorkerLine.WriteMessage(happened.Name, happened.LamportTime, happened.Payload, _json);
         ByteString sender = happened.Sender.IsEmpty ? NameOf(happened.Origin.Sender) : happened.Sender;
         WorkerLine.WriteSender(sender, _json);
-        WorkerLine.WriteSigner(Gate?.Review(happened), _json);
+        WorkerLine.WriteSigner(Gate?.Review(happened, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), _json);
         if (happened.Target is { } target)
         {
             _json.Text("target"u8, target.ToString());

@@ -128,7 +128,7 @@ internal sealed class HistoryBook(IPastEvents past, SignatureGate? gate = null) 
         });
 
     private HistoryEntry WithSigner(HistoryEntry entry) => entry.Unchecked is { } happened
-        ? entry with { Unchecked = null, Signer = gate?.Review(happened)?.Signer?.Name ?? "" }
+        ? entry with { Unchecked = null, Signer = gate?.Review(happened, entry.At)?.Signer?.Name ?? "" }
         : entry;
 
     private void EndPast(Reader reader)

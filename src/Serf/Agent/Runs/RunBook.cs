@@ -170,20 +170,36 @@ internal sealed class RunBook(
                 return;
             }
 
+            long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+            Admission? admission = gate.AdmitRetry(entry.Event, retry.Signature, now);
+            if (admission?.Refusal is { } refusal)
+            {
+                // Only the member that has asked gets this. The results stay as they are.
+                found(report with
+                {
+                    Results = report.LastResults.ConvertAll(result => result.IsSuccess
+                        ? result
+                        : result with { Failure = SignatureGate.Refused + refusal, Output = [] }),
+                });
+                return;
+            }
+
+            if (entry.Event.Admission is { Signer: null })
+            {
+                // The key may have been added since.
+                entry.Event.Admission = gate.Admit(entry.Event, now);
+            }
+
             entry.LastRetry = retry.Number;
-            Repeat(entry, report, retry.Signature);
+            Repeat(entry, report, admission);
             Look(entry, retry, found);
         });
     });
 
     // Runs the handlers again whose last run has failed.
-    private void Repeat(Entry entry, EventReport report, Signature? signature)
+    private void Repeat(Entry entry, EventReport report, Admission? admission)
     {
-        HandlerInvocation again = invocation(entry.Event) with
-        {
-            IsRepeat = true,
-            Retry = gate.AdmitRetry(entry.Event, signature, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()),
-        };
+        HandlerInvocation again = invocation(entry.Event) with { IsRepeat = true, Retry = admission };
         foreach (HandlerResult result in report.LastResults.FindAll(static result => !result.IsSuccess))
         {
             entry.RepeatCount++;

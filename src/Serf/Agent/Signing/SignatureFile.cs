@@ -12,6 +12,9 @@ namespace Serf.Agent.Signing;
 /// <param name="schedule">Calls <see cref="Save"/> soon, on a thread that may wait for the disk.</param>
 internal sealed class SignatureFile(string path, Action<Action> schedule, ILog log) : ISignatureFile
 {
+    private const string Suffix = ".signatures";
+    private const int SizeMax = 2 * Limits.UsedSignatureCountMax * UsedSignatures.RecordSize;
+
     // Guards the queue. Another lock guards the disk, so that the node's thread never waits for that.
     private readonly Lock _queueLock = new();
     private readonly Lock _diskLock = new();
@@ -30,7 +33,7 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
     /// <returns>The path; empty if the agent has neither an event store nor a snapshot.</returns>
     public static string PathOf(AgentConfig config) =>
         config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "signatures")
-        : config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + ".signatures"
+        : config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + Suffix
         : "";
 
     /// <inheritdoc cref="SignatureFile" path="/param"/>
@@ -39,9 +42,13 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
     {
         string path = PathOf(options.Config);
         SignatureFile? file = path.Length == 0 ? null : new(path, schedule, log);
-        ReadOnlySpan<byte> content = file is null
-            ? default
-            : RecordFile.Read(path, 2 * Limits.UsedSignatureCountMax * UsedSignatures.RecordSize);
+        ReadOnlySpan<byte> content = file is null ? default : RecordFile.Read(path, SizeMax);
+        if (content.IsEmpty && options.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot)
+        {
+            // The event store may be new.
+            content = RecordFile.Read(snapshot + Suffix, SizeMax);
+        }
+
         try
         {
             UsedSignatures used = new(content, file, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());

@@ -56,6 +56,17 @@ public sealed class SignatureGateTests : ISignatureFile
     }
 
     [Fact]
+    public void A_name_that_differs_only_by_a_zero_byte_is_refused() =>
+        Assert.NotNull(_gate.Admit(new UserEvent(1, Text("dep\0loy"), null, false), Start)!.Refusal);
+
+    [Fact]
+    public void A_client_that_reads_the_store_learns_of_an_expired_copy()
+    {
+        UserEvent copy = Event("deploy", position: 5);
+        Assert.Equal("the signature has expired", _gate.Review(copy, Start + (8 * 24 * 60 * Minute))!.Refusal);
+    }
+
+    [Fact]
     public void The_signature_of_an_event_is_not_valid_for_a_query()
     {
         UserEvent happened = Event("deploy");
