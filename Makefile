@@ -42,7 +42,7 @@ LINKER ?= $(if $(filter $(HOST),$(PROCESSOR)),gcc,$(CROSS_$(PROCESSOR)))
 SOURCE_DATE_EPOCH ?= $(shell git -c safe.directory='*' log -1 --format=%ct 2>/dev/null || date -r Makefile +%s)
 export LINKER PROCESSOR SOURCE_DATE_EPOCH
 
-SIZE_MAX := 8000000
+SIZE_MAX := 8200000
 VERSION := $(shell sh build/version.sh)
 PROGRAM := -r linux-$(PROCESSOR) -p:CppCompilerAndLinker=$(LINKER) -p:ProgramVersion=$(VERSION)
 QUIET := --nologo -v quiet

@@ -3,7 +3,7 @@ using Serf.Primitives;
 
 namespace Serf.Cluster;
 
-/// <summary>What a signature is for. A signature of one kind is not valid for another.</summary>
+/// <summary>The purpose of a signature. A signature of one kind is not valid for another.</summary>
 public enum SignedKind : byte
 {
     Event = 1,
