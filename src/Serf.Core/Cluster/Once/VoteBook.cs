@@ -11,7 +11,7 @@ public delegate void VoteWrite(byte[] bytes, bool replaces, Action<string?> ende
 
 /// <summary>
 /// The votes of this node and the other voters that it knows, with the bytes of their file
-/// (<c>docs/event-store.md#votes</c>).
+/// (<c>docs/protocol/event-store.md#votes</c>).
 /// </summary>
 public sealed class VoteBook
 {

@@ -8,7 +8,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// The file <c>head</c> of an event store (<c>docs/event-store.md#head</c>): the version of the
+/// The file <c>head</c> of an event store (<c>docs/protocol/event-store.md#head</c>): the version of the
 /// format, the node, the earliest Lamport time that is accepted, and the histories that the store belongs to.
 /// </summary>
 internal sealed class StoreHead

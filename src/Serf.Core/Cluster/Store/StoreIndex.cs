@@ -7,7 +7,7 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// The identities of a segment's events in a file beside it
-/// (<c>docs/event-store.md#identities-of-a-file</c>). If the segment is damaged, they show which events are
+/// (<c>docs/protocol/event-store.md#identities-of-a-file</c>). If the segment is damaged, they show which events are
 /// missing, and which positions they have.
 /// </summary>
 internal sealed class StoreIndex(IStoreFolder folder)

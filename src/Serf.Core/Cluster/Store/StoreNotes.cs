@@ -5,7 +5,7 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// Records beside the events of a store: queries, and how handlers have run, items have ended and members
-/// have changed (<c>docs/event-store.md#records</c>).
+/// have changed (<c>docs/protocol/event-store.md#records</c>).
 /// </summary>
 public static class StoreNotes
 {

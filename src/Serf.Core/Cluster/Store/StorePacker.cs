@@ -6,7 +6,7 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// The form of finished segments (<c>docs/event-store.md#packed-segments</c>): their chunks, each
+/// The form of finished segments (<c>docs/protocol/event-store.md#packed-segments</c>): their chunks, each
 /// compressed with LZ4, then a table of them, so that a start need not read the events.
 /// </summary>
 internal static class StorePacker

@@ -7,7 +7,7 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// One record of an event store, in a file and on the way to a peer
-/// (<c>docs/event-store.md#records</c>): the size and the CRC-32 of the rest, a kind, and a body.
+/// (<c>docs/protocol/event-store.md#records</c>): the size and the CRC-32 of the rest, a kind, and a body.
 /// </summary>
 internal readonly ref struct StoreRecord
 {
