@@ -55,7 +55,7 @@ public sealed class AddressTests : BlackboxTest
             "-iface=late0",
         ];
         using SerfProcess agent = new(words[0], words[1..]);
-        agent.WaitForOutput("==> Waiting for the network: there is no interface 'late0' yet");
+        agent.WaitForOutput("==> Waiting for the network: interface 'late0' does not exist yet");
 
         network.Ip(1, "link add late0 type veth peer name late1");
         network.Ip(1, "link set late1 up");

@@ -134,8 +134,8 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
         Agent theirs = StartOf(Binaries.Peer, "", flags);
 
         // The log after this block is not compared. Both programs ignore the second object of a file.
-        string warning = $"==> Warning: '{PathOf("1.json")}': the settings end in line 6: what follows is ignored, "
-            + "with node_name\n";
+        string warning = $"==> Warning: '{PathOf("1.json")}': the settings end on line 6: the rest is ignored, "
+            + "including node_name\n";
         Assert.Equal(
             warning + Banner(theirs).Replace(theirs.Address, ours.Address, StringComparison.Ordinal), Banner(ours));
         Assert.Equal(Facts(theirs, ours.Address), Facts(ours, ours.Address));

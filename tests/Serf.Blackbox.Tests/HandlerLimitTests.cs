@@ -21,7 +21,7 @@ public sealed class HandlerLimitTests : BlackboxTest
 
         Assert.Equal(["go"], AwaitRecorded("handled", 1));
         agent.Process.WaitForOutput(
-            $"[WARN] agent: Script '{command}' exceeds its limit of 3s, terminating it\n");
+            $"[WARN] agent: Script '{command}' exceeded its timeout of 3s, terminating it\n");
         agent.Process.WaitForOutput(
             $"[ERR] agent: Error invoking script '{command}': not finished within 3s\n");
         string child = Recorded("child")[0];

@@ -145,7 +145,7 @@ public sealed class HttpTests : BlackboxTest
     public void A_port_for_other_hosts_without_a_token_gives_a_warning()
     {
         CliResult open = CliResult.Of(Binaries.Ours, "agent", "-check", "-http-addr=0.0.0.0:7374");
-        Assert.Contains("Everybody who reaches 0.0.0.0:7374 can read the cluster", open.Output + open.Error, StringComparison.Ordinal);
+        Assert.Contains("Anyone who can reach 0.0.0.0:7374 can read the cluster", open.Output + open.Error, StringComparison.Ordinal);
         CliResult own = CliResult.Of(Binaries.Ours, "agent", "-check", "-http-addr=127.0.0.1:7374");
         Assert.DoesNotContain("Everybody", own.Output + own.Error, StringComparison.Ordinal);
         CliResult wrong = CliResult.Of(Binaries.Ours, "agent", "-check", "-http-addr=unix:///tmp/a", "-http-mode=rw");

@@ -189,7 +189,7 @@ public sealed class LeaveTests : BlackboxTest
 
         Assert.Equal(0, agent.Process.WaitForExit());
         Assert.Contains(
-            "[WARN] agent: Events not given to their handlers before the end: 2\n",
+            "[WARN] agent: Events still unhandled at shutdown: 2\n",
             agent.Process.Output,
             StringComparison.Ordinal);
     }

@@ -22,7 +22,7 @@ public sealed class SavedFileTests : BlackboxTest
         Assert.Equal(1, check.ExitCode);
         Assert.Contains(" after top-level value (line 2", check.Output, StringComparison.Ordinal);
         Assert.StartsWith(
-            $"==> Warning: '{config}': the settings end in line 2: what follows is ignored, with encrypt_key\n",
+            $"==> Warning: '{config}': the settings end on line 2: the rest is ignored, including encrypt_key\n",
             agent.Process.Output,
             StringComparison.Ordinal);
         Assert.Contains("  Encrypted: false\n", agent.Process.Output, StringComparison.Ordinal);
@@ -39,7 +39,7 @@ public sealed class SavedFileTests : BlackboxTest
         {
             Assert.Equal(("==> Unknown profile: LAN\n", 1), (result.Output, result.ExitCode));
             Assert.EndsWith(
-                $" [ERR] agent: See 'profile' in line 2 of '{config}'. Did you mean \"lan\"?\n",
+                $" [ERR] agent: See 'profile' on line 2 of '{config}'. Did you mean \"lan\"?\n",
                 result.Error,
                 StringComparison.Ordinal);
         }

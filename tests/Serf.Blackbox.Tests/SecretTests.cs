@@ -50,7 +50,7 @@ public sealed class SecretTests : BlackboxTest
         Agent agent = Launch([], $"-rpc-auth-file={token}", $"-encrypt-file={Secret("key", Keys.First)}");
 
         Assert.StartsWith(
-            $"==> Warning: Everybody on this machine can read the RPC token in '{token}'\n==> Starting Serf agent...\n",
+            $"==> Warning: Every user on this machine can read the RPC token in '{token}'\n==> Starting Serf agent...\n",
             agent.Process.Output,
             StringComparison.Ordinal);
         Assert.Contains("  Encrypted: true\n", agent.Process.Output, StringComparison.Ordinal);
@@ -108,8 +108,8 @@ public sealed class SecretTests : BlackboxTest
     [InlineData("==> Failed to start the Serf agent: Error creating Serf: Failed to setup snapshot: failed to open "
         + "snapshot: open /no/such: no such file or directory\n", "-snapshot=/no/such")]
     [InlineData("==> Error starting RPC listener: listen tcp: address x: missing port in address\n", "-rpc-addr=x")]
-    [InlineData("==> Error: The encryption key is given twice, by itself and as a file\n", "-encrypt=x", "-encrypt-file=y")]
-    [InlineData("==> Error reading the file of the RPC token: open /no/such: no such file or directory\n",
+    [InlineData("==> Error: The encryption key is set both directly and as a file\n", "-encrypt=x", "-encrypt-file=y")]
+    [InlineData("==> Error reading the RPC token file: open /no/such: no such file or directory\n",
         "-rpc-auth-file=/no/such")]
     [InlineData("==> Error reading '/dev/zero': larger than 4096 bytes\n", "-encrypt-file=/dev/zero")]
     public void A_check_and_a_start_print_the_same_errors(string expected, params string[] flags)

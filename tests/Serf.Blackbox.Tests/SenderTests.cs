@@ -123,6 +123,6 @@ public sealed class SenderTests : MixedTest
             new Dictionary<string, string> { ["SERF_RPC_ADDR"] = "127.0.0.1:1" })).Started();
 
         Assert.Equal(["127.0.0.1:1"], AwaitRecorded("address", 1));
-        agent.Process.WaitForOutput($"Handlers inherit SERF_RPC_ADDR=127.0.0.1:1, but this agent listens at {agent.Rpc}");
+        agent.Process.WaitForOutput($"Handlers inherit SERF_RPC_ADDR=127.0.0.1:1, but this agent listens on {agent.Rpc}");
     }
 }

@@ -89,7 +89,7 @@ public sealed class StartupErrorTests : BlackboxTest
     }
 
     [Theory]
-    [InlineData("", ": EOF (line 1, column 1: there is nothing in it)\n")]
+    [InlineData("", ": EOF (line 1, column 1: the file is empty)\n")]
     [InlineData("{ broken", ": ")]
     [InlineData("[]", ": ")]
     [InlineData("""{ "zeta": 1, "unknown_directive": 2 }""", "has invalid keys: unknown_directive, zeta\n")]

@@ -119,7 +119,7 @@ public sealed class TelemetryTests : BlackboxTest
         agent.Process.WaitForOutput(
             " [WARN] agent: Failed to start statsd sink. Got: address nowhere: missing port in address\n");
         agent.Process.WaitForOutput(
-            $" [WARN] agent: Metrics are lost, statsite at {reserved.LocalEndPoint} does not take them: "
+            $" [WARN] agent: Dropping metrics, cannot send to statsite at {reserved.LocalEndPoint}: "
             + "connect: connection refused\n");
         Assert.Equal("a=alive", agent.Statuses());
         agent.Process.Send(Signal.Interrupt);

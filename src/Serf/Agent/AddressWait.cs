@@ -34,7 +34,7 @@ internal sealed class AddressWait(TimeSpan limit, Action<string> report, Service
     /// <summary>Waits for an address at which other hosts can reach this one.</summary>
     public void ForAny()
     {
-        const string Missing = "this host has no address yet at which others can reach it";
+        const string Missing = "this host does not have a reachable address yet";
         Until(SecludedLimit, Missing, () => OwnAddress.Choose().Kind > OwnAddressKind.HostOnly);
         Until(limit, Missing, () => OwnAddress.Choose().Kind != OwnAddressKind.None);
     }
@@ -56,7 +56,7 @@ internal sealed class AddressWait(TimeSpan limit, Action<string> report, Service
     /// <returns>Whether it exists.</returns>
     public bool ForExistence(string name)
     {
-        Until(limit, $"there is no interface '{name}' yet", () => Libc.HasInterface(name));
+        Until(limit, $"interface '{name}' does not exist yet", () => Libc.HasInterface(name));
         return Libc.HasInterface(name);
     }
 
@@ -67,7 +67,7 @@ internal sealed class AddressWait(TimeSpan limit, Action<string> report, Service
         // The loopback interface gets no address from a network, so a wait would be in vain.
         if (!LinkTable.Addresses().Exists(address => address.Name == name && address.IsLoopback))
         {
-            string missing = $"interface '{name}' does not have the address yet that is to be used";
+            string missing = $"interface '{name}' does not have the required address yet";
             Until(limit, missing, () => isThere(LinkTable.Addresses()));
         }
     }

@@ -63,7 +63,7 @@ internal sealed class AgentAddress(
     void AddressWatch.IHost.AddressGone(in NodeAddress old) =>
         log.Write(
             LogLevel.Warn,
-            $"agent: This host has lost the address {old.IpText()}, and has no other to advertise");
+            $"agent: This host has lost the address {old.IpText()} and has no other address to advertise");
 
     bool AddressWatch.IHost.TryChangeAddress(in NodeAddress old, in NodeAddress next, Instant now)
     {
@@ -79,7 +79,7 @@ internal sealed class AgentAddress(
             {
                 log.Write(
                     LogLevel.Warn,
-                    $"agent: The next address {next.IpText()} cannot be used yet: {exception.Message}");
+                    $"agent: The new address {next.IpText()} cannot be used yet: {exception.Message}");
                 return false;
             }
         }
@@ -97,7 +97,7 @@ internal sealed class AgentAddress(
 
         log.Write(
             LogLevel.Warn,
-            $"agent: This host has lost the address {old.IpText()}: it now advertises {next.IpText()}");
+            $"agent: This host has lost the address {old.IpText()}. Now advertising {next.IpText()}");
         Warn(next);
         moved(next);
         return true;

@@ -8,7 +8,7 @@ internal sealed class AgentConfig
 {
     private readonly Dictionary<Setting, object> _values = [];
 
-    // By setting and item. A place: 'profile' in line 4 of '/etc/serf/a.json'.
+    // By setting and item. A place: 'profile' on line 4 of '/etc/serf/a.json'.
     private readonly Dictionary<(Setting Setting, string Item), string> _places = [];
 
     /// <returns>The value, or the default of a setting that is not given.</returns>
@@ -56,18 +56,18 @@ internal sealed class AgentConfig
     /// <summary>Notes the place of a setting in a file.</summary>
     /// <param name="item">An element of a list or the name of a tag; empty for the setting itself.</param>
     public void AddPlace(Setting setting, string path, int line, string item = "") =>
-        _places[(setting, item)] = $"'{setting.Key}' in line {line} of '{path}'";
+        _places[(setting, item)] = $"'{setting.Key}' on line {line} of '{path}'";
 
     /// <summary>Whether a file gives the value.</summary>
     public bool HasPlace(Setting setting, string item = "") => _places.ContainsKey((setting, item));
 
-    /// <returns><c> ('profile' in line 4 of '/etc/serf/a.json')</c>, or nothing without a place.</returns>
+    /// <returns><c> ('profile' on line 4 of '/etc/serf/a.json')</c>, or nothing without a place.</returns>
     public string PlaceOf(Setting setting, string item = "") =>
         _places.TryGetValue((setting, item), out string? place) ? $" ({place})" : "";
 
     /// <param name="meant">The value that may be meant, or null.</param>
     /// <returns>
-    /// <c>See 'profile' in line 4 of '/etc/serf/a.json'. Did you mean "lan"?</c>, or null.
+    /// <c>See 'profile' on line 4 of '/etc/serf/a.json'. Did you mean "lan"?</c>, or null.
     /// </returns>
     public string? Hint(Setting setting, string item, string? meant)
     {

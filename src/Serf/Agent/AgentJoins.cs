@@ -59,7 +59,7 @@ internal sealed class AgentJoins(
 
     // All of the last run may be gone for good, and each that does not answer takes seconds.
     private string? RejoinObstacle => node.IsRejoining && MonotonicClock.Now < _rejoinEnd
-        ? "joining the members of the last run"
+        ? "rejoining the previously known members"
         : null;
 
     /// <summary>Main thread, before the loop starts.</summary>
@@ -105,7 +105,7 @@ internal sealed class AgentJoins(
         {
             if (error is null && count == 0 && addresses.Count > 0)
             {
-                Log.Write(level, "agent: Join has reached only this node itself");
+                Log.Write(level, "agent: Join reached only this node");
             }
 
             End(error, count, end, ended);

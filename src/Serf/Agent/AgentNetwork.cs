@@ -26,7 +26,7 @@ internal sealed record AgentNetwork(NodeAddress Bind, NodeAddress Advertise, str
     public bool IsLocalOnly => IsLoopback(Advertise) && !IsLoopback(Bind);
 
     public string LocalOnlyWarning =>
-        $"The advertised address {Advertise.IpText()} can be reached from this host only";
+        $"The advertised address {Advertise.IpText()} is reachable only from this host";
 
     /// <summary>
     /// Whether the host determines the advertised address, which then changes with the host's.

@@ -234,7 +234,7 @@ internal sealed record AgentOptions
         if (!TagsCodec.HasMap(meta) || ProgramRelease.Parse(ProgramVersion.Text).AddTo(meta) == meta)
         {
             throw new SerfException(
-                Start + "needs protocol version 3 or later, and tags of at most 507 bytes");
+                Start + "needs protocol version 3 or later and at most 507 bytes of tags");
         }
     }
 

@@ -33,7 +33,7 @@ internal static class AgentSecrets
             {
                 config.Add(secret, !config.Has(secret)
                     ? Read(kind, config.Get(file), warnings)
-                    : throw new SerfException($"Error: The {kind} is given twice, by itself and as a file"));
+                    : throw new SerfException($"Error: The {kind} is set both directly and as a file"));
             }
             else if (!config.Has(secret))
             {
@@ -44,12 +44,12 @@ internal static class AgentSecrets
 
     private static string Read(string kind, string path, List<string> warnings)
     {
-        string fault = $"Error reading the file of the {kind}: ";
+        string fault = $"Error reading the {kind} file: ";
         byte[] content = TextFile.Read(path, fault, Limits.SecretFileSizeMax);
         if (Libc.TryGetFacts(path, out FileFacts facts) && facts.IsRegular
             && (facts.Permissions & ReadableByAll) != 0)
         {
-            warnings.Add($"Warning: Everybody on this machine can read the {kind} in '{path}'");
+            warnings.Add($"Warning: Every user on this machine can read the {kind} in '{path}'");
         }
 
         return new StartStep(fault).Run(() => TextFile.Secret(content, path));

@@ -136,7 +136,7 @@ internal static class AgentSetup
     {
         if (options.Mdns is { IsOn: true, DisableIPv4: true, DisableIPv6: true })
         {
-            log.Write(LogLevel.Warn, "mDNS asks over neither IPv4 nor IPv6: this node looks for nobody");
+            log.Write(LogLevel.Warn, "mDNS cannot query over IPv4 or IPv6: no nodes will be found");
         }
 
         foreach ((string kind, TextSetting setting) in AgentTelemetry.Sinks)

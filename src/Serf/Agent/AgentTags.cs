@@ -71,7 +71,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
 
         log.Write(
             LogLevel.Warn,
-            "agent: The configuration has tags beside a tags file: the next start will be refused");
+            "agent: The configuration sets both tags and a tags file: the next start will fail");
         return configured;
     }
 

@@ -94,7 +94,7 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
     /// <summary>Warns, in a check, of a value that is accepted but can hardly be intended.</summary>
     /// <param name="fault">The text after key and line.</param>
     public void Advise(Setting setting, JsonValue value, string fault) =>
-        notes.Advise($"'{setting.Key}' in line {value.Line} {fault}");
+        notes.Advise($"'{setting.Key}' on line {value.Line} {fault}");
 
     /// <summary>Warns, in a check, of a negative number, and of a zero that has no effect.</summary>
     public void AdviseOfSign(Setting setting, JsonValue value, long number)
@@ -106,7 +106,7 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
         else if (number == 0 && setting.FixedDefault.Length > 0)
         {
             Advise(
-                setting, value, $"is 0, which counts as not given: {setting.FixedDefault} is in effect");
+                setting, value, $"is 0, which means not set: using {setting.FixedDefault}");
         }
     }
 
@@ -125,8 +125,8 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
             if (members.TryGetValue(item.Name, out JsonValue? earlier))
             {
                 string name = key.Length == 0 ? item.Name : $"{key}.{item.Name}";
-                notes.Warn($"'{name}' is given twice, in lines {earlier.Line} and {item.Line}"
-                    + ": only the last one counts");
+                notes.Warn($"'{name}' is set twice, on lines {earlier.Line} and {item.Line}"
+                    + ": the last value is used");
             }
 
             members[item.Name] = item;

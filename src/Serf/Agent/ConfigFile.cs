@@ -35,8 +35,8 @@ internal static class ConfigFile
         if (file.Kind is not (JsonKind.Map or JsonKind.Null))
         {
             string cause = file.Kind == JsonKind.List
-                ? "settings stand in braces; a list of keys is a keyring, and no file of settings"
-                : "the brace before the settings is missing";
+                ? "settings must be in braces; this looks like a keyring file"
+                : "the opening brace is missing";
             throw new SerfException(
                 $"'' expected a map or struct, got \"{file.KindName}\" (line {file.Line}: {cause})");
         }
@@ -52,7 +52,7 @@ internal static class ConfigFile
     {
         if (TextFile.EncodingFault(json) is { } fault)
         {
-            notes.Lose(fault, fault + "; until then letters are lost");
+            notes.Lose(fault, fault + "; otherwise some characters are lost");
         }
 
         // Without a brace at the start there are no settings at all, which is a fault of its own.
@@ -63,8 +63,8 @@ internal static class ConfigFile
             string lost = KeysIn(json[end..]);
             notes.Lose(
                 JsonFault.Place(json, next, extra)
-                + $"; the settings end in line {line}, and a start ignores what follows{lost}",
-                $"the settings end in line {line}: what follows is ignored{lost}");
+                + $"; the settings end on line {line}, and the agent ignores the rest{lost}",
+                $"the settings end on line {line}: the rest is ignored{lost}");
         }
     }
 
@@ -73,7 +73,7 @@ internal static class ConfigFile
     {
         string rest = Encoding.UTF8.GetString(text);
         List<string> found = Settings.KeysIn("").FindAll(key => rest.Contains($"\"{key}\""));
-        return found.Count == 0 ? "" : ", with " + string.Join(", ", found);
+        return found.Count == 0 ? "" : ", including " + string.Join(", ", found);
     }
 
     private static AgentConfig LoadOne(string path, ConfigNotes notes)
@@ -133,11 +133,11 @@ internal static class ConfigFile
             || Path.GetExtension(name) is ".conf" or ".cfg" or ".hcl" or ".yaml" or ".yml");
         if (settings is not null)
         {
-            notes.Warn($"'{settings}' is not read: its name does not end in \".json\"");
+            notes.Warn($"'{settings}' is skipped: its name does not end in \".json\"");
         }
         else
         {
-            notes.Advise("there is no file whose name ends in \".json\"");
+            notes.Advise("no file name ends in \".json\"");
         }
     }
 

@@ -21,7 +21,7 @@ internal sealed class JsonFile(string kind, string form)
         byte[] json = TextFile.Read(path, $"Failed to read {kind}: ");
         if (TextFile.EncodingFault(json) is { } fault)
         {
-            log.Write(LogLevel.Warn, $"agent: Letters are lost in the {kind} '{path}': {fault}");
+            log.Write(LogLevel.Warn, $"agent: Invalid characters in the {kind} '{path}': {fault}");
         }
 
         return json;
@@ -77,7 +77,7 @@ internal sealed class JsonFile(string kind, string form)
         throw new SerfException(
             $"Failed to decode {kind}: json: cannot unmarshal {name} into Go value of type {type}")
         {
-            Hint = $"See '{path}', line {value.Line}: it has the form {form}",
+            Hint = $"See '{path}', line {value.Line}: expected {form}",
         };
     }
 }

@@ -355,17 +355,17 @@ internal ref struct JsonParser
 /// <summary>Finds the place and the likely cause of a syntax error in JSON.</summary>
 internal static class JsonFault
 {
-    private const string CommaTooMuch = "the comma before it is one too many";
-    private const string OddQuote = "this is a typographic quote; JSON has straight ones";
-    private const string OddSpace = "this is a no-break space, as web pages have them";
-    private const string Placeholder = "this looks like a placeholder that was to be filled in";
-    private const string TextNeedsQuotes = "a text stands in double quotes";
+    private const string CommaTooMuch = "remove the comma before it";
+    private const string OddQuote = "this is a curly quote; JSON needs straight quotes";
+    private const string OddSpace = "this is a non-breaking space, perhaps pasted from a web page";
+    private const string Placeholder = "this looks like an unfilled placeholder";
+    private const string TextNeedsQuotes = "strings need double quotes";
 
-    /// <returns>The error and <c> (line 3, column 5: JSON has no comments)</c>.</returns>
+    /// <returns>The error and <c> (line 3, column 5: JSON does not allow comments)</c>.</returns>
     public static string Place(ReadOnlySpan<byte> json, int position, JsonError error) =>
         $"{error.Text} ({Find(json, position, error)})";
 
-    /// <returns><c>line 3, column 5: JSON has no comments</c>, or the place alone.</returns>
+    /// <returns><c>line 3, column 5: JSON does not allow comments</c>, or the place alone.</returns>
     public static string Find(ReadOnlySpan<byte> json, int position, JsonError error)
     {
         int lineStart = json[..position].LastIndexOf((byte)'\n') + 1;
@@ -380,8 +380,8 @@ internal static class JsonFault
         if (position == json.Length)
         {
             return before.IsEmpty
-                ? "there is nothing in it"
-                : "the text ends before all quotes and brackets are closed";
+                ? "the file is empty"
+                : "the file ends with an unclosed quote or bracket";
         }
 
         byte last = before.IsEmpty ? (byte)0 : before[^1];
@@ -389,12 +389,12 @@ internal static class JsonFault
         return where switch
         {
             JsonParser.InText => CauseInText(rest[0]),
-            JsonParser.InEscape => "a backslash in a text is written twice",
+            JsonParser.InEscape => "a backslash in a string must be doubled",
             _ when CauseOfSign(rest) is { } cause => cause,
-            _ when !MayBeJson(json) => "this is no JSON",
+            _ when !MayBeJson(json) => "this is not JSON",
             JsonParser.AtKey => CauseAtKey(rest[0], last),
             JsonParser.AtValue => CauseAtValue(rest[0], last),
-            JsonParser.BehindKey => "a colon stands between a key and its value",
+            JsonParser.BehindKey => "expected a colon after the key",
             JsonParser.BehindPair or JsonParser.BehindElement => CauseBehindValue(rest[0], last),
             _ => null,
         };
@@ -406,8 +406,8 @@ internal static class JsonFault
 
     private static string? CauseInText(byte next) => next switch
     {
-        (byte)'\r' or (byte)'\n' => "the quote at the end of the text is missing",
-        (byte)'\t' => "a tab in a text is written \\t",
+        (byte)'\r' or (byte)'\n' => "the closing quote is missing",
+        (byte)'\t' => "write a tab in a string as \\t",
         _ => null,
     };
 
@@ -422,15 +422,15 @@ internal static class JsonFault
 
         return sign.Value switch
         {
-            '/' or '#' => "JSON has no comments",
-            '\'' => "texts and keys stand in double quotes",
+            '/' or '#' => "JSON does not allow comments",
+            '\'' => "strings and keys need double quotes",
             '\u00ab' or '\u00bb' or (>= '\u2018' and <= '\u201f') or '\u2033' or '\uff02' => OddQuote,
             '\u00a0' => OddSpace,
-            '\ufeff' => "this is a byte-order mark, which only the start of a file may have",
+            '\ufeff' => "a byte order mark is allowed only at the start of the file",
             _ when sign.IsAscii => null,
-            _ when Rune.IsWhiteSpace(sign) => "this is a white space that JSON does not know",
+            _ when Rune.IsWhiteSpace(sign) => "JSON does not allow this whitespace character",
             _ when Rune.GetUnicodeCategory(sign) == UnicodeCategory.Format =>
-                "this is an invisible character, as web pages have them",
+                "this is an invisible character, perhaps pasted from a web page",
             _ => null,
         };
     }
@@ -438,25 +438,25 @@ internal static class JsonFault
     private static string? CauseAtKey(byte next, byte last) =>
         next is (byte)'}' or (byte)',' ? CommaTooMuch
         : next is (byte)'{' or (byte)'%' or (byte)'$' or (byte)'<' ? Placeholder
-        : last is (byte)'{' or (byte)',' ? "a key stands in double quotes"
+        : last is (byte)'{' or (byte)',' ? "keys need double quotes"
         : null;
 
     private static string? CauseAtValue(byte next, byte last) => next switch
     {
         (byte)']' or (byte)',' or (byte)'}' => last == (byte)',' ? CommaTooMuch : "a value is missing",
         (byte)'T' or (byte)'F' or (byte)'N' =>
-            "true, false and null are written small, a text in double quotes",
-        (byte)'+' or (byte)'.' => "a number begins with a digit",
+            "true, false and null must be lowercase; strings need double quotes",
+        (byte)'+' or (byte)'.' => "numbers must start with a digit",
         (byte)'%' or (byte)'$' or (byte)'<' => Placeholder,
         _ => TextNeedsQuotes,
     };
 
     private static string? CauseBehindValue(byte next, byte last) =>
-        next is (byte)']' or (byte)'}' ? "the bracket that is open is of the other kind"
+        next is (byte)']' or (byte)'}' ? "this bracket does not match the opening one"
         : next is (byte)'"' or (byte)'{' or (byte)'[' ? "a comma is missing before it"
-        : next == (byte)';' ? "a comma stands between two settings"
-        : next == (byte)':' ? "names and values stand between braces, not in a list"
+        : next == (byte)';' ? "separate settings with commas"
+        : next == (byte)':' ? "key-value pairs belong in braces, not in a list"
         : !char.IsAsciiDigit((char)last) ? null
-        : last == (byte)'0' && char.IsAsciiDigit((char)next) ? "a number has no leading zeros"
+        : last == (byte)'0' && char.IsAsciiDigit((char)next) ? "numbers cannot have leading zeros"
         : TextNeedsQuotes;
 }

@@ -197,7 +197,7 @@ internal sealed partial class SerfAgent : IClientAgent
         {
             _log.Write(
                 LogLevel.Warn,
-                $"agent: Script '{command}' passes over events on request: "
+                $"agent: Script '{command}' skipped events on request: "
                 + count.Value.ToString(CultureInfo.InvariantCulture));
         }
 

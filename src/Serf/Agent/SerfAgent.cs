@@ -177,7 +177,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
             _log.Write(
                 LogLevel.Warn,
                 $"agent: The receive buffer for gossip is limited to {_grantedBufferSize} bytes: "
-                + $"bursts of events may lose some. To allow more: "
+                + $"events may be lost in bursts. To raise the limit: "
                 + $"sysctl -w net.core.rmem_max={GossipSockets.ReceiveBufferSize}");
         }
 
@@ -212,7 +212,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
             _log.Write(
                 LogLevel.Warn,
                 $"agent: Handlers inherit {HandlerEnvironment.AddressVariable}={given}, "
-                + $"but this agent listens at {_rpcPort.Address}");
+                + $"but this agent listens on {_rpcPort.Address}");
         }
 
         RpcServer server = new(listener, this, _inbox);
@@ -350,7 +350,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _snapshot?.Close(_loop, _log);
         if (_store is not null && !_store.Finish())
         {
-            _log.Write(LogLevel.Err, "agent: The last user events still wait for the disk");
+            _log.Write(LogLevel.Err, "agent: The last user events have not been written to disk yet");
         }
     }
 

@@ -33,7 +33,7 @@ internal static class SettingFault
         string? place = file.Length > 0
             ? $"See '{file}'"
             : config.Hint(Settings.EncryptKey, "", null);
-        return (place is null ? "" : place + ". ") + "'serf keygen' prints a key as it has to be";
+        return (place is null ? "" : place + ". ") + "Create a key with 'serf keygen'";
     }
 
     private static string? Suggest(Setting setting, AgentConfig config) =>

@@ -61,7 +61,7 @@ internal sealed class SettingReview(AgentConfig config)
         {
             Warn(
                 Settings.NodeName,
-                $"the node name {GoText.Quote(name)} has white space around it, or control characters");
+                $"the node name {GoText.Quote(name)} has surrounding whitespace or control characters");
         }
 
         foreach (TextSetting setting in (TextSetting[])
@@ -74,7 +74,7 @@ internal sealed class SettingReview(AgentConfig config)
         int otherCount = tags.Count - (tags.ContainsKey("role") ? 1 : 0);
         if (config.Get(Settings.Protocol) == 2 && otherCount > 0)
         {
-            Warn(Settings.Protocol, "with protocol 2 only the tag 'role' reaches other nodes");
+            Warn(Settings.Protocol, "with protocol 2, other nodes see only the 'role' tag");
         }
 
         if (!config.Get(Settings.EnableSyslog) && config.Has(Settings.SyslogFacility))
@@ -97,14 +97,14 @@ internal sealed class SettingReview(AgentConfig config)
         {
             string shown = GoText.Quote(name);
             string? fault = name.Length == 0 ? "its name is empty"
-                : name.AsSpan().ContainsAny("=,") ? "its name holds \"=\" or \",\""
-                : name.Trim() != name ? "its name begins or ends with white space"
-                : HasControl(name) ? "its name holds control characters"
-                : HasControl(value) ? $"its value {GoText.Quote(value)} holds control characters"
+                : name.AsSpan().ContainsAny("=,") ? "its name contains \"=\" or \",\""
+                : name.Trim() != name ? "its name begins or ends with whitespace"
+                : HasControl(name) ? "its name contains control characters"
+                : HasControl(value) ? $"its value {GoText.Quote(value)} contains control characters"
                 : null;
             if (fault is not null)
             {
-                Warn(Settings.Tags, $"lists cannot show the tag {shown}: {fault}", name);
+                Warn(Settings.Tags, $"member lists cannot show the tag {shown}: {fault}", name);
             }
 
             WarnOfTemplate(Settings.Tags, value, name);
@@ -114,14 +114,14 @@ internal sealed class SettingReview(AgentConfig config)
                 string other = GoText.Quote(variables[variable]);
                 Warn(
                     Settings.Tags,
-                    $"handlers get the tags {other} and {shown} in one variable, SERF_TAG_{variable}",
+                    $"the tags {other} and {shown} share one handler variable, SERF_TAG_{variable}",
                     name);
             }
         }
 
         if (config.Has(Settings.Role) && config.HasPlace(Settings.Tags, "role"))
         {
-            Warn(Settings.Role, "'role' takes the place of the tag 'role'");
+            Warn(Settings.Role, "the 'role' setting overrides the 'role' tag");
         }
     }
 
@@ -130,11 +130,11 @@ internal sealed class SettingReview(AgentConfig config)
         string token = config.Get(Settings.RpcAuth);
         if (token == Masked)
         {
-            Warn(Settings.RpcAuth, "the RPC token is \"***\", which a check prints in the place of one");
+            Warn(Settings.RpcAuth, "the RPC token is \"***\", the placeholder that -check prints");
         }
         else if (token.Length > 0 && string.IsNullOrWhiteSpace(token))
         {
-            Warn(Settings.RpcAuth, "the RPC token is nothing but white space");
+            Warn(Settings.RpcAuth, "the RPC token is only whitespace");
         }
 
         foreach (BoolSetting setting in (BoolSetting[])
@@ -142,7 +142,7 @@ internal sealed class SettingReview(AgentConfig config)
         {
             if (!hasKey && !config.Get(setting))
             {
-                Warn(setting, $"'{setting.Key}' has no effect: there is no key");
+                Warn(setting, $"'{setting.Key}' has no effect without an encryption key");
             }
         }
     }
@@ -176,13 +176,13 @@ internal sealed class SettingReview(AgentConfig config)
                 string shown = GoText.Quote(address);
                 if (FaultIn(address) is { } fault)
                 {
-                    Warn(setting, $"nobody can be joined at {shown}: {fault}", text);
+                    Warn(setting, $"cannot join {shown}: {fault}", text);
                 }
                 else if (isUsual && address.EndsWith(":" + CommandPort, StringComparison.Ordinal))
                 {
                     Warn(
                         setting,
-                        $"{shown} has the port at which agents take commands; they are joined at 7946",
+                        $"{shown} uses the RPC port; join the gossip port instead (default 7946)",
                         text);
                 }
             }
@@ -196,8 +196,8 @@ internal sealed class SettingReview(AgentConfig config)
         {
             Warn(
                 Settings.ReconnectTimeout,
-                "'reconnect_timeout' is over before the first 'reconnect_interval': failed members are "
-                + "forgotten before they are looked for");
+                "'reconnect_timeout' is shorter than 'reconnect_interval': failed members are "
+                + "removed before the first reconnect attempt");
         }
 
         if (config.Get(Settings.RetryCountMax) < 0 && !config.HasPlace(Settings.RetryCountMax))
@@ -212,7 +212,7 @@ internal sealed class SettingReview(AgentConfig config)
             {
                 Warn(
                     setting,
-                    $"'{setting.Key}' is more than a packet can hold, which is less than 65536 bytes");
+                    $"'{setting.Key}' is too large: a packet must be smaller than 65536 bytes");
             }
         }
     }
@@ -227,7 +227,7 @@ internal sealed class SettingReview(AgentConfig config)
 
         if (address == config.Get(Settings.HttpAddress))
         {
-            Warn(Settings.HttpAddress, $"'rpc_addr' and 'http_addr' are both to use {address}");
+            Warn(Settings.HttpAddress, $"'rpc_addr' and 'http_addr' both use {address}");
         }
 
         foreach (string name in config.Get(Settings.HttpHosts))
@@ -236,7 +236,7 @@ internal sealed class SettingReview(AgentConfig config)
             {
                 Warn(
                     Settings.HttpHosts,
-                    $"{GoText.Quote(name)} is no host name, which has neither scheme nor port",
+                    $"{GoText.Quote(name)} is not a host name: omit the scheme and port",
                     name);
             }
         }
@@ -248,7 +248,7 @@ internal sealed class SettingReview(AgentConfig config)
         bool isShared = host == rpcHost || AddressHint.IsEveryHost(host) || AddressHint.IsEveryHost(rpcHost);
         if (isShared && port == rpcPort && port != "0")
         {
-            Warn(Settings.RpcAddress, $"'rpc_addr' and 'bind' are both to use port {port}");
+            Warn(Settings.RpcAddress, $"'rpc_addr' and 'bind' both use port {port}");
         }
     }
 
@@ -271,13 +271,13 @@ internal sealed class SettingReview(AgentConfig config)
             string target = Path.GetFullPath(Libc.TargetOf(path));
             if (!users.TryAdd(target, setting.Key))
             {
-                Warn(setting, $"'{path}' is used as '{users[target]}' and as '{setting.Key}'");
+                Warn(setting, $"'{path}' is used for both '{users[target]}' and '{setting.Key}'");
             }
 
             bool isRewritten = setting == Settings.TagsFile || setting == Settings.KeyringFile;
             if (isRewritten && !IsChangeable(target))
             {
-                Warn(setting, $"'{path}' cannot be written, and changes at run time will fail");
+                Warn(setting, $"'{path}' is not writable, so changes at run time will fail");
             }
         }
     }
@@ -297,10 +297,10 @@ internal sealed class SettingReview(AgentConfig config)
             string events = specification[..Math.Max(split, 0)];
             string? fault = command.Length == 0 ? "has no command"
                 : HandlerHint.IsEventAlone(specification)
-                    ? "has no command: it stands behind the event and \"=\""
-                : !seen.Add(specification) ? "is given twice, and runs twice for each event"
+                    ? "has no command: add one after the event and \"=\""
+                : !seen.Add(specification) ? "is listed twice, so it runs twice for each event"
                 : Array.Exists(events.Split(','), HasLooseName)
-                    ? "waits for a name that begins or ends with white space"
+                    ? "matches a name that begins or ends with whitespace"
                 : FaultInCommand(command);
             if (fault is not null)
             {
@@ -317,8 +317,8 @@ internal sealed class SettingReview(AgentConfig config)
         {
             Warn(
                 Settings.Signers,
-                "signers without event_store or snapshot_path: "
-                + "only the clocks prevent a replay after a restart");
+                "signers is set without event_store or snapshot_path: "
+                + "after a restart, only timestamps prevent a replay");
         }
 
         foreach (ListSetting setting in (ListSetting[])[Settings.EventHandlers, Settings.EventWorkers])
@@ -331,7 +331,7 @@ internal sealed class SettingReview(AgentConfig config)
                 {
                     Warn(
                         setting,
-                        $"The event handler {GoText.Quote(specification)} is open to all: "
+                        $"The event handler {GoText.Quote(specification)} accepts unsigned events: "
                         + "signers does not cover its events",
                         specification);
                 }
@@ -373,14 +373,14 @@ internal sealed class SettingReview(AgentConfig config)
         bool isIp = NodeAddress.TryParseIp(host, 0, out _);
         return address.Trim().Length == 0 ? "it is empty"
             : address.Contains("://", StringComparison.Ordinal)
-                ? "a node has a host name or IP address, not a URL"
+                ? "expected a host name or IP address, not a URL"
             : isNetwork ? "it is a network, not a node"
-            : address.AsSpan().ContainsAny(SpacesAndQuotes) ? "it holds white space or quotes"
+            : address.AsSpan().ContainsAny(SpacesAndQuotes) ? "it contains whitespace or quotes"
             : !isWhole ? HostPort.TrySplit(place, out _, out string port) is null
                 ? HostPort.TryParsePort(port, out _)
                 : null
-            : number == 0 ? "there is no port 0"
-            : isIp && AddressHint.IsEveryHost(host) ? "it stands for all addresses of a host"
+            : number == 0 ? "port 0 is not valid"
+            : isIp && AddressHint.IsEveryHost(host) ? "it is a wildcard address"
             : !isIp && !host.Contains('%', StringComparison.Ordinal) && !JoinAddress.IsName(host)
                 ? "it is neither an IP address nor a host name"
             : null;
@@ -398,7 +398,7 @@ internal sealed class SettingReview(AgentConfig config)
         if (value.Contains("${", StringComparison.Ordinal) || value.Contains("$(", StringComparison.Ordinal)
             || value.Contains("{{", StringComparison.Ordinal))
         {
-            Warn(setting, $"{GoText.Quote(value)} is taken as it is: settings hold no variables", item);
+            Warn(setting, $"{GoText.Quote(value)} is used literally: variables are not expanded", item);
         }
     }
 

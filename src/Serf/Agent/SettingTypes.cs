@@ -30,7 +30,7 @@ internal abstract class ScalarSetting<T>(string key, string topic, string type, 
 }
 
 internal sealed class TextSetting(string key, string topic)
-    : ScalarSetting<string>(key, topic, "text", JsonKind.Text, "")
+    : ScalarSetting<string>(key, topic, "string", JsonKind.Text, "")
 {
     /// <summary>Whether the value is masked where it is shown.</summary>
     public bool IsSecret { get; init; }
@@ -52,7 +52,7 @@ internal sealed class TextSetting(string key, string topic)
 /// turn it off again.
 /// </summary>
 internal sealed class BoolSetting(string key, string topic)
-    : ScalarSetting<bool>(key, topic, "true or false", JsonKind.Bool, none: false)
+    : ScalarSetting<bool>(key, topic, "boolean", JsonKind.Bool, none: false)
 {
     /// <summary>Whether the flag turns the setting off.</summary>
     public bool IsFlagNegative { get; init; }
@@ -102,7 +102,7 @@ internal sealed class NumberSetting(string key, string topic)
         }
         else
         {
-            decoding.Advise(this, value, $"is {number}, and counts as {taken}");
+            decoding.Advise(this, value, $"is {number}, which is treated as {taken}");
         }
 
         decoding.Config.Add(this, taken);
@@ -164,7 +164,7 @@ internal sealed class SizeSetting(string key, string topic)
         }
         else if (value.Text.Length > 0)
         {
-            decoding.AddFault($"'{Key}' is no size: {GoText.Quote(value.Text)}", value.Line, "\"64MiB\"");
+            decoding.AddFault($"'{Key}' is not a size: {GoText.Quote(value.Text)}", value.Line, "\"64MiB\"");
         }
     }
 
@@ -214,7 +214,7 @@ internal sealed class SizeSetting(string key, string topic)
 
 /// <summary>A list of texts, to which each source adds its own.</summary>
 internal sealed class ListSetting(string key, string topic)
-    : Setting<IReadOnlyList<string>>(key, topic, "list of texts", [])
+    : Setting<IReadOnlyList<string>>(key, topic, "list of strings", [])
 {
     public override string FlagHelp => Summary + " May be repeated.";
 
@@ -255,7 +255,7 @@ internal sealed class ListSetting(string key, string topic)
 
 /// <summary>Names and texts. A later source replaces only the names that it has itself.</summary>
 internal sealed class MapSetting(string key, string topic)
-    : Setting<SortedDictionary<string, string>>(key, topic, "object of texts", [])
+    : Setting<SortedDictionary<string, string>>(key, topic, "object of strings", [])
 {
     public override string FlagHelp => Summary + " May be repeated.";
 

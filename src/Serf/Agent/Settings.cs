@@ -37,55 +37,56 @@ internal static class Settings
     public static readonly TextSetting Role = new("role", Node)
     {
         Flag = "role=NAME",
-        Help = "Deprecated: use -tag role=NAME. It replaces a tag `role`.",
+        Help = "Deprecated: use -tag role=NAME. Overrides the `role` tag.",
         IsReloaded = true,
     };
 
     public static readonly BoolSetting DisableCoordinates = new("disable_coordinates", Gossip)
     {
-        Help = "Neither offer nor learn network coordinates. `serf rtt` then knows nothing of this node.",
+        Help = "Turn off network coordinates. `serf rtt` then has no estimate for this node.",
     };
 
     public static readonly BoolSetting DisableEagerGossip = new("disable_eager_gossip", Gossip)
     {
-        Help = "Send news every 200 ms only, as HashiCorp Serf does. By default it goes at once to members "
-            + "that run Serf.Native.",
+        Help = "Gossip only every 200 ms, as HashiCorp Serf does. By default, updates are sent immediately "
+            + "to members that run Serf.Native.",
     };
 
     public static readonly NumberSetting GossipRate = new("gossip_rate", Gossip)
     {
         Default = SwimOptions.Lan.GossipRateMax,
-        Help = "Bytes of gossip that this node sends in a second, at most.",
+        Help = "Maximum gossip that this node sends, in bytes per second.",
         IsPositive = true,
     };
 
     public static readonly NumberSetting GossipPeerRate = new("gossip_peer_rate", Gossip)
     {
         Default = SwimOptions.Lan.GossipPeerRateMax,
-        Help = "Bytes of gossip that this node sends to one member in a second, at most.",
+        Help = "Maximum gossip that this node sends to any one member, in bytes per second.",
         IsPositive = true,
     };
 
     public static readonly MapSetting Tags = new("tags", Node)
     {
         Flag = "tag=KEY=VALUE",
-        Help = "Tag of this node, such as role=web. All tags together take at most 512 bytes.",
+        Help = "Tag for this node, such as role=web. All tags together are limited to 512 bytes.",
         IsReloaded = true,
     };
 
     public static readonly TextSetting TagsFile = new("tags_file", Node)
     {
         Flag = "tags-file=PATH",
-        Help = "File that keeps tags set by \"serf tags\". A JSON object of texts, read at start if it "
-            + "exists and rewritten at each change. It excludes `tags` and `role`.",
+        Help = "File that persists tags set with \"serf tags\". It contains a JSON object of strings. The "
+            + "agent reads it at startup, if it exists, and rewrites it on every change. Cannot be "
+            + "combined with `tags` or `role`.",
     };
 
     public static readonly TextSetting Bind = new("bind", Addresses)
     {
         Default = "0.0.0.0",
         Flag = "bind=ADDRESS",
-        Help = "Address for gossip. `IP`, `IP:PORT` or `[IPV6]:PORT`, for TCP and UDP. The port is 7946 "
-            + "unless given.",
+        Help = "Address to listen on for gossip. Use `IP`, `IP:PORT` or `[IPV6]:PORT`. The agent listens "
+            + "on both TCP and UDP. The default port is 7946.",
         WrongNames = ["bind_addr", "port", "addr", "address"],
     };
 
@@ -93,17 +94,17 @@ internal static class Settings
     {
         Flag = "advertise=ADDRESS",
         ComputedDefault = "the bind address",
-        Help = "Address for other nodes. For a node behind address translation. The port is 7946 unless "
-            + "given.",
+        Help = "Address that other nodes use to reach this node, for example behind NAT. The default port "
+            + "is 7946.",
         WrongNames = ["advertise_addr"],
     };
 
     public static readonly TextSetting EncryptKey = new("encrypt_key", Security)
     {
         Flag = "encrypt=KEY",
-        Help = "Key for gossip, made by \"serf keygen\". 16, 24 or 32 bytes in base64, the same on every "
-            + "node. The process list shows the flag: prefer a file, or the environment variable "
-            + "`SERF_ENCRYPT_KEY`, which event handlers do not get.",
+        Help = "Gossip encryption key from \"serf keygen\". The key is 16, 24 or 32 bytes in base64, and "
+            + "must be the same on every node. Flags are visible in the process list, so prefer a file or "
+            + "the `SERF_ENCRYPT_KEY` environment variable. Event handlers do not inherit that variable.",
         IsSecret = true,
         WrongNames = ["key"],
     };
@@ -111,54 +112,56 @@ internal static class Settings
     public static readonly TextSetting EncryptKeyFile = new("encrypt_key_file", Security)
     {
         Flag = "encrypt-file=PATH",
-        Help = "File that holds this key and nothing else.",
+        Help = "File that contains only the encryption key.",
         WrongNames = ["key_file", "keyfile"],
     };
 
     public static readonly TextSetting KeyringFile = new("keyring_file", Security)
     {
         Flag = "keyring-file=PATH",
-        Help = "File with several keys, rewritten by \"serf keys\". A JSON array: the first key encrypts, "
-            + "and all of them decrypt. The file must exist. It excludes `encrypt_key`.",
+        Help = "File of encryption keys, updated by \"serf keys\". It contains a JSON array. The first key "
+            + "encrypts, and any key can decrypt. The file must exist. Cannot be combined with "
+            + "`encrypt_key`.",
     };
 
     public static readonly BoolSetting EncryptVerifyIncoming = new("encrypt_verify_incoming", Security)
     {
         Default = true,
         Flag = "encrypt-verify-incoming=true|false",
-        Help = "Refuse unencrypted gossip. It needs a key. A running cluster gets a key in three rounds of "
-            + "restarts: with the key and with this setting and `encrypt_verify_outgoing` false, then with "
-            + "this setting alone false, then with neither. Finish each round on all nodes before the next.",
+        Help = "Reject unencrypted gossip. Requires a key. To turn on encryption in a running cluster, do "
+            + "three rolling restarts. First, add the key, and set both this setting and "
+            + "`encrypt_verify_outgoing` to false. Second, set `encrypt_verify_outgoing` to true. Third, "
+            + "set this setting to true. Finish each step on all nodes before you start the next.",
     };
 
     public static readonly BoolSetting EncryptVerifyOutgoing = new("encrypt_verify_outgoing", Security)
     {
         Default = true,
         Flag = "encrypt-verify-outgoing=true|false",
-        Help = "Encrypt gossip. It needs a key. See `encrypt_verify_incoming`.",
+        Help = "Encrypt outgoing gossip. Requires a key. See `encrypt_verify_incoming`.",
     };
 
     public static readonly TextSetting Label = new("label", Security)
     {
         Flag = "label=TEXT",
-        Help = "Name of the cluster, put in front of all gossip. Messages with another label, or with none, "
-            + "are refused. It takes up to 255 bytes and keeps clusters on one network apart. The agent of "
-            + "HashiCorp Serf has no labels.",
+        Help = "Cluster name that prefixes all gossip. Use it to separate clusters that share a network: "
+            + "the agent rejects messages with a different label or no label. At most 255 bytes. The "
+            + "HashiCorp Serf agent does not support labels.",
     };
 
     public static readonly BoolSetting SkipInboundLabelCheck = new("skip_inbound_label_check", Security)
     {
         Flag = "skip-inbound-label-check",
-        Help = "Also accept gossip without the label. If no label is set, any label is accepted. A running "
-            + "cluster gets a label in three rounds of restarts: with this setting alone, with the label as "
-            + "well, and with the label alone.",
+        Help = "Also accept gossip that has no label. If `label` is not set, any label is accepted. To add "
+            + "a label to a running cluster, do three rolling restarts: turn this setting on, then set "
+            + "`label`, then turn this setting off.",
     };
 
     public static readonly TextSetting LogLevel = new("log_level", Output)
     {
         Default = "INFO",
         Flag = "log-level=trace|debug|info|warn|err",
-        Help = "Lowest level that is shown.",
+        Help = "Minimum level to log.",
         IsReloaded = true,
     };
 
@@ -166,22 +169,23 @@ internal static class Settings
     {
         Default = "text",
         Flag = "log-format=text|json",
-        Help = "Form of the output. With json each line is an object.",
+        Help = "Log format. With json, each line is a JSON object.",
     };
 
     public static readonly TextSetting RpcAddress = new("rpc_addr", Commands)
     {
         Default = "127.0.0.1:7373",
         Flag = "rpc-addr=ADDRESS",
-        Help = "Address for commands. HOST:PORT, or unix:///PATH for a socket file "
-            + "that only its owner can use. Without a token everybody who can connect controls the agent.",
+        Help = "Address of the RPC port. Commands such as `serf members` connect to it. Use HOST:PORT, or "
+            + "unix:///PATH for a Unix socket that only its owner can use. Unless you set a token, anyone "
+            + "who can connect controls the agent.",
         WrongNames = ["rpc"],
     };
 
     public static readonly TextSetting RpcAuth = new("rpc_auth", Commands)
     {
-        Help = "Token that the other commands must send. It may also come from the environment variable "
-            + "`SERF_AGENT_RPC_AUTH`.",
+        Help = "Token that clients must send to use the RPC port. You can also set it with the "
+            + "`SERF_AGENT_RPC_AUTH` environment variable.",
         IsSecret = true,
         WrongNames = ["rpc_token", "auth", "token"],
     };
@@ -189,15 +193,15 @@ internal static class Settings
     public static readonly TextSetting RpcAuthFile = new("rpc_auth_file", Commands)
     {
         Flag = "rpc-auth-file=PATH",
-        Help = "File that holds the RPC token and nothing else.",
+        Help = "File that contains only the RPC token.",
     };
 
     public static readonly TextSetting HttpAddress = new("http_addr", Commands)
     {
         Flag = "http-addr=ADDRESS",
-        Help = "Address for HTTP, such as 127.0.0.1:7374. HOST:PORT, or unix:///PATH for a socket file. "
-            + "Gives the live page, members, events, metrics and health. Clients send the RPC token, if "
-            + "there is one. See [http.md](http.md).",
+        Help = "Address of the HTTP port, such as 127.0.0.1:7374. Use HOST:PORT, or unix:///PATH for a "
+            + "Unix socket. The port serves the dashboard, members, events, metrics and health checks. If "
+            + "an RPC token is set, HTTP clients must send it too. See [http.md](http.md).",
         WrongNames = ["http"],
     };
 
@@ -205,77 +209,77 @@ internal static class Settings
     {
         Default = "0600",
         Flag = "http-mode=MODE",
-        Help = "Mode of the socket file for HTTP.",
+        Help = "File mode of the HTTP Unix socket.",
     };
 
     public static readonly BoolSetting HttpControl = new("http_control", Commands)
     {
-        Help = "Let clients of HTTP also join, leave, change tags, pass over events of handlers, and list "
-            + "and change the gossip keys.",
+        Help = "Also allow HTTP clients to join, leave, change tags, skip a handler's events, and list and "
+            + "change the gossip keys.",
     };
 
     public static readonly ListSetting HttpHosts = new("http_hosts", Commands)
     {
         Flag = "http-host=NAME",
-        Help = "Further host name for HTTP. Requests to IP addresses, `localhost` and the node's name are "
-            + "always served. A name that is not listed is refused, because pages of other sites could use "
-            + "it to get at the port.",
+        Help = "Extra host name to accept over HTTP. Requests for an IP address, `localhost` or the node "
+            + "name are always accepted. Other names are rejected, so that web pages on other sites "
+            + "cannot use them to reach the port (DNS rebinding).",
     };
 
     public static readonly NumberSetting Protocol = new("protocol", Node)
     {
         Default = 5,
         Flag = "protocol=2|3|4|5",
-        Help = "Version of the Serf protocol to speak. With version 2 only the tag `role` reaches other "
-            + "nodes.",
+        Help = "Serf protocol version to use. With version 2, other nodes see only the `role` tag.",
         IsPositive = true,
     };
 
     public static readonly BoolSetting ReplayOnJoin = new("replay_on_join", Events)
     {
         Flag = "replay",
-        Help = "Ask for past user events when joining.",
+        Help = "Replay past user events when joining.",
         IsReloaded = true,
     };
 
     public static readonly NumberSetting QueryResponseSizeMax = new("query_response_size_limit", Events)
     {
         Default = 1024,
-        Help = "Largest answer to a query in bytes, encoded.",
+        Help = "Maximum size of an encoded query response, in bytes.",
     };
 
     public static readonly NumberSetting QuerySizeMax = new("query_size_limit", Events)
     {
         Default = 1024,
-        Help = "Largest query in bytes, encoded.",
+        Help = "Maximum size of an encoded query, in bytes.",
     };
 
     public static readonly NumberSetting UserEventSizeMax = new("user_event_size_limit", Events)
     {
         Default = 512,
-        Help = "Largest user event in bytes, name and payload together. At most 9216.",
+        Help = "Maximum size of a user event (name plus payload), in bytes. At most 9216.",
     };
 
     public static readonly ListSetting StartJoin = new("start_join", Joining)
     {
         Flag = "join=ADDRESS",
-        Help = "Node to join at start. The agent ends if no address answers. One text may hold several "
-            + "addresses, separated by commas.",
+        Help = "Node to join at startup. The agent exits if none of the addresses responds. One string can "
+            + "list several addresses, separated by commas.",
     };
 
     public static readonly ListSetting EventHandlers = new("event_handlers", Events)
     {
         Flag = "event-handler=SPEC",
-        Help = "Command for events. `serf agent -help` explains the syntax. A command that holds "
-            + "\"=\" needs an event in front, or `*=` for every event.",
+        Help = "Command to run for events. See `serf agent -help` for the syntax. If the command contains "
+            + "\"=\", prefix it with an event type, or with `*=` for all events.",
         IsReloaded = true,
         WrongNames = ["handler", "handlers", "events", "event_script", "event_scripts"],
     };
 
     public static readonly SignersSetting Signers = new("signers", Events)
     {
-        Help = "Who may run the handlers of each event or query name. Each name has a list of "
-            + "`PERSON:PUBLIC_KEY`, and may end with `*`. See [Signed events](signing.md).",
+        Help = "Who may trigger the handlers for an event or query. Maps each event or query name to a "
+            + "list of `PERSON:PUBLIC_KEY` strings. A name can end with the wildcard `*`. See [Signed "
+            + "events](signing.md).",
         IsReloaded = true,
         WrongNames = ["signer", "signing_keys", "allowed_signers"],
     };
@@ -284,8 +288,8 @@ internal static class Settings
     {
         Flag = "handler-timeout=TIME",
         ComputedDefault = "no limit",
-        Help = "Limit of one run of a handler. At the limit the handler and all processes that it has "
-            + "started are ended.",
+        Help = "Timeout for each handler run. When it expires, the agent terminates the handler and every "
+            + "process that the handler started.",
         IsReloaded = true,
     };
 
@@ -293,44 +297,46 @@ internal static class Settings
     {
         Default = Limits.HandlerCountMax,
         Flag = "handler-concurrency=N",
-        Help = "Handlers that run at the same time. At most 64. One handler never runs twice at the same "
-            + "time.",
+        Help = "Maximum handlers running at once. The upper limit is 64. A handler never runs in parallel "
+            + "with itself.",
         IsReloaded = true,
     };
 
     public static readonly ListSetting EventWorkers = new("event_workers", Events)
     {
         Flag = "event-worker=SPEC",
-        Help = "An event handler that stays. It reads each event as a line of JSON, and answers each with "
-            + "the line `ok` or `error REASON`. It handles thousands of events a second.",
+        Help = "Long-running event handler. It reads one JSON event per line from stdin, and replies to "
+            + "each with a line: `ok` or `error REASON`. A worker can handle thousands of events per "
+            + "second.",
         IsReloaded = true,
     };
 
     public static readonly TextSetting EventStore = new("event_store", Events)
     {
         Flag = "event-store=DIR",
-        Help = "Folder that keeps user events. After any stop each handler "
-            + "goes on where it was, and the node gets what it missed from the others. Each agent needs a "
-            + "folder of its own. Without the setting, the variable `SERF_EVENT_STORE` counts; the service "
-            + "of the packages sets it.",
+        Help = "Directory in which to store user events. After a restart or crash, each handler resumes "
+            + "where it stopped, and the node fetches missed events from other members. Each agent needs "
+            + "its own directory. Defaults to the `SERF_EVENT_STORE` environment variable, which the "
+            + "packaged service sets.",
     };
 
     public static readonly SizeSetting EventStoreSize = new("event_store_size", Events)
     {
         Default = 64 * 1024 * 1024,
-        Help = "Size of the event store on disk. Beyond it the oldest events are dropped, handled or not.",
+        Help = "Maximum size of the event store on disk. When the store is full, the oldest events are "
+            + "dropped, even if they have not been handled.",
     };
 
     public static readonly DurationSetting EventStoreAge = new("event_store_age", Events)
     {
         Default = TimeSpan.FromDays(7),
-        Help = "Events that the node has had for longer are dropped from the event store.",
+        Help = "How long the event store keeps an event after this node receives it.",
     };
 
     public static readonly NumberSetting HandlerRetries = new("handler_retries", Events)
     {
-        Help = "How often a handler that failed for a user event is run again for it. Needs `event_store`. "
-            + "The pauses between the runs grow from a second to a minute.",
+        Help = "How many times to retry a handler that fails on a user event. Requires `event_store`. The "
+            + "delay between retries grows from one second to one minute.",
         IsPositive = true,
         IsReloaded = true,
     };
@@ -338,15 +344,15 @@ internal static class Settings
     public static readonly BoolSetting HandlerRetryOrder = new("handler_retry_order", Events)
     {
         Default = true,
-        Help = "Later events wait while an earlier one is tried again.",
+        Help = "Keep events in order during retries: later events wait while an earlier event is retried.",
         IsReloaded = true,
     };
 
     public static readonly DurationSetting HandlerAgeMax = new("handler_max_age", Events)
     {
         ComputedDefault = "no limit",
-        Help = "No handler runs for a user event that is older. `serf event -expires` sets a limit for one "
-            + "event. Both need clocks that agree.",
+        Help = "Skip user events older than this instead of running their handlers. To set a limit for a "
+            + "single event, use `serf event -expires`. Both limits require synchronized clocks.",
         IsReloaded = true,
     };
 
@@ -354,30 +360,33 @@ internal static class Settings
     {
         Default = "lan",
         Flag = "profile=lan|wan|local",
-        Help = "Timing of gossip and failure detection. For a local network, a wide area, or nodes on one "
-            + "machine.",
+        Help = "Timing of gossip and heartbeats. Use lan for a local network, wan for a wide area network, "
+            + "and local for nodes on one machine.",
     };
 
     public static readonly NumberSetting SuspicionMultiplier = new("suspicion_mult", Failures)
     {
         ComputedDefault = "4",
-        Help = "How patient the node is with silent hosts. A cluster of 10 reports one after 5.4 s with 4, "
-            + "after 4.3 s with 3, and after 3.3 s with 2. Less patience means more false alarms: if 40 % of "
-            + "all packets are lost, 0, 2 and 4 an hour. With 2, each pause of 4 s is one, too. The "
-            + "default is that of the profile.",
+        Help = "Scales how long to wait before marking an unresponsive member as failed. In a 10-node "
+            + "cluster, detection takes 5.4 s with a value of 4, 4.3 s with 3, and 3.3 s with 2. Lower "
+            + "values cause more false alarms. At 40% packet loss, expect none with a value of 4, two per "
+            + "hour with 3, and four per hour with 2. With 2, a node that pauses for 4 s is also marked "
+            + "as failed. The default depends on `profile`.",
         IsPositive = true,
     };
 
     public static readonly TextSetting SnapshotPath = new("snapshot_path", Joining)
     {
         Flag = "snapshot=PATH",
-        Help = "File that remembers the members. A restarted node finds its cluster with it, and gets the "
-            + "events that it has missed. The agent must be able to write to the folder.",
+        Help = "File in which to save the member list. After a restart, the node uses it to rejoin the "
+            + "cluster and catch up on missed events. The agent needs write access to the file's "
+            + "directory.",
     };
 
     public static readonly BoolSetting LeaveOnTerminate = new("leave_on_terminate", Leaving)
     {
-        Help = "Leave the cluster on SIGTERM. By default the other members see the node fail.",
+        Help = "Leave the cluster on SIGTERM. By default the agent exits without leaving, and other "
+            + "members mark it as failed.",
         IsReloaded = true,
         WrongNames = ["leave"],
     };
@@ -386,8 +395,9 @@ internal static class Settings
     {
         Flag = "leave-timeout=TIME",
         ComputedDefault = "13s",
-        Help = "Limit of a leave after a signal. Then the agent ends with status 1. The default is longer "
-            + "than a leave can take, and depends on `broadcast_timeout` and `profile`.",
+        Help = "Timeout for leaving after a signal. When it expires, the agent exits with exit code 1. The "
+            + "default depends on `broadcast_timeout` and `profile`, and is always long enough for a "
+            + "leave to finish.",
         IsReloaded = true,
     };
 
@@ -401,27 +411,28 @@ internal static class Settings
     public static readonly TextSetting Discover = new("discover", Joining)
     {
         Flag = "discover=CLUSTER",
-        Help = "Find nodes of this cluster by multicast DNS. The name keeps clusters on one network apart. "
-            + "Other nodes find this one, too.",
+        Help = "Find and join nodes with multicast DNS (mDNS). The agent also announces itself. The "
+            + "cluster name separates clusters that share a network.",
     };
 
     public static readonly TextSetting MdnsInterface = new("mdns.interface", Joining)
     {
         Flag = "mdns-iface=NAME",
-        ComputedDefault = "that of -iface",
-        Help = "Interface for multicast DNS. The system chooses one if neither is given.",
+        ComputedDefault = "same as -iface",
+        Help = "Interface for mDNS. If neither this setting nor `interface` is set, the system chooses "
+            + "one.",
     };
 
     public static readonly BoolSetting MdnsDisableIPv4 = new("mdns.disable_ipv4", Joining)
     {
         Flag = "mdns-disable-ipv4",
-        Help = "Do not search over IPv4. Questions that arrive over IPv4 are still answered.",
+        Help = "Do not send mDNS queries over IPv4. The agent still answers queries that arrive over IPv4.",
     };
 
     public static readonly BoolSetting MdnsDisableIPv6 = new("mdns.disable_ipv6", Joining)
     {
         Flag = "mdns-disable-ipv6",
-        Help = "Do not search over IPv6.",
+        Help = "Do not send mDNS queries over IPv6.",
     };
 
     public static readonly TextSetting Interface = new("interface", Addresses)
@@ -433,19 +444,19 @@ internal static class Settings
     public static readonly DurationSetting ReconnectInterval = new("reconnect_interval", Failures)
     {
         Default = TimeSpan.FromSeconds(30),
-        Help = "Pause between attempts to reach failed members.",
+        Help = "Time between attempts to reconnect to failed members.",
     };
 
     public static readonly DurationSetting ReconnectTimeout = new("reconnect_timeout", Failures)
     {
         Default = TimeSpan.FromHours(24),
-        Help = "Time after which a failed member is forgotten.",
+        Help = "How long a failed member stays in the member list.",
     };
 
     public static readonly DurationSetting TombstoneTimeout = new("tombstone_timeout", Failures)
     {
         Default = TimeSpan.FromHours(24),
-        Help = "Time after which a member that left is forgotten.",
+        Help = "How long a member that has left stays in the member list.",
     };
 
     public static readonly BoolSetting RejoinAfterLeave = new("rejoin_after_leave", Joining)
@@ -457,26 +468,26 @@ internal static class Settings
 
     public static readonly BoolSetting DisableNameResolution = new("disable_name_resolution", Node)
     {
-        Help = "Do not resolve conflicts between two nodes with one name. By default the members vote, and "
-            + "the agent in the minority ends.",
+        Help = "Do not resolve conflicts between two nodes with the same name. By default the members "
+            + "vote, and the agent that loses exits.",
     };
 
     public static readonly BoolSetting EnableSyslog = new("enable_syslog", Output)
     {
         Flag = "syslog",
-        Help = "Copy the log to syslog.",
+        Help = "Also log to syslog.",
     };
 
     public static readonly TextSetting SyslogFacility = new("syslog_facility", Output)
     {
         Default = "LOCAL0",
-        Help = "Facility of the lines in syslog.",
+        Help = "Syslog facility to log to.",
     };
 
     public static readonly ListSetting RetryJoin = new("retry_join", Joining)
     {
         Flag = "retry-join=ADDRESS",
-        Help = "Node to join, retried until one answers.",
+        Help = "Node to join, with retries. The agent keeps trying until one of the addresses responds.",
         IsReloaded = true,
     };
 
@@ -484,7 +495,7 @@ internal static class Settings
     {
         ComputedDefault = "no limit",
         Flag = "retry-max=NUMBER",
-        Help = "Retries before the agent ends.",
+        Help = "Maximum number of join retries. After the last one fails, the agent exits.",
         IsReloaded = true,
     };
 
@@ -492,7 +503,7 @@ internal static class Settings
     {
         Default = TimeSpan.FromSeconds(30),
         Flag = "retry-interval=TIME",
-        Help = "Pause between retries. At least 1s.",
+        Help = "Time between join retries. At least 1s.",
         IsReloaded = true,
     };
 
@@ -506,31 +517,31 @@ internal static class Settings
 
     public static readonly TextSetting StatsiteAddress = new("statsite_addr", Output)
     {
-        Help = "Address of a statsite server for metrics, as HOST:PORT.",
+        Help = "HOST:PORT of a statsite server to send metrics to.",
     };
 
     public static readonly TextSetting StatsdAddress = new("statsd_addr", Output)
     {
-        Help = "Address of a statsd server for metrics, as HOST:PORT.",
+        Help = "HOST:PORT of a statsd server to send metrics to.",
     };
 
     public static readonly DurationSetting BroadcastTimeout = new("broadcast_timeout", Leaving)
     {
         Default = TimeSpan.FromSeconds(5),
         Flag = "broadcast-timeout=TIME",
-        Help = "Limit for the announcement of a leave. At least 1s. It also limits a force-leave and changes "
-            + "of tags.",
+        Help = "Timeout for broadcasting a leave. It also applies to force-leave and to tag changes. At "
+            + "least 1s.",
     };
 
     public static readonly BoolSetting ValidateNodeNames = new("validate_node_names", Node)
     {
-        Help = "Refuse node names with characters other than letters, digits, \"-\" and \".\". Names may "
-            + "then have 128 characters. Members with other names are refused as well.",
+        Help = "Allow only letters, digits, \"-\" and \".\" in node names, and at most 128 characters. The "
+            + "agent also rejects other members whose names break this rule.",
     };
 
     public static readonly BoolSetting UseNewTimeFormat = new("MsgpackUseNewTimeFormat", Output)
     {
-        Help = "Without effect, as in HashiCorp Serf.",
+        Help = "Has no effect, as in HashiCorp Serf.",
         IsReloaded = true,
     };
 

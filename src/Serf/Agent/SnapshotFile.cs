@@ -289,7 +289,7 @@ internal sealed class AgentSnapshot(SnapshotFile file, SnapshotLog log) : IDispo
     {
         if (!file.Close(Patience))
         {
-            log.Write(LogLevel.Err, "agent: The last lines of the snapshot still wait for the disk");
+            log.Write(LogLevel.Err, "agent: The last snapshot lines have not been written to disk yet");
         }
 
         // The loop handles the last reports of the file's thread before it ends.

@@ -10,7 +10,7 @@ namespace Serf.Agent;
 /// </summary>
 internal sealed class TagsFile(string path)
 {
-    private static readonly JsonFile _file = new("tags file", "{\"role\": \"web\"}, with texts only");
+    private static readonly JsonFile _file = new("tags file", "{\"role\": \"web\"}, with string values only");
 
     /// <summary>Reads the tags at the start. A missing file has none.</summary>
     /// <param name="configured">Tags of the configuration, which must be empty.</param>

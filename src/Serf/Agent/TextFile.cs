@@ -43,13 +43,13 @@ internal static class TextFile
             : TextDecoder.Decode(buffer.AsSpan(0, length)).ToArray();
     }
 
-    /// <returns>Null for UTF-8, else <c>line 3 holds the byte 0xe9, which is not UTF-8</c>.</returns>
+    /// <returns>Null for UTF-8, else <c>line 3 contains the byte 0xe9, which is not UTF-8</c>.</returns>
     public static string? EncodingFault(ReadOnlySpan<byte> text)
     {
         int offset = TextDecoder.FaultIn(text);
         return offset < 0 ? null
-            : $"line {LineOf(text, offset)} holds the byte 0x{text[offset]:x2}, which is not UTF-8: "
-                + "save the text with the encoding UTF-8";
+            : $"line {LineOf(text, offset)} contains the byte 0x{text[offset]:x2}, which is not UTF-8: "
+                + "save the file as UTF-8";
     }
 
     /// <summary>The number of a line, from 1 on.</summary>

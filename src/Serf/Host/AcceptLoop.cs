@@ -129,7 +129,7 @@ internal sealed class AcceptLoop : ILoopTimer
             return;
         }
 
-        string more = _unreportedCount == 0 ? "" : $" ({_unreportedCount} more were left out)";
+        string more = _unreportedCount == 0 ? "" : $" ({_unreportedCount} more suppressed)";
         _unreportedCount = 0;
         _owner.AcceptFailed(reason + more);
     }

@@ -371,7 +371,7 @@ internal sealed class StreamDriver
         bool isOpen = !_isClosing && !IsClosed;
         if (isOpen && (PendingSize + size > Limits.StreamPendingSizeMax || !_total.HasRoom(size)))
         {
-            Fail($"write tcp {Remote}: more than the output buffer holds");
+            Fail($"write tcp {Remote}: output buffer is full");
             return false;
         }
 

@@ -115,7 +115,7 @@ internal sealed class NameServers(
             }
         }
 
-        fault ??= "the name server has failed before";
+        fault ??= "the name server failed earlier";
         return false;
     }
 

@@ -95,26 +95,26 @@ internal readonly record struct OwnAddress(OwnAddressKind Kind, InterfaceAddress
     {
         if (address.IsUnspecified)
         {
-            return "it stands for every address of a host, and others cannot dial it";
+            return "it is a wildcard address, which other nodes cannot connect to";
         }
 
         Span<byte> ip = stackalloc byte[16];
         address.Canonical().WriteIp(ip);
         if (address.IsIPv4 ? ip[0] is >= 224 and < 240 : ip[0] == 0xFF)
         {
-            return "it stands for a multicast group, not for a host";
+            return "it is a multicast address";
         }
 
         foreach (InterfaceAddress own in addresses)
         {
             if (IsBroadcast(own, address))
             {
-                return $"it stands for all hosts of the network on interface {own.Name}";
+                return $"it is the broadcast address of interface {own.Name}";
             }
         }
 
         return address.HasSameIp(NodeAddress.FromIPv4(uint.MaxValue, 0))
-            ? "it stands for all hosts of a network"
+            ? "it is a broadcast address"
             : null;
     }
 

@@ -48,12 +48,12 @@ internal sealed class UnixEndPoint : EndPoint
 
         if (path[0] == '@' || path.Contains('\0', StringComparison.Ordinal))
         {
-            return $"unix {path}: a socket without a file has no permissions either: name a file";
+            return $"unix {path}: abstract sockets have no permissions: use a file path";
         }
 
         int size = endPoint._path.Length;
         return size <= PathSizeMax ? null :
-            $"unix {path}: path too long: {size} bytes of at most {PathSizeMax}";
+            $"unix {path}: path too long: {size} bytes, the limit is {PathSizeMax}";
     }
 
     public override SocketAddress Serialize()
@@ -159,7 +159,7 @@ internal sealed class UnixListener
     {
         bool exists = Libc.TryGetFacts(endPoint.Path, followsLinks: false, out FileFacts facts);
         return !exists || facts.IsSocket ? exists : throw new SerfException(
-            SocketText.Listen("unix", endPoint.Path, SocketError.AddressAlreadyInUse) + ": it is no socket");
+            SocketText.Listen("unix", endPoint.Path, SocketError.AddressAlreadyInUse) + ": not a socket");
     }
 
     private static bool IsDead(UnixEndPoint endPoint)

@@ -37,8 +37,8 @@ public sealed class AgentSecretsTests : IDisposable
 
         Assert.Equal(
             [
-                $"Warning: Everybody on this machine can read the encryption key in '{path}'",
-                $"Warning: Everybody on this machine can read the RPC token in '{path}'",
+                $"Warning: Every user on this machine can read the encryption key in '{path}'",
+                $"Warning: Every user on this machine can read the RPC token in '{path}'",
             ],
             Load("-encrypt-file", path, "-rpc-auth-file", path).Warnings);
     }
@@ -79,10 +79,10 @@ public sealed class AgentSecretsTests : IDisposable
         string config = Write("config", "{\"rpc_auth\":\"x\",\"rpc_auth_file\":\"" + file + "\"}");
 
         Assert.Equal(
-            "Error: The encryption key is given twice, by itself and as a file",
+            "Error: The encryption key is set both directly and as a file",
             RefusalOf("-encrypt=x", "-encrypt-file", file));
         Assert.Equal(
-            "Error: The RPC token is given twice, by itself and as a file", RefusalOf("-config-file", config));
+            "Error: The RPC token is set both directly and as a file", RefusalOf("-config-file", config));
     }
 
     [Fact]
@@ -93,14 +93,14 @@ public sealed class AgentSecretsTests : IDisposable
         string large = Write("large", new string('x', 5000));
 
         Assert.Equal(
-            $"Error reading the file of the encryption key: open {absent}: no such file or directory",
+            $"Error reading the encryption key file: open {absent}: no such file or directory",
             RefusalOf("-encrypt-file", absent));
         Assert.Equal(
-            $"Error reading the file of the RPC token: {empty}: empty", RefusalOf("-rpc-auth-file", empty));
+            $"Error reading the RPC token file: {empty}: empty", RefusalOf("-rpc-auth-file", empty));
         Assert.Equal(
             $"Error reading '{large}': larger than 4096 bytes", RefusalOf("-encrypt-file", large));
         Assert.Equal(
-            $"Error reading the file of the encryption key: open {_folder}: is a directory",
+            $"Error reading the encryption key file: open {_folder}: is a directory",
             RefusalOf("-encrypt-file", _folder));
     }
 

@@ -35,7 +35,7 @@ public sealed class AgentSetupTests : IDisposable
             "Error starting RPC listener: listen unix /no/such/s: bind: no such file or directory",
             RefusalOf("-rpc-addr=unix:///no/such/s"));
         Assert.Equal(
-            $"Error starting RPC listener: listen unix {other}: bind: address already in use: it is no socket",
+            $"Error starting RPC listener: listen unix {other}: bind: address already in use: the file is not a socket",
             RefusalOf($"-rpc-addr=unix://{other}"));
         Assert.Empty(Check($"-rpc-addr=unix://{_folder}/s").Warnings);
     }
@@ -67,7 +67,7 @@ public sealed class AgentSetupTests : IDisposable
 
         Assert.Equal(
             [
-                "Warning: mDNS asks over neither IPv4 nor IPv6: this node looks for nobody",
+                "Warning: mDNS cannot query over IPv4 or IPv6: this node will not discover others",
                 "Warning: Failed to start statsite sink. Got: address 127.0.0.1:0: missing port in address",
                 "Warning: Failed to start statsd sink. Got: address nowhere: missing port in address",
             ],
@@ -99,7 +99,7 @@ public sealed class AgentSetupTests : IDisposable
 
         Assert.All(lines[..^1], static line => Assert.StartsWith("{\"time\":", line, StringComparison.Ordinal));
         Assert.EndsWith(
-            "\"message\":\"1 more log lines of the start were not kept\"}", lines[^2], StringComparison.Ordinal);
+            "\"message\":\"1 more startup log lines were dropped\"}", lines[^2], StringComparison.Ordinal);
         log.Console.Dispose();
     }
 

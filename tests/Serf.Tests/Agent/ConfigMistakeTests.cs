@@ -48,7 +48,7 @@ public sealed class ConfigMistakeTests : IDisposable
         byte[] latin = Encoding.Latin1.GetBytes("{\n\"node_name\": \"caf\u00e9\"\n}");
         string path = PathOf("c.json");
         File.WriteAllBytes(path, latin);
-        const string Fault = "line 2 holds the byte 0xe9, which is not UTF-8: save the text with the encoding UTF-8";
+        const string Fault = "line 2 contains the byte 0xe9, which is not UTF-8: save the file as UTF-8";
 
         Assert.Equal($"Error decoding '{path}': {Fault}", RefusalOf("-config-file", path));
         Assert.StartsWith(
@@ -65,45 +65,45 @@ public sealed class ConfigMistakeTests : IDisposable
 
         Assert.Equal(
             $"Error decoding '{path}': invalid character ',' after top-level value (line 4, column 4); the settings end "
-            + "in line 4, and a start ignores what follows, with encrypt_key, rpc_auth",
+            + "on line 4, and the agent ignores the rest, including encrypt_key, rpc_auth",
             RefusalOf("-config-file", path));
         AgentOptions started = Start("-config-file", path);
         Assert.Equal(
-            [$"Warning: '{path}': the settings end in line 4: what follows is ignored, with encrypt_key, rpc_auth"],
+            [$"Warning: '{path}': the settings end on line 4: the rest is ignored, including encrypt_key, rpc_auth"],
             started.Warnings);
         Assert.Equal("", started.Get(Settings.EncryptKey));
     }
 
     [Theory]
-    [InlineData("{\n// x\n}", "line 2, column 1: JSON has no comments")]
-    [InlineData("{\"a\":1, # x\n}", "line 1, column 9: JSON has no comments")]
-    [InlineData("{\"a\":1,\n}", "line 2, column 1: the comma before it is one too many")]
-    [InlineData("{\"start_join\":[\"a\",]}", "line 1, column 20: the comma before it is one too many")]
+    [InlineData("{\n// x\n}", "line 2, column 1: JSON does not allow comments")]
+    [InlineData("{\"a\":1, # x\n}", "line 1, column 9: JSON does not allow comments")]
+    [InlineData("{\"a\":1,\n}", "line 2, column 1: remove the comma before it")]
+    [InlineData("{\"start_join\":[\"a\",]}", "line 1, column 20: remove the comma before it")]
     [InlineData("{\"a\":1\n \"b\":2}", "line 2, column 2: a comma is missing before it")]
-    [InlineData("{'a':1}", "line 1, column 2: texts and keys stand in double quotes")]
-    [InlineData("{\u201ca\u201d:1}", "line 1, column 2: this is a typographic quote; JSON has straight ones")]
-    [InlineData("{a:1}", "line 1, column 2: a key stands in double quotes")]
-    [InlineData("{\"a\"=1}", "line 1, column 5: a colon stands between a key and its value")]
-    [InlineData("{\"a\":True}", "line 1, column 6: true, false and null are written small, a text in double quotes")]
-    [InlineData("{\"a\":lan}", "line 1, column 6: a text stands in double quotes")]
-    [InlineData("{\"a\":007}", "line 1, column 7: a number has no leading zeros")]
-    [InlineData("{\"a\":\"C:\\serf\"}", "line 1, column 10: a backslash in a text is written twice")]
-    [InlineData("{\"a\":\"x\n}", "line 1, column 8: the quote at the end of the text is missing")]
-    [InlineData("{\"a\":[1}", "line 1, column 8: the bracket that is open is of the other kind")]
-    [InlineData("{\"a\":{}\n", "line 2, column 1: the text ends before all quotes and brackets are closed")]
-    [InlineData("", "line 1, column 1: there is nothing in it")]
-    [InlineData("node_name = x", "line 1, column 2: this is no JSON")]
-    [InlineData("{\"a\":1;\"b\":2}", "line 1, column 7: a comma stands between two settings")]
-    [InlineData("{\"a\":[\"b\":1]}", "line 1, column 10: names and values stand between braces, not in a list")]
-    [InlineData("{\"a\":30s}", "line 1, column 8: a text stands in double quotes")]
-    [InlineData("{\"a\":127.0.0.1}", "line 1, column 11: a text stands in double quotes")]
-    [InlineData("{\"a\":{{ name }}}", "line 1, column 7: this looks like a placeholder that was to be filled in")]
-    [InlineData("{\"a\":$(hostname)}", "line 1, column 6: this looks like a placeholder that was to be filled in")]
-    [InlineData("{\u00ab", "line 1, column 2: this is a typographic quote; JSON has straight ones")]
-    [InlineData("{\u200b\"a\":1}", "line 1, column 2: this is an invisible character, as web pages have them")]
-    [InlineData("{\u3000\"a\":1}", "line 1, column 2: this is a white space that JSON does not know")]
-    [InlineData("\"a\": 1}", "line 1: the brace before the settings is missing")]
-    [InlineData("[\"KEY\"]", "line 1: settings stand in braces; a list of keys is a keyring, and no file of settings")]
+    [InlineData("{'a':1}", "line 1, column 2: strings and keys need double quotes")]
+    [InlineData("{\u201ca\u201d:1}", "line 1, column 2: this is a curly quote; JSON needs straight quotes")]
+    [InlineData("{a:1}", "line 1, column 2: keys need double quotes")]
+    [InlineData("{\"a\"=1}", "line 1, column 5: expected a colon after the key")]
+    [InlineData("{\"a\":True}", "line 1, column 6: true, false and null must be lowercase; strings need double quotes")]
+    [InlineData("{\"a\":lan}", "line 1, column 6: strings need double quotes")]
+    [InlineData("{\"a\":007}", "line 1, column 7: numbers cannot have leading zeros")]
+    [InlineData("{\"a\":\"C:\\serf\"}", "line 1, column 10: a backslash in a string must be doubled")]
+    [InlineData("{\"a\":\"x\n}", "line 1, column 8: the closing quote is missing")]
+    [InlineData("{\"a\":[1}", "line 1, column 8: this bracket does not match the opening one")]
+    [InlineData("{\"a\":{}\n", "line 2, column 1: the file ends with an unclosed quote or bracket")]
+    [InlineData("", "line 1, column 1: the file is empty")]
+    [InlineData("node_name = x", "line 1, column 2: this is not JSON")]
+    [InlineData("{\"a\":1;\"b\":2}", "line 1, column 7: separate settings with commas")]
+    [InlineData("{\"a\":[\"b\":1]}", "line 1, column 10: key-value pairs belong in braces, not in a list")]
+    [InlineData("{\"a\":30s}", "line 1, column 8: strings need double quotes")]
+    [InlineData("{\"a\":127.0.0.1}", "line 1, column 11: strings need double quotes")]
+    [InlineData("{\"a\":{{ name }}}", "line 1, column 7: this looks like an unfilled placeholder")]
+    [InlineData("{\"a\":$(hostname)}", "line 1, column 6: this looks like an unfilled placeholder")]
+    [InlineData("{\u00ab", "line 1, column 2: this is a curly quote; JSON needs straight quotes")]
+    [InlineData("{\u200b\"a\":1}", "line 1, column 2: this is an invisible character, perhaps pasted from a web page")]
+    [InlineData("{\u3000\"a\":1}", "line 1, column 2: JSON does not allow this whitespace character")]
+    [InlineData("\"a\": 1}", "line 1: the opening brace is missing")]
+    [InlineData("[\"KEY\"]", "line 1: settings must be in braces; this looks like a keyring file")]
     public void A_slip_in_the_syntax_is_named_with_its_place(string json, string expected) =>
         Assert.Contains($" ({expected}", RefusalOf("-config-file", Save("c.json", json)), StringComparison.Ordinal);
 
@@ -134,24 +134,24 @@ public sealed class ConfigMistakeTests : IDisposable
         Assert.EndsWith(expected, RefusalOf("-config-file", Save("c.json", json)), StringComparison.Ordinal);
 
     [Theory]
-    [InlineData("{\n\"profile\":\"LAN\"}", "See 'profile' in line 2 of '@'. Did you mean \"lan\"?")]
-    [InlineData("{\"log_level\":\"warning\"}", "See 'log_level' in line 1 of '@'. Did you mean \"warn\"?")]
-    [InlineData("{\"interface\":\"eth9\"}", "See 'interface' in line 1 of '@'")]
-    [InlineData("{\"advertise\":\"127.0.0.0/8\"}", "See 'advertise' in line 1 of '@'")]
-    [InlineData("{\"protocol\":9}", "See 'protocol' in line 1 of '@'")]
-    [InlineData("{\"node_name\":\"a\\nb\"}", "See 'node_name' in line 1 of '@'")]
-    [InlineData("{\"user_event_size_limit\":9999}", "See 'user_event_size_limit' in line 1 of '@'")]
-    [InlineData("{\"leave_timeout\":\"-1s\"}", "See 'leave_timeout' in line 1 of '@'")]
-    [InlineData("{\"keyring_file\":\"/nowhere\"}", "See 'keyring_file' in line 1 of '@'")]
-    [InlineData("{\"snapshot_path\":\"/nowhere/keyring\"}", "See 'snapshot_path' in line 1 of '@'")]
+    [InlineData("{\n\"profile\":\"LAN\"}", "See 'profile' on line 2 of '@'. Did you mean \"lan\"?")]
+    [InlineData("{\"log_level\":\"warning\"}", "See 'log_level' on line 1 of '@'. Did you mean \"warn\"?")]
+    [InlineData("{\"interface\":\"eth9\"}", "See 'interface' on line 1 of '@'")]
+    [InlineData("{\"advertise\":\"127.0.0.0/8\"}", "See 'advertise' on line 1 of '@'")]
+    [InlineData("{\"protocol\":9}", "See 'protocol' on line 1 of '@'")]
+    [InlineData("{\"node_name\":\"a\\nb\"}", "See 'node_name' on line 1 of '@'")]
+    [InlineData("{\"user_event_size_limit\":9999}", "See 'user_event_size_limit' on line 1 of '@'")]
+    [InlineData("{\"leave_timeout\":\"-1s\"}", "See 'leave_timeout' on line 1 of '@'")]
+    [InlineData("{\"keyring_file\":\"/nowhere\"}", "See 'keyring_file' on line 1 of '@'")]
+    [InlineData("{\"snapshot_path\":\"/nowhere/keyring\"}", "See 'snapshot_path' on line 1 of '@'")]
     [InlineData("{\"encrypt_key\":\"x\"}",
-        "See 'encrypt_key' in line 1 of '@'. 'serf keygen' prints a key as it has to be")]
-    [InlineData("{\"rpc_addr\":\"/run/x\"}", "See 'rpc_addr' in line 1 of '@'. Did you mean \"unix:///run/x\"?")]
+        "See 'encrypt_key' on line 1 of '@'. Create a key with 'serf keygen'")]
+    [InlineData("{\"rpc_addr\":\"/run/x\"}", "See 'rpc_addr' on line 1 of '@'. Did you mean \"unix:///run/x\"?")]
     [InlineData("{\"event_handlers\":[\n\"member-joined=x\"]}",
-        "See 'event_handlers' in line 2 of '@'. Did you mean \"member-join\"?")]
+        "See 'event_handlers' on line 2 of '@'. Did you mean \"member-join\"?")]
     [InlineData("{\"event_handlers\":[\"A=1 x\"]}",
-        "See 'event_handlers' in line 1 of '@'. Did you mean \"*=A=1 x\"?")]
-    [InlineData("{\"encrypt_key_file\":\"@\"}", "See '@'. 'serf keygen' prints a key as it has to be")]
+        "See 'event_handlers' on line 1 of '@'. Did you mean \"*=A=1 x\"?")]
+    [InlineData("{\"encrypt_key_file\":\"@\"}", "See '@'. Create a key with 'serf keygen'")]
     public void A_value_that_is_refused_has_a_hint_at_its_place(string json, string expected)
     {
         string path = Save("c.json", json.Replace("@", PathOf("c.json"), StringComparison.Ordinal));
@@ -167,13 +167,13 @@ public sealed class ConfigMistakeTests : IDisposable
     {
         string path = Save("file", "\n// x");
 
-        Assert.Equal($"See '{path}', line 2, column 1: JSON has no comments", Refused(flag, path).Hint);
+        Assert.Equal($"See '{path}', line 2, column 1: JSON does not allow comments", Refused(flag, path).Hint);
     }
 
     [Theory]
-    [InlineData("-tags-file", "{\n\"a\":1}", "line 2: it has the form {\"role\": \"web\"}, with texts only")]
-    [InlineData("-tags-file", "[]", "line 1: it has the form {\"role\": \"web\"}, with texts only")]
-    [InlineData("-keyring-file", "{\"keys\":[]}", "line 1: it has the form [\"KEY\", \"KEY\"]")]
+    [InlineData("-tags-file", "{\n\"a\":1}", "line 2: expected {\"role\": \"web\"}, with string values only")]
+    [InlineData("-tags-file", "[]", "line 1: expected {\"role\": \"web\"}, with string values only")]
+    [InlineData("-keyring-file", "{\"keys\":[]}", "line 1: expected [\"KEY\", \"KEY\"]")]
     public void A_file_of_another_form_has_a_hint_at_the_right_one(string flag, string json, string expected)
     {
         string path = Save("file", json);
@@ -233,7 +233,7 @@ public sealed class ConfigMistakeTests : IDisposable
     public void A_folder_whose_settings_have_another_ending_is_warned_of(string name)
     {
         Save(name, "{\"encrypt_key\":\"x\"}");
-        string expected = $"Warning: '{_folder}': '{name}' is not read: its name does not end in \".json\"";
+        string expected = $"Warning: '{_folder}': '{name}' is skipped: its name does not end in \".json\"";
 
         Assert.Equal([expected], Start("-config-dir", _folder).Warnings);
         Assert.Equal([expected], Check("-config-dir", _folder).Warnings);
@@ -248,7 +248,7 @@ public sealed class ConfigMistakeTests : IDisposable
 
         Assert.Empty(Start("-config-dir", _folder).Warnings);
         Assert.Equal(
-            [$"Warning: '{_folder}': there is no file whose name ends in \".json\""],
+            [$"Warning: '{_folder}': no file name ends in \".json\""],
             Check("-config-dir", _folder).Warnings);
     }
 
@@ -269,8 +269,8 @@ public sealed class ConfigMistakeTests : IDisposable
             "c.json", "{\"event_handlers\":[\"a\"],\n\"event_handlers\":[\"b\"],\n\"tags\":{\"x\":\"1\",\n\"x\":\"2\"}}");
         string[] expected =
         [
-            $"Warning: '{path}': 'event_handlers' is given twice, in lines 1 and 2: only the last one counts",
-            $"Warning: '{path}': 'tags.x' is given twice, in lines 3 and 4: only the last one counts",
+            $"Warning: '{path}': 'event_handlers' is set twice, on lines 1 and 2: the last value is used",
+            $"Warning: '{path}': 'tags.x' is set twice, on lines 3 and 4: the last value is used",
         ];
 
         Assert.Equal(expected, Start("-config-file", path).Warnings);

@@ -15,41 +15,41 @@ public sealed class SettingReviewTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Theory]
-    [InlineData("\"retry_max_attempts\": -2, \"retry_join\": [\"a\"]", "'retry_max_attempts' in line 1 is negative")]
-    [InlineData("\"protocol\": 4.7", "'protocol' in line 1 is 4.7, and counts as 4")]
-    [InlineData("\"reconnect_timeout\": \"-3s\"", "'reconnect_timeout' in line 1 is negative")]
-    [InlineData("\"tombstone_timeout\": \"0s\"", "is 0, which counts as not given: 24h0m0s is in effect")]
+    [InlineData("\"retry_max_attempts\": -2, \"retry_join\": [\"a\"]", "'retry_max_attempts' on line 1 is negative")]
+    [InlineData("\"protocol\": 4.7", "'protocol' on line 1 is 4.7, which is treated as 4")]
+    [InlineData("\"reconnect_timeout\": \"-3s\"", "'reconnect_timeout' on line 1 is negative")]
+    [InlineData("\"tombstone_timeout\": \"0s\"", "is 0, which means not set: using 24h0m0s")]
     [InlineData("\"reconnect_timeout\": \"5s\"", "'reconnect_timeout' is over before the first 'reconnect_interval'")]
     [InlineData("\"event_handlers\": [\"user:deploy=\"]", "The event handler \"user:deploy=\" has no command")]
-    [InlineData("\"event_handlers\": [\"member-join\"]", "has no command: it stands behind the event and \"=\"")]
+    [InlineData("\"event_handlers\": [\"member-join\"]", "has no command: add one after the event and \"=\"")]
     [InlineData("\"event_handlers\": [\"user:deploy,query\"]", "has no command: it stands behind the event")]
     [InlineData("\"event_handlers\": [\"/no/such x\"]", "cannot run: /no/such: no such file or directory")]
     [InlineData("\"event_handlers\": [\"/tmp\"]", "cannot run: /tmp: is a directory")]
-    [InlineData("\"event_handlers\": [\"user: x=true\"]", "a name that begins or ends with white space")]
-    [InlineData("\"event_handlers\": [\"true\", \"true\"]", "is given twice, and runs twice for each event")]
-    [InlineData("\"start_join\": [\"10.0.0.0/24\"]", "nobody can be joined at \"10.0.0.0/24\": it is a network")]
-    [InlineData("\"retry_join\": [\"a:99999\"]", "nobody can be joined at \"a:99999\": address 99999: invalid port")]
-    [InlineData("\"start_join\": [\"http://a\"]", "a node has a host name or IP address, not a URL")]
+    [InlineData("\"event_handlers\": [\"user: x=true\"]", "a name that begins or ends with whitespace")]
+    [InlineData("\"event_handlers\": [\"true\", \"true\"]", "is listed twice, so it runs twice for each event")]
+    [InlineData("\"start_join\": [\"10.0.0.0/24\"]", "cannot join \"10.0.0.0/24\": it is a network")]
+    [InlineData("\"retry_join\": [\"a:99999\"]", "cannot join \"a:99999\": address 99999: invalid port")]
+    [InlineData("\"start_join\": [\"http://a\"]", "expected a host name or IP address, not a URL")]
     [InlineData("\"start_join\": [\"10.0.0.256\"]", "it is neither an IP address nor a host name")]
-    [InlineData("\"start_join\": [\"0.0.0.0\"]", "it stands for all addresses of a host")]
-    [InlineData("\"start_join\": [\"a,b:0\"]", "nobody can be joined at \"b:0\": there is no port 0")]
+    [InlineData("\"start_join\": [\"0.0.0.0\"]", "it is a wildcard address")]
+    [InlineData("\"start_join\": [\"a,b:0\"]", "cannot join \"b:0\": port 0 is not valid")]
     [InlineData("\"retry_join\": [\"a:7373\"]", "has the port at which agents take commands")]
-    [InlineData("\"start_join\": [\"\"]", "nobody can be joined at \"\": it is empty")]
+    [InlineData("\"start_join\": [\"\"]", "cannot join \"\": it is empty")]
     [InlineData("\"tags\": {\"a-b\": \"1\", \"a_b\": \"2\"}", "in one variable, SERF_TAG_A_B")]
-    [InlineData("\"tags\": {\"a=b\": \"1\"}", "lists cannot show the tag \"a=b\": its name holds")]
-    [InlineData("\"tags\": {\"a\": \"b\\n\"}", "the tag \"a\": its value \"b\\n\" holds control characters")]
-    [InlineData("\"node_name\": \"${HOST}\"", "\"${HOST}\" is taken as it is: settings hold no variables")]
+    [InlineData("\"tags\": {\"a=b\": \"1\"}", "member lists cannot show the tag \"a=b\": its name holds")]
+    [InlineData("\"tags\": {\"a\": \"b\\n\"}", "the tag \"a\": its value \"b\\n\" contains control characters")]
+    [InlineData("\"node_name\": \"${HOST}\"", "\"${HOST}\" is used literally: variables are not expanded")]
     [InlineData("\"rpc_auth\": \"***\"", "the RPC token is \"***\"")]
-    [InlineData("\"rpc_auth\": \"  \"", "the RPC token is nothing but white space")]
-    [InlineData("\"encrypt_verify_incoming\": false", "'encrypt_verify_incoming' has no effect: there is no key")]
+    [InlineData("\"rpc_auth\": \"  \"", "the RPC token is only whitespace")]
+    [InlineData("\"encrypt_verify_incoming\": false", "'encrypt_verify_incoming' has no effect without an encryption key")]
     [InlineData("\"retry_max_attempts\": 3", "'retry_max_attempts' has no effect without 'retry_join'")]
     [InlineData("\"mdns\": {\"disable_ipv4\": true}", "'mdns.disable_ipv4' has no effect without 'discover'")]
     [InlineData("\"syslog_facility\": \"lokal\"", "invalid syslog facility: LOKAL")]
-    [InlineData("\"rpc_addr\": \"127.0.0.1:7946\"", "'rpc_addr' and 'bind' are both to use port 7946")]
+    [InlineData("\"rpc_addr\": \"127.0.0.1:7946\"", "'rpc_addr' and 'bind' both use port 7946")]
     [InlineData("\"query_size_limit\": 100000", "'query_size_limit' is more than a packet can hold")]
-    [InlineData("\"protocol\": 2, \"tags\": {\"a\": \"b\"}", "with protocol 2 only the tag 'role' reaches other nodes")]
+    [InlineData("\"protocol\": 2, \"tags\": {\"a\": \"b\"}", "with protocol 2, other nodes see only the 'role' tag")]
     [InlineData("\"tags_file\": \"/no/such/t\"", "'/no/such/t' cannot be written")]
-    [InlineData("\"snapshot_path\": \"@/s\", \"tags_file\": \"@/./s\"", "is used as 'snapshot_path' and as 'tags_file'")]
+    [InlineData("\"snapshot_path\": \"@/s\", \"tags_file\": \"@/./s\"", "is used for both 'snapshot_path' and 'tags_file'")]
     public void A_setting_that_cannot_mean_what_it_says_is_warned_of(string member, string expected)
     {
         string warning = Assert.Single(WarningsOf("{" + member.Replace("@", _folder, StringComparison.Ordinal) + "}"));
@@ -70,8 +70,8 @@ public sealed class SettingReviewTests : IDisposable
 
         Assert.Equal(
             [
-                "Warning: \"${A}\" is taken as it is: settings hold no variables",
-                $"Warning: \"${{B}}\" is taken as it is: settings hold no variables ('tags' in line 1 of '{path}')",
+                "Warning: \"${A}\" is used literally: variables are not expanded",
+                $"Warning: \"${{B}}\" is used literally: variables are not expanded ('tags' on line 1 of '{path}')",
             ],
             warnings);
     }

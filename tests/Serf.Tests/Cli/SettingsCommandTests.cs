@@ -32,13 +32,14 @@ public sealed class SettingsCommandTests
             """
             ## Addresses
 
-            - `interface`, `-iface=NAME` (text)
+            - `interface`, `-iface=NAME` (string)
               Network interface to bind to.
 
             ## Joining
 
-            - `mdns.interface`, `-mdns-iface=NAME` (text, default that of -iface)
-              Interface for multicast DNS. The system chooses one if neither is given.
+            - `mdns.interface`, `-mdns-iface=NAME` (string, default: same as -iface)
+              Interface for mDNS. If neither this setting nor `interface` is set, the system
+              chooses one.
 
             """,
             run.Output);

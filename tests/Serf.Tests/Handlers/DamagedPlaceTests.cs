@@ -32,7 +32,7 @@ public sealed class DamagedPlaceTests : StoredHandlerBed
         Restart(handler);
         Await(5);
         Assert.Equal(["a 0 1", "a 1 1", "a 2 1", "a 3 1", "a 4 1"], Lines());
-        Assert.Contains(Observer.Lines, line => line.Contains("goes on at event 2 ", StringComparison.Ordinal));
+        Assert.Contains(Observer.Lines, line => line.Contains("resumes at event 2 ", StringComparison.Ordinal));
     }
 
     [Fact]

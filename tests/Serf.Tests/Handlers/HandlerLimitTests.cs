@@ -41,7 +41,7 @@ public sealed class HandlerLimitTests
 
         Assert.Equal(
             [
-                $"Warn agent: Script '{Command}' exceeds its limit of {limit}, terminating it",
+                $"Warn agent: Script '{Command}' exceeded its timeout of {limit}, terminating it",
                 Output + "stay\n",
                 $"Err agent: Error invoking script '{Command}': not finished within {limit}",
                 Output + "go\nend\n",
@@ -65,8 +65,8 @@ public sealed class HandlerLimitTests
 
         Assert.Equal(
             [
-                $"Warn agent: Script '{Command}' exceeds its limit of {limit}, terminating it",
-                $"Warn agent: Script '{Command}' goes on 300ms after it was terminated, killing it",
+                $"Warn agent: Script '{Command}' exceeded its timeout of {limit}, terminating it",
+                $"Warn agent: Script '{Command}' is still running 300ms after SIGTERM, killing it",
                 Output + "held\n",
                 $"Err agent: Error invoking script '{Command}': not finished within {limit}",
             ],
@@ -100,7 +100,7 @@ public sealed class HandlerLimitTests
 
         Assert.Equal(
             [
-                $"Warn agent: Script 'sleep 1000 & echo done' exceeds its limit of {limit}, terminating it",
+                $"Warn agent: Script 'sleep 1000 & echo done' exceeded its timeout of {limit}, terminating it",
                 Output + "done\n",
                 $"Err agent: Error invoking script 'sleep 1000 & echo done': not finished within {limit}",
             ],
@@ -253,7 +253,7 @@ public sealed class HandlerLimitTests
         string command = "trap 'cat @/hold; exit' TERM; sleep 1000 & wait".Replace("@", bed.Folder);
         bed.Configure("user:e=" + command);
         bed.Runner.Invoke(HandlerBed.User("e"));
-        bed.Observer.WaitForLine($"Warn agent: Script '{command}' exceeds its limit of 2s, terminating it");
+        bed.Observer.WaitForLine($"Warn agent: Script '{command}' exceeded its timeout of 2s, terminating it");
         Assert.True(bed.Runner.BeginDrain(toTheEnd: false));
         bed.WriteFifo("hold", "cleaned");
         bed.Observer.WaitFor(lines => lines.Count(line => line == "Info drained") == 2, "the end of the second");
@@ -284,7 +284,7 @@ public sealed class HandlerLimitTests
             bed.WriteFifo("hold", "second");
         }
 
-        Assert.Equal("Warn agent: Events not given to their handlers before the end: 2", observer.Lines[^1]);
+        Assert.Equal("Warn agent: Events still unhandled at shutdown: 2", observer.Lines[^1]);
     }
 
     /// <summary>Does the run with longer and longer limits, until it has printed all that it is to print.</summary>

@@ -163,7 +163,7 @@ public sealed class StoredHandlerTests : StoredHandlerBed
         Send(1);
         Observer.WaitFor(
             lines => lines.Any(line =>
-                line.StartsWith($"Warn agent: Worker 'sh {worker}' gave no answer for 100ms", StringComparison.Ordinal)
+                line.StartsWith($"Warn agent: Worker 'sh {worker}' has not answered in 100ms", StringComparison.Ordinal)
                 && line.EndsWith("does it flush its output after each line?", StringComparison.Ordinal)),
             "the hint");
     }

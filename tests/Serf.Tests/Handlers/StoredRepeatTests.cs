@@ -174,7 +174,7 @@ public sealed class StoredRepeatTests : StoredHandlerBed
         Runner.SetLimits(default);
         Await(2);
         Assert.Equal(["0 1", "1 1"], Lines());
-        Observer.WaitForLineStarting($"Warn agent: Script '{Hang("0")}' waits for process ");
+        Observer.WaitForLineStarting($"Warn agent: Script '{Hang("0")}' is waiting for process ");
         Assert.Equal(0UL, ProcessTable.StartOf(hanging));
     }
 
@@ -188,7 +188,7 @@ public sealed class StoredRepeatTests : StoredHandlerBed
         int hanging = HangingProcess();
         Leave();
         Configure(handler);
-        Observer.WaitForLineStarting($"Warn agent: Script '{Hang("0")}' waits for process {hanging}, ");
+        Observer.WaitForLineStarting($"Warn agent: Script '{Hang("0")}' is waiting for process {hanging}, ");
         Assert.Equal($"for process {hanging} of an earlier agent", Runner.Ask()[0].Pause);
         Runner.Skip(Hang("0"));
         Send(1);

@@ -91,7 +91,7 @@ public sealed class AcceptLoopTests
 
         Assert.Equal(Limits.AcceptFailureLogCountMax, bed.Told.Count);
         bed.Fail(_start + TimeSpan.FromSeconds(1));
-        Assert.Equal(bed.Reason + " (90 more were left out)", bed.Told[^1]);
+        Assert.Equal(bed.Reason + " (90 more suppressed)", bed.Told[^1]);
     }
 
     private sealed class Bed : IAcceptOwner, IDisposable

@@ -138,7 +138,7 @@ public sealed class NameServerTests
 
         Assert.Equal($"read tcp {server.EndPoint}: i/o timeout", client.TryLookUp("a.example", 7, out _));
         TimeSpan first = Stopwatch.GetElapsedTime(start);
-        Assert.Equal("the name server has failed before", client.TryLookUp("b.example", 7, out List<NodeAddress> found));
+        Assert.Equal("the name server failed earlier", client.TryLookUp("b.example", 7, out List<NodeAddress> found));
 
         Assert.Empty(found);
         Assert.InRange(first, _short, _limit);

@@ -150,7 +150,7 @@ public sealed class UnixListenerTests : IDisposable
 
         SerfException refusal = Assert.Throws<SerfException>(() => UnixListener.Open(EndPoint(SocketPath)));
 
-        Assert.Equal($"listen unix {SocketPath}: bind: address already in use: it is no socket", refusal.Message);
+        Assert.Equal($"listen unix {SocketPath}: bind: address already in use: not a socket", refusal.Message);
         Assert.Contains(SocketPath, Directory.GetFileSystemEntries(_folder));
     }
 
@@ -171,14 +171,14 @@ public sealed class UnixListenerTests : IDisposable
             StringComparison.Ordinal);
         UnixListener.Open(EndPoint(longest)).Socket.Dispose();
         Assert.Equal(
-            $"unix {longest}y: path too long: 108 bytes of at most 107",
+            $"unix {longest}y: path too long: 108 bytes, the limit is 107",
             UnixEndPoint.TryParse($"unix://{longest}y", out _));
     }
 
     [Theory]
     [InlineData("unix://", "unix: missing path")]
-    [InlineData("unix://@name", "unix @name: a socket without a file has no permissions either: name a file")]
-    [InlineData("unix:///a\0b", "unix /a\0b: a socket without a file has no permissions either: name a file")]
+    [InlineData("unix://@name", "unix @name: abstract sockets have no permissions: use a file path")]
+    [InlineData("unix:///a\0b", "unix /a\0b: abstract sockets have no permissions: use a file path")]
     [InlineData("unix://relative/s", null)]
     public void Only_a_file_is_taken(string address, string? refusal)
     {

@@ -368,7 +368,7 @@ public sealed class RpcServerTests : IDisposable
 
         OnNode(_ => small.Stop());
         Assert.Contains(
-            $"Warn agent.ipc: Too many clients, closed one that says nothing: {silent.Socket.LocalEndPoint}", Logs());
+            $"Warn agent.ipc: Too many clients, closed a silent one: {silent.Socket.LocalEndPoint}", Logs());
         Assert.Contains($"Warn agent.ipc: Too many clients, refused: {refused.Socket.LocalEndPoint}", Logs());
     }
 

@@ -111,7 +111,7 @@ internal static class OpenPort
     /// <returns>The warning, or null.</returns>
     public static string? WarningOf(AgentOptions options, in NodeAddress bound, string rights) =>
         bound.IsNone || AgentNetwork.IsLoopback(bound) || options.Config.Has(Settings.RpcAuth) ? null
-        : $"Everybody who reaches {bound} can {rights}: set a token (rpc_auth), or use a loopback address";
+        : $"Anyone who can reach {bound} can {rights}: set a token (rpc_auth) or use a loopback address";
 
     /// <summary>The same for an address from the settings, which is not bound yet.</summary>
     public static string? WarningOf(AgentOptions options, string address, string rights) =>

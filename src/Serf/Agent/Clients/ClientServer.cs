@@ -249,7 +249,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
 
         _log.Write(
             LogLevel.Warn,
-            LogPrefix + "Too many clients, closed one that says nothing: " + silent.ClientText);
+            LogPrefix + "Too many clients, closed a silent one: " + silent.ClientText);
         silent.Abort();
         return true;
     }

@@ -77,8 +77,8 @@ internal sealed class CheckpointFolder(string folder, ulong end, ILog log) : IHa
         }
 
         string start = isCopied
-            ? $"goes on at event {other.Next} of the event store"
-            : "begins with the next event";
+            ? $"resumes at event {other.Next} of the event store"
+            : "starts with the next event";
         string fault = isWhole ? "older than its copy" : "damaged or missing";
         log.Write(LogLevel.Err, $"agent: {path} is {fault}: script '{key.Command}' {start}");
         return second;

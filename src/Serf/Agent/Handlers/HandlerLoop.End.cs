@@ -158,7 +158,7 @@ internal sealed partial class HandlerLoop
         if (unseen > 0)
         {
             _observer.Report(
-                LogLevel.Warn, $"agent: Handlers did not start for too long, events dropped: {unseen}");
+                LogLevel.Warn, $"agent: Handlers could not start in time, events dropped: {unseen}");
         }
 
         foreach (HandlerQueue queue in Table.Queues)
@@ -242,7 +242,7 @@ internal sealed partial class HandlerLoop
         {
             string shown = count.ToString(CultureInfo.InvariantCulture);
             _observer.Report(
-                LogLevel.Warn, $"agent: Events not given to their handlers before the end: {shown}");
+                LogLevel.Warn, $"agent: Events still unhandled at shutdown: {shown}");
         }
     }
 }

@@ -62,7 +62,7 @@ internal sealed unsafe partial class HandlerProcess
                 _limitAtMilliseconds = nowMilliseconds + GraceMilliseconds;
                 observer.Report(
                     LogLevel.Warn,
-                    $"agent: Script '{Queue.Command}' exceeds its limit of {Shown(_timeoutMilliseconds)}, "
+                    $"agent: Script '{Queue.Command}' exceeded its timeout of {Shown(_timeoutMilliseconds)}, "
                     + "terminating it");
                 SendToGroup(Libc.SignalTerminate);
 
@@ -74,8 +74,8 @@ internal sealed unsafe partial class HandlerProcess
                 _limitAtMilliseconds = nowMilliseconds + GraceMilliseconds;
                 observer.Report(
                     LogLevel.Warn,
-                    $"agent: Script '{Queue.Command}' goes on {Shown(GraceMilliseconds)} after it was "
-                    + "terminated, killing it");
+                    $"agent: Script '{Queue.Command}' is still running {Shown(GraceMilliseconds)} after "
+                    + "SIGTERM, killing it");
                 SendToGroup(Libc.SignalKill);
                 break;
             default:

@@ -221,7 +221,7 @@ internal sealed class HandlerRunner : IDisposable
         {
             // Events stay in the inbox, and the next event tries again.
             Volatile.Write(ref _isStarted, 0);
-            _observer.Report(LogLevel.Err, "agent: Failed to start the thread of the event handlers");
+            _observer.Report(LogLevel.Err, "agent: Failed to start the event handler thread");
         }
     }
 }

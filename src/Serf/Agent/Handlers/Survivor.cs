@@ -60,8 +60,8 @@ internal sealed class Survivor(int process, ulong start, long begin) : IHandlerS
             _isReported = true;
             observer.Report(
                 LogLevel.Warn,
-                $"agent: Script '{command}' waits for process {Process}, which an earlier agent has "
-                + "started");
+                $"agent: Script '{command}' is waiting for process {Process}, started by a "
+                + "previous agent");
         }
 
         if (timeout > 0 && now >= (_signal == 0 ? begin + timeout : _signalAt))
@@ -71,7 +71,7 @@ internal sealed class Survivor(int process, ulong start, long begin) : IHandlerS
             _signalAt = now + grace;
             observer.Report(
                 LogLevel.Warn,
-                $"agent: Process {Process} of script '{command}' exceeds its limit, "
+                $"agent: Process {Process} of script '{command}' exceeded its timeout, "
                 + (_signal == Libc.SignalKill ? "killing it" : "terminating it"));
             Send(_signal);
 

@@ -96,7 +96,7 @@ internal sealed class Worker(
         if (_process is { IsQuiet: false })
         {
             // It has ended, or has written a line that belongs to no event.
-            End("ended or wrote a line without an event", now, (_, at) => Ask(at));
+            End("exited or wrote a line while idle", now, (_, at) => Ask(at));
         }
         else
         {
@@ -263,7 +263,7 @@ internal sealed class Worker(
             string hint = _process!.HasAnswered ? "" : FlushHint;
             observer.Report(
                 LogLevel.Warn,
-                $"agent: Worker '{command}' gave no answer for {time} for "
+                $"agent: Worker '{command}' has not answered in {time} for "
                 + $"{Describe(_invocation!.Event)}{hint}");
         }
     }
@@ -287,7 +287,7 @@ internal sealed class Worker(
             // Its next answers could be taken for answers to other events.
             _wasRead = true;
             End(
-                $"answered neither ok nor error for {Describe(_invocation!.Event)}",
+                $"did not answer ok or error for {Describe(_invocation!.Event)}",
                 now,
                 (_, _) => Finish(new RunOutcome(answer)));
         }
@@ -324,7 +324,7 @@ internal sealed class Worker(
         // It must not read the event now: another program gets it.
         _process.Kill();
         End(
-            $"ended before it read {happened}",
+            $"exited before reading {happened}",
             now,
             (status, at) =>
             {

@@ -166,7 +166,7 @@ internal ref struct HttpHead
         if (value.ContainsAnyInRange((byte)0, (byte)8) || value.ContainsAnyInRange((byte)10, (byte)31)
             || value.Contains((byte)0x7F))
         {
-            return new HttpRefusal(400, "a header holds control characters");
+            return new HttpRefusal(400, "a header contains control characters");
         }
 
         return name.Length switch

@@ -102,6 +102,6 @@ internal sealed class HttpServer(
             && (text.Length == 3 || text[0] == '0');
         return isMode
             ? Convert.ToUInt32(text, Octal)
-            : throw new SerfException($"{GoText.Quote(text)} is no mode of a file, such as 0660");
+            : throw new SerfException($"{GoText.Quote(text)} is not a file mode such as 0660");
     }
 }

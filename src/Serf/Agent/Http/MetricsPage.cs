@@ -49,9 +49,9 @@ internal sealed class MetricsPage(
 
     private void WriteCluster()
     {
-        Begin("serf_build_info", Gauge, "The program of this node.");
+        Begin("serf_build_info", Gauge, "Build information for this agent.");
         Add("serf_build_info", 1, ("node", node.ToString()), ("version", ProgramVersion.Text));
-        Begin("serf_ready", Gauge, "1 if the node has joined what it should, as /readyz tells.");
+        Begin("serf_ready", Gauge, "1 if the node is ready, as reported by /readyz.");
         Add("serf_ready", agent.Obstacle is null ? 1 : 0);
         SortedDictionary<string, int> counts = new(StringComparer.Ordinal)
         {
@@ -72,7 +72,7 @@ internal sealed class MetricsPage(
             counts[status] = counts.GetValueOrDefault(status) + 1;
         }
 
-        Begin("serf_members", Gauge, "Members by status, as this node sees them.");
+        Begin("serf_members", Gauge, "Members by status, as seen by this node.");
         foreach ((string status, int count) in counts)
         {
             Add("serf_members", count, ("status", status));
@@ -86,7 +86,7 @@ internal sealed class MetricsPage(
     {
         failed.Sort(static (left, right) =>
             left.Since == right.Since ? left.Name.CompareTo(right.Name) : right.Since.CompareTo(left.Since));
-        Begin("serf_member_failed", Gauge, "1 for each of the members that have failed last.");
+        Begin("serf_member_failed", Gauge, "1 for each of the most recently failed members.");
         HashSet<string> names = [];
         for (int index = 0; index < failed.Count && names.Count < Limits.MetricMemberCountMax; index++)
         {
@@ -110,21 +110,21 @@ internal sealed class MetricsPage(
             }
         }
 
-        Begin("serf_health_score", Gauge, "0 if this node answers in time; each point doubles its patience.");
+        Begin("serf_health_score", Gauge, "0 is healthy. Probe timeouts are multiplied by 1 + score.");
         Add("serf_health_score", Number(stats, "serf.health_score"));
-        Begin("serf_queue_messages", Gauge, "Messages that wait to be told to other members.");
+        Begin("serf_queue_messages", Gauge, "Messages queued for gossip to other members.");
         foreach (string queue in (string[])["event", "intent", "query"])
         {
             Add("serf_queue_messages", Number(stats, $"serf.{queue}_queue"), ("queue", queue));
         }
 
-        Begin("serf_lost_total", Counter, "What was lost, by kind.");
+        Begin("serf_lost_total", Counter, "Lost or dropped items, by kind.");
         foreach (string kind in SerfAgent.LossKinds)
         {
             Add("serf_lost_total", Number(stats, "loss." + kind), ("kind", kind));
         }
 
-        Begin("serf_lost_events_total", Counter, "Events that this node or one of its handlers never got.");
+        Begin("serf_lost_events_total", Counter, "Events that this node or one of its handlers missed.");
         foreach (string reason in (string[])["handler", "late", "missed", "refused"])
         {
             Add("serf_lost_events_total", Number(stats, $"loss.{reason}_events"), ("reason", reason));
@@ -133,7 +133,7 @@ internal sealed class MetricsPage(
 
     private void WriteTotals(MetricInterval totals, (Metric Metric, ByteString Name)[] names)
     {
-        Begin("serf_member_changes_total", Counter, "Changes of members that this node has seen.");
+        Begin("serf_member_changes_total", Counter, "Membership changes seen by this node.");
         foreach ((Metric metric, string change) in ((Metric, string)[])
         [
             (Metric.MemberFailed, "failed"), (Metric.MemberJoined, "join"), (Metric.MemberLeft, "leave"),
@@ -145,15 +145,15 @@ internal sealed class MetricsPage(
 
         WriteNamed("serf_events_total", "User events by name.", Metric.UserEventsByName, totals, names);
         WriteNamed("serf_queries_total", "Queries by name.", Metric.QueriesByName, totals, names);
-        Begin("serf_probe_seconds", Summary, "Round trips of pings, lost ones with their time limit.");
+        Begin("serf_probe_seconds", Summary, "Ping round-trip time. Lost pings record the timeout.");
         MetricTotals probes = totals[Metric.ProbeTime.Place];
         Add("serf_probe_seconds_sum", probes.Sum / 1000);
         Add("serf_probe_seconds_count", probes.Count);
-        Begin("serf_lost_pings_total", Counter, "Pings that got no answer in time.");
+        Begin("serf_lost_pings_total", Counter, "Pings that timed out.");
         Add("serf_lost_pings_total", totals[Metric.PingLost.Place].Count);
-        Begin("serf_udp_received_bytes_total", Counter, "Bytes of gossip that came in datagrams.");
+        Begin("serf_udp_received_bytes_total", Counter, "Gossip bytes received over UDP.");
         Add("serf_udp_received_bytes_total", totals[Metric.PacketReceived.Place].Sum);
-        Begin("serf_udp_sent_bytes_total", Counter, "Bytes of gossip that were sent in datagrams.");
+        Begin("serf_udp_sent_bytes_total", Counter, "Gossip bytes sent over UDP.");
         Add("serf_udp_sent_bytes_total", totals[Metric.PacketSent.Place].Sum);
     }
 
@@ -182,14 +182,14 @@ internal sealed class MetricsPage(
         }
 
         KeyValuePair<string, (long Runs, long Failures, TimeSpan Time)>[] commands = runs.ToArray();
-        Begin("serf_handler_run_seconds", Summary, "Runs of event handlers, and how long they took.");
+        Begin("serf_handler_run_seconds", Summary, "Duration of event handler runs.");
         foreach ((string command, (long count, _, TimeSpan time)) in commands)
         {
             Add("serf_handler_run_seconds_sum", time.TotalSeconds, ("command", command));
             Add("serf_handler_run_seconds_count", count, ("command", command));
         }
 
-        Begin("serf_handler_failures_total", Counter, "Runs of event handlers that failed.");
+        Begin("serf_handler_failures_total", Counter, "Failed event handler runs.");
         foreach ((string command, (_, long failures, _)) in commands)
         {
             Add("serf_handler_failures_total", failures, ("command", command));
@@ -212,10 +212,10 @@ internal sealed class MetricsPage(
                 Math.Max(load.Age, handler.IsRunning ? now - handler.BegunAt : 0));
         }
 
-        Write("serf_handler_waiting_events", "Events that wait for an event handler.", load => load.Waiting);
-        Write("serf_handler_running", "Runs of event handlers in progress.", load => load.Running);
+        Write("serf_handler_waiting_events", "Events waiting for an event handler.", load => load.Waiting);
+        Write("serf_handler_running", "Event handler runs in progress.", load => load.Running);
         Write(
-            "serf_handler_oldest_run_seconds", "Age of the oldest run in progress; 0 without one.",
+            "serf_handler_oldest_run_seconds", "Age of the oldest run in progress, or 0.",
             load => load.Age / 1000.0);
 
         void Write(string metric, string help, Func<CommandLoad, double> value)
@@ -237,13 +237,13 @@ internal sealed class MetricsPage(
             threads = metric == Metric.RuntimeThreads ? value : threads;
             resident = metric == Metric.RuntimeResidentSize ? value : resident;
         });
-        Begin("process_cpu_seconds_total", Counter, "Processor time of the agent.");
+        Begin("process_cpu_seconds_total", Counter, "CPU time used by the agent, in seconds.");
         Add("process_cpu_seconds_total", Environment.CpuUsage.TotalTime.TotalSeconds);
-        Begin("process_resident_memory_bytes", Gauge, "Memory of the agent.");
+        Begin("process_resident_memory_bytes", Gauge, "Resident memory of the agent, in bytes.");
         Add("process_resident_memory_bytes", resident);
-        Begin("process_start_time_seconds", Gauge, "When the agent started, in seconds since 1970.");
+        Begin("process_start_time_seconds", Gauge, "Start time of the agent, in Unix seconds.");
         Add("process_start_time_seconds", _startedAt);
-        Begin("process_threads", Gauge, "Threads of the agent.");
+        Begin("process_threads", Gauge, "Number of threads in the agent.");
         Add("process_threads", threads);
     }
 

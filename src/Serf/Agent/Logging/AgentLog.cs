@@ -123,7 +123,7 @@ internal sealed class AgentLog : ILog
 
     private void ReportLoss(long count) => Write(
         LogLevel.Warn,
-        $"agent: {count} lines were lost: the console does not take them");
+        $"agent: {count} lines were lost: the console is not accepting output");
 }
 
 /// <summary>

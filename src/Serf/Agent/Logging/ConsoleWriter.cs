@@ -120,7 +120,7 @@ internal sealed class ConsoleWriter : IDisposable
     private List<Line> TakeHeld()
     {
         List<Line> lines = _held?.ConvertAll(LineOf) ?? [];
-        string unkept = $"{_unkeptCount} more log lines of the start were not kept";
+        string unkept = $"{_unkeptCount} more startup log lines were dropped";
         if (_unkeptCount > 0 && LineOf(InformationPrefix, LogLevel.Info, unkept) is { } last)
         {
             lines.Add(last);

@@ -98,7 +98,7 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
             string? fault = error == 0 ? null : $"write {path}: {Spawn.ErrorText(error)}";
             if (fault is not null && fault != _lastFault)
             {
-                log.Write(LogLevel.Err, "agent: Handlers of signed events cannot run: " + fault);
+                log.Write(LogLevel.Err, "agent: Handlers for signed events cannot run: " + fault);
             }
 
             return _lastFault = fault;

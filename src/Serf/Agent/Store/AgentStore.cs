@@ -73,7 +73,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
                 log);
             folder.Restored = file =>
             {
-                log.Write(LogLevel.Err, $"serf: Event store: {file} was deleted, and was written again");
+                log.Write(LogLevel.Err, $"serf: Event store: {file} was deleted and has been rewritten");
                 store.RestoreHead();
             };
             return new AgentStore(folder, store, new CheckpointFolder(path, store.End, log), log);

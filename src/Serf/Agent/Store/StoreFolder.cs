@@ -28,7 +28,7 @@ internal sealed class StoreFolder : IStoreFolder, IDisposable
         if (Lock() is not 0 and int error)
         {
             throw new SerfException(error == Libc.ErrorTryAgain
-                ? $"{path} is used by another agent"
+                ? $"{path} is in use by another agent"
                 : ConfigFile.IsFolder(path) ? Fault("open", LockFile, error)!
                 : Fault("create", "", error)!);
         }

@@ -79,7 +79,7 @@ internal sealed class AgentTelemetry : IDisposable
         }
 
         _sinks.Add(new MetricSink(connection!, reason => _log.Write(
-            LogLevel.Warn, $"agent: Metrics are lost, {kind} at {address} does not take them: {reason}")));
+            LogLevel.Warn, $"agent: Dropping metrics, cannot send to {kind} at {address}: {reason}")));
     }
 
     private void WatchRuntime()

@@ -6,8 +6,8 @@ using Serf.Primitives;
 namespace Serf.Cli.Commands;
 
 /// <summary>
-/// <c>serf settings</c>: the reference of all settings of the agent, in Markdown. All of it is
-/// <c>docs/configuration.md</c>. The original has no such command.
+/// <c>serf settings</c>: prints the reference of the agent's settings in Markdown. The full output is
+/// <c>docs/configuration.md</c>. The original does not have this command.
 /// </summary>
 internal sealed class SettingsCommand(FlagSet flags) : Command(flags)
 {
@@ -17,27 +17,28 @@ internal sealed class SettingsCommand(FlagSet flags) : Command(flags)
 
         This page is the output of `serf settings`.
 
-        `serf agent` reads JSON files and folders (`-config-file`, `-config-dir`), then its
-        flags. `serf agent -check` checks all settings and prints those in effect.
+        `serf agent` reads JSON configuration files (`-config-file`, `-config-dir`) first,
+        then its flags. To validate the settings and print the effective values, run
+        `serf agent -check`.
 
             { "node_name": "web1", "retry_join": ["10.0.0.10"], "tags": { "role": "web" } }
 
-        - A later source replaces a value. Lists grow, and tags are merged by name.
-        - Empty text and zero count as not given, and so does false for a setting that is
-          off by default: no later source can reset what an earlier one sets.
-        - A duration is a text such as `"1m30s"`.
-        - SIGHUP makes the agent read everything again. A setting without the remark
-          "reloaded" then waits for the next start.
-        - A dot in a key stands for an object: `"mdns": { "interface": "eth0" }`.
+        - Later files and flags override earlier ones. Lists are appended, and tags are
+          merged by name.
+        - An empty string, 0 and false mean "not set", so you cannot use them to undo an
+          earlier value. Settings that are on by default do accept false.
+        - Write durations as strings, such as `"1m30s"`.
+        - To reload the configuration, send the agent SIGHUP. Settings marked
+          "reloadable" take effect immediately. All other settings need a restart.
+        - A dot in a key means a nested object: `"mdns": { "interface": "eth0" }`.
 
         """;
 
     public override string Help => """
         Usage: serf settings [WORD]
 
-          Prints every setting of the agent with its key in configuration files, flag,
-          type, default and meaning. With a WORD it prints the settings that have it in
-          their key or flag. The original serf has no such command.
+          Prints every agent setting with its configuration key, flag, type, default and
+          description. With WORD, prints only settings whose key or flag contains WORD.
 
         Options:
 
@@ -84,8 +85,8 @@ internal sealed class SettingsCommand(FlagSet flags) : Command(flags)
     private static void Append(StringBuilder page, Setting setting)
     {
         string flag = setting.Flag.Length > 0 ? $", `-{setting.Flag}`" : "";
-        string standard = setting.DefaultText.Length > 0 ? $", default {setting.DefaultText}" : "";
-        string reload = setting.IsReloaded ? ", reloaded" : "";
+        string standard = setting.DefaultText.Length > 0 ? $", default: {setting.DefaultText}" : "";
+        string reload = setting.IsReloaded ? ", reloadable" : "";
         page.Append($"- `{setting.Key}`{flag} ({setting.Type}{standard}{reload})\n  ");
         Paragraph.Append(page, setting.Help, 2);
         page.Append('\n');

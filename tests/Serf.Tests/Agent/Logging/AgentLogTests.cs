@@ -125,7 +125,7 @@ public sealed class AgentLogTests : IDisposable
         string[] lines = Printed(log).Split('\n');
         Assert.Equal(Held + 2, lines.Length);
         Assert.Equal($"    {Stamp} [INFO] {Held - 1}", lines[Held - 1]);
-        Assert.Equal("    3 more log lines of the start were not kept", lines[Held]);
+        Assert.Equal("    3 more startup log lines were dropped", lines[Held]);
         Assert.Equal($"{Stamp} [INFO] {Held + 2}", HistoryOf(log)[^1]);
     }
 
@@ -145,7 +145,7 @@ public sealed class AgentLogTests : IDisposable
 
         log.History.Subscribe((_, line) =>
         {
-            if (line.EndsWith("agent: 3 lines were lost: the console does not take them",
+            if (line.EndsWith("agent: 3 lines were lost: the console is not accepting output",
                 StringComparison.Ordinal))
             {
                 told.Set();
@@ -158,7 +158,7 @@ public sealed class AgentLogTests : IDisposable
         log.Console.Dispose();
         string[] lines = stuck.Text().Split('\n');
         Assert.Equal(
-            $"    {Stamp} [WARN] agent: 3 lines were lost: the console does not take them", lines[^2]);
+            $"    {Stamp} [WARN] agent: 3 lines were lost: the console is not accepting output", lines[^2]);
         Assert.Equal($"    {Stamp} [INFO] 1", lines[^3]);
     }
 
