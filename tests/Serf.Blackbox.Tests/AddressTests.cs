@@ -60,7 +60,7 @@ public sealed class AddressTests : BlackboxTest
         network.Ip(1, "link add late0 type veth peer name late1");
         network.Ip(1, "link set late1 up");
         network.Ip(1, "link set late0 up");
-        agent.WaitForOutput("==> Waiting for the network: interface 'late0' does not have the address yet");
+        agent.WaitForOutput("==> Waiting for the network: interface 'late0' does not have the required address yet");
         network.Ip(1, "address add 10.9.8.7/24 dev late0");
 
         agent.WaitForOutput(Running, _patience);
@@ -149,7 +149,7 @@ public sealed class AddressTests : BlackboxTest
         network.Ip(1, $"address del {first}/32 dev {Cable}");
 
         AwaitAt(watchers, second, mover);
-        mover.WaitForOutput($"it now advertises {second}");
+        mover.WaitForOutput($"Now advertising {second}");
         Assert.Contains($"mover {second}:7946 alive", Members(network), StringComparison.Ordinal);
 
         // Gossip reaches the member at its new address.

@@ -136,7 +136,7 @@ public sealed class LeaveTests : BlackboxTest
             watch.Stop();
 
             Assert.Equal(expected, status);
-            Assert.DoesNotContain("Events not given to", agent.Process.Output, StringComparison.Ordinal);
+            Assert.DoesNotContain("Events still unhandled", agent.Process.Output, StringComparison.Ordinal);
             Assert.Equal(["user|e1|1|", "user|e2|2|", "user|e3|3|"], AwaitRecorded(file, 3));
         });
     }

@@ -207,7 +207,7 @@ public sealed class SigningTests : MixedTest
 
         Assert.Equal(
             ["query:load=true", "user=cat"],
-            Regex.Matches(result.Output + result.Error, "\"(.*)\" is open to all").Select(match => match.Groups[1].Value));
+            Regex.Matches(result.Output + result.Error, "\"(.*)\" accepts unsigned events").Select(match => match.Groups[1].Value));
     }
 
     [PeerFact]

@@ -22,7 +22,7 @@ internal static class SocketText
     public static string FileReason(SocketError error) => error switch
     {
         SocketError.AddressNotAvailable => "no such file or directory",
-        SocketError.SocketError => "not a writable directory",
+        SocketError.SocketError => "not a directory, or not writable",
         _ => Reason(error),
     };
 

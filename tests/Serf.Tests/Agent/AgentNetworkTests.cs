@@ -60,14 +60,14 @@ public sealed class AgentNetworkTests
     }
 
     [Theory]
-    [InlineData("Invalid advertise address: 0.0.0.0: it stands for every address", "-advertise=0.0.0.0")]
-    [InlineData("Invalid advertise address: 0.0.0.0: it stands for every address", "-advertise=0.0.0.0:7946")]
-    [InlineData("Invalid advertise address: ::: it stands for every address", "-advertise=[::]:7946")]
-    [InlineData("Invalid advertise address: 239.1.1.1: it stands for a multicast group", "-advertise=239.1.1.1")]
-    [InlineData("Invalid advertise address: ff02::1: it stands for a multicast group", "-advertise=[ff02::1]")]
-    [InlineData("Invalid advertise address: 255.255.255.255: it stands for all hosts", "-advertise=255.255.255.255")]
-    [InlineData("Invalid advertise address: 127.255.255.255: it stands for all hosts", "-advertise=127.255.255.255")]
-    [InlineData("Invalid bind address: 224.0.0.1: it stands for a multicast group", "-bind=224.0.0.1")]
+    [InlineData("Invalid advertise address: 0.0.0.0: it is a wildcard address", "-advertise=0.0.0.0")]
+    [InlineData("Invalid advertise address: 0.0.0.0: it is a wildcard address", "-advertise=0.0.0.0:7946")]
+    [InlineData("Invalid advertise address: ::: it is a wildcard address", "-advertise=[::]:7946")]
+    [InlineData("Invalid advertise address: 239.1.1.1: it is a multicast address", "-advertise=239.1.1.1")]
+    [InlineData("Invalid advertise address: ff02::1: it is a multicast address", "-advertise=[ff02::1]")]
+    [InlineData("Invalid advertise address: 255.255.255.255: it is a broadcast address", "-advertise=255.255.255.255")]
+    [InlineData("Invalid advertise address: 127.255.255.255: it is the broadcast address", "-advertise=127.255.255.255")]
+    [InlineData("Invalid bind address: 224.0.0.1: it is a multicast address", "-bind=224.0.0.1")]
     public void An_address_that_nobody_can_dial_is_refused(string expected, string flag)
     {
         string[] flags = flag.StartsWith("-bind", System.StringComparison.Ordinal) ? [flag] : ["-bind=127.0.0.1", flag];

@@ -53,7 +53,7 @@ public sealed class AgentSetupTests : IDisposable
         Assert.Contains(Check(flag).Warnings, text => text.Contains(warning, StringComparison.Ordinal));
         Assert.DoesNotContain(
             Check(flag, "-rpc-auth-file", token).Warnings,
-            text => text.Contains("Everybody who reaches", StringComparison.Ordinal));
+            text => text.Contains("Anyone who can reach", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -67,7 +67,7 @@ public sealed class AgentSetupTests : IDisposable
 
         Assert.Equal(
             [
-                "Warning: mDNS cannot query over IPv4 or IPv6: this node will not discover others",
+                "Warning: mDNS cannot query over IPv4 or IPv6: no nodes will be found",
                 "Warning: Failed to start statsite sink. Got: address 127.0.0.1:0: missing port in address",
                 "Warning: Failed to start statsd sink. Got: address nowhere: missing port in address",
             ],

@@ -55,7 +55,7 @@ public sealed class HandlerOverflowTests
 
         released.Set();
         bed.Observer.WaitFor(
-            lines => lines.Any(line => line.Contains("did not start for too long, events dropped: ")), "a report of the loss");
+            lines => lines.Any(line => line.Contains("could not start in time, events dropped: ")), "a report of the loss");
 
         // The thread shows the number at the end of its turn.
         _ = bed.Runner.Ask();

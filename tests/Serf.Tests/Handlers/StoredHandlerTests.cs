@@ -179,8 +179,8 @@ public sealed class StoredHandlerTests : StoredHandlerBed
         Assert.Equal(3, Lines().Length);
         Assert.Contains(
             Observer.Lines,
-            line => line.Contains("wrote a line without an event", StringComparison.Ordinal)
-                || line.Contains("answered neither ok nor error", StringComparison.Ordinal));
+            line => line.Contains("wrote a line while idle", StringComparison.Ordinal)
+                || line.Contains("did not answer ok or error", StringComparison.Ordinal));
     }
 
     [Fact]
