@@ -90,12 +90,21 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
         }
         catch (SerfException exception)
         {
-            // The error stays the last line. The log of the start goes to standard error, because standard
-            // output is the same as in the original, which loses it.
+            // The startup log and the hint go to stderr, so that stdout matches the original's. The hint is
+            // the last line of that log, and is printed after the error that it explains.
+            TimeSpan timeout = TimeSpan.FromMilliseconds(Limits.ConsoleFlushMillisecondsMax);
             LogHint(exception, log);
-            log.Console.Flush(TimeSpan.FromMilliseconds(Limits.ConsoleFlushMillisecondsMax));
-            context.Error.Write(log.Console.SpillLog());
+            log.Console.Flush(timeout);
+            string held = log.Console.SpillLog();
+            int hintStart = exception.Hint is null ? held.Length : held.TrimEnd('\n').LastIndexOf('\n') + 1;
+            context.Error.Write(held[..hintStart]);
             log.Console.Error(exception.Message);
+            if (hintStart < held.Length)
+            {
+                log.Console.Flush(timeout);
+                context.Error.Write(held[hintStart..]);
+            }
+
             return ExitFailure;
         }
         finally

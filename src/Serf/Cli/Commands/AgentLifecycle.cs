@@ -311,8 +311,8 @@ internal sealed class AgentLifecycle(
         }
         catch (SerfException exception)
         {
-            AgentCommand.LogHint(exception, log);
             log.Console.Error(exception.Message);
+            AgentCommand.LogHint(exception, log);
             log.Console.Error("Failed to reload configs");
             return current;
         }
