@@ -45,6 +45,14 @@ public sealed class SavedFileTests : BlackboxTest
         }
     }
 
+    [Fact]
+    public void A_hint_follows_its_error()
+    {
+        CliResult result = CliResult.Of("/bin/sh", "-c", "exec \"$0\" agent -check -profile=LAN 2>&1", Binaries.Ours);
+
+        Assert.Matches("^==> Unknown profile: LAN\n.* agent: Did you mean \"lan\"\\?\n$", result.Output);
+    }
+
     // All files take a second or two together. Comparing each pair would take minutes.
     [Fact]
     public void Long_files_take_time_by_their_size_alone()

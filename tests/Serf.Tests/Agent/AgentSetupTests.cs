@@ -35,7 +35,7 @@ public sealed class AgentSetupTests : IDisposable
             "Error starting RPC listener: listen unix /no/such/s: bind: no such file or directory",
             RefusalOf("-rpc-addr=unix:///no/such/s"));
         Assert.Equal(
-            $"Error starting RPC listener: listen unix {other}: bind: address already in use: the file is not a socket",
+            $"Error starting RPC listener: listen unix {other}: bind: address already in use: not a socket",
             RefusalOf($"-rpc-addr=unix://{other}"));
         Assert.Empty(Check($"-rpc-addr=unix://{_folder}/s").Warnings);
     }

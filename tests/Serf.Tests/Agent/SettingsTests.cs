@@ -50,7 +50,10 @@ public sealed class SettingsTests
         using JsonDocument defaults = JsonDocument.Parse(new AgentConfig().ToJson());
         foreach (JsonProperty member in defaults.RootElement.EnumerateObject())
         {
-            file.Append(file.Length == 1 ? "" : ",").Append($"\"{member.Name}\":").Append(Other(member.Value, number));
+            string value = member.Name == "signers"
+                ? """{"deploy":["anna:AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE="]}"""
+                : Other(member.Value, number);
+            file.Append(file.Length == 1 ? "" : ",").Append($"\"{member.Name}\":").Append(value);
             number++;
         }
 
