@@ -9,26 +9,27 @@ using Serf.Primitives;
 namespace Serf.Agent;
 
 /// <summary>
-/// Waits during a start for an address that the host does not have yet, for example while it boots. After the
-/// limit the start fails as without a wait. Nothing is open yet, so signals simply end the process.
+/// Waits at startup for an address that the host does not have yet, for example while it boots. After the
+/// timeout, startup fails as it would without the wait. Nothing is open yet, so signals simply end the
+/// process.
 /// </summary>
 /// <param name="limit">Longest wait. Zero only reports what a start would wait for.</param>
-/// <param name="report">Gets a line about each missing address.</param>
+/// <param name="report">Receives one line for each missing address.</param>
 /// <param name="manager">The service manager, which is asked for more time; null for none.</param>
 internal sealed class AddressWait(TimeSpan limit, Action<string> report, ServiceNotifier? manager = null)
 {
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
 
-    // Longest wait for an address that other hosts can reach. After it, one that only containers of this host
-    // can reach will do: a host without a network gets no other.
+    // Longest wait for an address that other hosts can reach. After that, an address that only local
+    // containers can reach is accepted: a host without a network will never have a better one.
     private static readonly TimeSpan SecludedLimit = TimeSpan.FromSeconds(10);
 
     private string _reported = "";
 
-    /// <summary>The limit of a start.</summary>
+    /// <summary>The timeout at startup.</summary>
     public static TimeSpan LongestLimit { get; } = TimeSpan.FromSeconds(60);
 
-    /// <summary>Whether an address or interface was missing at the first look.</summary>
+    /// <summary>Whether an address or interface was missing on the first check.</summary>
     public bool WasMissing => _reported.Length > 0;
 
     /// <summary>Waits for an address at which other hosts can reach this one.</summary>
@@ -40,8 +41,8 @@ internal sealed class AddressWait(TimeSpan limit, Action<string> report, Service
     }
 
     /// <summary>
-    /// Waits for an address that is to be bound. Does not wait if the host has another address that others
-    /// can reach: the configured one is then wrong, not late.
+    /// Waits for the bind address. Does not wait if the host has another address that others can reach: the
+    /// configured one is then wrong, not late.
     /// </summary>
     public void ForBind(NodeAddress address)
     {
@@ -64,7 +65,7 @@ internal sealed class AddressWait(TimeSpan limit, Action<string> report, Service
     /// <param name="isThere">Whether the addresses of the host include the right one.</param>
     public void ForInterface(string name, Predicate<List<InterfaceAddress>> isThere)
     {
-        // The loopback interface gets no address from a network, so a wait would be in vain.
+        // The loopback interface never receives an address from the network, so waiting is pointless.
         if (!LinkTable.Addresses().Exists(address => address.Name == name && address.IsLoopback))
         {
             string missing = $"interface '{name}' does not have the required address yet";

@@ -18,7 +18,7 @@ internal sealed class AgentAddress(
     Action<NodeAddress> moved)
     : AddressWatch.IHost
 {
-    /// <summary>Begins to look for changes.</summary>
+    /// <summary>Starts watching for changes.</summary>
     public void Watch(NodeLoop loop, in NodeAddress advertised)
     {
         if (network.FollowsHost)
@@ -53,7 +53,7 @@ internal sealed class AgentAddress(
         }
         catch (SerfException)
         {
-            // The watch asks again soon.
+            // The watch retries soon.
             return [];
         }
     }
@@ -70,7 +70,7 @@ internal sealed class AgentAddress(
         GossipSockets? sockets = null;
         if (!network.Bind.IsUnspecified)
         {
-            // A socket that is bound to the old address receives nothing at the next one.
+            // A socket that is bound to the old address receives nothing on the new address.
             try
             {
                 sockets = GossipSockets.Open(next.Canonical());
@@ -111,10 +111,10 @@ internal sealed class AgentAddress(
 /// <remarks>
 /// An address often disappears for a moment, for example while a lease is renewed. A new address of the same
 /// interface replaces it soon. An address of another interface has to wait, and that interface must have the
-/// default route: the other ones lead to containers, or nowhere.
+/// default route: other interfaces reach only containers, or nothing.
 /// </remarks>
 /// <param name="advertised">The address that other members know.</param>
-/// <param name="onlyInterface">The only interface that counts; empty for every interface.</param>
+/// <param name="onlyInterface">The only interface to consider; empty for every interface.</param>
 /// <param name="isSecluded">
 /// Whether other hosts cannot reach the address. It is then replaced even while the host has it.
 /// </param>
@@ -146,7 +146,7 @@ internal sealed class AddressWatch(
         /// <summary>Name of the interface of the default route; empty for none.</summary>
         string DefaultRouteInterface();
 
-        /// <summary>Reports that the address is gone, and that there is no other yet.</summary>
+        /// <summary>Reports that the address is gone, and that there is no replacement yet.</summary>
         void AddressGone(in NodeAddress old);
 
         /// <returns>False if the node cannot use the address now. It is then offered again.</returns>

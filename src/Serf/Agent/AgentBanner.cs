@@ -2,10 +2,10 @@ using System.Collections.Generic;
 
 namespace Serf.Agent;
 
-/// <summary>The information block of an agent that runs (docs/protocol/agent.md#console-output).</summary>
+/// <summary>The information block of a running agent (docs/protocol/agent.md#console-output).</summary>
 internal static class AgentBanner
 {
-    /// <returns>Lines without the four spaces that the console puts in front of each.</returns>
+    /// <returns>Lines without the four-space indent that the console adds.</returns>
     public static List<string> Lines(AgentOptions options, AgentNetwork network, bool isEncrypted) =>
     [
         $"                  Node name: '{options.Get(Settings.NodeName)}'",

@@ -3,23 +3,23 @@ using Serf.Primitives;
 
 namespace Serf.Agent;
 
-/// <summary>Settings that one source gives, a file or the command line, or all sources together.</summary>
+/// <summary>The settings from one source (a file or the command line), or from all sources merged.</summary>
 internal sealed class AgentConfig
 {
     private readonly Dictionary<Setting, object> _values = [];
 
-    // By setting and item. A place: 'profile' on line 4 of '/etc/serf/a.json'.
+    // Source locations by setting and item, such as: 'profile' on line 4 of '/etc/serf/a.json'.
     private readonly Dictionary<(Setting Setting, string Item), string> _places = [];
 
-    /// <returns>The value, or the default of a setting that is not given.</returns>
+    /// <returns>The value, or the default if the setting is not set.</returns>
     public T Get<T>(Setting<T> setting)
         where T : notnull => _values.TryGetValue(setting, out object? value) ? (T)value : setting.Default;
 
     public bool Has(Setting setting) => _values.ContainsKey(setting);
 
     /// <summary>
-    /// Puts a value over the present one: lists and objects grow, and any other value is replaced. An empty
-    /// or zero value changes nothing.
+    /// Merges a value into the current one: lists and objects are extended, and other values are replaced. An
+    /// empty or zero value changes nothing.
     /// </summary>
     public void Add<T>(Setting<T> setting, T value)
         where T : notnull
@@ -30,7 +30,7 @@ internal sealed class AgentConfig
         }
     }
 
-    /// <summary>Puts a later source over this one.</summary>
+    /// <summary>Merges a later source into this one.</summary>
     public void Merge(AgentConfig later)
     {
         foreach ((Setting setting, object value) in later._values)
@@ -53,19 +53,20 @@ internal sealed class AgentConfig
         }
     }
 
-    /// <summary>Notes the place of a setting in a file.</summary>
+    /// <summary>Records the location of a setting in a file.</summary>
     /// <param name="item">An element of a list or the name of a tag; empty for the setting itself.</param>
     public void AddPlace(Setting setting, string path, int line, string item = "") =>
         _places[(setting, item)] = $"'{setting.Key}' on line {line} of '{path}'";
 
-    /// <summary>Whether a file gives the value.</summary>
+    /// <summary>Whether the value comes from a file.</summary>
     public bool HasPlace(Setting setting, string item = "") => _places.ContainsKey((setting, item));
 
-    /// <returns><c> ('profile' on line 4 of '/etc/serf/a.json')</c>, or nothing without a place.</returns>
+    /// <returns><c> ('profile' on line 4 of '/etc/serf/a.json')</c>, or an empty string if the location is
+    /// unknown.</returns>
     public string PlaceOf(Setting setting, string item = "") =>
         _places.TryGetValue((setting, item), out string? place) ? $" ({place})" : "";
 
-    /// <param name="meant">The value that may be meant, or null.</param>
+    /// <param name="meant">The suggested value, or null.</param>
     /// <returns>
     /// <c>See 'profile' on line 4 of '/etc/serf/a.json'. Did you mean "lan"?</c>, or null.
     /// </returns>
@@ -77,7 +78,7 @@ internal sealed class AgentConfig
         return hint.Length > 0 ? hint : null;
     }
 
-    /// <summary>A file with these settings. Secrets are masked; there is no line feed at the end.</summary>
+    /// <summary>A file with these settings. Secrets are masked; there is no newline at the end.</summary>
     public string ToJson()
     {
         JsonBytes json = new(isIndented: true);

@@ -32,7 +32,7 @@ internal sealed class AgentJoins(
     private JoinRetry? _retry;
     private bool _isResolvingSeeds;
 
-    // Why the joins of the start have not succeeded yet; null once they have.
+    // Why the startup joins have not succeeded yet; null once they have.
     private string? _obstacle = SeedsOf(options, options) is { Length: > 0 } seeds
         ? "joining " + string.Join(", ", seeds)
         : null;
@@ -41,9 +41,9 @@ internal sealed class AgentJoins(
     private MdnsDiscovery? _mdns;
 
     /// <summary>
-    /// Why the node has not joined the addresses configured for its start, or the members of its last run;
-    /// null if it has. Names that do not exist, or lead only to this node, are no obstacle: the first node of
-    /// a cluster knows no other. The node also counts as joined if others have joined it.
+    /// Why the node has not joined its startup addresses, or the members known from its last run; null if it
+    /// has. Names that do not exist, or resolve only to this node, are ignored: the first node of a cluster
+    /// has no peers. The node is also considered joined once another node has joined it.
     /// </summary>
     public string? Obstacle => !MayJoin ? "leaving" : !IsAlone ? null : _obstacle ?? RejoinObstacle;
 
@@ -54,10 +54,10 @@ internal sealed class AgentJoins(
 
     public bool MayJoin => node.State == LifecycleState.Alive;
 
-    /// <summary>When the configured addresses are to be joined because the node is alone.</summary>
+    /// <summary>When to join the configured addresses because the node is alone.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
-    // All of the last run may be gone for good, and each that does not answer takes seconds.
+    // All members from the last run may be gone for good, and each unresponsive one costs seconds.
     private string? RejoinObstacle => node.IsRejoining && MonotonicClock.Now < _rejoinEnd
         ? "rejoining the previously known members"
         : null;
@@ -126,14 +126,14 @@ internal sealed class AgentJoins(
         _options.Get(Settings.ReplayOnJoin),
         (error, count, now) =>
         {
-            // If the start join fails, the agent ends, and must not be ready in its last moments.
+            // If the start join fails, the agent exits, and must not report ready in the meantime.
             _obstacle = error is null && _current.RetryJoin.Count == 0 ? null : _obstacle;
             ended(error, count, now);
         });
 
     /// <summary>
-    /// The node is alone, and wants the configured addresses to be tried. It cannot take them during the
-    /// call. <see cref="Advance"/> gives them in the same turn of the loop.
+    /// The node is alone, and wants the configured addresses to be tried. It cannot accept them during the
+    /// call, so <see cref="Advance"/> passes them in the same loop iteration.
     /// </summary>
     public void TrySeeds()
     {
@@ -151,7 +151,7 @@ internal sealed class AgentJoins(
         NextDeadline = Instant.Never;
         if (!_isResolvingSeeds)
         {
-            // One question at a time, however slow the name server is.
+            // One lookup at a time, however slow the name server is.
             _isResolvingSeeds = true;
             if (!TryResolve(SeedsOf(_options, _current), TakeSeeds))
             {
@@ -161,8 +161,8 @@ internal sealed class AgentJoins(
     }
 
     /// <summary>
-    /// Applies the retry join of a new configuration. New addresses are joined at once. A retry join that is
-    /// not finished goes on with the new settings.
+    /// Applies the retry join of a new configuration. New addresses are joined immediately. An unfinished
+    /// retry join continues with the new settings.
     /// </summary>
     public void Reload(AgentOptions options)
     {
@@ -193,10 +193,10 @@ internal sealed class AgentJoins(
     /// <summary>The agent advertises another address.</summary>
     public void ChangeAddress(in NodeAddress advertised) => _mdns?.ChangeAddress(advertised);
 
-    /// <summary>The node begins to leave, and must not be found any more.</summary>
+    /// <summary>The node is leaving, and must no longer be discoverable.</summary>
     public void Leave() => _mdns?.Leave();
 
-    /// <summary>Main thread: looks up no more names.</summary>
+    /// <summary>Main thread: stops resolving names.</summary>
     public void StopResolving() => _resolver.Dispose();
 
     public void Dispose() => _mdns?.Dispose();
@@ -230,7 +230,7 @@ internal sealed class AgentJoins(
         node.TrySeeds(targets, now);
     }
 
-    // Looking up names takes time. Addresses do not wait for it.
+    // Name resolution is slow. IP addresses do not wait for it.
     private bool TryResolve(
         IReadOnlyList<string> addresses, Action<IReadOnlyList<JoinTarget>, Instant> found)
     {

@@ -19,7 +19,9 @@ internal sealed record AgentNetwork(NodeAddress Bind, NodeAddress Advertise, str
     // ports.
     private bool _lacksHost;
 
-    /// <summary>The interface that gave the bind address; empty if the configuration gives it.</summary>
+    /// <summary>
+    /// The interface that the bind address was taken from; empty if the address is configured.
+    /// </summary>
     public string Interface { get; private init; } = "";
 
     /// <summary>Whether other hosts cannot reach the advertised address.</summary>
@@ -29,7 +31,7 @@ internal sealed record AgentNetwork(NodeAddress Bind, NodeAddress Advertise, str
         $"The advertised address {Advertise.IpText()} is reachable only from this host";
 
     /// <summary>
-    /// Whether the host determines the advertised address, which then changes with the host's.
+    /// Whether the host determines the advertised address, which then follows the host's address.
     /// </summary>
     public bool FollowsHost => Advertise.IsNone && (Bind.IsUnspecified || Interface.Length > 0);
 
@@ -75,11 +77,10 @@ internal sealed record AgentNetwork(NodeAddress Bind, NodeAddress Advertise, str
         };
     }
 
-    /// <param name="bound">The bind address with the port that is really bound.</param>
+    /// <param name="bound">The bind address with the port that is actually bound.</param>
     /// <returns>The address for peers, in the form in which the original sends it.</returns>
     /// <exception cref="SerfException">
-    /// The node is bound to every interface, and none has an address for others; or only a port is
-    /// configured.
+    /// The node is bound to every interface, and none has a reachable address; or only a port is configured.
     /// </exception>
     public NodeAddress Advertised(in NodeAddress bound)
     {
@@ -109,7 +110,7 @@ internal sealed record AgentNetwork(NodeAddress Bind, NodeAddress Advertise, str
         ? own.Interface.Address.WithPort(port).Mapped()
         : throw new SerfException("no private IP address found, and explicit IP not provided");
 
-    /// <summary>Chooses an address of an interface. Lasting addresses come first.</summary>
+    /// <summary>Chooses an address of an interface. Permanent addresses are preferred.</summary>
     internal static bool TryFindOn(
         string name, List<InterfaceAddress> addresses, out NodeAddress found)
     {

@@ -18,7 +18,7 @@ internal enum AgentNoticeKind : byte
     /// <summary>The leave has ended.</summary>
     LeaveFinished,
 
-    /// <summary>The leave has failed. The text has the error.</summary>
+    /// <summary>The leave has failed. The text contains the error.</summary>
     LeaveFailed,
 
     /// <summary>The retry join has reached its limit.</summary>
@@ -29,7 +29,7 @@ internal enum AgentNoticeKind : byte
     /// </summary>
     HandlersDrained,
 
-    /// <summary>No handler has an item of the work queue, or the time for that is over.</summary>
+    /// <summary>No handler has an item of the work queue, or the wait for that has timed out.</summary>
     ItemsFinished,
 }
 
@@ -42,7 +42,7 @@ internal readonly record struct AgentNotice(AgentNoticeKind Kind, string Text = 
 /// <summary>The queue of the main thread: signals, shutdown, the end of a leave.</summary>
 internal sealed class AgentNotices
 {
-    // A monitor waits 24 days at most. The limit of a leave may be longer.
+    // A monitor waits 24 days at most. The leave timeout may be longer.
     private static readonly TimeSpan _longestWait = TimeSpan.FromDays(1);
 
     private readonly Queue<AgentNotice> _waiting = new();

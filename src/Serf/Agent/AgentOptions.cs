@@ -16,21 +16,21 @@ namespace Serf.Agent;
 internal sealed record AgentOptions
 {
     /// <summary>
-    /// The environment variable with the folder of the event store. It counts only if no setting gives the
-    /// folder. The packaged service sets it.
+    /// The environment variable with the directory of the event store. It applies only if no setting names
+    /// the directory. The packaged service sets it.
     /// </summary>
     public const string EventStoreVariable = "SERF_EVENT_STORE";
 
     private const string UnknownInterface = "route ip+net: no such network interface";
 
-    // Least retry interval and broadcast timeout.
+    // Minimum retry interval and broadcast timeout.
     private static readonly TimeSpan _oneSecond = TimeSpan.FromSeconds(1);
 
-    // Caps the broadcast timeout in the default limit of a leave, which is a multiple of it and must not
+    // Caps the broadcast timeout in the default leave timeout, which is a multiple of it and must not
     // overflow. Longer than any uptime.
     private static readonly TimeSpan _broadcastTimeoutMax = TimeSpan.FromDays(3650);
 
-    // Gossip rounds that a leave may take beside its two announcements.
+    // Gossip rounds that a leave may take in addition to its two announcements.
     private const int LeaveSpareRounds = 10;
 
     /// <summary>All settings; without the tags of a tags file.</summary>
@@ -63,10 +63,10 @@ internal sealed record AgentOptions
     public SwimOptions Profile => ProfileOf(Config)
         ?? throw Settings.Profile.Refuse("Unknown profile: " + Get(Settings.Profile));
 
-    /// <summary>One address in each text.</summary>
+    /// <summary>One address per string.</summary>
     public IReadOnlyList<string> StartJoin => JoinList.Split(Get(Settings.StartJoin));
 
-    /// <summary>One address in each text.</summary>
+    /// <summary>One address per string.</summary>
     public IReadOnlyList<string> RetryJoin => JoinList.Split(Get(Settings.RetryJoin));
 
     public T Get<T>(Setting<T> setting)
@@ -136,7 +136,7 @@ internal sealed record AgentOptions
     };
 
     /// <summary>The settings of the gossip layer.</summary>
-    /// <param name="bindPort">The port that is really bound.</param>
+    /// <param name="bindPort">The port that is actually bound.</param>
     /// <param name="keyring">Null for no encryption.</param>
     public SwimOptions ToSwimOptions(
         in NodeAddress advertise, ushort bindPort, Keyring? keyring, IEntropy entropy)
@@ -217,14 +217,14 @@ internal sealed record AgentOptions
 
         if (Get(Settings.EventStore).Length == 0)
         {
-            // In memory a rolling restart would lose the items that wait.
+            // Without a store, a rolling restart would lose the queued items.
             throw new SerfException(Start + "needs an event store")
             {
                 Hint = "Set event_store to a directory, such as -event-store=/var/lib/serf/events",
             };
         }
 
-        // Other members ask only those whose metadata shows the release.
+        // Other members ask only nodes whose metadata shows the release.
         if (Get(Settings.DisableEagerGossip))
         {
             throw Settings.DisableEagerGossip.Refuse(Start + "does not work with disable_eager_gossip");
@@ -258,7 +258,7 @@ internal sealed record AgentOptions
         return fault is null ? mdns : throw Settings.MdnsInterface.Refuse(fault);
     }
 
-    // Only limits that the original does not have. It accepts negative values of all others.
+    // Only limits that the original does not have. It accepts negative values for all other limits.
     private static void CheckLimits(AgentConfig config)
     {
         foreach (Setting setting in (Setting[])
@@ -274,7 +274,7 @@ internal sealed record AgentOptions
     }
 
     // Corrects settings that are wrong but have an obvious meaning, each with a warning, and fills in the
-    // limit of a leave, so that a check shows what is in effect.
+    // leave timeout, so that a check shows what is in effect.
     private static List<string> Repair(AgentConfig config)
     {
         List<string> warnings = [];
@@ -330,15 +330,15 @@ internal sealed record AgentOptions
             + ((ProfileOf(config) ?? SwimOptions.Lan).GossipInterval * LeaveSpareRounds);
     }
 
-    /// <summary>Makes tags, or a section of statistics, which has the same form.</summary>
+    /// <summary>Builds tags, or a section of statistics, which has the same form.</summary>
     public static Tags ToTags(IEnumerable<KeyValuePair<string, string>> tags) =>
         Tags.From(new List<KeyValuePair<string, string>>(tags).ConvertAll(static tag =>
             KeyValuePair.Create(ByteString.FromText(tag.Key), ByteString.FromText(tag.Value))));
 }
 
 /// <summary>The command line of an agent.</summary>
-/// <param name="Settings">Settings that flags give.</param>
-/// <param name="ConfigPaths">Configuration files and folders, in the order given.</param>
+/// <param name="Settings">Settings from flags.</param>
+/// <param name="ConfigPaths">Configuration files and directories, in the order given.</param>
 /// <param name="IsCheck">Whether to check the configuration only, and start nothing.</param>
 internal sealed record AgentArguments(
     AgentConfig Settings, IReadOnlyList<string> ConfigPaths, bool IsCheck = false);

@@ -5,8 +5,8 @@ using Serf.Primitives;
 namespace Serf.Agent;
 
 /// <summary>
-/// Reads the gossip key and the RPC token from files of their own or from the environment, where neither the
-/// process list nor a configuration file shows them. Event handlers do not get the variables.
+/// Reads the gossip key and the RPC token from separate files or from the environment, where neither the
+/// process list nor a configuration file shows them. Event handlers do not inherit the variables.
 /// </summary>
 internal static class AgentSecrets
 {
@@ -18,7 +18,7 @@ internal static class AgentSecrets
 
     private const uint ReadableByAll = 4;
 
-    /// <summary>Adds the secrets to the settings. A setting wins over a variable.</summary>
+    /// <summary>Adds the secrets to the settings. A setting overrides a variable.</summary>
     /// <exception cref="SerfException">A file cannot be used, or a secret is given twice.</exception>
     public static void Fill(AgentConfig config, AgentMachine machine, List<string> warnings)
     {

@@ -10,8 +10,8 @@ using Serf.Primitives;
 namespace Serf.Agent;
 
 /// <summary>
-/// The steps of a start that only read and check (docs/protocol/agent.md#start-up-checks). A start runs them
-/// one by one, and <c>-check</c> runs all of them.
+/// The startup steps that only read and check (docs/protocol/agent.md#start-up-checks). A start runs them one
+/// by one, and <c>-check</c> runs all of them.
 /// </summary>
 internal static class AgentSetup
 {
@@ -131,7 +131,7 @@ internal static class AgentSetup
         }
     }
 
-    // These faults do not end a start: the agent logs them some time later.
+    // These errors do not abort startup: the agent logs them later.
     private static void WarnOfLateFaults(AgentOptions options, WarningLog log)
     {
         if (options.Mdns is { IsOn: true, DisableIPv4: true, DisableIPv6: true })
@@ -165,8 +165,8 @@ internal static class AgentSetup
     }
 }
 
-/// <summary>A step of a start that can fail. It puts its own words in front of the reason.</summary>
-/// <param name="Setting">At fault unless the reason has another one; null for none.</param>
+/// <summary>A startup step that can fail. It adds its own prefix to the error.</summary>
+/// <param name="Setting">The setting to blame, unless the error names another setting; null for none.</param>
 internal sealed record StartStep(string Words, Setting? Setting = null)
 {
     public static readonly StartStep Syslog = new("Syslog setup failed: ", Settings.SyslogFacility);
@@ -178,7 +178,7 @@ internal sealed record StartStep(string Words, Setting? Setting = null)
     public static readonly StartStep Rpc = new("Error starting RPC listener: ", Settings.RpcAddress);
     public static readonly StartStep Http = new("Error starting HTTP listener: ", Settings.HttpAddress);
 
-    /// <exception cref="SerfException">The action has thrown one.</exception>
+    /// <exception cref="SerfException">The action failed.</exception>
     public T Run<T>(Func<T> action)
     {
         try
@@ -195,7 +195,7 @@ internal sealed record StartStep(string Words, Setting? Setting = null)
         }
     }
 
-    /// <exception cref="SerfException">The action has thrown one.</exception>
+    /// <exception cref="SerfException">The action failed.</exception>
     public void Run(Action action) => Run(() =>
     {
         action();

@@ -58,7 +58,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
         {
             Tags tags = Merge(_configured, node.Tags, configured);
 
-            // The node refuses tags that are too long. The next reload then compares with the earlier ones.
+            // The node refuses tags that are too long. The next reload then compares with the previous tags.
             _configured = Fits(tags) ? configured : _configured;
             return tags;
         }
@@ -110,10 +110,10 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
 }
 
 /// <summary>
-/// Saves changed tags in a file before the node takes them, one change after the other. Another thread waits
-/// for the disk; everything else is on the node thread.
+/// Saves changed tags in a file before the node applies them, one change at a time. Another thread waits for
+/// the disk; everything else is on the node thread.
 /// </summary>
-/// <param name="fits">Whether the node accepts the tags. Others are not saved.</param>
+/// <param name="fits">Whether the node accepts the tags. Rejected tags are not saved.</param>
 /// <param name="save">Writes the file on the other thread. Returns null, or the error.</param>
 /// <param name="post">Runs an action on the node thread.</param>
 internal sealed class TagChanges(
@@ -127,7 +127,7 @@ internal sealed class TagChanges(
     public delegate void Done(Tags tags, string? error, Instant now);
 
     /// <param name="change">Returns the new tags. Called after all earlier changes.</param>
-    /// <param name="done">Called at once if nothing is to be saved.</param>
+    /// <param name="done">Called immediately if nothing is to be saved.</param>
     public void Begin(Func<Tags> change, Done done, Instant now)
     {
         if (_waiting.Count == Limits.TagChangeCountMax)
@@ -154,7 +154,7 @@ internal sealed class TagChanges(
                 return;
             }
 
-            // With such tags in the file the next start would fail. The node reports the error.
+            // If these tags were saved, the next start would fail. The node reports the error.
             next.Done(tags, null, now);
             _waiting.Dequeue();
         }

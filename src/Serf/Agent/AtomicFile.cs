@@ -3,17 +3,17 @@ using Serf.Posix;
 
 namespace Serf.Agent;
 
-/// <summary>Replaces files: keys, tags, snapshots, those of the event store.</summary>
+/// <summary>Replaces files: keys, tags, snapshots and event store files.</summary>
 internal static class AtomicFile
 {
     private const uint ModeOfNew = 0x180; // rw-------
 
     /// <summary>
-    /// Replaces the content in one step, so that readers find either the old or the new one, also after a
+    /// Replaces the content in one step, so that readers find either the old or the new one, even after a
     /// crash. Only the owner can read a new file. An existing file keeps its mode and owner. A link stays,
     /// and its target is replaced. A device, a pipe or a file that cannot be replaced is written to directly.
     /// </summary>
-    /// <returns>0, or the number of the error.</returns>
+    /// <returns>0, or the error number.</returns>
     public static int TryWrite(string path, ReadOnlySpan<byte> content)
     {
         string target = Libc.TargetOf(path);
@@ -36,13 +36,13 @@ internal static class AtomicFile
         error == 0 ? null : $"open {path}: {Spawn.ErrorText(error)}";
 
     /// <summary>
-    /// Writes a new file beside the old one, and renames it. After an error the old file is as it was.
+    /// Writes a new file next to the old one, and renames it. After an error the old file is unchanged.
     /// </summary>
-    /// <param name="suffix">Ends the name of the new file until it is complete.</param>
-    /// <param name="old">The new file gets its mode and owner; null if there is none.</param>
-    /// <param name="step">The last step, which has failed after an error.</param>
+    /// <param name="suffix">Appended to the name of the new file until it is complete.</param>
+    /// <param name="old">The file whose mode and owner are copied; null if there is none.</param>
+    /// <param name="step">The last step attempted; after an error, the step that failed.</param>
     /// <param name="watcher">Called after each step, where tests simulate a crash.</param>
-    /// <returns>The new file, open for additions, or the negative number of the error.</returns>
+    /// <returns>The new file, open for appending, or the negated error number.</returns>
     internal static int Replace(
         string target, string suffix, FileFacts? old, ReadOnlySpan<byte> content, out string step,
         Action<string>? watcher = null)
@@ -92,8 +92,8 @@ internal static class AtomicFile
     }
 
     /// <summary>
-    /// Whether only the content of a file can change, not the file: it is a mount of its own, as in
-    /// containers, or the folder is protected.
+    /// Whether only the content of a file can change, not the file: it is a mount point, as in containers, or
+    /// the directory is protected.
     /// </summary>
     internal static bool IsIrreplaceable(int error) =>
         error is Libc.ErrorBusy or Libc.ErrorAccess or Libc.ErrorNotPermitted or Libc.ErrorReadOnly;

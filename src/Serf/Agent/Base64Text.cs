@@ -4,8 +4,8 @@ using System.Text;
 namespace Serf.Agent;
 
 /// <summary>
-/// Decodes base64 with padding, the form of keys. The original's message names the place of an error, which
-/// the base library does not report. The text is therefore checked first.
+/// Decodes base64 with padding, the form of keys. The original's message includes the offset of an error,
+/// which the base library does not report. The text is therefore checked first.
 /// </summary>
 internal static class Base64Text
 {
@@ -22,7 +22,7 @@ internal static class Base64Text
     /// <returns>The offset in the original's error, or -1.</returns>
     private static int FaultIn(ReadOnlySpan<byte> source)
     {
-        // Counts of the last group, which has four of both together.
+        // Counts for the last group. The two add up to four.
         int digits = 0;
         int padding = 0;
         for (int position = 0; position < source.Length; position++)

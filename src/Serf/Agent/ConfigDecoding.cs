@@ -48,7 +48,7 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
     public void NotePlace(Setting setting, JsonValue value, string item = "") =>
         Config.AddPlace(setting, notes.Path, value.Line, item);
 
-    /// <param name="meant">The value that may be meant, as the file should have it, or null.</param>
+    /// <param name="meant">The suggested value, as it should be written in the file, or null.</param>
     public void AddFault(string fault, int line, string? meant = null)
     {
         if (_faults.Count < Limits.ConfigFaultCountMax)
@@ -62,7 +62,7 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
         }
     }
 
-    /// <summary>Adds the fault of a value of the wrong kind.</summary>
+    /// <summary>Adds an error for a value of the wrong type.</summary>
     public void AddTypeFault(string key, JsonKind wanted, JsonValue value, string? meant)
     {
         string type = wanted == JsonKind.Bool ? "bool" : wanted == JsonKind.Number ? "int" : "string";
@@ -70,7 +70,7 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
             $"'{key}' expected type '{type}', got unconvertible type '{value.TypeName}'", value.Line, meant);
     }
 
-    /// <summary>Checks a value in a list or an object of texts. There null is the empty text.</summary>
+    /// <summary>Checks a value in a list or an object of strings. Null is read as an empty string.</summary>
     /// <param name="place">Index or name of the value.</param>
     public bool ExpectText(Setting setting, string place, JsonValue value)
     {
@@ -91,7 +91,7 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
         _durationFault ??= $"{fault} (line {value.Line}: '{setting.Key}'{question})";
     }
 
-    /// <summary>Warns, in a check, of a value that is accepted but can hardly be intended.</summary>
+    /// <summary>Warns, in a check, of a value that is accepted but is probably a mistake.</summary>
     /// <param name="fault">The text after key and line.</param>
     public void Advise(Setting setting, JsonValue value, string fault) =>
         notes.Advise($"'{setting.Key}' on line {value.Line} {fault}");
@@ -155,7 +155,7 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
         }
     }
 
-    // The exact spelling wins, then the first other one in byte order. The rest are unknown keys.
+    // The exact spelling wins, then the first other spelling in byte order. The rest are unknown keys.
     private static JsonValue? Take(Dictionary<string, JsonValue> members, string name)
     {
         List<string> spellings = new List<string>(members.Keys).FindAll(
@@ -165,7 +165,7 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
         return found is not null && members.Remove(found, out JsonValue? value) ? value : null;
     }
 
-    // Adds the fault of members that are no settings.
+    // Adds an error for members that are not settings.
     private void AddUnknown(string key, Dictionary<string, JsonValue> members)
     {
         if (members.Count == 0)
@@ -205,9 +205,11 @@ internal sealed class ConfigNotes(bool isCheck = false)
     public List<string> Warnings =>
         _unlistedCount == 0 ? _warnings : [.. _warnings, $"Warning: and {_unlistedCount} more"];
 
-    /// <summary>Reports a part of the file that has no effect. A start goes on, as in the original.</summary>
-    /// <param name="fault">The error of a check.</param>
-    /// <param name="consequence">The warning of a start.</param>
+    /// <summary>
+    /// Reports a part of the file that has no effect. Startup continues, as in the original.
+    /// </summary>
+    /// <param name="fault">The error that a check reports.</param>
+    /// <param name="consequence">The warning printed at startup.</param>
     /// <exception cref="SerfException">This is a check.</exception>
     public void Lose(string fault, string consequence)
     {

@@ -16,13 +16,13 @@ internal static class ConfigFile
     /// <summary>
     /// Loads a file, or the <c>*.json</c> files of a directory in byte order of their names.
     /// </summary>
-    /// <param name="notes">Gets warnings.</param>
+    /// <param name="notes">Receives warnings.</param>
     /// <exception cref="SerfException">A file has an error.</exception>
     public static IReadOnlyList<AgentConfig> Load(string path, ConfigNotes notes) => IsFolder(path)
         ? NamesIn(path, notes).ConvertAll(name => LoadOne(Clean(path + "/" + name), notes))
         : [LoadOne(path, notes)];
 
-    /// <summary>Reads the first JSON value of a file. A start ignores what follows it.</summary>
+    /// <summary>Reads the first JSON value of a file. At startup, anything after it is ignored.</summary>
     /// <exception cref="SerfException">The reason, without the name of the file.</exception>
     public static AgentConfig Decode(ReadOnlySpan<byte> json, ConfigNotes notes)
     {
@@ -47,7 +47,7 @@ internal static class ConfigFile
         return decoding.Config;
     }
 
-    // A start accepts such files, since the original does.
+    // These files are accepted at startup, because the original accepts them.
     private static void ReportLosses(ReadOnlySpan<byte> json, int end, bool isObject, ConfigNotes notes)
     {
         if (TextFile.EncodingFault(json) is { } fault)
@@ -55,7 +55,7 @@ internal static class ConfigFile
             notes.Lose(fault, fault + "; otherwise some characters are lost");
         }
 
-        // Without a brace at the start there are no settings at all, which is a fault of its own.
+        // Without an opening brace there are no settings at all, which is a separate error.
         if (isObject && JsonParser.ParseWhole(json.TrimEnd(FileEnds), out _, out _) is { } extra)
         {
             int next = json.Length - json[end..].TrimStart(" \t\r\n"u8).Length;
@@ -68,7 +68,7 @@ internal static class ConfigFile
         }
     }
 
-    // The known keys in text that is no part of the settings.
+    // The known keys in text that is not part of the settings.
     private static string KeysIn(ReadOnlySpan<byte> text)
     {
         string rest = Encoding.UTF8.GetString(text);
@@ -120,8 +120,8 @@ internal static class ConfigFile
         }
     }
 
-    // Without the warning an agent could start without its key, because the name of the file has a wrong
-    // ending.
+    // Without the warning an agent could start without its key, because the name of the file has the wrong
+    // extension.
     private static void WarnOfUnread(string path, List<string> names, ConfigNotes notes)
     {
         notes.Path = path;

@@ -6,7 +6,7 @@ using Serf.Wire;
 
 namespace Serf.Agent;
 
-/// <summary>The keys of a start: one from the configuration, or those of a keyring file.</summary>
+/// <summary>The keys at startup: one from the configuration, or those of a keyring file.</summary>
 /// <param name="configured">Empty for none. Its size is not checked yet.</param>
 /// <param name="restored">The keys of the file; null for no file.</param>
 internal sealed class GossipKeys(byte[] configured, Keyring? restored)
@@ -32,7 +32,7 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
             throw new SerfException("Encryption key not allowed while using a keyring");
         }
 
-        // The original looks for the file first, and has another text for a missing one.
+        // The original looks for the file first, and reports a missing file with a different message.
         if (Libc.CheckAccess(keyringFile) is > 0 and int error)
         {
             throw new SerfException($"stat {keyringFile}: {Spawn.ErrorText(error)}");
@@ -107,7 +107,7 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
     /// <returns>Null, or <c>Failed to write keyring file: REASON</c>.</returns>
     public static string? Save(string path, Keyring keyring) => _file.Write(path, Text(keyring));
 
-    /// <summary>One key a line, the primary one first. There is no line feed at the end.</summary>
+    /// <summary>One key per line, the primary one first. There is no newline at the end.</summary>
     internal static string Text(Keyring keyring)
     {
         JsonBytes json = new JsonBytes(isIndented: true).BeginArray();

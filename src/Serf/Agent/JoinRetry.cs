@@ -9,9 +9,8 @@ namespace Serf.Agent;
 /// Joins configured addresses in the background until a join succeeds or the limit is reached. On the node
 /// thread.
 /// </summary>
-/// <param name="isOptional">
-/// Whether the agent goes on without these addresses. True if a reload began the join.
-/// </param>
+/// <param name="isOptional">Whether the agent continues without these addresses. True if a reload began the
+/// join.</param>
 internal sealed class JoinRetry(JoinRetry.IHost host, AgentOptions options, bool isOptional) : ILoopTimer
 {
     private int _attemptCount;
@@ -22,7 +21,7 @@ internal sealed class JoinRetry(JoinRetry.IHost host, AgentOptions options, bool
     {
         ILog Log { get; }
 
-        /// <summary>Whether the node runs and does not leave.</summary>
+        /// <summary>Whether the node is running and not leaving.</summary>
         bool MayJoin { get; }
 
         /// <summary>Whether no other member is alive.</summary>
@@ -38,7 +37,7 @@ internal sealed class JoinRetry(JoinRetry.IHost host, AgentOptions options, bool
 
     public bool IsOptional => isOptional;
 
-    /// <summary>Whether attempts go on.</summary>
+    /// <summary>Whether attempts continue.</summary>
     public bool IsActive { get; private set; } = true;
 
     public Instant NextDeadline { get; private set; }
@@ -96,7 +95,7 @@ internal sealed class JoinRetry(JoinRetry.IHost host, AgentOptions options, bool
 
         if (!host.MayJoin)
         {
-            // The join failed because the agent ends.
+            // The join failed because the agent is exiting.
             IsActive = false;
             return;
         }
@@ -105,7 +104,7 @@ internal sealed class JoinRetry(JoinRetry.IHost host, AgentOptions options, bool
         string pause = GoDuration.ToText(interval);
         if (error is null)
         {
-            // The node has reached only itself. That is no failure: the other nodes may come later.
+            // The node has reached only itself. That is not a failure: the other nodes may come later.
             host.Log.Write(Level, $"agent: Joining again in {pause}");
             _hasMetItself = true;
             NextDeadline = now + interval;
@@ -135,8 +134,8 @@ internal sealed class JoinRetry(JoinRetry.IHost host, AgentOptions options, bool
 internal static class JoinList
 {
     /// <summary>
-    /// Splits texts such as <c>10.0.0.1,10.0.0.2</c>, because no address has a comma. A text without any
-    /// address stays, and the join reports it.
+    /// Splits strings such as <c>10.0.0.1,10.0.0.2</c>, because no address has a comma. A string without any
+    /// address is kept, and the join reports it.
     /// </summary>
     public static IReadOnlyList<string> Split(IReadOnlyList<string> texts)
     {

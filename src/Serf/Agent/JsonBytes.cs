@@ -13,13 +13,13 @@ namespace Serf.Agent;
 /// change the escapes of keys. The caller must keep keys and values, beginnings and ends in order. Methods
 /// with many calls are not inlined, which keeps the program smaller.
 /// </summary>
-/// <param name="isIndented">Gives each value a line, with the original's indent and escapes. Otherwise there
-/// are no spaces.</param>
+/// <param name="isIndented">Puts each value on its own line, with the original's indent and escapes.
+/// Otherwise there are no spaces.</param>
 internal sealed class JsonBytes(bool isIndented = false) : IDisposable
 {
     private const int NumberSizeMax = 32;
 
-    // Each character is written as a backslash and the letter at the same place.
+    // Each character is written as a backslash and the letter at the same index.
     private const string Escaped = "\"\\\n\r\t\b\f";
     private const string EscapeLetters = "\"\\nrtbf";
 
@@ -30,7 +30,7 @@ internal sealed class JsonBytes(bool isIndented = false) : IDisposable
 
     public ReadOnlySpan<byte> Written => _bytes.Written;
 
-    /// <summary>The text in double quotes, with the original's escapes.</summary>
+    /// <summary>The string in double quotes, with the original's escapes.</summary>
     public static string Quote(string value)
     {
         StringBuilder target = new("\"");
@@ -46,7 +46,7 @@ internal sealed class JsonBytes(bool isIndented = false) : IDisposable
                     target.Append(CultureInfo.InvariantCulture, $"\\u{(int)unit:x4}");
                     break;
                 case >= '\uDC00' and <= '\uDFFF' when !IsSecondOfPair(value, index):
-                    // A lone low surrogate stands for a byte that is not UTF-8. JSON has no form for it.
+                    // A lone low surrogate represents a byte that is not UTF-8. JSON has no form for it.
                     target.Append("\\ufffd");
                     break;
                 default:
@@ -70,7 +70,7 @@ internal sealed class JsonBytes(bool isIndented = false) : IDisposable
         _needsComma = false;
     }
 
-    /// <summary>Takes the text so far out of the buffer, between two values. More may follow.</summary>
+    /// <summary>Removes the output so far from the buffer, between two values. More may follow.</summary>
     public string Take()
     {
         string text = ToString();
@@ -149,7 +149,7 @@ internal sealed class JsonBytes(bool isIndented = false) : IDisposable
         {
             byte unit = value[index];
 
-            // After c2 come U+0080 to U+009F: terminals obey them like the control characters of ASCII.
+            // After c2 come U+0080 to U+009F: terminals interpret them like ASCII control characters.
             bool isHighControl = unit is >= 0x80 and <= 0x9F && index > 0 && value[index - 1] == 0xC2;
             if (unit is >= 0x20 and not (byte)'"' and not (byte)'\\' and not 0x7F && !isHighControl)
             {
@@ -173,7 +173,7 @@ internal sealed class JsonBytes(bool isIndented = false) : IDisposable
     [MethodImpl(MethodImplOptions.NoInlining)]
     public JsonBytes Text(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Key(key).Text(value);
 
-    /// <summary>A list of texts.</summary>
+    /// <summary>A list of strings.</summary>
     public JsonBytes Texts(IEnumerable<string> values)
     {
         BeginArray();
@@ -185,7 +185,7 @@ internal sealed class JsonBytes(bool isIndented = false) : IDisposable
         return EndArray();
     }
 
-    /// <summary>An object with texts only.</summary>
+    /// <summary>An object with string values only.</summary>
     public JsonBytes Texts(ReadOnlySpan<KeyValuePair<ByteString, ByteString>> values)
     {
         BeginObject();

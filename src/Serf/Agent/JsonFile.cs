@@ -28,8 +28,8 @@ internal sealed class JsonFile(string kind, string form)
     }
 
     /// <summary>
-    /// Decodes a list or an object of texts. Null stands for an empty list or object, and inside one for an
-    /// empty text.
+    /// Decodes a list or an object of strings. Null means an empty list or object; as an element, it means an
+    /// empty string.
     /// </summary>
     /// <param name="type">The type in the original's message: <c>[]string</c>.</param>
     /// <param name="path">The path for hints.</param>

@@ -18,10 +18,10 @@ internal enum JsonKind : byte
     Map,
 }
 
-/// <summary>One value of a JSON file, with the place where it stands.</summary>
-/// <param name="name">The key in front of it; empty in a list and for the file itself.</param>
-/// <param name="text">The text without quotes, or a number or truth value as written; else empty.</param>
-/// <param name="line">Line of the value or of its key, from 1 on.</param>
+/// <summary>One value of a JSON file, with its location.</summary>
+/// <param name="name">The key before it; empty in a list and for the file itself.</param>
+/// <param name="text">The string without quotes, or a number or Boolean as written; else empty.</param>
+/// <param name="line">Line of the value or of its key, starting at 1.</param>
 internal sealed class JsonValue(JsonKind kind, string name, string text, int line)
 {
     public JsonKind Kind { get; } = kind;
@@ -35,7 +35,7 @@ internal sealed class JsonValue(JsonKind kind, string name, string text, int lin
     /// <summary>Members or elements, in the order of the file.</summary>
     public IReadOnlyList<JsonValue> Items { get; init; } = [];
 
-    /// <summary>Whether the value is a text, a number, <c>true</c> or <c>false</c>.</summary>
+    /// <summary>Whether the value is a string, a number, <c>true</c> or <c>false</c>.</summary>
     public bool IsScalar => Kind is JsonKind.Text or JsonKind.Number or JsonKind.Bool;
 
     /// <summary>The name of the kind in the original's messages about maps and lists.</summary>
@@ -59,12 +59,12 @@ internal sealed class JsonValue(JsonKind kind, string name, string text, int lin
 }
 
 /// <param name="Text">In the original's words.</param>
-/// <param name="Where">The part of the text that names the place in the syntax; empty if it has none.</param>
+/// <param name="Where">The part of the message that names the syntax context; empty if it has none.</param>
 internal sealed record JsonError(string Text, string Where);
 
 /// <summary>
-/// Reads the first JSON value of a file. The reader of the base library has other messages than the original,
-/// and refuses texts that the original accepts.
+/// Reads the first JSON value of a file. The reader of the base library has different messages from the
+/// original, and rejects input that the original accepts.
 /// </summary>
 internal ref struct JsonParser
 {
@@ -108,8 +108,8 @@ internal ref struct JsonParser
     }
 
     /// <summary>
-    /// Does the same for a file that may hold nothing else. The original appends a blank to a file that is
-    /// cut off, and reports what the blank breaks.
+    /// Does the same for a file that must not contain anything else. The original appends a space to a
+    /// truncated file, and reports the error that the space causes.
     /// </summary>
     public static JsonError? ParseWhole(ReadOnlySpan<byte> json, out JsonValue value, out int end)
     {
@@ -304,7 +304,7 @@ internal ref struct JsonParser
         _position++;
     }
 
-    // Only white space holds line feeds: in a text they are an error.
+    // Newlines occur only in whitespace: in a string they are an error.
     private void SkipSpace()
     {
         while (Peek() is ' ' or '\t' or '\r' or '\n')
@@ -352,7 +352,7 @@ internal ref struct JsonParser
     }
 }
 
-/// <summary>Finds the place and the likely cause of a syntax error in JSON.</summary>
+/// <summary>Finds the location and the likely cause of a syntax error in JSON.</summary>
 internal static class JsonFault
 {
     private const string CommaTooMuch = "remove the comma before it";
@@ -365,7 +365,7 @@ internal static class JsonFault
     public static string Place(ReadOnlySpan<byte> json, int position, JsonError error) =>
         $"{error.Text} ({Find(json, position, error)})";
 
-    /// <returns><c>line 3, column 5: JSON does not allow comments</c>, or the place alone.</returns>
+    /// <returns><c>line 3, column 5: JSON does not allow comments</c>, or only the location.</returns>
     public static string Find(ReadOnlySpan<byte> json, int position, JsonError error)
     {
         int lineStart = json[..position].LastIndexOf((byte)'\n') + 1;
@@ -411,7 +411,7 @@ internal static class JsonFault
         _ => null,
     };
 
-    // Characters that are wrong everywhere outside of texts.
+    // Characters that are wrong everywhere outside strings.
     private static string? CauseOfSign(ReadOnlySpan<byte> rest)
     {
         if (Rune.DecodeFromUtf8(rest, out Rune sign, out _) != OperationStatus.Done)

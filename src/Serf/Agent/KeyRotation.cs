@@ -7,11 +7,10 @@ using Serf.Primitives;
 namespace Serf.Agent;
 
 /// <summary>
-/// Gives the whole cluster a new gossip key: installs it, makes it the primary one, and removes all others.
-/// Each step is checked on every member before the next begins, so that neither a lost answer nor a keyring
-/// file that cannot be written locks anybody out. After an unfinished rotation nothing shows which key is the
-/// newer one, so the next rotation replaces them all.
-/// On the node's thread.
+/// Rotates the cluster's gossip key: installs a new key, makes it primary, and removes all other keys. Each
+/// step is checked on every member before the next begins, so that neither a lost answer nor a keyring file
+/// that cannot be written locks anybody out. After an unfinished rotation nothing shows which key is the
+/// newer one, so the next rotation replaces them all. On the node's thread.
 /// </summary>
 internal sealed class KeyRotation(
     SerfNode node, IEntropy entropy, bool isForced, Action<string?, List<string>> ended)
@@ -23,7 +22,7 @@ internal sealed class KeyRotation(
 
     private readonly List<string> _lines = [];
 
-    // Members whose next start has the change of the current step, and the others with the reason.
+    // Members that have saved the current step's change, and members that have not, with the reason.
     private readonly HashSet<ByteString> _savers = [];
     private readonly SortedDictionary<ByteString, ByteString> _losers = [];
 
@@ -109,7 +108,7 @@ internal sealed class KeyRotation(
         });
     }
 
-    /// <summary>Ends the rotation while members are away, unless it is forced.</summary>
+    /// <summary>Ends the rotation while members are down, unless it is forced.</summary>
     /// <param name="state">Output line about the keys that the members then have.</param>
     private bool EndsForAbsent(string state)
     {
@@ -128,7 +127,8 @@ internal sealed class KeyRotation(
         string.Join(", ", node.Members().FindAll(isMeant).ConvertAll(member => member.Name.ToString()));
 
     /// <summary>Repeats a step while it is not done and saved on all living members, or gives up.</summary>
-    /// <param name="whenUnsaved">Gets the error if members have done the step, but cannot save it.</param>
+    /// <param name="whenUnsaved">Receives the error if members have done the step, but cannot save
+    /// it.</param>
     private bool Repeats(
         KeyReport report,
         Predicate<List<string>> isDone,
@@ -210,7 +210,7 @@ internal sealed class KeyRotation(
         }
     }
 
-    // The error of the change does not matter: the list that follows shows its result.
+    // An error from the change does not matter: the list that follows shows its result.
     private void Change(KeyOperation operation, string key, Action<KeyReport> next) =>
         Call(operation, key, (_, changed) =>
         {

@@ -141,8 +141,8 @@ internal sealed class MdnsDiscovery(
         }
     }
 
-    // The datagrams come on other threads. Most of those of a network do not concern this node, and are not
-    // copied.
+    // The datagrams arrive on other threads. Most mDNS datagrams on a network do not concern this node, and
+    // are not copied.
     private void Receive(MdnsSocket socket)
     {
         int waitingCount = 0;
@@ -248,7 +248,7 @@ internal sealed class MdnsDiscovery(
             return;
         }
 
-        // An interface that was removed and made again has another number.
+        // An interface that was removed and recreated has a different index.
         foreach (MdnsSocket listener in _listeners)
         {
             listener.Join(index);

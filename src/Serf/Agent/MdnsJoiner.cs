@@ -9,8 +9,8 @@ namespace Serf.Agent;
 /// Joins the addresses that multicast DNS finds, several at a time. On the node thread.
 /// </summary>
 /// <remarks>
-/// Each address is joined once. A failed join is repeated at later polls, with growing pauses. The original
-/// tries once, and also joins itself and members that it knows already.
+/// Each address is joined once. A failed join is retried at later polls, with backoff. The original tries
+/// once, and also joins itself and members that it knows already.
 /// </remarks>
 internal sealed class MdnsJoiner(MdnsJoiner.IHost host, NodeAddress own)
 {
@@ -28,7 +28,7 @@ internal sealed class MdnsJoiner(MdnsJoiner.IHost host, NodeAddress own)
     {
         ILog Log { get; }
 
-        /// <summary>Whether the node runs and does not leave.</summary>
+        /// <summary>Whether the node is running and not leaving.</summary>
         bool MayJoin { get; }
 
         /// <summary>The addresses of members that are alive.</summary>
@@ -42,7 +42,7 @@ internal sealed class MdnsJoiner(MdnsJoiner.IHost host, NodeAddress own)
 
     public void BeginPoll() => _pollCount++;
 
-    /// <summary>Takes an address that a poll has found, perhaps again.</summary>
+    /// <summary>Accepts an address that a poll has found, possibly a duplicate.</summary>
     public void Found(in NodeAddress address, Instant now)
     {
         if (address == own || _batch.Count >= Limits.MdnsBatchCountMax
@@ -91,7 +91,7 @@ internal sealed class MdnsJoiner(MdnsJoiner.IHost host, NodeAddress own)
         }
         else
         {
-            // Nodes that answered are members. The others are tried again later.
+            // Nodes that answered are members. The remaining addresses are retried later.
             Dismiss(_joining);
             _joining.ForEach(Failed);
         }
@@ -129,7 +129,7 @@ internal sealed class MdnsJoiner(MdnsJoiner.IHost host, NodeAddress own)
     {
         if (_peers.Count >= Limits.MdnsPeerCountMax)
         {
-            // Somebody floods the network with addresses. A second join of a real one does no harm.
+            // Somebody floods the network with addresses. Joining a real node twice does no harm.
             _peers.Clear();
         }
 

@@ -4,7 +4,7 @@ using Serf.Rpc;
 
 namespace Serf.Agent;
 
-/// <summary>Members as the HTTP port and the command <c>members</c> have them in JSON.</summary>
+/// <summary>Members as the HTTP port and the command <c>members</c> represent them in JSON.</summary>
 internal static class MemberJson
 {
     /// <summary>Adds the key <c>members</c> and its list.</summary>

@@ -13,7 +13,7 @@ internal sealed class QueryReports(SerfNode node)
     private readonly Dictionary<QueryEvent, Pending> _pending = [];
 
     /// <param name="runCount">Number of handler runs for the query.</param>
-    /// <param name="isStreamed">Whether a client got the query, and may answer at any time.</param>
+    /// <param name="isStreamed">Whether a client received the query, and may answer at any time.</param>
     public void Begin(QueryEvent query, int runCount, bool isStreamed)
     {
         if (runCount > 0 && query.WantsReport)

@@ -4,8 +4,9 @@ using Serf.Primitives;
 
 namespace Serf.Agent;
 
-/// <summary>A file that is read once, and then grows by records. <see cref="AtomicFile"/> rewrites
-/// it.</summary>
+/// <summary>
+/// A file that is read once, and then has records appended. <see cref="AtomicFile"/> rewrites it.
+/// </summary>
 internal static class RecordFile
 {
     /// <returns>Empty if there is no such file.</returns>
@@ -30,7 +31,7 @@ internal static class RecordFile
 
     /// <summary>Appends and syncs. A deleted file is an error: the caller must write all of it
     /// again.</summary>
-    /// <returns>0, or the number of the error.</returns>
+    /// <returns>0, or the error number.</returns>
     public static int Append(string path, ReadOnlySpan<byte> bytes)
     {
         int descriptor = Libc.OpenFile(path, Libc.OpenWriteOnly | Libc.OpenAppend);

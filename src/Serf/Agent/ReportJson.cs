@@ -7,11 +7,13 @@ using Section = System.Collections.Generic.KeyValuePair<string, Serf.Wire.Tags>;
 
 namespace Serf.Agent;
 
-/// <summary>Statistics, keys and handlers as commands and the HTTP port have them in JSON.</summary>
+/// <summary>Statistics, keys and handlers as commands and the HTTP port represent them in JSON.</summary>
 internal static class ReportJson
 {
-    /// <summary>The statistics by name, with the number of members that run each release of Serf.Native. An
-    /// agent of the original does not know any.</summary>
+    /// <summary>
+    /// The statistics by name, with the number of members that run each release of Serf.Native. The original
+    /// agent does not report releases.
+    /// </summary>
     public static List<Section> Sections(IReadOnlyList<Section> stats, IReadOnlyList<RpcMember> members)
     {
         Dictionary<string, int> counts = [];
@@ -39,7 +41,7 @@ internal static class ReportJson
         return sections;
     }
 
-    /// <summary>Adds an object with one for each section.</summary>
+    /// <summary>Adds an object with a nested object for each section.</summary>
     public static JsonBytes Info(JsonBytes json, List<Section> sections)
     {
         json.BeginObject();

@@ -7,7 +7,7 @@ namespace Serf.Agent;
 /// <summary>The report of one node on its handler runs for an event, as JSON.</summary>
 internal static class RunJson
 {
-    /// <summary>One JSON object in a line.</summary>
+    /// <summary>One JSON object on a single line.</summary>
     public static string Line(string node, EventReport report)
     {
         using JsonBytes json = new();

@@ -72,7 +72,7 @@ internal sealed partial class SerfAgent : IClientAgent
     {
         ended(error, count, now);
 
-        // A second leave fails at once. Only the end of the first one ends the agent.
+        // A second leave fails immediately. Only the end of the first one ends the agent.
         if (_leavingCount == 0)
         {
             _notices.Post(new AgentNotice(AgentNoticeKind.Shutdown));

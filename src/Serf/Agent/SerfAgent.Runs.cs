@@ -116,7 +116,7 @@ internal sealed partial class SerfAgent
         _history.Abandon(sink);
     }
 
-    // On the thread of the handlers.
+    // On the handler thread.
     void IHandlerObserver.Ended(
         HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
     {
@@ -124,11 +124,11 @@ internal sealed partial class SerfAgent
         NoteEnd(invocation, command, outcome, isOver);
     }
 
-    // On the thread of the handlers.
+    // On the handler thread.
     void IHandlerObserver.Dropped(HandlerInvocation invocation, string command, string reason) =>
         NoteEnd(invocation, command, new RunOutcome(reason), isOver: true);
 
-    // On the thread of the handlers.
+    // On the handler thread.
     private void NoteEnd(HandlerInvocation invocation, string command, RunOutcome outcome, bool isOver)
     {
         switch (invocation.Event)
@@ -209,7 +209,7 @@ internal sealed partial class SerfAgent
 
     private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
-    // Bursts of events mostly have one name. The text is then built once.
+    // Events in a burst usually share a name. The text is then built once.
     private string Describe(SerfEvent happened)
     {
         const string Text = "agent: Received event: ";

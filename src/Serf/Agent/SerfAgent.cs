@@ -23,8 +23,8 @@ namespace Serf.Agent;
 
 /// <summary>
 /// A running agent: one node with its sockets, event handlers and RPC sessions. Methods run on the node
-/// thread, unless their comment names another one. Those of <see cref="IHandlerObserver"/> run on the thread
-/// of the handlers.
+/// thread, unless their comment names another thread. Methods of <see cref="IHandlerObserver"/> run on the
+/// handler thread.
 /// </summary>
 internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
 {
@@ -32,10 +32,10 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
 
     private static readonly StartStep _listen = new("Failed to create memberlist: ");
 
-    // Limit for sending the last answers to clients.
+    // Timeout for sending the last answers to clients.
     private static readonly TimeSpan RpcFlushTimeout = TimeSpan.FromSeconds(1);
 
-    // Limit for the runs of items to end after their signal. SIGKILL follows after two seconds.
+    // Timeout for the runs of items to end after their signal. SIGKILL follows after two seconds.
     private static readonly TimeSpan ItemEndTimeout = TimeSpan.FromSeconds(3);
 
     private readonly AgentOptions _options;
@@ -139,7 +139,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         AuthKey = ByteString.FromText(options.Get(Settings.RpcAuth));
     }
 
-    /// <summary>The bind address with the port that is really bound.</summary>
+    /// <summary>The bind address with the port that is actually bound.</summary>
     public NodeAddress Bound { get; }
 
     /// <summary>Checks the settings of the node.</summary>
@@ -183,7 +183,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
 
         _snapshot?.Start(_loop);
 
-        // A node whose snapshot has peers connects to them at once. Their answers wait for the loop.
+        // A node whose snapshot has peers connects to them immediately. Their answers wait for the loop.
         _effects.Start(_node.Swim);
         _node.Start(MonotonicClock.Now);
         _loop.Add(_effects);
@@ -302,12 +302,12 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         done.Wait();
     }
 
-    /// <summary>Whether an event store keeps user events, also those that wait for a handler.</summary>
+    /// <summary>Whether an event store keeps user events, including those that wait for a handler.</summary>
     public bool HasStore => _store is not null;
 
     public HandlerRunner Handlers => _handlers;
 
-    /// <summary>Main thread: lets the node thread ping the service manager, if that wants pings.</summary>
+    /// <summary>Main thread: lets the node thread ping the service manager, if it expects pings.</summary>
     public void StartWatchdog(ServiceNotifier? manager)
     {
         if (manager is not null && manager.WatchdogPeriod > TimeSpan.Zero)
@@ -318,7 +318,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
 
     /// <summary>
     /// Main thread: closes RPC and stops the node. Events that it has received are written to the snapshot
-    /// and passed to the handlers, which go on. A second call does nothing.
+    /// and passed to the handlers, which keep running. A second call does nothing.
     /// </summary>
     public void StopNode()
     {

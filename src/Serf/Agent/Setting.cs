@@ -4,15 +4,15 @@ using Serf.Primitives;
 namespace Serf.Agent;
 
 /// <summary>
-/// Everything about one setting but its use. Flags, configuration files, <c>-check</c>, help, completion and
-/// the reference page take it from here.
+/// The definition of one setting. Flags, configuration files, <c>-check</c>, help, completion and the
+/// reference page are all generated from it.
 /// </summary>
 internal abstract class Setting
 {
     /// <summary>Adds the new setting to <see cref="Settings.All"/>.</summary>
     /// <param name="key"><c>node_name</c>, or <c>mdns.interface</c> for a key inside an object.</param>
     /// <param name="topic">Heading in the help.</param>
-    /// <param name="type">The type in the words of the reference page.</param>
+    /// <param name="type">The type as named on the reference page.</param>
     protected Setting(string key, string topic, string type)
     {
         Key = key;
@@ -39,7 +39,7 @@ internal abstract class Setting
     /// <summary>Whether a reload applies it. Other settings take effect at the next start.</summary>
     public bool IsReloaded { get; init; }
 
-    /// <summary>Names that people use for it by mistake, beside that of its flag.</summary>
+    /// <summary>Names that people use for it by mistake, in addition to its flag name.</summary>
     public string[] WrongNames { get; init; } = [];
 
     /// <summary>The fixed default as in a file, without quotes; empty if it is false or zero.</summary>
@@ -63,13 +63,13 @@ internal abstract class Setting
 
     protected string Summary => Help.Split(". ")[0].TrimEnd('.') + ".";
 
-    /// <summary>Reads the value of a file, which is not null, or adds a fault.</summary>
+    /// <summary>Reads the value of a file, which is not null, or adds an error.</summary>
     public abstract void Read(JsonValue value, ConfigDecoding decoding);
 
     /// <param name="showsSecrets">False to mask them.</param>
     public abstract void Write(AgentConfig config, JsonBytes json, bool showsSecrets);
 
-    /// <summary>Puts a value of a later source over that of an earlier one.</summary>
+    /// <summary>Merges a later source's value into an earlier source's value.</summary>
     public abstract object Merge(object earlier, object later);
 
     public bool IsSame(AgentConfig left, AgentConfig right) => TextOf(left) == TextOf(right);
@@ -77,7 +77,7 @@ internal abstract class Setting
     /// <summary>The error for a wrong value. <see cref="SettingFault"/> adds a hint.</summary>
     public SerfException Refuse(string text) => new(text) { Setting = Key };
 
-    /// <summary>The value as a file has it.</summary>
+    /// <summary>The value as written in a file.</summary>
     public string TextOf(AgentConfig config)
     {
         JsonBytes json = new(isIndented: true);
@@ -96,7 +96,7 @@ internal abstract class Setting<T>(string key, string topic, string type, T none
 
     public sealed override string FixedDefault => IsGiven(Default) ? TextOf(new AgentConfig()).Trim('"') : "";
 
-    /// <summary>Whether the value counts as given; an empty or zero one does not.</summary>
+    /// <summary>Whether the value is set. Empty and zero values mean "not set".</summary>
     public abstract bool IsGiven(T value);
 
     public sealed override void Write(AgentConfig config, JsonBytes json, bool showsSecrets) =>

@@ -6,7 +6,7 @@ using Serf.Primitives;
 
 namespace Serf.Agent;
 
-/// <summary>Adds hints to refusals of settings: their place, and the value that may be meant.</summary>
+/// <summary>Adds hints to refusals of settings: their location, and a suggested value.</summary>
 internal static class SettingFault
 {
     public static SerfException Explain(SerfException refusal, AgentConfig config) =>
@@ -44,12 +44,12 @@ internal static class SettingFault
         : null;
 }
 
-/// <summary>Suggests the right form of an address that is written wrongly.</summary>
+/// <summary>Suggests a correction for a malformed address.</summary>
 internal static class AddressHint
 {
     /// <param name="text">The wrong address of a listener.</param>
-    /// <param name="usualPort">Port to suggest for a listener for clients, which needs a port or a socket
-    /// file. Empty for gossip.</param>
+    /// <param name="usualPort">Port to suggest for a client listener, which needs a port or a socket file.
+    /// Empty for gossip.</param>
     /// <returns>The right form, or null.</returns>
     public static string? Of(string text, string usualPort = "")
     {
@@ -91,7 +91,7 @@ internal static class AddressHint
         return isUsable && meant != text ? meant : null;
     }
 
-    /// <summary>Whether a host of a listener stands for every address.</summary>
+    /// <summary>Whether a listener's host is a wildcard address.</summary>
     public static bool IsEveryHost(string host) => host.Length == 0
         || (NodeAddress.TryParseIp(host, 0, out NodeAddress address) && address.IsUnspecified);
 
@@ -125,8 +125,8 @@ internal static class HandlerHint
         ["any"] = "*",
     };
 
-    /// <param name="specification">Has an equals sign, and unknown events in front of it.</param>
-    /// <returns>The events that may be meant, or a whole specification with them.</returns>
+    /// <param name="specification">Has an equals sign, and unknown events before it.</param>
+    /// <returns>The suggested events, or a whole specification with them.</returns>
     public static string Of(string specification)
     {
         string events = specification[..specification.IndexOf('=', StringComparison.Ordinal)];

@@ -19,7 +19,7 @@ internal sealed class SettingReview(AgentConfig config)
 {
     private static readonly SearchValues<char> SpacesAndQuotes = SearchValues.Create(" \t\r\n\"'");
 
-    // A shell gives these a meaning; a path with one of them is not looked up.
+    // Shell metacharacters. A path that contains one is not looked up.
     private static readonly SearchValues<char> ShellSigns = SearchValues.Create("$`\"'\\;|&<>(){}*?[]~=!#");
 
     /// <summary>Printed by a check in place of a secret.</summary>
@@ -346,7 +346,7 @@ internal sealed class SettingReview(AgentConfig config)
         return name.Trim() != name;
     }
 
-    // Checks only an absolute path at the start: all else depends on the shell and on the folder.
+    // Checks only an absolute path at the start: all else depends on the shell and on the directory.
     private static string? FaultInCommand(string command)
     {
         int end = command.AsSpan().IndexOfAny(" \t\r\n");

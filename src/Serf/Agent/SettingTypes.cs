@@ -5,7 +5,7 @@ using Serf.Primitives;
 
 namespace Serf.Agent;
 
-/// <summary>A setting that files give as one value, not as a list or an object.</summary>
+/// <summary>A setting that is a single value in a file, not as a list or an object.</summary>
 internal abstract class ScalarSetting<T>(string key, string topic, string type, JsonKind kind, T none)
     : Setting<T>(key, topic, type, none)
     where T : notnull
@@ -25,7 +25,7 @@ internal abstract class ScalarSetting<T>(string key, string topic, string type, 
     /// <summary>Copies a value of the right kind.</summary>
     protected abstract void Take(JsonValue value, ConfigDecoding decoding);
 
-    /// <returns>The value that may be meant, as a file should have it, or null.</returns>
+    /// <returns>The suggested value, as it should be written in a file, or null.</returns>
     protected abstract string? Suggest(JsonValue value);
 }
 
@@ -48,8 +48,8 @@ internal sealed class TextSetting(string key, string topic)
 }
 
 /// <summary>
-/// A setting that is on or off. Where it is off by default, false counts as not given: a later source cannot
-/// turn it off again.
+/// A setting that is on or off. Where it is off by default, false means "not set": a later source cannot turn
+/// it off again.
 /// </summary>
 internal sealed class BoolSetting(string key, string topic)
     : ScalarSetting<bool>(key, topic, "boolean", JsonKind.Bool, none: false)
@@ -78,13 +78,13 @@ internal sealed class BoolSetting(string key, string topic)
 internal sealed class NumberSetting(string key, string topic)
     : ScalarSetting<int>(key, topic, "number", JsonKind.Number, none: 0)
 {
-    /// <summary>Whether a negative number counts as not given, as zero does.</summary>
+    /// <summary>Whether a negative number means "not set", like zero.</summary>
     public bool IsPositive { get; init; }
 
     public override bool IsGiven(int value) => IsPositive ? value > 0 : value != 0;
 
-    // A fraction is cut off. A number beyond 32 bits becomes the nearest one, as with flags; one beyond 64
-    // bits is refused, where the original wraps it around.
+    // A fraction is truncated. A number beyond 32 bits is clamped, as with flags; one beyond 64 bits is
+    // refused, where the original wraps it around.
     protected override void Take(JsonValue value, ConfigDecoding decoding)
     {
         double number = double.Parse(value.Text, CultureInfo.InvariantCulture);
@@ -212,7 +212,7 @@ internal sealed class SizeSetting(string key, string topic)
     }
 }
 
-/// <summary>A list of texts, to which each source adds its own.</summary>
+/// <summary>A list of strings, to which each source adds its own.</summary>
 internal sealed class ListSetting(string key, string topic)
     : Setting<IReadOnlyList<string>>(key, topic, "list of strings", [])
 {
@@ -253,7 +253,7 @@ internal sealed class ListSetting(string key, string topic)
         json.Texts(value);
 }
 
-/// <summary>Names and texts. A later source replaces only the names that it has itself.</summary>
+/// <summary>A map of names to strings. A later source replaces only the names that it has itself.</summary>
 internal sealed class MapSetting(string key, string topic)
     : Setting<SortedDictionary<string, string>>(key, topic, "object of strings", [])
 {

@@ -23,7 +23,7 @@ internal static class Settings
     private const string Commands = "Commands";
     private const string Output = "Log and metrics";
 
-    /// <summary>Stands before the settings, because each of them adds itself to it.</summary>
+    /// <summary>Declared before the settings, because each of them adds itself to it.</summary>
     public static List<Setting> All { get; } = [];
 
     public static readonly TextSetting NodeName = new("node_name", Node)

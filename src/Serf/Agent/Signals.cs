@@ -8,18 +8,18 @@ namespace Serf.Agent;
 /// <summary>
 /// The effect of signals on the agent (docs/operations.md#stop-an-agent). Between <see cref="Deliver"/> and
 /// <see cref="Withdraw"/>, SIGINT, SIGTERM and SIGHUP are notices for the main thread, and SIGQUIT ends the
-/// process with status 2. Before and after that all of them end it.
+/// process with exit code 2. Before and after that all of them end it.
 /// </summary>
 /// <remarks>
 /// The kernel drops signals for process 1 that it has no handler for. Process 1 therefore has handlers from
-/// the start, which end it with the status that a shell shows: 128 and the number of the signal.
+/// the start, which end it with the exit code that a shell shows: 128 plus the signal number.
 /// </remarks>
 internal sealed class Signals : IDisposable
 {
     private const int CrashStatus = 2;
     private const int SignalStatusBase = 128;
 
-    // Deadly by default, but without effect on the original, whose runtime handles all signals.
+    // Fatal by default, but without effect on the original, whose runtime handles all signals.
     private static readonly int[] _ignored =
     [
         Libc.SignalUser2, Libc.SignalAlarm, Libc.SignalProcessorLimit, Libc.SignalFileLimit,

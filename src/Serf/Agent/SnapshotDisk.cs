@@ -116,7 +116,7 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
         int error = _facts.IsRegular ? Libc.SyncFile(_descriptor) : 0;
         if (_facts.IsRegular && !_isFolderSynced)
         {
-            // The entry of a new file in its folder must reach the disk, too.
+            // The entry of a new file in its directory must reach the disk, too.
             _isFolderSynced = true;
             Libc.SyncFolderOf(path);
         }
@@ -124,7 +124,7 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
         return error == 0 ? null : $"sync {path}: {Spawn.ErrorText(error)}";
     }
 
-    /// <summary>Whether the open file still has its name, and nobody has cut it.</summary>
+    /// <summary>Whether the open file still has its name, and has not been truncated.</summary>
     public bool IsInPlace() =>
         !_facts.IsRegular || (IsNamed(out long size) && !_isCut && size >= _size);
 
@@ -178,7 +178,7 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
         _isCut = false;
     }
 
-    // For a file that no new one can replace. The rest of the old content is cut off last: until then the end
+    // For a file that cannot be replaced. The rest of the old content is truncated last: until then the end
     // of the file still has the last events.
     private string? Overwrite(ReadOnlySpan<byte> content)
     {

@@ -8,7 +8,7 @@ using Serf.Primitives;
 namespace Serf.Agent;
 
 /// <summary>
-/// Writes a snapshot on a thread of its own, so that the node thread does not wait for the disk. The queue of
+/// Writes a snapshot on a dedicated thread, so that the node thread does not wait for the disk. The queue of
 /// lines is bounded, and losses are reported.
 /// </summary>
 internal sealed class SnapshotFile : ISnapshotStore, IDisposable
@@ -22,7 +22,7 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
     private readonly Thread _thread;
     private readonly int _pendingSizeMax;
 
-    // Written in this order: lines for the present content, a new content, lines that follow it.
+    // Written in this order: lines for the current content, a new content, lines that follow it.
     private ByteBuffer _lines = new();
     private ByteBuffer? _content;
     private ByteBuffer _later = new();
@@ -45,7 +45,7 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
         _thread = new Thread(Run) { Name = "snapshot", IsBackground = true };
     }
 
-    /// <summary>Gets the duration of writes, on the writer's thread.</summary>
+    /// <summary>Receives the duration of writes, on the writer's thread.</summary>
     public IMetrics Metrics { get; init; } = NoMetrics.Instance;
 
     /// <summary>Starts the thread. Once.</summary>
@@ -94,8 +94,8 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
         }
     }
 
-    /// <summary>Waits until everything is written, or until the limit. Any thread, once.</summary>
-    /// <returns>False after the limit.</returns>
+    /// <summary>Waits until everything is written, or until the timeout. Any thread, once.</summary>
+    /// <returns>False after the timeout.</returns>
     public bool Close(TimeSpan patience)
     {
         lock (_gate)

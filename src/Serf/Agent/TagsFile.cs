@@ -35,7 +35,7 @@ internal sealed class TagsFile(string path)
     /// <returns>Null, or <c>Failed to write tags file: REASON</c>.</returns>
     public string? Save(Tags tags) => _file.Write(path, Text(tags));
 
-    /// <summary>One tag a line, ordered by name. There is no line feed at the end.</summary>
+    /// <summary>One tag per line, ordered by name. There is no newline at the end.</summary>
     internal static string Text(Tags tags) => new JsonBytes(isIndented: true).Texts(tags.Entries).ToString();
 
     internal static Tags Decode(byte[] json, string path = "") => AgentOptions.ToTags(

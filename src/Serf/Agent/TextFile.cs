@@ -12,7 +12,7 @@ internal static class TextFile
     /// Reads a file, a pipe or a device to its end. Byte-order marks are dropped and UTF-16 becomes UTF-8.
     /// Other encodings are left as they are, for <see cref="EncodingFault"/> to find.
     /// </summary>
-    /// <param name="fault">Begins the message if the file cannot be read.</param>
+    /// <param name="fault">Prefix of the message if the file cannot be read.</param>
     /// <exception cref="SerfException">
     /// <c>FAULTopen PATH: permission denied</c>, or the file is larger than the limit.
     /// </exception>
@@ -52,11 +52,11 @@ internal static class TextFile
                 + "save the file as UTF-8";
     }
 
-    /// <summary>The number of a line, from 1 on.</summary>
+    /// <summary>The number of a line, starting at 1.</summary>
     public static int LineOf(ReadOnlySpan<byte> text, int offset) => text[..offset].Count((byte)'\n') + 1;
 
     /// <summary>
-    /// Returns the key or token of a file. White space around it is dropped, because editors and <c>echo</c>
+    /// Returns the key or token of a file. Whitespace around it is dropped, because editors and <c>echo</c>
     /// add some.
     /// </summary>
     /// <param name="content">The content from <see cref="Read"/>.</param>
@@ -74,8 +74,8 @@ internal static class TextFile
     }
 
     /// <summary>
-    /// Removes invisible characters around a key or token: white space, byte-order marks, the end-of-file
-    /// character of Windows, and characters without width, which copies from web pages may have.
+    /// Removes invisible characters around a key or token: whitespace, byte-order marks, the end-of-file
+    /// character of Windows, and zero-width characters, which text pasted from web pages may contain.
     /// </summary>
     public static string Bare(string text)
     {

@@ -12,14 +12,14 @@ internal interface IAcceptOwner
     /// <summary>The socket belongs to the owner.</summary>
     void Accepted(Socket socket, Instant now);
 
-    /// <summary>Accepting failed, and is tried again after a pause.</summary>
+    /// <summary>Accepting failed, and is retried after a delay.</summary>
     /// <param name="reason">Such as <c>accept tcp 127.0.0.1:7946: accept: too many open files</c>.</param>
     void AcceptFailed(string reason);
 }
 
 /// <summary>
 /// Accepts connections, one at a time. After an error it pauses for 5 milliseconds, and twice as long after
-/// each further one, up to a second. Node thread only.
+/// each further error, up to a second. Node thread only.
 /// </summary>
 internal sealed class AcceptLoop : ILoopTimer
 {
@@ -50,7 +50,7 @@ internal sealed class AcceptLoop : ILoopTimer
 
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
-    /// <summary>Begins to accept, also before the thread starts.</summary>
+    /// <summary>Starts accepting, even before the thread starts.</summary>
     public void Start()
     {
         if (!_ready.Await(Awaited.Input))
@@ -119,8 +119,8 @@ internal sealed class AcceptLoop : ILoopTimer
         Take(accepted, now);
     }
 
-    // The pauses limit the reports of a lasting error. Errors between successes have short pauses, and need
-    // this limit.
+    // The pauses limit the reports of a persistent error. Errors between successes have short pauses, and
+    // need this limit.
     private void Report(string reason, Instant now)
     {
         if (!_reports.TryTake(now))

@@ -6,7 +6,7 @@ namespace Serf.Host;
 
 /// <summary>
 /// Closes connections gracefully: their queue is written, and the peer closes its side. A connection is
-/// aborted if that takes too long, or if too many others are closing.
+/// aborted if that takes too long, or if too many other connections are closing.
 /// </summary>
 internal sealed class ClosingStreams : ILoopTimer
 {

@@ -16,10 +16,10 @@ internal sealed class MemoryTrim : ILoopTimer
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
 
-    // Maximum further delay while the machine has too much to do.
+    // Maximum further delay while the machine is overloaded.
     private static readonly TimeSpan LagDelayMax = TimeSpan.FromMinutes(2);
 
-    // The size after a collection may include another stream's bytes. It counts as needed for this time only.
+    // The size after a collection may include another stream's bytes. It is trusted for this long only.
     private static readonly TimeSpan LiveSizeLifetime = TimeSpan.FromMinutes(5);
 
     private readonly Func<long> _heapSize;
@@ -76,8 +76,7 @@ internal sealed class MemoryTrim : ILoopTimer
         int runs = _runCount();
         if (runs != _runsSeen)
         {
-            // Under load the collector runs again and again. This waits until it rests, or until the latest
-            // time.
+            // Under load the collector runs repeatedly. This waits until it is idle, or until the deadline.
             _runsSeen = runs;
             _hasRun = true;
             _latest = NextDeadline == Instant.Never ? now + Interval : _latest;

@@ -3,7 +3,7 @@ using Serf.Primitives;
 
 namespace Serf.Host;
 
-/// <summary>The clock of the nodes. It counts from the start of the machine, and nobody sets it.</summary>
+/// <summary>The clock of the nodes. It counts from the start of the machine, and is never adjusted.</summary>
 internal static class MonotonicClock
 {
     // On Linux the counter has nanoseconds, and this is 1.

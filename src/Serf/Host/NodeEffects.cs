@@ -10,8 +10,8 @@ namespace Serf.Host;
 
 /// <summary>Sends the packets and streams of the gossip layer, and passes received ones to it.</summary>
 /// <remarks>
-/// This object is made before the node, which needs it. <see cref="Start"/> then needs the node. Except for
-/// <see cref="Dispose"/>, all other calls are for the node thread.
+/// This object is created before the node, which needs it. <see cref="Start"/> then needs the node. Except
+/// for <see cref="Dispose"/>, all other calls are for the node thread.
 /// </remarks>
 internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, ILoopTimer, IDisposable
 {
@@ -40,7 +40,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
 
     public IMetrics Metrics { get; }
 
-    /// <summary>Datagrams that the kernel has dropped because too many waited.</summary>
+    /// <summary>Datagrams that the kernel has dropped because the receive buffer was full.</summary>
     public uint DroppedPacketCount => _droppedBefore + _packets.ReadDroppedCount();
 
     public Instant NextDeadline => Instant.Min(
@@ -54,7 +54,8 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
         _acceptLoop.Start();
     }
 
-    /// <summary>Changes to other sockets. Open streams stay. Datagrams that wait in the old socket are lost.
+    /// <summary>
+    /// Switches to new sockets. Open streams stay. Datagrams that wait in the old socket are lost.
     /// </summary>
     /// <param name="sockets">Belong to this object.</param>
     public void Rebind(GossipSockets sockets)

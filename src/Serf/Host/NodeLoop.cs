@@ -7,17 +7,19 @@ using Serf.Primitives;
 
 namespace Serf.Host;
 
-/// <summary>Something on the node thread that has work at certain times.</summary>
+/// <summary>A timer on the node thread.</summary>
 internal interface ILoopTimer
 {
-    /// <summary>The time of the next work, or <see cref="Instant.Never"/>.</summary>
+    /// <summary>When work is next due, or <see cref="Instant.Never"/>.</summary>
     Instant NextDeadline { get; }
 
     /// <summary>Does the work that is due. Called after every batch of the inbox.</summary>
     void Advance(Instant now);
 
-    /// <summary>Called before <see cref="Advance"/> if the thread has lost time, because it or the machine
-    /// had too much to do.</summary>
+    /// <summary>
+    /// Called before <see cref="Advance"/> if the thread has lost time, because it or the machine was
+    /// overloaded.
+    /// </summary>
     void NoteLag(TimeSpan lateness, Instant now)
     {
     }
@@ -38,7 +40,7 @@ internal sealed class NodeLoop
     private readonly Thread _thread;
     private volatile bool _stopping;
 
-    // Datagrams and other sockets that the last wait has found. Without a wait either may be there.
+    // Datagrams and other sockets that the last wait has found. If there was no wait, either may be ready.
     private Readable _readable = Readable.Both;
 
     // The time by which the next call of Advance is due.
@@ -49,7 +51,7 @@ internal sealed class NodeLoop
     {
     }
 
-    /// <param name="node">The first timer, which stands for the node.</param>
+    /// <param name="node">The first timer, which represents the node.</param>
     internal NodeLoop(ILoopTimer node, Inbox inbox)
     {
         Inbox = inbox;

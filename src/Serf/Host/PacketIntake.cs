@@ -39,7 +39,7 @@ internal sealed class PacketIntake(UdpBatch batch, IGossipNode node, ILog log)
     /// <summary>The descriptor to poll.</summary>
     public int Descriptor => batch.Descriptor;
 
-    /// <summary>The socket is not read before this time, so that datagrams gather in it.</summary>
+    /// <summary>The socket is not read before this time, so that datagrams accumulate.</summary>
     public Instant ReadyAt { get; private set; }
 
     /// <summary>Reads and handles a limited number of datagrams.</summary>
@@ -114,7 +114,7 @@ internal sealed class PacketIntake(UdpBatch batch, IGossipNode node, ILog log)
 
         _windowCount += batch.Count;
 
-        // After an error, retries at full speed would take a whole processor.
+        // After an error, retries at full speed would use a whole CPU.
         ReadyAt = hasFailed || (_isBusy && !batch.IsFull) ? now + Pause : now;
         if (now < _lagPauseEnd && batch.Count < LagCount)
         {

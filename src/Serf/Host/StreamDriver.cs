@@ -9,8 +9,8 @@ using Serf.Swim;
 namespace Serf.Host;
 
 /// <summary>
-/// Receives the events of a <see cref="StreamDriver"/>: none while it calls that, and none after it has
-/// closed it. Node thread only.
+/// Receives the events of a <see cref="StreamDriver"/>: never during its own call to the driver, and never
+/// after it has closed the driver. Node thread only.
 /// </summary>
 internal interface IStreamOwner
 {
@@ -30,7 +30,7 @@ internal interface IStreamOwner
     void Failed(StreamDriver stream, string reason, Instant now);
 }
 
-/// <summary>Bytes that several connections together hold for slow peers.</summary>
+/// <summary>Bytes that several connections together buffer for slow peers.</summary>
 /// <param name="sizeMax">A connection that needs more fails.</param>
 internal sealed class StreamTotal(long sizeMax)
 {
@@ -91,10 +91,12 @@ internal sealed class StreamDriver
     /// <summary>The dial has failed because no process listens at the address.</summary>
     public bool IsRefused { get; private set; }
 
-    /// <summary>Bytes that are kept for the kernel. A buffer counts until it has taken all of it.</summary>
+    /// <summary>
+    /// Bytes that are kept for the kernel. A buffer is counted until the kernel has accepted all of it.
+    /// </summary>
     public long PendingSize => (long)_written.Length + _queued.Length;
 
-    /// <summary>Records, of <see cref="Add"/>, that the kernel has not yet taken.</summary>
+    /// <summary>Records, of <see cref="Add"/>, that the kernel has not yet accepted.</summary>
     public int PendingRecordCount => _writtenRecordCount + _queuedRecordCount;
 
     private int Descriptor => (int)_socket!.SafeHandle.DangerousGetHandle();
@@ -112,7 +114,7 @@ internal sealed class StreamDriver
         return driver;
     }
 
-    /// <summary>Begins to dial, without a time limit. The owner receives the outcome.</summary>
+    /// <summary>Starts dialing, without a timeout. The owner receives the outcome.</summary>
     public static StreamDriver Dial(in NodeAddress target, IStreamOwner owner, Inbox inbox)
     {
         StreamDriver driver = new(inbox, owner, target, total: null);
@@ -171,7 +173,7 @@ internal sealed class StreamDriver
         }
     }
 
-    /// <summary>Writes the queue as far as the kernel has room. The rest follows by itself.</summary>
+    /// <summary>Writes the queue as far as the kernel has room. The rest is written automatically.</summary>
     public void Flush()
     {
         bool hasRoom = _isConnected && !IsClosed;
@@ -210,7 +212,7 @@ internal sealed class StreamDriver
 
     /// <summary>
     /// Writes the queue, shuts down the sending side, and closes when the peer has closed its side. There is
-    /// no time limit: the owner calls <see cref="Abort"/> after a while. A dial is given up.
+    /// no timeout: the owner calls <see cref="Abort"/> after a while. A dial in progress is canceled.
     /// </summary>
     public void Close()
     {
@@ -226,7 +228,7 @@ internal sealed class StreamDriver
         }
     }
 
-    /// <summary>Closes at once.</summary>
+    /// <summary>Closes immediately.</summary>
     public void Abort()
     {
         _isClosing = true;
@@ -365,7 +367,7 @@ internal sealed class StreamDriver
         }
     }
 
-    // Bytes for a connection that is closing are dropped, which is no failure.
+    // Bytes for a connection that is closing are dropped, which is not a failure.
     private bool HasRoom(int size)
     {
         bool isOpen = !_isClosing && !IsClosed;

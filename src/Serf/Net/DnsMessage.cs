@@ -8,7 +8,7 @@ namespace Serf.Net;
 
 /// <summary>
 /// Writes questions and reads the A and AAAA records of answers (RFC 1035, section 4). Names in an answer are
-/// not compared with the question: aliases lead to addresses of other names, and all of them count.
+/// not compared with the question: aliases resolve to addresses of other names, and all of them are used.
 /// </summary>
 internal static class DnsMessage
 {
@@ -32,7 +32,7 @@ internal static class DnsMessage
 
     /// <summary>Writes a question that asks for recursion.</summary>
     /// <param name="name">An absolute name, with or without the final dot.</param>
-    /// <returns>Bytes written; 0 if the text is no DNS name.</returns>
+    /// <returns>Bytes written; 0 if the text is not a DNS name.</returns>
     public static int WriteQuery(Span<byte> destination, ushort id, ReadOnlySpan<char> name, ushort type)
     {
         Span<byte> ascii = stackalloc byte[DnsName.SizeMax];
@@ -61,9 +61,9 @@ internal static class DnsMessage
 
     /// <summary>Adds the addresses of an answer to those found so far, each once.</summary>
     /// <param name="id">The identifier of the question.</param>
-    /// <param name="port">The port that every address gets.</param>
-    /// <param name="found">Holds at most <see cref="Limits.NameAddressCountMax"/> addresses; further ones are
-    /// dropped.</param>
+    /// <param name="port">The port to use for every address.</param>
+    /// <param name="found">Contains at most <see cref="Limits.NameAddressCountMax"/> addresses; further ones
+    /// are dropped.</param>
     /// <param name="code">The error code of the server, such as that of an unknown name, or 0.</param>
     /// <returns>False if the message is malformed, or answers another question. Nothing is added then.
     /// </returns>

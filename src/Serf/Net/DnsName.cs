@@ -56,11 +56,11 @@ internal static class DnsName
     }
 
     // name = *(size octets) (%x00 | pointer); pointer = two bytes, the upper two bits set, the rest an offset
-    // A pointer must lead to an offset before the labels that it follows, and the whole name has at most 255
-    // bytes. Reading therefore ends soon, whatever the pointers say.
+    // A pointer must point to an offset before the labels that it follows, and the whole name has at most 255
+    // bytes. Reading therefore ends soon, regardless of the pointers.
     /// <summary>Reads a name and follows its pointers.</summary>
     /// <param name="message">The whole message.</param>
-    /// <param name="offset">Offset of the name; afterwards that of the byte behind it.</param>
+    /// <param name="offset">Offset of the name; afterwards the offset of the byte after it.</param>
     /// <param name="name">At least <see cref="SizeMax"/> bytes.</param>
     /// <param name="size">Bytes of the name.</param>
     /// <returns>False if there is no valid name.</returns>

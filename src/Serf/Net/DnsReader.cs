@@ -8,13 +8,13 @@ namespace Serf.Net;
 /// <param name="Class">Includes the upper bit, which multicast DNS uses as a flag.</param>
 /// <param name="TimeToLive">Seconds.</param>
 /// <param name="Data">Offset of the record's data in the message.</param>
-/// <param name="DataSize">Bytes of data. The message holds all of them.</param>
+/// <param name="DataSize">Bytes of data. All of them lie within the message.</param>
 internal readonly record struct DnsRecord(
     int Name, ushort Type, ushort Class, uint TimeToLive, int Data, int DataSize);
 
 /// <summary>
 /// Reads the questions of a DNS message and then its records (RFC 1035, section 4.1). Forged counts in the
-/// header do no harm, because every question and record takes some of the message.
+/// header do no harm, because every question and record consumes part of the message.
 /// </summary>
 internal ref struct DnsReader
 {

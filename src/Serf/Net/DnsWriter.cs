@@ -4,13 +4,13 @@ using System.Buffers.Binary;
 namespace Serf.Net;
 
 /// <summary>
-/// Writes the records of one answer. Names are compressed as the original does it: where a name or its end
-/// stands in the message already, a pointer leads to it.
+/// Writes the records of one answer. Names are compressed as the original does it: if a name or its suffix is
+/// already in the message, a pointer refers to it.
 /// </summary>
 /// <param name="sizeMax">Bytes of a message. A record that does not fit is left out.</param>
 internal sealed class DnsWriter(int sizeMax)
 {
-    // Names that a pointer may lead to. A name whose end is not among them is written in full.
+    // Names that a pointer may refer to. A name whose suffix is not among them is written in full.
     private const int TargetCountMax = 64;
 
     private readonly byte[] _message = new byte[sizeMax];
@@ -95,7 +95,7 @@ internal sealed class DnsWriter(int sizeMax)
         Write(name);
     }
 
-    /// <returns>Offset of this name, or of the same end of a longer one. 0 if there is none.</returns>
+    /// <returns>Offset of this name, or of the same suffix in a longer name. 0 if there is none.</returns>
     private int FindTarget(ReadOnlySpan<byte> name)
     {
         Span<byte> known = stackalloc byte[DnsName.SizeMax];

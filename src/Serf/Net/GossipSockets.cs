@@ -42,7 +42,8 @@ internal sealed class GossipSockets : IDisposable
     /// <summary>The requested address with the port that was bound.</summary>
     public NodeAddress Address { get; }
 
-    /// <param name="bind">With port 0 the system chooses. If the UDP port is taken, others are tried.</param>
+    /// <param name="bind">With port 0 the system chooses. If the UDP port is taken, other ports are
+    /// tried.</param>
     /// <exception cref="SerfException">With the text of the original, which begins with
     /// <c>could not set up network transport</c>.</exception>
     public static GossipSockets Open(in NodeAddress bind, Opener? listen = null)

@@ -63,7 +63,7 @@ internal static class HostPort
             : TryParsePort(portText, out port);
     }
 
-    /// <summary>Reads a number or the name of a well-known service. No text means 0.</summary>
+    /// <summary>Reads a number or the name of a well-known service. An empty string means 0.</summary>
     /// <returns>Null, or the whole error text.</returns>
     public static string? TryParsePort(string text, out ushort port)
     {

@@ -10,7 +10,7 @@ internal static class HostsFile
 {
     /// <summary>All addresses of a name, each once. A file that cannot be read has none.</summary>
     /// <param name="name">In any case, with or without a final dot.</param>
-    /// <param name="port">The port that every address gets.</param>
+    /// <param name="port">The port to use for every address.</param>
     public static List<NodeAddress> Find(string path, string name, ushort port)
     {
         List<NodeAddress> found = [];

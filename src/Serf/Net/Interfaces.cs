@@ -22,7 +22,7 @@ internal static class Interfaces
         "64:ff9b::/96", "100::/64", "2001::/16", "2002::/16", "fc00::/7");
     private static readonly Network[] Unforwardable = Parse("2001:db8::/32", "2001:10::/28");
 
-    // Nobody reaches these from the public network. The other forwardable blocks also hold public servers.
+    // Nobody reaches these from the public network. The other forwardable blocks also contain public servers.
     private static readonly Network[] Private = Parse(
         "10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "198.18.0.0/15", "100::/64",
         "fc00::/7");
@@ -90,7 +90,7 @@ internal static class Interfaces
         return !best.Address.IsNone;
     }
 
-    // The lowest rank is the best. The first difference in this order counts.
+    // The lowest rank is the best. The first difference in this order decides.
     private static int Rank(in InterfaceAddress candidate, string defaultInterface) =>
         (IsPrivate(candidate) ? 0 : 1 << 12)
         | (candidate.Name == defaultInterface ? 0 : 1 << 11)

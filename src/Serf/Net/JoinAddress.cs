@@ -10,7 +10,7 @@ internal static class JoinAddress
     private const int NameSizeMax = 254;
 
     /// <summary>Splits <c>[name/]host[:port]</c>. The node name is ignored.</summary>
-    /// <param name="defaultPort">Counts if the text has no port.</param>
+    /// <param name="defaultPort">Used if the text has no port.</param>
     /// <returns>Null, or the text that the original prints after <c>failed to resolve TEXT: </c>.</returns>
     public static string? TrySplit(string text, ushort defaultPort, out string host, out ushort port)
     {

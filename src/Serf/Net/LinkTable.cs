@@ -8,7 +8,7 @@ using Serf.Primitives;
 namespace Serf.Net;
 
 /// <summary>One network interface and the bridge that it is a port of.</summary>
-/// <param name="Index">The number that the kernel gives to the interface.</param>
+/// <param name="Index">The number that the kernel assigns to the interface.</param>
 /// <param name="Kind">Such as <c>bridge</c> or <c>veth</c>; empty for hardware.</param>
 /// <param name="Bridge">Index of the bridge, or 0.</param>
 internal readonly record struct Link(int Index, string Name, string Kind, int Bridge)
@@ -37,8 +37,8 @@ internal readonly record struct InterfaceAddress(
 }
 
 /// <summary>
-/// Lists the network interfaces of this host and their addresses through rtnetlink. The folders under /sys
-/// are no substitute: they show the network namespace in which /sys was mounted.
+/// Lists the network interfaces of this host and their addresses through rtnetlink. The directories under
+/// /sys are no substitute: they show the network namespace in which /sys was mounted.
 /// </summary>
 internal static class LinkTable
 {
@@ -106,7 +106,7 @@ internal static class LinkTable
     }
 
     /// <summary>Adds the answers of the kernel without their headers.</summary>
-    /// <returns>Whether others follow.</returns>
+    /// <returns>Whether more answers follow.</returns>
     public static bool Split(ReadOnlySpan<byte> messages, List<byte[]> answers)
     {
         while (messages.Length >= HeaderSize)
@@ -126,8 +126,9 @@ internal static class LinkTable
     }
 
     /// <summary>
-    /// Whether the interface leads only to containers and virtual machines of this host. That holds for a
-    /// bridge whose ports are all virtual, and for an interface with a name that only such bridges get.
+    /// Whether the interface connects only to containers and virtual machines of this host. That is true for
+    /// a bridge whose ports are all virtual, and for an interface whose name is used only for bridges of this
+    /// kind.
     /// </summary>
     public static bool IsHostOnly(List<Link> links, string name)
     {

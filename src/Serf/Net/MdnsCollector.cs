@@ -9,7 +9,7 @@ namespace Serf.Net;
 /// complete when its address, port and TXT record have arrived, in one message or in several.
 /// </summary>
 /// <remarks>
-/// A complete node is removed at once. Two nodes with the same name or host therefore do not disturb each
+/// A complete node is removed immediately. Two nodes with the same name or host therefore do not disturb each
 /// other if each answers in one message.
 /// </remarks>
 internal sealed class MdnsCollector(MdnsService service)
@@ -70,7 +70,7 @@ internal sealed class MdnsCollector(MdnsService service)
         return true;
     }
 
-    // The complete records of a truncated message count.
+    // The complete records of a truncated message are still used.
     private void ReadRecords(ReadOnlySpan<byte> message, bool ofAddresses)
     {
         _ = DnsReader.TryOpen(message, out DnsReader reader);
@@ -156,8 +156,8 @@ internal sealed class MdnsCollector(MdnsService service)
         entry.ServiceMessage = _messageCount;
     }
 
-    // The last address counts. Several nodes may run on one host: an address belongs to the node whose port
-    // is in the same message.
+    // The last address wins. Several nodes may run on one host: an address belongs to the node whose port is
+    // in the same message.
     private void TakeAddress(ReadOnlySpan<byte> message, in DnsRecord record, ReadOnlySpan<byte> name)
     {
         if (!DnsMessage.TryReadAddress(message, record, 0, out NodeAddress address)
@@ -182,7 +182,7 @@ internal sealed class MdnsCollector(MdnsService service)
         return address.WriteIp(ip) == 4 ? ip[0] >= 0xE0 : ip[0] == 0xFF;
     }
 
-    /// <returns>The entry of a node, made if it is missing. Null if the name belongs to no node of this
+    /// <returns>The entry of a node, created if it is missing. Null if the name belongs to no node of this
     /// cluster, or there are too many entries.</returns>
     private Entry? Find(ReadOnlySpan<byte> name)
     {

@@ -6,7 +6,7 @@ namespace Serf.Net;
 
 /// <summary>
 /// Answers questions about the service of this node; see docs/protocol/agent.md#mdns-answers. Messages that
-/// are marked as answers are ignored; the original takes them for questions.
+/// are marked as answers are ignored; the original treats them as questions.
 /// </summary>
 internal sealed class MdnsResponder(MdnsService service)
 {
@@ -58,9 +58,9 @@ internal sealed class MdnsResponder(MdnsService service)
     }
 
     /// <summary>
-    /// The message that withdraws the service (RFC 6762, section 10.1). Valid until the next call. It holds
-    /// only the PTR record: the original ignores the time to live, and would join a node after a complete
-    /// answer.
+    /// The message that withdraws the service (RFC 6762, section 10.1). Valid until the next call. It
+    /// contains only the PTR record: the original ignores the time to live, and would join a node after a
+    /// complete answer.
     /// </summary>
     public ReadOnlySpan<byte> Goodbye()
     {
@@ -131,7 +131,7 @@ internal sealed class MdnsResponder(MdnsService service)
 
 /// <summary>
 /// Limits the answers in each second, in total and to one address. The source of a question is easily forged,
-/// and an answer is longer than its question: without a limit, attackers could flood others through this
+/// and an answer is longer than its question: without a limit, attackers could flood other hosts through this
 /// node.
 /// </summary>
 internal sealed class MdnsReplyLimit

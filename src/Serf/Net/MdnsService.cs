@@ -72,7 +72,7 @@ internal sealed class MdnsService
     }
 
     // The original cannot announce a node with a long name. The checksum keeps two long names with the same
-    // beginning apart: a peer would take them for one node.
+    // beginning apart: a peer would mistake them for one node.
     private static string Shortened(string name)
     {
         byte[] bytes = Encoding.UTF8.GetBytes(name);

@@ -15,8 +15,9 @@ internal delegate void PacketHandler(in NodeAddress source, uint scope, ReadOnly
 
 /// <summary>A UDP socket of one family that listens on the group of multicast DNS, or asks it.</summary>
 /// <remarks>
-/// Options are set by their numbers in Linux, not by the socket layer. That would share the port in a way
-/// that brings each datagram to only one of several programs, and it throws where a refusal is normal.
+/// Options are set by their numbers in Linux, not by the socket layer. The socket layer would share the port
+/// in a way that delivers each datagram to only one of several programs, and it throws where a refusal is
+/// normal.
 /// </remarks>
 internal sealed class MdnsSocket : IDisposable
 {
@@ -174,7 +175,7 @@ internal sealed class MdnsSocket : IDisposable
     private sealed class Reception(Socket socket, PacketHandler handler)
         : SocketAsyncEventArgs(unsafeSuppressExecutionContextFlow: true)
     {
-        // Errors in a row after which the system itself is in trouble. A peer causes one at a time.
+        // Errors in a row that indicate a problem with the system itself. A peer causes one at a time.
         private const int ErrorRunMax = 16;
 
         private readonly RawEndPoint _source = new(socket.AddressFamily);
@@ -208,7 +209,7 @@ internal sealed class MdnsSocket : IDisposable
                 }
                 else if (++_errorRun == ErrorRunMax)
                 {
-                    // Retries at full speed would take a whole processor.
+                    // Retries at full speed would use a whole CPU.
                     Thread.Sleep(1);
                     _errorRun = 0;
                 }

@@ -14,8 +14,8 @@ namespace Serf.Net;
 /// Asks one name server for the addresses of one name, over TCP, on the calling thread. Each question has its
 /// own connection, because some servers close it after an answer.
 /// </summary>
-/// <param name="limit">The time limit for dialling.</param>
-/// <param name="answerLimit">The time limit for each answer.</param>
+/// <param name="limit">The timeout for dialing.</param>
+/// <param name="answerLimit">The timeout for each answer.</param>
 /// <param name="stop">Aborts a step.</param>
 internal sealed class NameExchange(
     IPEndPoint server, TimeSpan limit, TimeSpan answerLimit, CancellationToken stop)
@@ -29,7 +29,7 @@ internal sealed class NameExchange(
     /// <summary>Whether the server answered at least one question.</summary>
     public bool HasAnswer { get; private set; }
 
-    /// <summary>Whether the server took a question, and gave no answer in time.</summary>
+    /// <summary>Whether the server accepted a question, but did not answer in time.</summary>
     public bool HasTimedOut { get; private set; }
 
     /// <summary>Whether the server said that the name does not exist or has no address. Other errors say
@@ -37,8 +37,9 @@ internal sealed class NameExchange(
     public bool IsDenied { get; private set; }
 
     /// <summary>Adds the addresses of the name, each once.</summary>
-    /// <param name="port">The port that every address gets.</param>
-    /// <returns>The verdict of the server, or its fault. Even then it may have given addresses.</returns>
+    /// <param name="port">The port to use for every address.</param>
+    /// <returns>The verdict of the server, or its error. It may have returned addresses even after an
+    /// error.</returns>
     public string LookUp(string name, ushort port, bool isIPv4Only, List<NodeAddress> found)
     {
         List<string> errors = [];
@@ -80,7 +81,7 @@ internal sealed class NameExchange(
         string step = "dial";
         try
         {
-            // The time limit for sending also holds for dialling.
+            // The timeout for sending also applies to dialing.
             using Socket socket = new(server.AddressFamily, SocketType.Stream, ProtocolType.Tcp)
             {
                 NoDelay = true, SendTimeout = (int)limit.TotalMilliseconds,

@@ -8,23 +8,23 @@ namespace Serf.Net;
 
 /// <summary>
 /// Asks the name servers of the system over TCP. The addresses of a large cluster do not fit into a datagram,
-/// and some servers then leave out addresses without a notice.
+/// and some servers then leave out addresses without warning.
 /// </summary>
 /// <remarks>
 /// One object serves all names of one join. It remembers servers that have failed, so that they cost the join
-/// their time limits only once. A server that answers for some names only has not failed.
+/// their timeouts only once. A server that answers for some names only has not failed.
 /// </remarks>
 /// <param name="files">Read again for each name.</param>
-/// <param name="stepLimit">The time limit for each of dialling and reading, unless the resolver file sets
+/// <param name="stepLimit">The timeout for each of dialing and reading, unless the resolver file sets
 /// another.</param>
 /// <param name="silent">Domains of the search list for which no server has answered in time. Until one
-/// answers, they get less time: otherwise each join would wait for them. The caller keeps it for all joins,
-/// also simultaneous ones.</param>
+/// answers, they have a shorter timeout: otherwise each join would wait for them. The caller keeps it for all
+/// joins, including concurrent joins.</param>
 /// <param name="stop">Aborts a lookup within a fraction of a second.</param>
 internal sealed class NameServers(
     ResolverFiles files, TimeSpan stepLimit, HashSet<string> silent, CancellationToken stop)
 {
-    // A silent domain gets this part of the time for an answer.
+    // The fraction of the answer timeout that applies to a silent domain.
     private const int SilentShare = 10;
 
     private static int _turn;
@@ -32,18 +32,20 @@ internal sealed class NameServers(
     private readonly HashSet<IPEndPoint> _failed = [];
     private readonly HashSet<IPEndPoint> _answering = [];
 
-    // For the current name: servers that have let a question wait, and domains with and without an answer.
+    // For the current name: servers that have timed out, and domains with and without an answer.
     private readonly HashSet<IPEndPoint> _suspects = [];
     private readonly HashSet<string> _answered = [];
     private readonly HashSet<string> _unanswered = [];
     private readonly uint _first = (uint)Interlocked.Increment(ref _turn);
 
-    /// <summary>Whether a server has said that the last name has no address, or does not exist. In other
-    /// domains of the search list it may have got no answer.</summary>
+    /// <summary>
+    /// Whether a server has said that the last name has no address, or does not exist. In other domains of
+    /// the search list the lookup may have timed out.
+    /// </summary>
     public bool IsDenied { get; private set; }
 
-    /// <summary>Finds all addresses of the first existing name that the given one may stand for.</summary>
-    /// <param name="port">The port that every address gets.</param>
+    /// <summary>Finds all addresses of the first existing name that the given name may expand to.</summary>
+    /// <param name="port">The port to use for every address.</param>
     /// <returns>Null, or why there are no addresses.</returns>
     public string? TryLookUp(string name, ushort port, out List<NodeAddress> found)
     {
@@ -64,7 +66,8 @@ internal sealed class NameServers(
                 continue;
             }
 
-            // One dead domain in the search list must not hide the others. The C library tries them, too.
+            // One dead domain in the search list must not hide the remaining domains. The C library tries
+            // them, too.
             string domain = ResolverSettings.DomainOf(name, candidate);
             bool isDenied = IsUnknown(settings, candidate, domain, port, found, ref fault);
             if (found.Count > 0)
@@ -80,7 +83,7 @@ internal sealed class NameServers(
     }
 
     /// <summary>Asks the servers in turn until one knows the addresses, or that there are none.</summary>
-    /// <param name="fault">Keeps the first reason.</param>
+    /// <param name="fault">Keeps the first error.</param>
     private bool IsUnknown(
         ResolverSettings settings,
         string name,
@@ -128,13 +131,13 @@ internal sealed class NameServers(
             return;
         }
 
-        // After two questions without an answer it is the server, not the domain.
+        // After two questions without an answer the server is at fault, not the domain.
         if (!exchange.HasTimedOut || (!_answering.Contains(server) && !_suspects.Add(server)))
         {
             _failed.Add(server);
         }
 
-        // A name as it was given always gets its whole time.
+        // The unexpanded name always has the full timeout.
         if (exchange.HasTimedOut && domain.Length > 0)
         {
             _unanswered.Add(domain);

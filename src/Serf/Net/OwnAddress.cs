@@ -37,7 +37,7 @@ internal readonly record struct OwnAddress(OwnAddressKind Kind, InterfaceAddress
     }
 
     /// <param name="defaultInterface">The interface of the default route, or empty.</param>
-    /// <param name="isHostOnly">Returns whether the interface with this name leads only to containers and
+    /// <param name="isHostOnly">Returns whether the interface with this name connects only to containers and
     /// virtual machines of this host.</param>
     public static OwnAddress Choose(
         List<InterfaceAddress> addresses, string defaultInterface, Func<string, bool> isHostOnly)

@@ -56,7 +56,7 @@ internal sealed unsafe class RawEndPoint : EndPoint
     }
 
     /// <summary>Connects a socket that does not block. The runtime would need another thread.</summary>
-    /// <returns>0, or the number of the error: mostly <see cref="Libc.ErrorInProgress"/>.</returns>
+    /// <returns>0, or the error number: mostly <see cref="Libc.ErrorInProgress"/>.</returns>
     public static int Dial(Socket socket, in NodeAddress target)
     {
         RawEndPoint endPoint = new(socket.AddressFamily);

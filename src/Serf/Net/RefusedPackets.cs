@@ -8,7 +8,7 @@ namespace Serf.Net;
 
 /// <summary>
 /// Finds out which datagrams of a socket were refused. A host without a process on the port answers with
-/// "port unreachable" (ICMP), and the kernel keeps such answers in a queue beside the socket
+/// "port unreachable" (ICMP), and the kernel keeps such answers in the socket's error queue
 /// (<c>IP_RECVERR</c>).
 /// </summary>
 internal static unsafe class RefusedPackets
@@ -34,7 +34,7 @@ internal static unsafe class RefusedPackets
     }
 
     /// <summary>Takes one answer out of the queue.</summary>
-    /// <param name="target">Gets the address that has refused a datagram, or none if the answer says
+    /// <param name="target">Receives the address that has refused a datagram, or none if the answer says
     /// something else.</param>
     /// <returns>False if the queue is empty.</returns>
     public static bool TryTake(Socket socket, out NodeAddress target)
@@ -62,7 +62,7 @@ internal static unsafe class RefusedPackets
         return true;
     }
 
-    // struct cmsghdr: size, level, type. The number of the error stands behind it.
+    // struct cmsghdr: size, level, type. The error number follows it.
     private static bool IsRefusal(ReadOnlySpan<byte> control)
     {
         int headSize = sizeof(nuint) + (2 * sizeof(int));

@@ -15,11 +15,11 @@ namespace Serf.Net;
 /// name server does not delay the node.
 /// </summary>
 /// <remarks>
-/// A name is looked up in the hosts file and then by <see cref="NameServers"/>. If neither can tell, the C
-/// library is asked (docs/operations.md#host-names).
+/// A name is looked up in the hosts file and then by <see cref="NameServers"/>. If neither has an answer, the
+/// C library is asked (docs/operations.md#host-names).
 /// </remarks>
 /// <param name="report">Receives, on a worker thread, why no name server knew an address.</param>
-/// <param name="stepLimit">The time limit for each of dialling, asking and reading.</param>
+/// <param name="stepLimit">The timeout for each of dialing, asking and reading.</param>
 internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeSpan stepLimit) : IDisposable
 {
     private readonly CancellationTokenSource _stop = new();
@@ -201,7 +201,7 @@ internal static class HostNames
     // Under the JIT the program is not static.
     static HostNames() => _ = RuntimeFeature.IsDynamicCodeSupported || Libc.SetNameService();
 
-    /// <summary>Blocks until the lookup ends; there is no time limit.</summary>
+    /// <summary>Blocks until the lookup ends; there is no timeout.</summary>
     /// <exception cref="SocketException">The name does not exist, or no server answered.</exception>
     /// <exception cref="ArgumentException">The text cannot be a name.</exception>
     public static IPAddress[] Find(string host) => Dns.GetHostAddresses(host);

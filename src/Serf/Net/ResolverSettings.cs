@@ -42,16 +42,16 @@ internal sealed class ResolverSettings
 
     public List<IPEndPoint> Servers { get; } = [];
 
-    /// <summary>The time limit of each step, or null if the file sets none.</summary>
+    /// <summary>The timeout of each step, or null if the file sets none.</summary>
     public TimeSpan? Timeout { get; private set; }
 
-    /// <summary>Whether each lookup begins with another server.</summary>
+    /// <summary>Whether each lookup starts with a different server.</summary>
     public bool Rotates { get; private set; }
 
     /// <summary>Whether IPv6 addresses are ignored.</summary>
     public bool IsIPv4Only { get; private set; }
 
-    /// <summary>Reads the file and the environment. A file that cannot be read counts as empty.</summary>
+    /// <summary>Reads the file and the environment. An unreadable file is treated as empty.</summary>
     public static ResolverSettings Read(ResolverFiles files)
     {
         string text = "";
@@ -89,13 +89,13 @@ internal sealed class ResolverSettings
         return settings;
     }
 
-    /// <summary>The domain of the search list that a candidate has behind the name; empty for none.</summary>
+    /// <summary>The domain of the search list that a candidate has after the name; empty for none.</summary>
     public static string DomainOf(string name, string candidate) =>
         candidate[Math.Min(candidate.Length, name.Length + 1)..];
 
     /// <summary>
     /// Whether a name does not exist if this candidate does not. That is the name as it was given, if it has
-    /// enough dots or lies in a domain of the search list. Any domain of the list may complete a shorter one.
+    /// enough dots or is in a domain of the search list. Any domain of the list may complete a shorter one.
     /// </summary>
     public bool Decides(string name, string candidate)
     {
@@ -106,8 +106,8 @@ internal sealed class ResolverSettings
         return isWhole == (candidate == whole);
     }
 
-    /// <summary>The absolute names that a name may stand for, in the order in which they are tried.</summary>
-    /// <param name="name">A name that ends with a dot stands for itself only.</param>
+    /// <summary>The absolute names that a name may expand to, in the order in which they are tried.</summary>
+    /// <param name="name">A name that ends with a dot is not expanded.</param>
     public IReadOnlyList<string> Candidates(string name)
     {
         if (name.EndsWith('.'))

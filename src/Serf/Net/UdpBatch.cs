@@ -11,7 +11,7 @@ namespace Serf.Net;
 /// thread.</summary>
 /// <remarks>
 /// Each datagram has a slot for the largest size. Usually only the first page of a slot is touched, and only
-/// that page takes memory. The pages of a large datagram are given back before the next call.
+/// that page takes memory. The pages of a large datagram are released before the next call.
 /// </remarks>
 internal sealed unsafe class UdpBatch : IDisposable
 {
@@ -30,7 +30,7 @@ internal sealed unsafe class UdpBatch : IDisposable
     private readonly List<NodeAddress> _refusing = [];
     private bool _readsOneByOne;
 
-    /// <param name="socket">Stays the caller's.</param>
+    /// <param name="socket">Remains owned by the caller.</param>
     public UdpBatch(Socket socket)
     {
         _socket = socket;
@@ -71,7 +71,7 @@ internal sealed unsafe class UdpBatch : IDisposable
     public NodeAddress SourceOf(int index) =>
         RawEndPoint.Read(new ReadOnlySpan<byte>(_messages[index].Header.Address, RawEndPoint.SizeMax));
 
-    /// <returns>0, or the number of the error.</returns>
+    /// <returns>0, or the error number.</returns>
     public int Receive()
     {
         _refusing.Clear();
@@ -118,8 +118,10 @@ internal sealed unsafe class UdpBatch : IDisposable
         return count > 0;
     }
 
-    /// <summary>Datagrams that the kernel has dropped since the socket was opened, because too many waited.
-    /// Always 0 before Linux 4.12.</summary>
+    /// <summary>
+    /// Datagrams that the kernel has dropped since the socket was opened, because the receive buffer was
+    /// full. Always 0 before Linux 4.12.
+    /// </summary>
     public uint ReadDroppedCount()
     {
         Span<byte> memory = stackalloc byte[SocketMemorySize];

@@ -9,8 +9,8 @@ using Serf.Primitives;
 namespace Serf.Net;
 
 /// <summary>
-/// Sends datagrams without blocking. A send completes at once unless the socket's buffer is full. A limited
-/// number of sends then waits, and further datagrams are dropped, as the network might have done.
+/// Sends datagrams without blocking. A send completes immediately unless the socket's buffer is full. A
+/// limited number of sends then waits, and further datagrams are dropped, as the network might have done.
 /// </summary>
 internal sealed class UdpSender(Socket socket)
 {
@@ -22,8 +22,8 @@ internal sealed class UdpSender(Socket socket)
 
     /// <summary>Copies and sends a datagram. One thread at a time, and not after the socket's end.</summary>
     /// <param name="scope">The interface number of a link-local address, or 0.</param>
-    /// <returns>0, or the number of the error with which the system refused the datagram. There is no
-    /// exception, because a host with one address family refuses all the time.</returns>
+    /// <returns>0, or the error number with which the system refused the datagram. There is no exception,
+    /// because a host with one address family refuses all the time.</returns>
     public int Send(in NodeAddress target, ReadOnlySpan<byte> packet, uint scope = 0)
     {
         if (!_target.TryWrite(target, scope))
@@ -58,7 +58,7 @@ internal sealed class UdpSender(Socket socket)
         return 0;
     }
 
-    // The socket layer costs as much again as the system call. It sends what has to wait.
+    // The socket layer doubles the cost of the system call. It sends what has to wait.
     private unsafe int TrySend(ReadOnlySpan<byte> packet)
     {
         const int Flags = Libc.SendDontWait | Libc.SendNoSignal;

@@ -17,7 +17,7 @@ internal sealed class UnixEndPoint : EndPoint
 {
     private const string Scheme = "unix://";
 
-    // struct sockaddr_un: two bytes for the family, then the path and a zero byte.
+    // struct sockaddr_un: two bytes for the family, then the path and a NUL byte.
     private const int PathOffset = 2;
     private const int PathSizeMax = 107;
 
@@ -114,7 +114,7 @@ internal sealed class UnixListener
         }
     }
 
-    /// <summary>Checks whether the file can be made, without making it.</summary>
+    /// <summary>Checks whether the file can be created, without creating it.</summary>
     /// <exception cref="SerfException">With the text of <see cref="Open"/>.</exception>
     public static void Check(UnixEndPoint endPoint)
     {
@@ -185,11 +185,11 @@ internal sealed class UnixListener
         Socket socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
         try
         {
-            // The file gets the mode of the socket, so it is never open to more users.
+            // The file inherits the mode of the socket, so it is never open to more users.
             Libc.SetMode((int)socket.Handle, mode);
             socket.Bind(endPoint);
 
-            // The mask of the process may have taken bits of the mode away.
+            // The umask may have cleared bits of the mode.
             int error = mode != OwnerOnly ? Libc.SetMode(endPoint.Path, mode) : 0;
             if (error != 0)
             {

@@ -5,9 +5,9 @@ namespace Serf.Posix;
 /// <summary>Runs a program without a shell, and waits for its end.</summary>
 internal static unsafe class ChildProgram
 {
-    /// <summary>Output and errors of the program go where those of this process go.</summary>
+    /// <summary>Output and errors of the program go to this process's stdout and stderr.</summary>
     /// <param name="words">The program, looked up in PATH if it has no slash, and its arguments.</param>
-    /// <param name="input">Its standard input: a file in memory, so that it may leave that unread.</param>
+    /// <param name="input">Its stdin: a file in memory, so that the program does not have to read it.</param>
     /// <returns>Null, or why it failed.</returns>
     public static string? Run(ReadOnlySpan<string> words, ReadOnlySpan<byte> input)
     {

@@ -7,8 +7,8 @@ using Serf.Primitives;
 namespace Serf.Posix;
 
 /// <summary>
-/// Reads or writes a descriptor, such as standard output, without a buffer. The console of the runtime would
-/// also configure the terminal and all signals, and would keep inherited signals ignored for good.
+/// Reads or writes a descriptor, such as stdout, without a buffer. The console of the runtime would also
+/// configure the terminal and all signals, and would keep inherited signals ignored for good.
 /// </summary>
 internal sealed class DescriptorStream(int descriptor) : Stream
 {
@@ -31,7 +31,7 @@ internal sealed class DescriptorStream(int descriptor) : Stream
     }
 
     /// <returns>0 at the end.</returns>
-    /// <exception cref="IOException">The descriptor is closed, or a folder.</exception>
+    /// <exception cref="IOException">The descriptor is closed, or a directory.</exception>
     public override int Read(Span<byte> buffer)
     {
         ThrowIf(Libc.Read(descriptor, buffer, out int count));
@@ -66,8 +66,8 @@ internal sealed class DescriptorStream(int descriptor) : Stream
 }
 
 /// <summary>
-/// Writes text to standard output or error at once, and keeps bytes that are not UTF-8. A write that fails
-/// loses its text and throws nothing, as in the original. <see cref="Flush"/> throws afterwards.
+/// Writes text to stdout or stderr immediately, and keeps bytes that are not UTF-8. A write that fails loses
+/// its text and throws nothing, as in the original. <see cref="Flush"/> throws afterwards.
 /// </summary>
 internal sealed class DescriptorWriter(int descriptor) : TextWriter
 {

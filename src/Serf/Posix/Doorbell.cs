@@ -17,7 +17,7 @@ internal enum Readable : byte
 
 /// <summary>
 /// Lets one thread sleep until another one rings, a descriptor becomes readable, or the time is up. The wait
-/// counts fractions of a millisecond. The locks of the runtime do not, and they know no descriptors.
+/// counts fractions of a millisecond. The locks of the runtime do not, and they cannot wait for descriptors.
 /// </summary>
 internal sealed unsafe class Doorbell
 {
@@ -31,7 +31,7 @@ internal sealed unsafe class Doorbell
     private readonly SafeFileHandle _button;
     private bool _isCoarse;
 
-    /// <exception cref="SerfException">The system has no descriptor left.</exception>
+    /// <exception cref="SerfException">The system is out of file descriptors.</exception>
     public Doorbell()
     {
         int error = Libc.OpenBell(out int bell, out int button);
@@ -52,7 +52,7 @@ internal sealed unsafe class Doorbell
         GC.KeepAlive(_button);
     }
 
-    /// <summary>Waits. It may end early without a reason.</summary>
+    /// <summary>Waits. It may wake up spuriously.</summary>
     /// <param name="first">Also ends the wait when it becomes readable; negative for none.</param>
     /// <param name="second">The same.</param>
     public Readable Wait(TimeSpan timeout, int first, int second)

@@ -28,7 +28,8 @@ internal readonly partial record struct ExitStatus(int Raw)
         ? $"exit status {Code}"
         : "signal: " + SignalName(Signal) + ((Raw & CoreFlag) != 0 ? " (core dumped)" : "");
 
-    // The original has the texts of the C library, with a small letter unless an abbreviation begins them.
+    // The original has the texts of the C library, starting in lowercase unless they start with an
+    // abbreviation.
     private static unsafe string SignalName(int signal)
     {
         string text = Marshal.PtrToStringUTF8((nint)SignalText(signal)) ?? "";

@@ -5,7 +5,10 @@ using System.Threading;
 
 namespace Serf.Posix;
 
-/// <summary>Runs a program in place of this one: it has its input and output, and gets its signals.</summary>
+/// <summary>
+/// Runs a program in place of this one: the program inherits stdin and stdout, and receives this process's
+/// signals.
+/// </summary>
 internal static unsafe class ForegroundProgram
 {
     private static readonly int[] _forwarded =
@@ -14,7 +17,7 @@ internal static unsafe class ForegroundProgram
         Libc.SignalUser2,
     ];
 
-    /// <summary>Whether there is such a program, and this process may run it.</summary>
+    /// <summary>Whether the program exists, and this process may run it.</summary>
     /// <param name="path">The variable PATH; null for the default of the C library.</param>
     public static bool Exists(string program, string? path) => Array.Exists(
         program.Contains('/', StringComparison.Ordinal) ? [""] : (path ?? "/bin:/usr/bin").Split(':'),

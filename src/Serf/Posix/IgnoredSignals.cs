@@ -5,8 +5,8 @@ namespace Serf.Posix;
 /// <summary>
 /// Signals that the process has inherited as ignored. A shell ignores some for a program in the background,
 /// and nohup ignores the hangup. When the runtime registers its first signal handler, it would keep them
-/// ignored for good. Therefore they get their default effect for that moment, and are ignored again until the
-/// agent handles them. Main thread only.
+/// ignored for good. They are therefore reset to their default action for that moment, and are ignored again
+/// until the agent handles them. Main thread only.
 /// </summary>
 internal static class IgnoredSignals
 {
@@ -17,7 +17,7 @@ internal static class IgnoredSignals
     private static readonly List<(int Signal, nint[] Action)> _held = [];
 
     /// <summary>
-    /// Gives ignored signals their default effect. Call this before the runtime registers a handler.
+    /// Resets ignored signals to their default action. Call this before the runtime registers a handler.
     /// </summary>
     public static void Reset()
     {
@@ -31,7 +31,7 @@ internal static class IgnoredSignals
         }
     }
 
-    /// <summary>Ignores the signals again that <see cref="Reset"/> has changed.</summary>
+    /// <summary>Goes back to ignoring the signals that <see cref="Reset"/> has changed.</summary>
     /// <param name="handled">The signal that has a handler and stays as it is.</param>
     public static void Hold(int handled)
     {

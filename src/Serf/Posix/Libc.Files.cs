@@ -9,7 +9,8 @@ namespace Serf.Posix;
 /// <summary>Properties of a file; see <c>stat(2)</c>.</summary>
 /// <param name="Device">The number of the file system's device.</param>
 /// <param name="Mode">Kind and permissions.</param>
-/// <param name="LinkCount">Names of the file. A folder has two, and one more for each folder in it.</param>
+/// <param name="LinkCount">Names of the file. A directory has two, and one more for each directory in
+/// it.</param>
 internal readonly record struct FileFacts(
     ulong Device, ulong Inode, long Size, ushort Mode, uint User, uint Group, uint LinkCount)
 {
@@ -60,13 +61,13 @@ internal static unsafe partial class Libc
     public const uint AccessRun = 1;
     public const uint AccessWrite = 2;
 
-    /// <summary>To make files in a folder.</summary>
+    /// <summary>To create files in a directory.</summary>
     public const uint AccessFolder = AccessRun | AccessWrite;
 
     // struct dirent on 64-bit Linux: inode, offset, length, kind, name.
     private const int EntryNameOffset = 19;
 
-    /// <returns>The descriptor, or the negative number of the error.</returns>
+    /// <returns>The descriptor, or the negated error number.</returns>
     public static int OpenFile(string path, int flags, uint mode = 0)
     {
         fixed (byte* name = PathBytes(path))
@@ -75,7 +76,7 @@ internal static unsafe partial class Libc
         }
     }
 
-    /// <param name="path">Ends with a zero byte.</param>
+    /// <param name="path">Ends with a NUL byte.</param>
     /// <inheritdoc cref="OpenFile(string, int, uint)"/>
     public static int OpenFile(byte* path, int flags, uint mode = 0)
     {
@@ -111,7 +112,7 @@ internal static unsafe partial class Libc
 
     /// <summary>Writes all bytes, with several calls if necessary.</summary>
     /// <param name="written">Bytes written, also before an error.</param>
-    /// <returns>0, or the number of the error.</returns>
+    /// <returns>0, or the error number.</returns>
     public static int WriteAll(int descriptor, ReadOnlySpan<byte> bytes, out long written)
     {
         written = 0;
@@ -138,7 +139,7 @@ internal static unsafe partial class Libc
 
     /// <summary>Reads what is there now, from a file, a pipe or a device.</summary>
     /// <param name="count">0 at the end, and after an error.</param>
-    /// <returns>0, or the number of the error.</returns>
+    /// <returns>0, or the error number.</returns>
     public static int Read(int descriptor, Span<byte> buffer, out int count)
     {
         int error;
@@ -156,8 +157,8 @@ internal static unsafe partial class Libc
         return error;
     }
 
-    /// <summary>Reads from a place in a file until the span is full or the file ends.</summary>
-    /// <returns>0, or the number of the error.</returns>
+    /// <summary>Reads from an offset in a file until the span is full or the file ends.</summary>
+    /// <returns>0, or the error number.</returns>
     public static int ReadAt(int descriptor, long offset, Span<byte> destination, out int count)
     {
         count = 0;
@@ -181,8 +182,8 @@ internal static unsafe partial class Libc
         return 0;
     }
 
-    /// <summary>Writes at a place in a file, which is not at its end.</summary>
-    /// <returns>0, or the number of the error.</returns>
+    /// <summary>Writes at an offset in a file, which is not at its end.</summary>
+    /// <returns>0, or the error number.</returns>
     public static int WriteAt(int descriptor, long offset, ReadOnlySpan<byte> bytes)
     {
         fixed (byte* start = bytes)
@@ -192,8 +193,10 @@ internal static unsafe partial class Libc
         }
     }
 
-    /// <summary>Makes a file in memory that ends with its last descriptor, which no child inherits.</summary>
-    /// <returns>The descriptor, or the negative number of the error.</returns>
+    /// <summary>
+    /// Creates an in-memory file that ends with its last descriptor, which no child inherits.
+    /// </summary>
+    /// <returns>The descriptor, or the negated error number.</returns>
     public static int MakeMemoryFile()
     {
         fixed (byte* name = "serf\0"u8)
@@ -203,11 +206,11 @@ internal static unsafe partial class Libc
         }
     }
 
-    /// <returns>0, or the number of the error.</returns>
+    /// <returns>0, or the error number.</returns>
     public static int MakeFolder(string path, uint mode) => Call(&MakeFolder, path, mode);
 
     /// <summary>Flushes a file to the disk, if the file system can do that.</summary>
-    /// <returns>0, or the number of the error.</returns>
+    /// <returns>0, or the error number.</returns>
     public static int SyncFile(int descriptor)
     {
         int error = Outcome(SyncDescriptor(descriptor));
@@ -215,7 +218,7 @@ internal static unsafe partial class Libc
     }
 
     /// <summary>
-    /// Flushes the names in the folder of a file to the disk. Otherwise a new or replaced file may be gone
+    /// Flushes the names in the directory of a file to the disk. Otherwise a new or replaced file may be gone
     /// after a power failure. Errors are ignored.
     /// </summary>
     public static void SyncFolderOf(string path)
@@ -228,10 +231,10 @@ internal static unsafe partial class Libc
         }
     }
 
-    /// <returns>0, or the number of the error.</returns>
+    /// <returns>0, or the error number.</returns>
     public static int CutFile(int descriptor, long size) => Outcome(TruncateDescriptor(descriptor, size));
 
-    /// <returns>0, or the number of the error.</returns>
+    /// <returns>0, or the error number.</returns>
     public static int MoveFile(string from, string to)
     {
         fixed (byte* source = PathBytes(from), target = PathBytes(to))
@@ -263,15 +266,15 @@ internal static unsafe partial class Libc
     public static void SetMode(int descriptor, uint mode) => _ = ChangeMode(descriptor, mode);
 
     /// <summary>Sets the permissions of the file with this path.</summary>
-    /// <returns>0, or the number of the error.</returns>
+    /// <returns>0, or the error number.</returns>
     public static int SetMode(string path, uint mode) => Call(&ChangeMode, path, mode);
 
     /// <summary>Locks a file until it is closed.</summary>
-    /// <returns>0, or the number of the error: <see cref="ErrorTryAgain"/> if it is locked already.</returns>
+    /// <returns>0, or the error number: <see cref="ErrorTryAgain"/> if it is locked already.</returns>
     public static int TryLock(int descriptor) => Outcome(LockFile(descriptor, LockAloneAtOnce));
 
-    /// <summary>Adds the names in a folder, in no order.</summary>
-    /// <returns>0, or the number of the error.</returns>
+    /// <summary>Adds the names in a directory, in no order.</summary>
+    /// <returns>0, or the error number.</returns>
     public static int ListFolder(string path, List<string> names)
     {
         nint folder;
@@ -308,7 +311,7 @@ internal static unsafe partial class Libc
 
     /// <summary>Checks what this process may do with a path.</summary>
     /// <param name="mode">0 to find out whether it exists.</param>
-    /// <returns>0, or the number of the error.</returns>
+    /// <returns>0, or the error number.</returns>
     public static int CheckAccess(string path, uint mode = 0) => Call(&Access, path, mode);
 
     private static int Call(delegate*<byte*, uint, int> call, string path, uint mode)
@@ -319,12 +322,12 @@ internal static unsafe partial class Libc
         }
     }
 
-    // Ends with a zero byte. Empty if the path contains one, because the C library would use only the part
+    // Ends with a NUL byte. Empty if the path contains one, because the C library would use only the part
     // before it.
     private static byte[] PathBytes(string path) =>
         path.Contains('\0', StringComparison.Ordinal) ? [] : ByteText.ToBytes(path + "\0");
 
-    // struct stat: on x86 the number of links is a long before the mode, on ARM an int behind it.
+    // struct stat: on x86 the number of links is a long before the mode, on ARM an int after it.
     private static bool TryGetFacts(int folder, string path, int flags, out FileFacts facts)
     {
         const int RecordSize = 256;

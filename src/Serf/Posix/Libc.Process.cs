@@ -62,7 +62,7 @@ internal static unsafe partial class Libc
     private const int WaitExited = 4;
     private const int WaitAndLeave = 0x1000000;
 
-    // siginfo_t has 32 ints, and this one is the process.
+    // siginfo_t has 32 ints, and this one is the process ID.
     private const int SignalInfoSize = 32;
     private const int SignalInfoProcess = 4;
 
@@ -73,7 +73,7 @@ internal static unsafe partial class Libc
     /// Opens a pipe to wake up a thread that polls: bytes written to the button make the bell readable.
     /// Neither of them blocks.
     /// </summary>
-    /// <returns>0, or the number of the error. Both descriptors are -1 then.</returns>
+    /// <returns>0, or the error number. Both descriptors are -1 then.</returns>
     public static int OpenBell(out int bell, out int button)
     {
         int error = Spawn.CreatePipe(out bell, out button);
@@ -93,9 +93,9 @@ internal static unsafe partial class Libc
     public static int PidfdOpen(int process) => (int)SystemCall(PidfdOpenNumber, process, 0);
 
     /// <summary>
-    /// Opens standard input, output and error if the parent has closed them. Otherwise a socket would get
-    /// such a number, and the text for the terminal would be written into it. Call this before anything else
-    /// is opened.
+    /// Opens standard input, output and error if the parent has closed them. Otherwise a socket would reuse
+    /// one of their numbers, and the text for the terminal would be written into it. Call this before
+    /// anything else is opened.
     /// </summary>
     public static void FillStandardDescriptors()
     {
@@ -117,7 +117,7 @@ internal static unsafe partial class Libc
         return ControlProcess(GetSubreaper, (nint)(&isSet)) == 0 && isSet != 0;
     }
 
-    /// <summary>The time since the machine's start, also while it slept.</summary>
+    /// <summary>The time since the machine's start, including time in suspend.</summary>
     public static TimeSpan TimeSinceBoot()
     {
         KernelTime time = default;
@@ -145,7 +145,7 @@ internal static unsafe partial class Libc
         return result != 0 || information[SignalInfoProcess] == process;
     }
 
-    /// <summary>Ends the process at once, also while other threads run.</summary>
+    /// <summary>Ends the process immediately, even while other threads run.</summary>
     [LibraryImport("libc", EntryPoint = "_exit")]
     public static partial void EndProcess(int status);
 

@@ -31,7 +31,7 @@ internal static partial class Libc
     private const nint SignalIgnored = 1;
 
     /// <summary>
-    /// Gives an ignored signal its default effect. A signal with a handler stays as it is, because the
+    /// Resets an ignored signal to its default action. A signal with a handler stays as it is, because the
     /// handler may be the runtime's.
     /// </summary>
     /// <returns>Whether the signal was ignored.</returns>
@@ -70,7 +70,7 @@ internal static partial class Libc
         }
     }
 
-    /// <summary>Gives a signal its default effect, also if the runtime has a handler.</summary>
+    /// <summary>Resets a signal to its default action, even if the runtime has a handler.</summary>
     public static void ResetSignal(int signal) => _ = SetSignalHandler(signal, SignalDefault);
 
     [LibraryImport("libc", EntryPoint = "sigaction")]

@@ -46,7 +46,7 @@ internal static unsafe partial class Libc
     public const int SendNoSignal = 0x4000;
     public const int ReceiveDontWait = 0x40;
 
-    /// <returns>0, or the number of the error.</returns>
+    /// <returns>0, or the error number.</returns>
     public static int SetSocketOption(SafeHandle socket, int level, int option, ReadOnlySpan<byte> value)
     {
         fixed (byte* start = value)

@@ -22,7 +22,7 @@ internal static unsafe partial class Libc
     /// <summary>
     /// Restricts lookups of host names to files and DNS. Plug-ins that the host configures are not loaded.
     /// </summary>
-    /// <returns>Whether the C library has accepted that.</returns>
+    /// <returns>Whether the C library has accepted the restriction.</returns>
     public static bool SetNameService()
     {
         fixed (byte* database = "hosts\0"u8, services = "files dns\0"u8)
@@ -62,8 +62,8 @@ internal static unsafe partial class Libc
         }
     }
 
-    /// <summary>The full name of the host. The runtime would cut it off at the first dot.</summary>
-    /// <param name="error">The number of the error, or 0.</param>
+    /// <summary>The full name of the host. The runtime would truncate it at the first dot.</summary>
+    /// <param name="error">The error number, or 0.</param>
     public static string HostName(out int error)
     {
         byte* name = stackalloc byte[HostNameSizeMax];

@@ -20,7 +20,7 @@ internal sealed unsafe class Orphans
 
     private Orphans(bool isFirst) => IsFirst = isFirst;
 
-    /// <summary>Whether this is process 1. When that ends, the kernel kills all others.</summary>
+    /// <summary>Whether this is process 1. When process 1 exits, the kernel kills all others.</summary>
     public bool IsFirst { get; }
 
     /// <returns>Null if orphans do not become children of this process.</returns>

@@ -10,12 +10,12 @@ internal static class ProcessTable
     private const int StartField = 19;
     private const int GroupField = 2;
 
-    // Linux gives times of processes in this unit on every machine.
+    // Linux reports process times in this unit on every machine.
     private const int TicksPerSecond = 100;
 
     /// <summary>
-    /// The start of a process, in ticks since the start of the machine. The kernel reuses the numbers of
-    /// processes, and the start distinguishes two with the same number.
+    /// The start of a process, in ticks since the start of the machine. The kernel reuses process IDs, and
+    /// the start time distinguishes two processes with the same ID.
     /// </summary>
     /// <returns>0 if it has ended, or if /proc is not mounted.</returns>
     public static ulong StartOf(int process) => FieldOf(process, StartField);
@@ -32,7 +32,7 @@ internal static class ProcessTable
     }
 
     /// <summary>A number in the file about a process. The state of the process has the index 0.</summary>
-    /// <param name="path">Such as <c>/proc/self/stat</c>, with a zero byte at its end.</param>
+    /// <param name="path">Such as <c>/proc/self/stat</c>, with a NUL byte at its end.</param>
     /// <returns>0 if the process has ended, or if /proc is not mounted.</returns>
     public static unsafe ulong FieldOf(ReadOnlySpan<byte> path, int field)
     {
@@ -46,7 +46,7 @@ internal static class ProcessTable
         _ = Libc.ReadAt(descriptor, 0, line, out int size);
         Spawn.Close(ref descriptor);
 
-        // In front of the state is the name of the program in parentheses, which may hold spaces.
+        // The state follows the program name, which is in parentheses and may contain spaces.
         ReadOnlySpan<byte> rest = line[..size];
         rest = rest[(rest.LastIndexOf((byte)')') + 1)..];
         bool hasEnded = rest.StartsWith(" Z"u8);

@@ -9,7 +9,7 @@ internal static class ProgramArguments
 {
     private const char Replacement = '\uFFFD';
 
-    /// <summary>Reads such arguments again from the kernel, if /proc is mounted.</summary>
+    /// <summary>Rereads these arguments from the kernel, if /proc is mounted.</summary>
     public static string[] Restore(string[] arguments)
     {
         if (!Array.Exists(
@@ -28,7 +28,7 @@ internal static class ProgramArguments
         }
     }
 
-    /// <param name="commandLine">The program and its arguments, each with a zero byte at its end.</param>
+    /// <param name="commandLine">The program and its arguments, each with a NUL byte at its end.</param>
     internal static string[] Restore(string[] arguments, ReadOnlySpan<byte> commandLine)
     {
         string[] restored = new string[arguments.Length];

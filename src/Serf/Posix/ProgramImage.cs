@@ -43,7 +43,7 @@ internal static unsafe partial class ProgramImage
     }
 
     /// <summary>
-    /// Unmaps every clean page. It makes no garbage, because it runs after a garbage collection. It does
+    /// Unmaps every clean page. It does not allocate, because it runs after a garbage collection. It does
     /// nothing under the JIT, or if /proc is missing.
     /// </summary>
     public static void Release()
@@ -104,7 +104,7 @@ internal struct CleanMapping
 
     public nint Size { get; private set; }
 
-    /// <param name="line">Without its line feed.</param>
+    /// <param name="line">Without its newline.</param>
     /// <returns>True if the line completes the data of a clean mapping.</returns>
     public bool Read(ReadOnlySpan<byte> line)
     {

@@ -39,7 +39,7 @@ internal sealed unsafe class ReadyList
     private readonly Dictionary<ulong, ReadySocket> _sockets = [];
     private ulong _lastNumber;
 
-    /// <exception cref="SerfException">The system has no descriptor left.</exception>
+    /// <exception cref="SerfException">The system is out of file descriptors.</exception>
     public ReadyList()
     {
         int list = Libc.OpenReadyList(Libc.OpenCloseOnExec);

@@ -39,7 +39,7 @@ internal sealed unsafe class ServiceNotifier
     public TimeSpan WatchdogPeriod { get; private init; }
 
     /// <param name="environment">Returns the value of a variable, or null.</param>
-    /// <param name="log">Gets one line if the manager cannot be reached.</param>
+    /// <param name="log">Receives one line if the manager cannot be reached.</param>
     /// <returns>Null if there is no service manager, or if its socket is of an unknown kind.</returns>
     public static ServiceNotifier? FromEnvironment(Func<string, string?> environment, ILog log)
     {
@@ -50,7 +50,7 @@ internal sealed unsafe class ServiceNotifier
             return null;
         }
 
-        // An abstract name has its zero byte in front, a path behind.
+        // An abstract name starts with its NUL byte; a path ends with it.
         byte[] address = new byte[FamilySize + name.Length + (isAbstract ? 0 : 1)];
         address[0] = Libc.AddressFamilyUnix;
         name.CopyTo(address, FamilySize);
@@ -63,8 +63,8 @@ internal sealed unsafe class ServiceNotifier
 
     public void Status(string status) => Send("STATUS=" + Line(status));
 
-    /// <param name="now">The time of <c>CLOCK_MONOTONIC</c>, by which the manager tells reloads
-    /// apart.</param>
+    /// <param name="now">The time of <c>CLOCK_MONOTONIC</c>, by which the manager distinguishes
+    /// reloads.</param>
     public void Reloading(Instant now) => Send($"RELOADING=1\nMONOTONIC_USEC={now.Nanoseconds / 1000}");
 
     public void Stopping(string status) => Send("STOPPING=1\nSTATUS=" + Line(status));
@@ -90,7 +90,7 @@ internal sealed unsafe class ServiceNotifier
             : TimeSpan.Zero;
     }
 
-    // The name of a node may contain line feeds, and each would begin another field.
+    // The name of a node may contain newlines, and each would begin another field.
     private static string Line(string text) => text.ReplaceLineEndings(" ");
 
     private void Send(string text) => Send(Encoding.UTF8.GetBytes(text), 0);

@@ -21,12 +21,12 @@ internal static unsafe class Spawn
         SearchValues.Create("|&;<>()$`\\\"'*?[]#~=%{}\n\t!");
 
     /// <summary>
-    /// Undoes an inherited "ignored" for SIGCHLD: the kernel would drop the exit statuses of handlers. Call
-    /// this before the first start.
+    /// Undoes an inherited "ignored" for SIGCHLD: the kernel would drop the exit codes of handlers. Call this
+    /// before the first start.
     /// </summary>
     public static void KeepExitStatuses() => Libc.ResetIgnoredSignal(Libc.SignalChild);
 
-    /// <summary>Makes a pipe that no child inherits. After an error both ends are -1.</summary>
+    /// <summary>Creates a pipe that no child inherits. After an error both ends are -1.</summary>
     public static int CreatePipe(out int readEnd, out int writeEnd)
     {
         int* ends = stackalloc int[2];
@@ -62,13 +62,13 @@ internal static unsafe class Spawn
     }
 
     /// <summary>
-    /// Starts <c>/bin/sh -c COMMAND</c>. All signals have their default effect: a child would inherit that
+    /// Starts <c>/bin/sh -c COMMAND</c>. All signals have their default action: a child would inherit that
     /// the runtime ignores SIGPIPE.
     /// </summary>
-    /// <param name="command">Ends with a zero byte.</param>
-    /// <param name="environment">Entries that end with zero bytes, then a null pointer.</param>
-    /// <param name="input">Becomes standard input.</param>
-    /// <param name="output">Becomes standard output and standard error.</param>
+    /// <param name="command">Ends with a NUL byte.</param>
+    /// <param name="environment">Entries that end with NUL bytes, then a null pointer.</param>
+    /// <param name="input">Becomes stdin.</param>
+    /// <param name="output">Becomes stdout and stderr.</param>
     /// <param name="ownGroup">Makes the process the leader of a process group.</param>
     public static int Shell(
         byte* command, byte** environment, int input, int output, bool ownGroup, out int process)
@@ -81,13 +81,13 @@ internal static unsafe class Spawn
     }
 
     /// <summary>
-    /// Starts a program without a shell, unless the command has characters that only a shell understands.
-    /// Standard error stays that of this process.
+    /// Starts a program without a shell, unless the command has characters that only a shell understands. The
+    /// program inherits this process's stderr.
     /// </summary>
     /// <param name="environment">As for <see cref="Shell"/>.</param>
     public static int Program(string command, byte** environment, int input, int output, out int process)
     {
-        // The shell makes way for a single program, but must stay for a loop, a list or an assignment.
+        // The shell can exec a single program, but must stay for a loop, a list or an assignment.
         bool isSingle = !command.AsSpan().ContainsAny(";&|(\n") && !command.Split(' ')[0].Contains('=');
         string[] words = command.AsSpan().ContainsAny(_shellCharacters)
             ? ["/bin/sh", "-c", isSingle ? "exec " + command : command]
@@ -95,7 +95,7 @@ internal static unsafe class Spawn
         return Program(words, environment, input, output, ownGroup: true, out process);
     }
 
-    /// <summary>Starts a program without a shell. Standard error stays that of this process.</summary>
+    /// <summary>Starts a program without a shell. The program inherits this process's stderr.</summary>
     /// <param name="words">The program and its arguments.</param>
     /// <param name="environment">As for <see cref="Shell"/>.</param>
     /// <param name="ownGroup">As for <see cref="Shell"/>.</param>
@@ -135,7 +135,7 @@ internal static unsafe class Spawn
     }
 
     /// <param name="program">Looked up in PATH if it has no slash.</param>
-    /// <param name="errors">Becomes standard error; -1 to keep that of this process.</param>
+    /// <param name="errors">Becomes stderr; -1 to inherit this process's stderr.</param>
     private static int Start(
         byte* program, byte** arguments, byte** environment, int input, int output, int errors, bool ownGroup,
         out int process, bool keepsIgnored = false)
@@ -178,15 +178,15 @@ internal static unsafe class Spawn
         return error;
     }
 
-    /// <summary>The text of the C library, with a small letter as in the original.</summary>
+    /// <summary>The text of the C library, starting in lowercase, as in the original.</summary>
     public static string ErrorText(int error)
     {
         string text = Marshal.GetPInvokeErrorMessage(error);
         return text.Length == 0 ? text : char.ToLowerInvariant(text[0]) + text[1..];
     }
 
-    // If a standard descriptor was closed when the agent started, a new pipe gets its number. The child's own
-    // standard descriptors would replace it.
+    // If a standard descriptor was closed when the agent started, a new pipe reuses its number. The child's
+    // own standard descriptors would replace it.
     private static int AboveStandard(int descriptor)
     {
         if (descriptor > 2)

@@ -5,8 +5,8 @@ using System.Text;
 namespace Serf.Posix;
 
 /// <summary>
-/// The terminal on standard output, taken over by a program that draws whole pictures. Keys are read at once
-/// and not shown, Ctrl-C included: as a signal it could come between any two steps.
+/// The terminal on stdout, taken over by a program that draws full screens. Keys are read immediately and not
+/// echoed, Ctrl-C included: as a signal it could come between any two steps.
 /// </summary>
 internal sealed unsafe partial class Terminal : IDisposable
 {
@@ -42,7 +42,7 @@ internal sealed unsafe partial class Terminal : IDisposable
         Take();
     }
 
-    /// <summary>The number of rows and columns, or a usual one if it is not known.</summary>
+    /// <summary>The number of rows and columns, or a default size if it is unknown.</summary>
     public static (int Rows, int Columns) Size
     {
         get
@@ -55,8 +55,8 @@ internal sealed unsafe partial class Terminal : IDisposable
     }
 
     /// <summary>
-    /// Asks on the controlling terminal, whatever standard input is, and reads a line without echo. Ctrl-C
-    /// ends the line and is no signal, so that the echo is always restored.
+    /// Asks on the controlling terminal, whatever stdin is, and reads a line without echo. Ctrl-C ends the
+    /// line and does not raise a signal, so that the echo is always restored.
     /// </summary>
     /// <returns>Null if there is no terminal. Empty after Ctrl-C or Ctrl-D.</returns>
     public static byte[]? AskSecret(string question)
@@ -112,7 +112,7 @@ internal sealed unsafe partial class Terminal : IDisposable
         return Encoding.UTF8.GetString(keys, Math.Max(size, 0));
     }
 
-    /// <summary>Gives the keyboard back.</summary>
+    /// <summary>Releases the keyboard.</summary>
     public void Dispose()
     {
         fixed (uint* settings = _settings)

@@ -7,9 +7,9 @@ using Serf.Rpc;
 namespace Serf.Agent.Clients;
 
 /// <summary>
-/// The socket of a client's session. Bytes are read from it only while the session wants more.
-/// Sending never blocks. If a client does not read, it loses records at first. It loses its connection when
-/// its unread output exceeds <see cref="Limits.StreamPendingSizeMax"/>, or that of all clients
+/// The socket of a client's session. Bytes are read from it only while the session wants more. Sending never
+/// blocks. If a client does not read, it loses records at first. It loses its connection when its unread
+/// output exceeds <see cref="Limits.StreamPendingSizeMax"/>, or the total for all clients exceeds
 /// <see cref="Limits.RpcPendingTotalSizeEnd"/>. Node thread only.
 /// </summary>
 internal sealed class ClientConnection : IRpcOutput, IStreamOwner
@@ -54,7 +54,7 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
 
     public string ClientText { get; }
 
-    /// <summary>Begins to read.</summary>
+    /// <summary>Starts reading.</summary>
     public void Start() => _driver.Read();
 
     public void Send(ReadOnlySpan<byte> unit, bool record)
@@ -84,14 +84,14 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
         Watch();
     }
 
-    /// <summary>Writes all gathered output to the socket.</summary>
+    /// <summary>Writes all buffered output to the socket.</summary>
     public void Flush()
     {
         _isUnsent = false;
         _driver.Flush();
     }
 
-    /// <summary>Closes the connection at once, and drops the output that is not written yet.</summary>
+    /// <summary>Closes the connection immediately, and drops the output that is not written yet.</summary>
     public void Abort()
     {
         _driver.Abort();
@@ -114,7 +114,7 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
     /// <summary>
     /// Continues after the session has waited for the end of a command, or for room for its client's records.
     /// </summary>
-    /// <returns>Whether the session waits for nothing more.</returns>
+    /// <returns>Whether the session has stopped waiting.</returns>
     public bool TryReadOn(Instant now)
     {
         if (!_closed)
@@ -129,7 +129,7 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
 
         if (!_closed && _resting && Session.WantsInput)
         {
-            // The session first takes the input that arrived together with the last command.
+            // The session first consumes the input that arrived together with the last command.
             Session.Receive([], now);
             if (!_closed && Session.WantsInput)
             {

@@ -7,7 +7,7 @@ using Serf.Primitives;
 
 namespace Serf.Agent.Clients;
 
-/// <summary>The socket of a port for clients, or the socket file in its place.</summary>
+/// <summary>The listening socket for clients: a TCP port or a Unix socket.</summary>
 internal sealed class ClientListener
 {
     // SOL_SOCKET and SO_PEERCRED: process, user and group of the client, four bytes each.
@@ -51,7 +51,7 @@ internal sealed class ClientListener
     }
 
     /// <summary>Checks the address without opening it. May look up a host name.</summary>
-    /// <exception cref="SerfException">The address is wrong, or the file cannot be made.</exception>
+    /// <exception cref="SerfException">The address is wrong, or the file cannot be created.</exception>
     public static void Check(string address)
     {
         Check(address, out UnixEndPoint? endPoint, out _);
@@ -103,7 +103,7 @@ internal sealed class ClientListener
     }
 }
 
-/// <summary>Finds ports for clients that other hosts can use without a token.</summary>
+/// <summary>Finds client ports that other hosts can use without a token.</summary>
 internal static class OpenPort
 {
     /// <param name="bound">None for a socket file.</param>

@@ -56,7 +56,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     public int ConnectionCountMax { get; init; } = Limits.RpcConnectionCountMax;
 
     /// <summary>
-    /// Time for the greeting. Later a silent client is disconnected if a new one needs its place.
+    /// Time for the greeting. After that, a silent client is disconnected if a new client needs its slot.
     /// </summary>
     public TimeSpan GreetingTime { get; init; } = TimeSpan.FromSeconds(Limits.RpcGreetingSecondsMax);
 
@@ -66,7 +66,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
             Instant.Min(_restingEnd, _sweepAt),
             Instant.Min(_acceptLoop.NextDeadline, _closing.NextDeadline)));
 
-    /// <summary>Begins the log lines about clients: <c>agent.ipc: </c></summary>
+    /// <summary>Prefix of log lines about clients: <c>agent.ipc: </c></summary>
     protected abstract string LogPrefix { get; }
 
     /// <summary>Interval of <see cref="IClientSession.Advance"/> for all clients; zero for never.</summary>
@@ -151,10 +151,10 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     void IAcceptOwner.AcceptFailed(string reason) =>
         _log.Write(LogLevel.Err, LogPrefix + "Failed to accept client: " + reason);
 
-    /// <summary>Makes the session of a new connection.</summary>
+    /// <summary>Creates the session for a new connection.</summary>
     internal abstract IClientSession NewSession(ClientConnection connection, Instant now);
 
-    /// <summary>Continues the connection when its session can go on.</summary>
+    /// <summary>Resumes the connection when its session is ready.</summary>
     internal void Watch(ClientConnection connection)
     {
         _resting.Add(connection);
@@ -175,7 +175,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
         _closing.Close(driver);
     }
 
-    /// <summary>A client has got a connection.</summary>
+    /// <summary>A client has connected.</summary>
     protected abstract void Accepted(ClientConnection connection);
 
     private void Sweep(Instant now)
@@ -189,7 +189,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
         _sweepAt = _connections.Count == 0 ? Instant.Never : now + SweepInterval;
     }
 
-    // The refusal is so short that the kernel takes it at once. It is sent before the connection ends.
+    // The refusal is so short that the kernel accepts it immediately. It is sent before the connection ends.
     private void Refuse(Socket socket)
     {
         try
@@ -203,7 +203,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
         }
         catch (SocketException)
         {
-            // The client has gone.
+            // The client has disconnected.
         }
 
         socket.Dispose();
@@ -221,7 +221,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
         _unsent.Clear();
     }
 
-    // A closing connection counts, too, because it may still hold answers for a slow client.
+    // A closing connection counts, too, because it may still buffer answers for a slow client.
     private bool HasRoom(Instant now)
     {
         _closing.Advance(now);

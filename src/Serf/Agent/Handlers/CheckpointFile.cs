@@ -8,7 +8,7 @@ namespace Serf.Agent.Handlers;
 
 /// <summary>
 /// The file is written before the next run begins. If the agent is killed, the handler therefore repeats only
-/// the interrupted run. A copy serves if the file is damaged.
+/// the interrupted run. A copy is used if the file is damaged.
 /// </summary>
 internal sealed class CheckpointFile(CheckpointFolder folder, HandlerKey key) : HandlerCheckpoint(key)
 {
@@ -21,7 +21,7 @@ internal sealed class CheckpointFile(CheckpointFolder folder, HandlerKey key) : 
     private SafeFileHandle? _copy;
     private volatile bool _isSynced = true;
 
-    /// <summary>Takes the file and its copy over. Until then nothing is saved.</summary>
+    /// <summary>Takes ownership of the file and its copy. Until then nothing is saved.</summary>
     public void Attach(string path, int descriptor, string copyPath)
     {
         _path = path;
@@ -93,7 +93,7 @@ internal sealed class CheckpointFile(CheckpointFolder folder, HandlerKey key) : 
         }
     }
 
-    /// <summary>The event store makes the folder again if somebody has deleted it.</summary>
+    /// <summary>The event store recreates the directory if it was deleted.</summary>
     public override void Restore()
     {
         if (_file is { } file && Libc.TryGetFacts(DescriptorOf(file), out FileFacts facts)
@@ -125,8 +125,8 @@ internal sealed class CheckpointFile(CheckpointFolder folder, HandlerKey key) : 
 
     private string Fault(int error) => $"write {_path}: {Spawn.ErrorText(error)}";
 
-    // The name of the file comes from the key, and the key as text follows the progress. The file gets its
-    // name first: after a crash in between the handler finds it by that.
+    // The name of the file comes from the key, and the key as text follows the progress. The file is renamed
+    // first: after a crash between the two steps, the handler finds the file by name.
     private void WriteKey(SafeFileHandle file)
     {
         if (Key == _writtenKey && IsRemoved == _isSetAside)

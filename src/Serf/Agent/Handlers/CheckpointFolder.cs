@@ -8,12 +8,12 @@ using Serf.Primitives;
 namespace Serf.Agent.Handlers;
 
 /// <summary>
-/// The files with the progress of each handler in the event store. <c>handler-HASH</c> holds the progress and
-/// then, as text, the filters and the command. A handler that is not configured any more has
+/// The files with the progress of each handler in the event store. <c>handler-HASH</c> contains the progress
+/// and then, as text, the filters and the command. A handler that is no longer configured has
 /// <c>removed-HASH</c> instead. <c>copy-HASH</c> has the progress too, in case the first file is damaged.
 /// </summary>
-/// <param name="folder">The folder of the event store.</param>
-/// <param name="end">The position behind the last event at the start of the agent.</param>
+/// <param name="folder">The directory of the event store.</param>
+/// <param name="end">The position after the last event at the start of the agent.</param>
 internal sealed class CheckpointFolder(string folder, ulong end, ILog log) : IHandlerCheckpoints
 {
     private const string Prefix = "handler-";
@@ -44,7 +44,7 @@ internal sealed class CheckpointFolder(string folder, ulong end, ILog log) : IHa
         return stored;
     }
 
-    /// <returns>The descriptor, or the negative number of the error.</returns>
+    /// <returns>The descriptor, or the negated error number.</returns>
     public static int OpenFile(string path) =>
         Libc.OpenFile(path, Libc.OpenReadWrite | Libc.OpenCreate, FileMode);
 
@@ -62,7 +62,7 @@ internal sealed class CheckpointFolder(string folder, ulong end, ILog log) : IHa
     /// <summary>The path of a second file with the progress.</summary>
     public string CopyOf(HandlerKey key) => Path.Join(folder, $"{CopyPrefix}{key.Hash:x16}");
 
-    // The disk may have lost or damaged one of the two, or may have brought an older state of it back.
+    // The disk may have lost or damaged one of the two, or may have restored an older version of it.
     private byte[] ReadNewest(HandlerKey key, string path, string copy)
     {
         byte[] stored = ReadProgress(path);
@@ -144,7 +144,7 @@ internal sealed class CheckpointFolder(string folder, ulong end, ILog log) : IHa
     {
         HashSet<HandlerKey> known = [.. configured];
 
-        // The file of an edited handler has its new name at once, and the text a moment later.
+        // The file of an edited handler has its new name immediately, and the text a moment later.
         HashSet<string> used = [];
         foreach (HandlerKey key in configured)
         {

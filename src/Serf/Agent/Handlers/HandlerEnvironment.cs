@@ -13,11 +13,11 @@ namespace Serf.Agent.Handlers;
 
 /// <summary>
 /// The environment of a handler (docs/event-handlers.md#variables): the agent's own variables, and
-/// <c>SERF_</c> variables with the event. The memory is used again for each run. One thread at a time.
+/// <c>SERF_</c> variables with the event. The memory is reused for each run. One thread at a time.
 /// </summary>
 internal sealed unsafe class HandlerEnvironment
 {
-    /// <summary>The variable from which commands take the address of their agent.</summary>
+    /// <summary>The variable from which commands read the address of their agent.</summary>
     public const string AddressVariable = "SERF_RPC_ADDR";
 
     // A handler does not inherit these variables: they describe another event, name the agent's own event
@@ -48,9 +48,8 @@ internal sealed unsafe class HandlerEnvironment
     private nint[] _pointers = GC.AllocateUninitializedArray<nint>(64, pinned: true);
     private int _count;
 
-    /// <param name="inherited">
-    /// Variables of the agent as <c>NAME=value</c>. The first one of a name counts.
-    /// </param>
+    /// <param name="inherited">Variables of the agent as <c>NAME=value</c>. For a duplicate name, the first
+    /// entry wins.</param>
     /// <param name="rpcAddress">For <see cref="AddressVariable"/>, unless the agent has a value; empty for
     /// none.</param>
     public HandlerEnvironment(IEnumerable<byte[]> inherited, string rpcAddress = "")
@@ -111,8 +110,8 @@ internal sealed unsafe class HandlerEnvironment
     public ReadOnlySpan<byte> Entry(int index) =>
         MemoryMarshal.CreateReadOnlySpanFromNullTerminated((byte*)_pointers[index]);
 
-    /// <returns>False if a value has a zero byte, which would end it.</returns>
-    /// <param name="withEvent">False for a program that gets the event another way.</param>
+    /// <returns>False if a value has a NUL byte, which would end it.</returns>
+    /// <param name="withEvent">False for a program that receives the event another way.</param>
     public bool TryBuild(HandlerInvocation invocation, bool withEvent = true)
     {
         _ownSize = 0;
@@ -174,7 +173,7 @@ internal sealed unsafe class HandlerEnvironment
         _ => true,
     };
 
-    // A name that no variable can hold must not keep the handler from running.
+    // A name that is invalid in a variable must not keep the handler from running.
     private bool AddSender(ReadOnlySpan<byte> name) =>
         name.IsEmpty || name.Contains((byte)0) || Add("SERF_SENDER="u8, name);
 
@@ -212,7 +211,7 @@ internal sealed unsafe class HandlerEnvironment
         ReadOnlySpan<byte> name = _own.AsSpan(offset, _ownSize - offset);
         for (int index = firstTag; index < _ownOffsets.Count; index++)
         {
-            // Two tags can have one variable, such as "a-b" and "a_b". The last one in byte order counts.
+            // Two tags can map to one variable, such as "a-b" and "a_b". The last one in byte order wins.
             if (_own.AsSpan(_ownOffsets[index]).StartsWith(name))
             {
                 _ownOffsets.RemoveAt(index);

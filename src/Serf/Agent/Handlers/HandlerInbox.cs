@@ -6,20 +6,20 @@ using Serf.Primitives;
 
 namespace Serf.Agent.Handlers;
 
-/// <summary>Something for the thread of the handlers. It has an event or work.</summary>
-/// <param name="IsMerging">The event is in the store, and will be merged with others of its name before it is
-/// given to handlers.</param>
+/// <summary>A message for the handler thread: an event or a work item.</summary>
+/// <param name="IsMerging">The event is in the store, and will be coalesced with other events of the same
+/// name before handlers receive it.</param>
 internal readonly record struct HandlerMessage(
     HandlerInvocation? Invocation = null, bool IsMerging = false, Action? Work = null);
 
 /// <summary>
-/// Passes messages of other threads to the thread of the handlers, which sleeps while there is nothing.
-/// Events have a limited room. Beyond it, stored events wait in the store, and others are lost.
+/// Passes messages from other threads to the handler thread, which sleeps while the inbox is empty. Space for
+/// events is limited. When it is full, stored events wait in the store, and other events are lost.
 /// </summary>
 internal sealed unsafe class HandlerInbox : IDisposable
 {
-    // A list without locks. The thread of the handlers takes messages behind the first link, which it has
-    // taken already. Other threads add them at the end.
+    // A lock-free list. The handler thread reads the messages after the first link, which it has already
+    // consumed. Other threads add them at the end.
     private Link _first = new(default);
     private Link _last;
     private int _bell;
@@ -28,14 +28,14 @@ internal sealed unsafe class HandlerInbox : IDisposable
     private long _lostCount;
     private int _isAsleep;
 
-    // The position behind the last event that the node has delivered. Only its thread writes this.
+    // The position after the last event that the node has delivered. Only its thread writes this.
     private ulong _end;
 
-    // The position behind the first stored event that found no room; 0 for none. Until the handlers have
-    // taken notice, no later one is passed either: it would overtake this one.
+    // The position after the first stored event that did not fit; 0 for none. Until the handlers have
+    // noticed, later events are held back too, so that they cannot overtake this event.
     private ulong _missed;
 
-    /// <exception cref="SerfException">The system has no descriptor left.</exception>
+    /// <exception cref="SerfException">The system is out of file descriptors.</exception>
     public HandlerInbox()
     {
         _last = _first;
@@ -56,16 +56,16 @@ internal sealed unsafe class HandlerInbox : IDisposable
         set => Volatile.Write(ref _end, value);
     }
 
-    /// <summary>Events that found no room and are in no store.</summary>
+    /// <summary>Events that did not fit and are not in a store.</summary>
     public long LostCount => Volatile.Read(ref _lostCount);
 
-    /// <summary>Passes work, which always finds room. Any thread.</summary>
+    /// <summary>Posts work, which always fits. Any thread.</summary>
     public void Post(Action work)
     {
         Add(new HandlerMessage(Work: work));
     }
 
-    /// <summary>Passes an event, unless there is no room. On the node's thread.</summary>
+    /// <summary>Posts an event, unless the inbox is full. On the node's thread.</summary>
     public void Post(in HandlerMessage message)
     {
         SerfEvent happened = message.Invocation!.Event;
@@ -99,7 +99,7 @@ internal sealed unsafe class HandlerInbox : IDisposable
         Add(message);
     }
 
-    /// <summary>Takes the next message. On the thread of the handlers, as everything below.</summary>
+    /// <summary>Takes the next message. On the handler thread, like everything below.</summary>
     public bool TryTake(out HandlerMessage message)
     {
         if (_first.Next is not { } next)
@@ -119,7 +119,7 @@ internal sealed unsafe class HandlerInbox : IDisposable
         return true;
     }
 
-    /// <summary>Whether stored events were not passed. Those before them were taken.</summary>
+    /// <summary>Whether stored events were not passed. All earlier events have been consumed.</summary>
     /// <param name="from">The position of the first of them.</param>
     public bool TryTakeMissed(out ulong from)
     {
@@ -129,12 +129,12 @@ internal sealed unsafe class HandlerInbox : IDisposable
             return false;
         }
 
-        // From here on events are passed again. Those that were not are before End, which is read later.
+        // From here on events are passed again. Skipped events come before End, which is read later.
         Interlocked.Exchange(ref _missed, 0);
         return true;
     }
 
-    /// <returns>False if there is something already. Otherwise <see cref="Descriptor"/> reports the next
+    /// <returns>False if a message is already waiting. Otherwise <see cref="Descriptor"/> reports the next
     /// message.</returns>
     public bool TrySleep()
     {

@@ -6,7 +6,7 @@ using Serf.Primitives;
 
 namespace Serf.Agent.Handlers;
 
-/// <summary>The standard input of a handler (docs/event-handlers.md#standard-input).</summary>
+/// <summary>The stdin of a handler (docs/event-handlers.md#standard-input).</summary>
 internal static class HandlerInput
 {
     /// <summary>Appends the input for an event: its members, or its payload.</summary>
@@ -86,7 +86,7 @@ internal static class HandlerInput
 
         output.Write(payload);
 
-        // The "read" of many shells drops a last line without a line feed.
+        // The "read" of many shells drops a last line without a newline.
         if (payload[^1] != (byte)'\n')
         {
             output.WriteByte((byte)'\n');

@@ -14,7 +14,7 @@ internal sealed partial class HandlerLoop
     // Shortest time between two reports of dropped events.
     private const int LossReportMilliseconds = 1000;
 
-    // Time that workers have to end with the agent, and interval of looking at them.
+    // How long workers have to exit at shutdown, and how often they are checked.
     private const int WorkerEndMilliseconds = 2000;
     private const int WorkerLookMilliseconds = 10;
 
@@ -113,8 +113,8 @@ internal sealed partial class HandlerLoop
         }
     }
 
-    // Events out of the store wait there for the next start. A run past its limit still cleans up: without
-    // the agent it would die of SIGPIPE when it prints something, or go on if it ignores SIGTERM.
+    // Stored events wait in the store for the next start. A run that timed out still cleans up: without the
+    // agent it would die of SIGPIPE when it prints something, or keep running if it ignores SIGTERM.
     private bool HasWork()
     {
         foreach (HandlerQueue queue in Table.Queues)

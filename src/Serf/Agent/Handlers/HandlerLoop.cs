@@ -18,13 +18,13 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
 
     private const int ScratchSize = 16 * 1024;
 
-    // Messages that are taken in one turn, so that handlers get theirs.
+    // Maximum messages per iteration, so that handlers are not starved.
     private const int MessageCountMax = 1024;
 
-    // Ctrl-C ends handlers and the agent at one moment. The agent's thread hears of it within this time.
+    // Ctrl-C signals the handlers and the agent together. The agent's thread notices within this time.
     private const int StopPatienceMilliseconds = 200;
 
-    // Interval of polling for the end of a process that has no descriptor.
+    // Polling interval for the exit of a process that has no descriptor.
     private const int PollMilliseconds = 10;
 
     private readonly List<HandlerProcess> _running = [];
@@ -60,7 +60,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     /// <summary>Time after which a worker that does not answer is logged.</summary>
     public long SilentMilliseconds { get; set; } = 5000;
 
-    /// <summary>Time between SIGTERM and SIGKILL for a run past its limit.</summary>
+    /// <summary>Time between SIGTERM and SIGKILL for a run that timed out.</summary>
     public long GraceMilliseconds { get; set; } = HandlerProcess.GraceMillisecondsDefault;
 
     /// <summary>The value of <c>SERF_RPC_ADDR</c>; empty for none. Set before the thread starts.</summary>
@@ -101,7 +101,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         End();
     }
 
-    /// <returns>Whether more may be there.</returns>
+    /// <returns>Whether more may be waiting.</returns>
     private bool TakeMessages()
     {
         int count = 0;
@@ -259,9 +259,10 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         return deadline == long.MaxValue ? -1 : (int)Math.Clamp(deadline - now, 0, int.MaxValue);
     }
 
-    /// <summary>Looks at processes that have outlived an earlier agent. The next run of their handler waits
-    /// for them.</summary>
-    /// <returns>When to look again.</returns>
+    /// <summary>
+    /// Checks processes that have outlived an earlier agent. The next run of their handler waits for them.
+    /// </summary>
+    /// <returns>When to check again.</returns>
     private long WatchSurvivors(long now)
     {
         long next = long.MaxValue;
@@ -324,7 +325,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
             result = Libc.Poll(first, (nuint)count, isEmpty ? timeoutMilliseconds : 0);
         }
 
-        // After a signal or without memory the result is unknown. The next turn repeats the call.
+        // After a signal or without memory the result is unknown. The next iteration retries.
         if (result < 0)
         {
             foreach (ref PollEntry entry in entries)

@@ -4,7 +4,7 @@ using Serf.Primitives;
 
 namespace Serf.Agent.Handlers;
 
-// The time limit of a run. With a limit the handler leads a process group, so that the processes that it has
+// The timeout of a run. With a timeout, the handler leads a process group, so that the processes that it has
 // started end with it.
 internal sealed unsafe partial class HandlerProcess
 {
@@ -27,26 +27,24 @@ internal sealed unsafe partial class HandlerProcess
     /// <summary>Time between SIGTERM and SIGKILL.</summary>
     public long GraceMilliseconds { get; init; } = GraceMillisecondsDefault;
 
-    /// <summary>
-    /// Time of the next work of <see cref="EnforceLimit"/>; <see cref="long.MaxValue"/> for none.
-    /// </summary>
+    /// <summary>When to next call <see cref="EnforceLimit"/>; <see cref="long.MaxValue"/> for none.</summary>
     public long LimitAtMilliseconds => _limitAtMilliseconds;
 
-    /// <summary>Whether the run has exceeded its limit.</summary>
+    /// <summary>Whether the run has exceeded its timeout.</summary>
     public bool IsPastLimit => _stage != LimitStage.Within;
 
-    // The run of an item gets a limit when the agent leaves.
+    // A timeout is set on the run of an item when the agent leaves.
     private bool IsLimited => _timeoutMilliseconds > 0 || Queue.TakesItems;
 
-    // A run past its limit counts as failed, whatever its exit status is.
+    // A run that timed out has failed, regardless of its exit code.
     private string? LimitError => IsPastLimit ? LimitText(_timeoutMilliseconds) : null;
 
-    /// <summary>Why a run past its limit has failed.</summary>
+    /// <summary>The failure reason for a run that timed out.</summary>
     public static string LimitText(long milliseconds) => $"not finished within {Shown(milliseconds)}";
 
     /// <summary>
-    /// After the limit sends SIGTERM to the process group, then SIGKILL, and finally closes the output, which
-    /// a process outside the group may still hold.
+    /// After the timeout, sends SIGTERM to the process group, then SIGKILL, and finally closes the output,
+    /// which a process outside the group may still have open.
     /// </summary>
     public void EnforceLimit(long nowMilliseconds)
     {
@@ -66,7 +64,7 @@ internal sealed unsafe partial class HandlerProcess
                     + "terminating it");
                 SendToGroup(Libc.SignalTerminate);
 
-                // A stopped process gets SIGTERM only after it continues.
+                // A stopped process receives SIGTERM only after it continues.
                 SendToGroup(Libc.SignalContinue);
                 break;
             case LimitStage.Terminated:
@@ -87,7 +85,7 @@ internal sealed unsafe partial class HandlerProcess
         }
     }
 
-    /// <summary>Makes this moment the limit of the run.</summary>
+    /// <summary>Times the run out now.</summary>
     public void Expire(long nowMilliseconds)
     {
         if (!IsPastLimit)
@@ -118,7 +116,7 @@ internal sealed unsafe partial class HandlerProcess
         }
     }
 
-    // The leader is not reaped yet, so the number still belongs to the group.
+    // The leader is not reaped yet, so the ID still belongs to the group.
     private void SendToGroup(int signal)
     {
         Invariant.Holds(_process > 0);

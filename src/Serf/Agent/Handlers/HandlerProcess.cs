@@ -9,15 +9,15 @@ using Serf.Primitives;
 namespace Serf.Agent.Handlers;
 
 /// <summary>
-/// One run of a handler. It ends when the process has ended and no process holds its output. The object is
-/// used again for later runs. Handler thread only; never blocks.
+/// One run of a handler. It ends when the process has ended and no process has its output open. The object is
+/// reused for later runs. Handler thread only; never blocks.
 /// </summary>
 internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, long slowMilliseconds)
 {
     /// <summary>Number of descriptors that a run waits for.</summary>
     public const int PollCount = 3;
 
-    // Maximum reads per turn. Other handlers get their turn even if one writes without end.
+    // Maximum reads per turn. Other handlers still run even if one writes endlessly.
     private const int ReadCountMax = 16;
 
     private readonly OutputTail _output = new();
@@ -38,15 +38,15 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
 
     public HandlerInvocation Invocation => _invocation!;
 
-    /// <summary>The number of the process; 0 once it has ended.</summary>
+    /// <summary>The process ID; 0 once it has ended.</summary>
     public int Process => _process;
 
-    /// <summary>Whether the process has ended and no process holds its output.</summary>
+    /// <summary>Whether the process has ended and no process has its output open.</summary>
     public bool IsFinished => _process == 0 && _outputDescriptor < 0;
 
     /// <summary>
-    /// The finished run may have got the signal that also ends the agent. The agent may hear of its own a
-    /// moment later.
+    /// The finished run may have received the signal that also stops the agent. The agent may see its own
+    /// signal a moment later.
     /// </summary>
     public bool IsStopped => _status.IsStopped && !IsPastLimit && _invocation!.Source is not null;
 
@@ -56,9 +56,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
     /// <summary>Whether no descriptor reports the end of the process, so that it must be polled.</summary>
     public bool NeedsPolling => _process != 0 && _exitDescriptor < 0 && !_hasEnded;
 
-    /// <summary>
-    /// Time of the next work of <see cref="ReportSlow"/>; <see cref="long.MaxValue"/> for none.
-    /// </summary>
+    /// <summary>When to next call <see cref="ReportSlow"/>; <see cref="long.MaxValue"/> for none.</summary>
     public long SlowAtMilliseconds => _slowReported ? long.MaxValue : _startedMilliseconds + slowMilliseconds;
 
     /// <returns>Null if the process runs. Otherwise the reason is logged.</returns>
@@ -78,7 +76,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
             ? Limits.LongAnswerSizeMax
             : Limits.HandlerOutputSizeMax);
         string? mistake = !environment.TryBuild(invocation) ? "exec: environment variable contains NUL"
-            // A shell would run only the part in front of the zero byte.
+            // A shell would run only the part before the NUL byte.
             : queue.Command.Contains('\0', StringComparison.Ordinal)
             ? "fork/exec /bin/sh: " + Spawn.ErrorText(Libc.ErrorInvalid)
             : null;
@@ -173,7 +171,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         };
     }
 
-    /// <summary>Closes the descriptors and forgets the process, which may go on.</summary>
+    /// <summary>Closes the descriptors and forgets the process, which may keep running.</summary>
     public void Release()
     {
         Spawn.Close(ref _exitDescriptor);
@@ -185,7 +183,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         _invocation = null;
     }
 
-    // If a shell cannot run the command, the last line of its output has the reason.
+    // If a shell cannot run the command, the reason is on the last line of its output.
     private void ReportReason(ReadOnlySpan<byte> output)
     {
         ReadOnlySpan<byte> line = _status.IsCommandNotRun ? HandlerText.LastLine(output) : default;
@@ -271,7 +269,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         if (IsLimited && _outputDescriptor >= 0)
         {
             // The process is not reaped before its group has closed the output: afterwards the kernel may
-            // give the number of the group to other processes.
+            // reuse the group ID for other processes.
             NoteEnd();
             return;
         }

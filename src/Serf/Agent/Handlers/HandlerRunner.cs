@@ -8,8 +8,8 @@ using Serf.Rpc;
 namespace Serf.Agent.Handlers;
 
 /// <summary>
-/// Runs event handlers. One thread owns them all (<see cref="HandlerLoop"/>); this class passes it what other
-/// threads have for it. No method waits for that thread, except for <see cref="Dispose"/>.
+/// Runs event handlers. One thread owns them all (<see cref="HandlerLoop"/>); this class forwards requests
+/// from other threads to it. No method waits for that thread, except for <see cref="Dispose"/>.
 /// </summary>
 internal sealed class HandlerRunner : IDisposable
 {
@@ -20,12 +20,12 @@ internal sealed class HandlerRunner : IDisposable
     private HandlerMatcher _matcher = new([], hasStore: false);
     private bool _hasStore;
 
-    // The first stored event that came while no handler was configured. Removed ones may come back.
+    // The first stored event that came while no handler was configured. Removed handlers may come back.
     private ulong? _unseen;
     private volatile Thread? _thread;
     private int _isStarted;
 
-    /// <exception cref="SerfException">The system has no descriptor left.</exception>
+    /// <exception cref="SerfException">The system is out of file descriptors.</exception>
     public HandlerRunner(
         IHandlerObserver observer, int processCountMax = Limits.HandlerCountMax,
         int queueDepthMax = Limits.HandlerQueueDepthMax)
@@ -38,10 +38,10 @@ internal sealed class HandlerRunner : IDisposable
     /// <summary>The thread that owns the handlers, and its settings.</summary>
     internal HandlerLoop Loop { get; }
 
-    /// <summary>Number of events that were dropped because too many wait.</summary>
+    /// <summary>Number of events that were dropped because too many were waiting.</summary>
     public long DroppedCount => Loop.DroppedCount;
 
-    /// <summary>A handler runs, or a process holds the output of one.</summary>
+    /// <summary>A handler runs, or a process still has a handler's output open.</summary>
     public bool IsRunning => Loop.IsRunning;
 
     /// <summary>The position of the first stored event that some handler still needs.</summary>
@@ -83,7 +83,7 @@ internal sealed class HandlerRunner : IDisposable
         }
     }
 
-    /// <summary>Changes how often later failed runs are repeated. Any thread.</summary>
+    /// <summary>Changes how many times future failed runs are retried. Any thread.</summary>
     public void SetRetries(HandlerRetries retries) => _inbox.Post(() => Loop.Runs.Retries = retries);
 
     /// <summary>Changes the limits of later runs. Any thread.</summary>
@@ -104,13 +104,13 @@ internal sealed class HandlerRunner : IDisposable
     }
 
     /// <summary>
-    /// An event of the store is merged with others of its name before it is given to handlers. On the node's
-    /// thread.
+    /// An event of the store is coalesced with other events of the same name before handlers receive it. On
+    /// the node's thread.
     /// </summary>
     public void Merging(HandlerInvocation invocation) =>
         Pass(new HandlerMessage(invocation, IsMerging: true));
 
-    /// <summary>Takes events that were read for a handler. Any thread.</summary>
+    /// <summary>Accepts events that were read for a handler. Any thread.</summary>
     /// <inheritdoc cref="HandlerRuns.Fill"/>
     public void Fill(
         StoredQueue stored, IReadOnlyList<HandlerInvocation> invocations, ulong next, ulong lostCount) =>
@@ -120,7 +120,7 @@ internal sealed class HandlerRunner : IDisposable
     /// Any thread.</summary>
     public IReadOnlyList<HandlerState> List() => Loop.States;
 
-    /// <summary>Works with the handlers on their thread. Any thread.</summary>
+    /// <summary>Runs an action on the handler thread. Any thread.</summary>
     public void Do(Action<HandlerRuns> work)
     {
         _inbox.Post(() => work(Loop.Runs));
@@ -133,7 +133,7 @@ internal sealed class HandlerRunner : IDisposable
 
     /// <summary>
     /// Calls <see cref="IHandlerObserver.Drained"/> once, when every waiting event has been passed to its
-    /// handler and no run is past its limit. Any thread.
+    /// handler and no timed-out run is left. Any thread.
     /// </summary>
     /// <param name="toTheEnd">Whether all runs must have ended, too.</param>
     /// <returns>False if there never was a handler. There is no call then.</returns>
@@ -144,14 +144,14 @@ internal sealed class HandlerRunner : IDisposable
     }
 
     /// <summary>
-    /// The agent is about to end. Handlers get no more events out of the store, and runs that die of the same
-    /// signal count as ended with the agent. Any thread.
+    /// The agent is about to exit. Handlers receive no more events from the store, and runs killed by the
+    /// same signal are treated as stopped with the agent. Any thread.
     /// </summary>
     public void LeaveStored() => _inbox.Post(() => Loop.Runs.LeavesStored = true);
 
     /// <summary>
-    /// Ends the runs of items as their time limit would, so that none continues beside its repeat on another
-    /// node. Any thread.
+    /// Ends the runs of items as their timeout would, so that no run overlaps with its retry on another node.
+    /// Any thread.
     /// </summary>
     public void EndItems() => _inbox.Post(Loop.EndItems);
 
@@ -170,7 +170,7 @@ internal sealed class HandlerRunner : IDisposable
             return;
         }
 
-        // The thread may be about to fall asleep. Only a message keeps it from that.
+        // The thread may be about to fall asleep. Only a message prevents that.
         Loop.IsClosed = true;
         Loop.IsStopping = true;
         _inbox.Post(() => { });

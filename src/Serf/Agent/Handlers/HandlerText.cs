@@ -4,7 +4,7 @@ using Serf.Primitives;
 
 namespace Serf.Agent.Handlers;
 
-/// <summary>Short texts about the outcome of a run.</summary>
+/// <summary>Short descriptions of the outcome of a run.</summary>
 internal static class HandlerText
 {
     // Maximum bytes of the last line.
@@ -18,7 +18,7 @@ internal static class HandlerText
         return line[..Math.Min(line.Length, LineSizeMax)];
     }
 
-    /// <summary>The reason of a failure, a line feed, and the last line of the output.</summary>
+    /// <summary>The reason of a failure, a newline, and the last line of the output.</summary>
     public static byte[] Describe(in RunOutcome outcome)
     {
         byte[] reason = ByteText.ToBytes(outcome.Failure ?? "ok");

@@ -6,10 +6,10 @@ namespace Serf.Agent.Handlers;
 /// <summary>The last bytes of a handler's output, and the size of all of it.</summary>
 internal sealed class OutputTail
 {
-    // Holds up to two limits, so that each byte moves once at most.
+    // Sized at twice the limit, so that each byte moves once at most.
     private readonly ByteBuffer _kept = new();
 
-    /// <summary>Number of bytes since <see cref="Clear"/>, with those that are not kept.</summary>
+    /// <summary>Number of bytes since <see cref="Clear"/>, including discarded bytes.</summary>
     public long TotalSize { get; private set; }
 
     /// <summary>Maximum number of bytes that are kept.</summary>
@@ -28,7 +28,7 @@ internal sealed class OutputTail
     /// <summary>Returns the kept bytes, oldest first.</summary>
     public byte[] ToArray() => _kept.Written[Math.Max(_kept.Length - Limit, 0)..].ToArray();
 
-    /// <param name="limit">Bytes that are kept of the next output.</param>
+    /// <param name="limit">How many bytes of the next output to keep.</param>
     public void Clear(int limit = Limits.HandlerOutputSizeMax)
     {
         TotalSize = 0;

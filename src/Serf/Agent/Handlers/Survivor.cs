@@ -6,8 +6,8 @@ using Serf.Primitives;
 namespace Serf.Agent.Handlers;
 
 /// <summary>
-/// A process of a handler that has outlived the agent which started it. It is no child of this agent, so its
-/// end is polled for and its exit status is unknown.
+/// A process of a handler that has outlived the agent which started it. It is not a child of this agent, so
+/// it is polled and its exit code is unknown.
 /// </summary>
 /// <param name="begin">When its run began, in the milliseconds of
 /// <see cref="Environment.TickCount64"/>.</param>
@@ -27,9 +27,9 @@ internal sealed class Survivor(int process, ulong start, long begin) : IHandlerS
     /// <summary>Null, or why the agent has ended the process.</summary>
     public string? Failure { get; private set; }
 
-    /// <param name="start">As <see cref="ProcessTable.StartOf"/> has it.</param>
+    /// <param name="start">As returned by <see cref="ProcessTable.StartOf"/>.</param>
     /// <param name="isWorker">The process is older than its run. Its time begins now.</param>
-    /// <returns>Null if the process has ended, whoever has its number now.</returns>
+    /// <returns>Null if the process has ended, even if its ID has been reused.</returns>
     public static Survivor? Find(int process, ulong start, bool isWorker) =>
         process == 0 || start == 0 || ProcessTable.StartOf(process) != start
             ? null
@@ -38,7 +38,7 @@ internal sealed class Survivor(int process, ulong start, long begin) : IHandlerS
                 start,
                 Environment.TickCount64 - (isWorker ? 0 : (long)ProcessTable.AgeOf(start).TotalMilliseconds));
 
-    /// <summary>Looks whether the process still runs, and ends it after its time limit.</summary>
+    /// <summary>Checks whether the process still runs, and ends it after its timeout.</summary>
     /// <param name="timeout">Milliseconds; 0 for no limit.</param>
     /// <param name="grace">Milliseconds between SIGTERM and SIGKILL.</param>
     /// <returns>False if the process has ended.</returns>
@@ -75,15 +75,15 @@ internal sealed class Survivor(int process, ulong start, long begin) : IHandlerS
                 + (_signal == Libc.SignalKill ? "killing it" : "terminating it"));
             Send(_signal);
 
-            // A stopped process gets SIGTERM only after it continues.
+            // A stopped process receives SIGTERM only after it continues.
             Send(Libc.SignalContinue);
         }
 
         return true;
     }
 
-    // With a time limit a handler leads a process group. Without one it belongs to that of its agent, which
-    // may be that of this agent, too.
+    // With a timeout a handler leads a process group. Without a timeout it is in its agent's group, which may
+    // also be this agent's group.
     private void Send(int signal)
     {
         bool leads = ProcessTable.LeadsGroup(Process);

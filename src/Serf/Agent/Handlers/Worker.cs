@@ -7,8 +7,8 @@ using Serf.Primitives;
 namespace Serf.Agent.Handlers;
 
 /// <summary>
-/// A handler whose program keeps running. The program gets each event as a line and answers with a line, so
-/// that no process is started for an event. Handler thread only; never blocks.
+/// A handler whose program keeps running. The program receives each event as a line and answers with a line,
+/// so that no process is started for an event. Handler thread only; never blocks.
 /// </summary>
 /// <param name="silentMilliseconds">Time after which a program that does not answer is logged.</param>
 internal sealed class Worker(
@@ -18,14 +18,14 @@ internal sealed class Worker(
     /// <summary>Number of descriptors that a worker waits for.</summary>
     public const int PollCount = 3;
 
-    // A program that fails again and again is started after growing pauses.
+    // A program that keeps failing is restarted with backoff.
     private const int PauseMillisecondsMin = 100;
     private const int PauseMillisecondsMax = 30_000;
 
-    // Time that the program has to end after its input has ended.
+    // How long the program has to exit after its stdin is closed.
     private const int EndMilliseconds = 2000;
 
-    // Interval of polling for the end of a process that has no descriptor.
+    // Polling interval for the exit of a process that has no descriptor.
     private const int PollMilliseconds = 10;
 
     // Output to a pipe stays in the buffer of most languages. That is the usual mistake in a new worker.
@@ -40,7 +40,7 @@ internal sealed class Worker(
     private long _started;
     private long _timeout;
 
-    // When the present step ends by itself, and when a program that is silent is reported.
+    // When the current step ends by itself, and when a program that is silent is reported.
     private long _endsAt;
     private long _silentAt = long.MaxValue;
 
@@ -53,17 +53,17 @@ internal sealed class Worker(
         /// <summary>Without an event. After a failure until <see cref="_endsAt"/>.</summary>
         Idle,
 
-        /// <summary>The program has got an event.</summary>
+        /// <summary>The program has received an event.</summary>
         Asked,
 
         /// <summary>The program has closed its output, and should end.</summary>
         Silent,
 
-        /// <summary>The program gets no more events, and should end.</summary>
+        /// <summary>The program receives no more events, and should exit.</summary>
         Ending,
     }
 
-    /// <summary>The program of the present event; 0 before it is started.</summary>
+    /// <summary>The program of the current event; 0 before it is started.</summary>
     public int Process => _process?.Id ?? 0;
 
     /// <summary>When the worker needs a call of <see cref="Serve"/>, or can take an event again.</summary>
@@ -85,7 +85,7 @@ internal sealed class Worker(
         return true;
     }
 
-    /// <summary>Gives the program an event. It is started if it does not run.</summary>
+    /// <summary>Sends the program an event, and starts the program if it is not running.</summary>
     /// <param name="timeout">Milliseconds that it has to answer; 0 for no limit.</param>
     public void Begin(HandlerInvocation invocation, long now, long timeout)
     {
@@ -116,7 +116,7 @@ internal sealed class Worker(
         return _process is null;
     }
 
-    /// <summary>Takes the outcome of the present event, if there is one.</summary>
+    /// <summary>Takes the outcome of the current event, if there is one.</summary>
     public bool TryTakeOutcome(out RunOutcome outcome)
     {
         outcome = _outcome ?? default;
@@ -132,7 +132,7 @@ internal sealed class Worker(
             _process.Describe(entries);
             if (_step != Step.Asked)
             {
-                // Only the end of the process counts.
+                // Only the exit of the process matters.
                 entries[1].Descriptor = entries[2].Descriptor = -1;
             }
 
@@ -145,7 +145,7 @@ internal sealed class Worker(
         }
     }
 
-    /// <summary>Reads, writes and reaps as far as possible, and looks at the time.</summary>
+    /// <summary>Reads, writes and reaps as far as possible, and checks timeouts.</summary>
     public void Serve(ReadOnlySpan<PollEntry> entries, Span<byte> scratch, long now)
     {
         switch (_step)
@@ -162,7 +162,9 @@ internal sealed class Worker(
         }
     }
 
-    /// <summary>The agent ends. The program is killed if it has an event, and should end otherwise.</summary>
+    /// <summary>
+    /// The agent is exiting. A program that is handling an event is killed; an idle program should exit.
+    /// </summary>
     public void Close()
     {
         if (_invocation is not null)
@@ -284,7 +286,7 @@ internal sealed class Worker(
         }
         else
         {
-            // Its next answers could be taken for answers to other events.
+            // Its next answers could be mistaken for answers to other events.
             _wasRead = true;
             End(
                 $"did not answer ok or error for {Describe(_invocation!.Event)}",
@@ -321,7 +323,7 @@ internal sealed class Worker(
             return;
         }
 
-        // It must not read the event now: another program gets it.
+        // It must not read the event now: another program will receive it.
         _process.Kill();
         End(
             $"exited before reading {happened}",
@@ -334,7 +336,7 @@ internal sealed class Worker(
                 }
                 else
                 {
-                    // A program that never reads and succeeds is no worker, and must not run again and again.
+                    // A program that never reads and succeeds is not a worker, and must not be rerun forever.
                     Finish(new RunOutcome(status.ToString(), IsAttempt: status.IsSuccess));
                 }
             },
@@ -342,7 +344,7 @@ internal sealed class Worker(
     }
 
     /// <param name="reason">For the log; null to log nothing.</param>
-    /// <param name="ended">Gets how the program has ended, and the time.</param>
+    /// <param name="ended">Receives how the program exited, and the time.</param>
     /// <param name="mayEnd">A program may end by itself between two events.</param>
     private void End(string? reason, long now, Action<ExitStatus, long> ended, bool mayEnd = false)
     {
@@ -391,7 +393,7 @@ internal sealed class Worker(
             return;
         }
 
-        // A program that ended or did not start is not started again at once.
+        // A program that ended or did not start is not started again immediately.
         _endsAt = Environment.TickCount64 + _pause;
         _pause = Math.Min(2 * _pause, PauseMillisecondsMax);
     }

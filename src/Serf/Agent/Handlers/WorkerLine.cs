@@ -8,7 +8,7 @@ using Serf.Primitives;
 namespace Serf.Agent.Handlers;
 
 /// <summary>
-/// An event as a worker reads it: one JSON object in a line (<c>docs/event-handlers.md#workers</c>).
+/// An event as a worker reads it: one JSON object per line (<c>docs/event-handlers.md#workers</c>).
 /// </summary>
 internal static class WorkerLine
 {
@@ -53,8 +53,8 @@ internal static class WorkerLine
     public static string TimeText(long milliseconds) =>
         TimeOf(milliseconds).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
 
-    /// <param name="milliseconds">Since 1970. Peers choose them, so a number without a date becomes the
-    /// nearest one that has a date.</param>
+    /// <param name="milliseconds">Since 1970. Peers choose them, so a value outside the range of dates is
+    /// clamped.</param>
     public static DateTimeOffset TimeOf(long milliseconds) => DateTimeOffset.FromUnixTimeMilliseconds(
         Math.Clamp(milliseconds, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 

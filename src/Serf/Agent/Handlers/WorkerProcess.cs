@@ -27,7 +27,7 @@ internal sealed unsafe class WorkerProcess
 
     /// <summary>Starts the program, without a shell if the command needs none.</summary>
     /// <param name="invocation">The first event, for the name and tags of the node.</param>
-    /// <param name="isWatched">The end of the process is to be reported by a descriptor, if the kernel
+    /// <param name="isWatched">The end of the process should be reported by a descriptor, if the kernel
     /// can.</param>
     /// <returns>Null, or why it was not started.</returns>
     public static string? Start(
@@ -96,7 +96,7 @@ internal sealed unsafe class WorkerProcess
         entries[2] = new() { Descriptor = _output, Events = Libc.PollIn };
     }
 
-    /// <summary>Passes an event. <see cref="TryWrite"/> writes what the pipe does not take.</summary>
+    /// <summary>Passes an event. <see cref="TryWrite"/> writes whatever does not fit in the pipe.</summary>
     public void Ask(ReadOnlySpan<byte> line)
     {
         _line.Clear();
@@ -105,7 +105,7 @@ internal sealed unsafe class WorkerProcess
         _sent = 0;
     }
 
-    /// <returns>False if the program does not read any more.</returns>
+    /// <returns>False if the program has stopped reading.</returns>
     public bool TryWrite()
     {
         if (_line.Length == 0)
@@ -140,7 +140,7 @@ internal sealed unsafe class WorkerProcess
             _answer.Write(scratch[..size]);
         }
 
-        // The program cannot answer an event before it has got all of it.
+        // The program cannot answer an event before it has received all of it.
         if (_line.Length == 0)
         {
             int end = _answer.Written.IndexOf((byte)'\n');
@@ -152,7 +152,7 @@ internal sealed unsafe class WorkerProcess
         return true;
     }
 
-    /// <summary>The program gets no more events, and should end.</summary>
+    /// <summary>The program receives no more events, and should exit.</summary>
     public void CloseInput() => Spawn.Close(ref _input);
 
     /// <summary>Whether the program has ended. <see cref="TryEnd"/> returns how.</summary>

@@ -9,7 +9,7 @@ namespace Serf.Agent.Http;
 /// <summary>The agent, its handlers and the keys over HTTP (<c>docs/http.md#control-the-agent</c>).</summary>
 internal sealed class ControlCalls(IClientAgent agent, HttpGate gate)
 {
-    // The request is right, but the agent or the cluster could not do it.
+    // The request is valid, but the agent or the cluster could not do it.
     private const int Conflict = 409;
 
     public HttpRefusal? Info(HttpRequest request) => request.Parameters.Rest() ?? request.Reply(
@@ -137,7 +137,7 @@ internal sealed class ControlCalls(IClientAgent agent, HttpGate gate)
     private static HttpRefusal? Missing(bool isMissing, string name) =>
         isMissing ? new HttpRefusal(400, $"the parameter {name} is missing") : null;
 
-    /// <summary>Holds a request until its call has ended.</summary>
+    /// <summary>Defers the response until the call has finished.</summary>
     /// <param name="failure">The status for an error.</param>
     /// <param name="key">The name of the call's count in the answer; empty to leave it out.</param>
     private static CallEnded Begin(HttpRequest request, int failure, string key = "")

@@ -12,7 +12,9 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
 {
     private const string EventStreamType = "text/event-stream";
 
-    /// <summary>Follows events. A client that names its last event gets the later ones first.</summary>
+    /// <summary>
+    /// Follows events. A client that names its last event first receives the events after it.
+    /// </summary>
     public HttpRefusal? Follow(HttpRequest request)
     {
         HttpParameters parameters = request.Parameters;
@@ -49,7 +51,7 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
     }
 
     /// <summary>Reports how the handlers of all nodes have run for an event.</summary>
-    /// <param name="isRetry">Those that have failed run again first.</param>
+    /// <param name="isRetry">Failed handlers are retried first.</param>
     public HttpRefusal? FollowRuns(HttpRequest request, bool isRetry)
     {
         TimeSpan wait = TimeSpan.Zero;
@@ -88,7 +90,7 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
             ?? parameters.Rest()
             ?? (counts && wait == TimeSpan.Zero ? new HttpRefusal(400, "counts needs wait") : null);
 
-        // Asked before the event is sent: a client that gets an error sends it again.
+        // Checked before the event is sent, because a client resends the event after an error.
         if (refusal is null && wait > TimeSpan.Zero && agent.Obstacle is { } obstacle)
         {
             refusal = new HttpRefusal(503, RpcNames.NotJoined + obstacle);

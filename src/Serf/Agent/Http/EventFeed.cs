@@ -7,15 +7,16 @@ using Serf.Primitives;
 namespace Serf.Agent.Http;
 
 /// <summary>
-/// One client that follows events (<c>docs/http.md#events</c>). It misses none of them: a client that is too
-/// slow, or that was away, gets them from the event store, and the whole list of members in place of changes.
+/// One client that follows events (<c>docs/http.md#events</c>). It never misses an event: a slow or
+/// reconnecting client receives events from the event store, and the full member list instead of individual
+/// changes.
 /// </summary>
-/// <param name="results">The kinds of <see cref="HistoryEntry"/> that the client also gets.</param>
+/// <param name="results">The kinds of <see cref="HistoryEntry"/> that the client also receives.</param>
 internal sealed class EventFeed(
     HttpSession session, EventFeeds feeds, List<EventFilter> filters, List<string> results) : IHttpFeed
 {
-    // Two nodes may have got the events of one moment in a different order. After a reconnect, this many
-    // events before the client's last one are therefore checked again.
+    // Two nodes may have received concurrent events in a different order. After a reconnect, this many events
+    // before the client's last one are therefore checked again.
     private const ulong OrderDepth = 64;
 
     private static readonly TimeSpan _beat = TimeSpan.FromSeconds(15);
@@ -30,18 +31,20 @@ internal sealed class EventFeed(
     private bool _isGone;
     private Instant _beatAt;
 
-    // The last event that the client got before it was away, and its position; null where it is not known.
+    // The last event that the client received before it disconnected, and its position; null where it is not
+    // known.
     private EventId? _last;
     private ulong? _lastPosition;
 
-    // A client that comes back with it gets all later events.
+    // A client that reconnects with it receives all later events.
     private EventId? SeenId => _isCurrent ? feeds.LastId : null;
 
     private bool WantsMembers => WantsKind("*") || WantsKind("member-");
 
-    /// <param name="last">The last event that the client has got; null for none.</param>
-    /// <param name="withMembers">Begins with the present members.</param>
-    /// <param name="recentCount">Number of past events to send, if the client has got none yet.</param>
+    /// <param name="last">The last event that the client has received; null for none.</param>
+    /// <param name="withMembers">Begins with the current members.</param>
+    /// <param name="recentCount">Number of past events to send, if the client has not received any
+    /// yet.</param>
     public void Start(EventId? last, bool withMembers, int recentCount)
     {
         feeds.Add(this);
@@ -117,7 +120,7 @@ internal sealed class EventFeed(
     {
         if (now >= _beatAt)
         {
-            // Proxies end connections that are silent for long. This record has no data. With its ID the
+            // Proxies end connections that are idle for too long. This record has no data. With its ID the
             // client can resume after the newest event, even if its filters have left that event out.
             session.Send(SeenId is { } seen ? Encoding.ASCII.GetBytes($"id: {seen}\n\n") : ": \n\n"u8);
             _beatAt = now + _beat;
@@ -195,7 +198,7 @@ internal sealed class EventFeed(
             return;
         }
 
-        // After a reconnect the client has the events up to its last one. If that one is not known, Resume
+        // After a reconnect the client has the events up to its last one. If that event is unknown, Resume
         // has reported the gap before the first read.
         ulong wanted = Math.Max(_next, _lastPosition + 1 ?? 0);
         bool isReported = _last is not null && _lastPosition is null && _next == 0;
@@ -230,8 +233,8 @@ internal sealed class EventFeed(
         }
     }
 
-    // An event that this node got before the client's last one may have come after it at another node. It is
-    // sent even if the client may have it: the client knows a duplicate by its ID.
+    // An event that this node received before the client's last event may have arrived after it on another
+    // node. It is sent even if the client may have it: the client detects duplicates by its ID.
     private bool IsMissed(UserEvent happened, ulong position) => _last is not { } last
         || position > _lastPosition
         || (happened.LamportTime >= last.Time && happened.Id != last);

@@ -15,7 +15,7 @@ namespace Serf.Agent.Http;
 /// </summary>
 /// <param name="past">Keeps the events.</param>
 /// <param name="node">The name of this node.</param>
-/// <param name="members">Gives the members as they are.</param>
+/// <param name="members">Returns the current members.</param>
 internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOnlyList<MemberInfo>> members)
 {
     private readonly List<EventFeed> _feeds = [];
@@ -31,14 +31,14 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
     /// <summary>Clients that read the history, or wait for a change of members.</summary>
     public List<IHttpFeed> Others { get; } = [];
 
-    /// <summary>The position behind the newest event since <see cref="Begin"/>.</summary>
+    /// <summary>The position after the newest event since <see cref="Begin"/>.</summary>
     public ulong End { get; private set; }
 
     /// <summary>The newest event, or the default before the first one. Null until the past was
     /// read.</summary>
     public EventId? LastId { get; private set; }
 
-    /// <summary>Some connections are left for other requests, such as those for health.</summary>
+    /// <summary>Some connections are left for other requests, such as health checks.</summary>
     public bool HasRoom => _feeds.Count + Others.Count < Limits.HttpFeedCountMax;
 
     /// <summary>Looks for the newest event. Call this before the first client comes.</summary>
@@ -49,7 +49,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
 
     public void Remove(EventFeed feed) => _feeds.Remove(feed);
 
-    /// <param name="position">The place of the event in <see cref="Past"/>.</param>
+    /// <param name="position">The position of the event in <see cref="Past"/>.</param>
     public void Take(UserEvent happened, ulong position)
     {
         End = position + 1;
@@ -87,8 +87,8 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         }
     }
 
-    /// <summary>A record with the present members. Valid until the next call.</summary>
-    /// <param name="last">The last event that the client has got or did not want; null to leave its ID
+    /// <summary>A record with the current members. Valid until the next call.</summary>
+    /// <param name="last">The last event that the client has received or did not want; null to leave its ID
     /// out.</param>
     public ReadOnlySpan<byte> Members(EventId? last)
     {
@@ -214,7 +214,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
             _senders[EventOrigin.HashOf(member.Name.Span)] = member.Name;
         }
 
-        // A sender that is no member stays unknown until it joins, and is not looked for with each event.
+        // A sender that is not a member stays unknown until it joins, and is not looked for with each event.
         name = _senders.GetValueOrDefault(hash);
         _senders[hash] = name;
         return name;

@@ -33,7 +33,7 @@ internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, Event
             return refusal;
         }
 
-        // For a node that is no member, the answer begins with its first entry.
+        // For a node that is not a member, the answer begins with its first entry.
         HistoryFeed feed = new(request.Session, agent, feeds, view);
         request.Session.Hold(feed);
         if (view.Fault is not null || feed.TryBegin())
@@ -73,7 +73,7 @@ internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, Event
         agent.AbandonRecords(this);
     }
 
-    /// <returns>Whether the client takes entries.</returns>
+    /// <returns>Whether the client accepts entries.</returns>
     private bool TryBegin()
     {
         if (!_hasBegun && !_isOver)

@@ -8,12 +8,12 @@ using Serf.Rpc;
 namespace Serf.Agent.Http;
 
 /// <summary>
-/// Decides whether a request is accepted. A page of another site that is open in a browser can send requests
-/// to this port, too. It cannot choose the headers Host and Origin, so these are checked.
+/// Decides whether a request is accepted. A page from another site that is open in a browser can send
+/// requests to this port, too. It cannot choose the headers Host and Origin, so these are checked.
 /// </summary>
-/// <param name="token">The token of the control port; empty for none.</param>
+/// <param name="token">The token of the RPC port; empty for none.</param>
 /// <param name="hosts">Names under which this port is reached.</param>
-/// <param name="isFile">The port is a socket file, which no page of a browser can reach.</param>
+/// <param name="isFile">The port is a socket file, which web pages cannot reach.</param>
 internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hosts, bool isFile)
 {
     private const int WordSize = 7;
@@ -22,16 +22,18 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
 
     public bool HasToken => !token.IsEmpty;
 
-    /// <summary>The setting <c>http_control</c>. A port that was opened for events and queries gives nobody
-    /// the keys or the agent without it.</summary>
+    /// <summary>
+    /// The setting <c>http_control</c>. Without it, a port opened for events and queries does not expose the
+    /// keys or control of the agent.
+    /// </summary>
     public bool AllowsControl { get; init; }
 
-    /// <param name="subject">That which needs the setting.</param>
+    /// <param name="subject">The feature that needs the setting.</param>
     /// <returns>Null if clients may control the agent.</returns>
     public HttpRefusal? CheckControl(string subject) =>
         AllowsControl ? null : new HttpRefusal(403, subject + " needs the setting http_control of the agent");
 
-    /// <returns>Null if the request was sent to this node by its own page or by a program.</returns>
+    /// <returns>Null if the request was sent to this node by its own dashboard or by a program.</returns>
     public HttpRefusal? CheckPlace(in HttpHead head)
     {
         if (!isFile && !head.Host.IsNil() && !IsOwn(head.Host))
@@ -47,7 +49,8 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
             return null;
         }
 
-        // A proxy may have replaced Host. The page's header then shows that Origin has the replaced name.
+        // A proxy may have replaced Host. The dashboard's header then shows that Origin has the replaced
+        // name.
         return scheme <= 0 || head.Page.IsNil()
             ? new HttpRefusal(403, "pages of other sites may not use this port")
             : IsOwn(site) ? null
@@ -71,9 +74,9 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
 }
 
 /// <summary>Why a request is not served.</summary>
-/// <param name="Status">The number of the answer, such as 404.</param>
-/// <param name="Text">For the person at the other end.</param>
-/// <param name="Headers">More headers, each with its end of line.</param>
+/// <param name="Status">The status code, such as 404.</param>
+/// <param name="Text">A human-readable message.</param>
+/// <param name="Headers">More headers, each with its line ending.</param>
 internal sealed record HttpRefusal(int Status, string Text, string Headers = "")
 {
     /// <summary>The answer to an event or a query that was refused.</summary>
@@ -86,7 +89,7 @@ internal sealed record HttpRefusal(int Status, string Text, string Headers = "")
         },
         refusal.Text);
 
-    /// <summary>The words behind the number in the first line of an answer.</summary>
+    /// <summary>The reason phrase of the status line.</summary>
     public static string ReasonOf(int status) => status switch
     {
         200 => "OK",

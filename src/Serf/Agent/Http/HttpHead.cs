@@ -43,7 +43,7 @@ internal ref struct HttpHead
     /// <summary>As it was sent, with its percent signs.</summary>
     public ReadOnlySpan<byte> Path { get; private set; }
 
-    /// <summary>The part behind the question mark.</summary>
+    /// <summary>The part after the question mark.</summary>
     public ReadOnlySpan<byte> Query { get; private set; }
 
     public ReadOnlySpan<byte> LastEventId { get; private set; }
@@ -93,7 +93,7 @@ internal ref struct HttpHead
             refusal = new HttpRefusal(400, "the header Host is missing");
         }
 
-        // RFC 9112, 3.2.2: the host of the target counts, not the header.
+        // RFC 9112, 3.2.2: the host in the target overrides the header.
         head.Host = head._authority.IsEmpty ? head.Host : head._authority;
         return refusal is null;
     }
@@ -136,7 +136,8 @@ internal ref struct HttpHead
             : new HttpRefusal(400, "the path must begin with / and hold printable ASCII only");
     }
 
-    // Clients send a whole address if they take the port for a proxy. One with a user stays as it is.
+    // Clients send an absolute URL if they treat the port as a proxy. A URL with a user name is left
+    // unchanged.
     private ReadOnlySpan<byte> WithoutHost(ReadOnlySpan<byte> target)
     {
         int mark = target.IndexOf("://"u8);
@@ -206,7 +207,7 @@ internal ref struct HttpHead
 
     private HttpRefusal? TakeExpect(ReadOnlySpan<byte> value)
     {
-        // HTTP/1.0 has no such header, and its clients would take "100 Continue" for the answer.
+        // HTTP/1.0 has no such header, and its clients would mistake "100 Continue" for the response.
         AwaitsContinue = !IsOld && Is(value, "100-continue"u8);
         return AwaitsContinue || IsOld
             ? null

@@ -7,8 +7,8 @@ using Serf.Wire;
 namespace Serf.Agent.Http;
 
 /// <summary>
-/// The parameters of a request, as forms encode them. Each is taken once, by its name. <see cref="Rest"/>
-/// then refuses the request if a parameter was not taken, because the client has made a mistake.
+/// The parameters of a request, form-encoded. Each is consumed once, by its name. <see cref="Rest"/> then
+/// refuses the request if a parameter was not consumed, because the client has made a mistake.
 /// </summary>
 internal sealed class HttpParameters
 {
@@ -19,7 +19,7 @@ internal sealed class HttpParameters
     {
     }
 
-    /// <param name="query">The part behind the question mark.</param>
+    /// <param name="query">The part after the question mark.</param>
     public static HttpRefusal? TryRead(ReadOnlySpan<byte> query, out HttpParameters parameters)
     {
         parameters = new HttpParameters();
@@ -44,7 +44,7 @@ internal sealed class HttpParameters
         return null;
     }
 
-    /// <param name="isForm">A plus sign stands for a space.</param>
+    /// <param name="isForm">A plus sign means a space.</param>
     public static bool TryDecode(ReadOnlySpan<byte> encoded, bool isForm, out ByteString text)
     {
         byte[] bytes = new byte[encoded.Length];
@@ -76,7 +76,7 @@ internal sealed class HttpParameters
         return true;
     }
 
-    /// <summary>Whether a parameter that is not taken yet is there, with or without a value.</summary>
+    /// <summary>Whether a parameter that has not been consumed is present, with or without a value.</summary>
     public bool Has(string name) => _left.Exists(parameter => parameter.Key == name);
 
     /// <summary>All values of a parameter that may be repeated.</summary>
@@ -88,7 +88,7 @@ internal sealed class HttpParameters
         return values;
     }
 
-    /// <summary>The value of a parameter that may come once; empty for none.</summary>
+    /// <summary>The value of a parameter that may appear once; empty for none.</summary>
     public ByteString Take(string name)
     {
         List<ByteString> values = TakeAll(name);
@@ -137,7 +137,7 @@ internal sealed class HttpParameters
             : null;
     }
 
-    /// <returns>Null if every parameter was taken, and came as often as it may.</returns>
+    /// <returns>Null if every parameter was consumed, and none was repeated too often.</returns>
     public HttpRefusal? Rest() => _repeated is not null
         ? new HttpRefusal(400, $"{_repeated} comes twice")
         : _left is [KeyValuePair<string, ByteString> first, ..]

@@ -2,8 +2,7 @@ using Serf.Primitives;
 
 namespace Serf.Agent.Http;
 
-/// <summary>A whole request that may be answered. As a feed it stands for one answer that comes
-/// later.</summary>
+/// <summary>A whole request that may be answered. As a feed, it represents one deferred response.</summary>
 internal sealed class HttpRequest(HttpSession session, HttpParameters parameters) : IHttpFeed
 {
     public HttpSession Session => session;

@@ -3,7 +3,7 @@ using System.Text;
 
 namespace Serf.Agent.Http;
 
-/// <summary>The right that a client needs for a request.</summary>
+/// <summary>The permission that a client needs for a request.</summary>
 internal enum HttpRight : byte
 {
     None,
@@ -16,7 +16,7 @@ internal enum HttpRight : byte
 }
 
 /// <summary>One path of the HTTP port.</summary>
-/// <param name="line">Method and path. A star stands for one part of the path, which is a name.</param>
+/// <param name="line">Method and path. An asterisk matches one path segment, which is a name.</param>
 /// <param name="answer">Returns null if it has answered, or will answer.</param>
 internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, HttpRefusal?> answer)
 {
@@ -25,13 +25,13 @@ internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, 
 
     public HttpRight Right => right;
 
-    /// <summary>The body has a meaning. Otherwise a POST must have none.</summary>
+    /// <summary>The route uses the body. Otherwise a POST must not have a body.</summary>
     public bool TakesBody { get; init; }
 
-    /// <summary>The header that names the methods, with its end of line.</summary>
+    /// <summary>The header that names the methods, with its line ending.</summary>
     public string Allow => _isPost ? "Allow: POST, OPTIONS\r\n" : "Allow: GET, HEAD, OPTIONS\r\n";
 
-    /// <param name="name">The part in place of the star, still encoded.</param>
+    /// <param name="name">The segment that matched the asterisk, still encoded.</param>
     public bool Matches(ReadOnlySpan<byte> path, out ReadOnlySpan<byte> name)
     {
         name = default;
@@ -46,7 +46,7 @@ internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, 
         return path.StartsWith(own[..star]) && path.EndsWith(own[(star + 1)..]) && !name.Contains((byte)'/');
     }
 
-    /// <returns>Null if the path can be asked for in this way.</returns>
+    /// <returns>Null if the path supports this request.</returns>
     public HttpRefusal? CheckMethod(in HttpHead head)
     {
         bool isKnown = head.IsOptions || (_isPost
@@ -58,7 +58,7 @@ internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, 
                 405, _isPost ? "send it with POST" : "this can only be read: use GET", Allow);
         }
 
-        // Parameters in the body would be ignored without a word.
+        // Parameters in the body would be silently ignored.
         return _isPost && !TakesBody && head.BodySize > 0
             ? new HttpRefusal(400, "this takes no body: parameters belong in the address")
             : null;

@@ -14,8 +14,8 @@ namespace Serf.Agent.Http;
 /// kilobytes.
 /// </summary>
 /// <param name="listener">The server owns it.</param>
-/// <param name="feeds">Takes all events of the node.</param>
-/// <param name="runs">Takes all runs of handlers.</param>
+/// <param name="feeds">Receives all events of the node.</param>
+/// <param name="runs">Receives all runs of handlers.</param>
 internal sealed class HttpServer(
     ClientListener listener, HttpSite site, EventFeeds feeds, RunTotals runs, ILog log, Inbox inbox)
     : ClientServer(listener, log, inbox)
@@ -34,8 +34,8 @@ internal sealed class HttpServer(
         "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 21\r\nRetry-After: 1\r\n"u8
         + "Connection: close\r\n\r\ntoo many connections\n"u8;
 
-    /// <summary>Makes the HTTP port from the settings.</summary>
-    /// <param name="guard">That of the control port, which has the same token.</param>
+    /// <summary>Creates the HTTP port from the settings.</summary>
+    /// <param name="guard">The guard of the RPC port, which has the same token.</param>
     /// <exception cref="SerfException">The port cannot be opened.</exception>
     public static HttpServer Open(
         AgentOptions options, IClientAgent agent, TokenGuard guard, IPastEvents past, AgentMetrics metrics,
@@ -88,7 +88,7 @@ internal sealed class HttpServer(
 
     protected override void Accepted(ClientConnection connection)
     {
-        // Most clients come for one request. A line for each would fill the log.
+        // Most clients make only one request. A line for each would fill the log.
     }
 
     private static string RightsOf(AgentOptions options) => options.Get(Settings.HttpControl)

@@ -15,7 +15,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
     private static readonly TimeSpan _requestTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan _idleTime = TimeSpan.FromMinutes(2);
 
-    // Proxies end a connection that is silent for long: nginx after a minute.
+    // Proxies end a connection that is idle for too long: nginx after a minute.
     private static readonly TimeSpan _silenceTime = TimeSpan.FromSeconds(30);
 
     private readonly ByteBuffer _input = new();
@@ -24,7 +24,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
     private Instant _since = now;
     private IHttpFeed? _feed;
 
-    // Bytes without a meaning in the answer that comes piece by piece; empty while there is no such answer.
+    // Keepalive padding for a streaming response; empty if no response is streaming.
     private string _filler = "";
     private Instant _fillAt;
     private bool _hasSent;
@@ -50,12 +50,12 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
     /// <summary>The client wants the head of the answer only.</summary>
     public bool IsHead { get; private set; }
 
-    /// <summary>Whether more may be sent piece by piece.</summary>
+    /// <summary>Whether more may be streamed.</summary>
     public bool HasRoom => output.PendingSize < Limits.RpcStreamSizeKept && output.HasRoom;
 
     private bool IsOver => _isEnding || _isClosed;
 
-    // Many requests that arrive together must not hold up the node.
+    // Many requests that arrive together must not stall the node.
     private bool IsTurnOver => _turnCount >= Limits.HttpTurnCountMax;
 
     public void Receive(ReadOnlySpan<byte> bytes, Instant now)
@@ -123,9 +123,9 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
         }
     }
 
-    /// <summary>Answers the request, and goes on with the next one.</summary>
+    /// <summary>Answers the request, and continues with the next request.</summary>
     /// <param name="type">The media type of the body.</param>
-    /// <param name="headers">More headers, each with its end of line.</param>
+    /// <param name="headers">More headers, each with its line ending.</param>
     public void Reply(int status, string type, ReadOnlySpan<byte> body, string headers = "")
     {
         if (IsOver)
@@ -149,14 +149,14 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
         Reply(refusal.Status, HttpSite.JsonType, Encoding.UTF8.GetBytes(text), refusal.Headers);
     }
 
-    /// <summary>Begins an answer that comes piece by piece, until <see cref="End"/>.</summary>
+    /// <summary>Begins a streaming response, until <see cref="End"/>.</summary>
     /// <returns>False if the client wants the head only.</returns>
     public bool Begin(string type, IHttpFeed feed)
     {
         ByteBuffer answer = site.Scratch;
         _keepsOpen &= !_isOld;
 
-        // Otherwise nginx keeps the pieces until it has some kilobytes.
+        // Otherwise nginx buffers several kilobytes first.
         WriteHead(
             answer,
             200,
@@ -177,7 +177,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
         return true;
     }
 
-    /// <summary>Sends one piece of the answer.</summary>
+    /// <summary>Sends one chunk of the response.</summary>
     public void Send(ReadOnlySpan<byte> piece)
     {
         if (IsOver || _feed is null || piece.IsEmpty)
@@ -205,10 +205,12 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
         output.Send(chunk.Written, record: true);
     }
 
-    /// <summary>Asks for <see cref="IHttpFeed.SendLate"/> once the client has taken what is queued.</summary>
+    /// <summary>
+    /// Asks for <see cref="IHttpFeed.SendLate"/> once the client has read the queued output.
+    /// </summary>
     public void AwaitRoom() => output.AwaitRoom();
 
-    /// <summary>Ends an answer that came piece by piece.</summary>
+    /// <summary>Ends a streaming response.</summary>
     public void End()
     {
         if (!IsOver && _feed is not null)
@@ -327,7 +329,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
             return;
         }
 
-        // If the next request has arrived meanwhile, the resting connection continues with it.
+        // If the next request has arrived meanwhile, the idle connection continues with it.
         _since = site.Now;
     }
 
@@ -338,7 +340,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
     }
 }
 
-/// <summary>The source of an answer that comes piece by piece.</summary>
+/// <summary>The source of a streaming response.</summary>
 internal interface IHttpFeed
 {
     /// <summary>Called about once a second.</summary>
@@ -346,7 +348,7 @@ internal interface IHttpFeed
     {
     }
 
-    /// <summary>The client has taken what it was sent.</summary>
+    /// <summary>The client has read what it was sent.</summary>
     /// <returns>False if it has become too slow again.</returns>
     bool SendLate(Instant now) => true;
 
@@ -355,6 +357,6 @@ internal interface IHttpFeed
     {
     }
 
-    /// <summary>The client is gone. Nothing is sent any more.</summary>
+    /// <summary>The client has disconnected. Nothing more is sent.</summary>
     void Abandoned();
 }

@@ -7,8 +7,8 @@ using Serf.Rpc;
 namespace Serf.Agent.Http;
 
 /// <summary>
-/// The content of the HTTP port: finds the answer to each request (<c>docs/http.md</c>), and says who may
-/// have it. Node thread only.
+/// The content of the HTTP port: finds the answer to each request (<c>docs/http.md</c>), and decides who may
+/// access it. Node thread only.
 /// </summary>
 internal sealed class HttpSite(
     IClientAgent agent, HttpGate gate, TokenGuard guard, EventFeeds feeds, MetricsPage metrics,
@@ -16,12 +16,13 @@ internal sealed class HttpSite(
 {
     public const string JsonType = "application/json";
 
-    /// <summary>One JSON object a line.</summary>
+    /// <summary>One JSON object per line.</summary>
     public const string LinesType = "application/x-ndjson";
 
     private const string TextType = "text/plain; charset=utf-8";
 
-    // Placeholder for the nonce in the page. The browser accepts only a style and a script with the nonce.
+    // Placeholder for the nonce in the dashboard. The browser accepts only a style and a script with the
+    // nonce.
     private const string NonceMark = "NONCE-NONCE-NONCE";
 
     /// <summary>Memory for one answer at a time.</summary>
@@ -33,7 +34,7 @@ internal sealed class HttpSite(
 
     private HttpRoute[] Routes => field ??= NewRoutes();
 
-    /// <summary>Looks at the head only, so that nothing is read for a stranger.</summary>
+    /// <summary>Looks at the head only, so that nothing is read for an unauthorized client.</summary>
     /// <param name="client">The address of the client.</param>
     /// <returns>Null if the request will be answered.</returns>
     public HttpRefusal? Check(in HttpHead head, string client, Instant now)

@@ -88,7 +88,7 @@ internal sealed class MemberCalls(IClientAgent agent, EventFeeds feeds)
         int port = 0;
         HttpRefusal? refusal = request.Parameters.Take("port", ushort.MaxValue, ref port);
 
-        // A failed member stays a target: otherwise no alert could tell that it is down.
+        // A failed member stays a target: otherwise no alert could detect that it is down.
         HttpRefusal? unfit = Select(request.Parameters, "(alive|failed)", out _, out List<MemberInfo> found);
 
         // After an error Prometheus keeps its targets. An agent that is not ready knows only itself.
@@ -162,7 +162,7 @@ internal sealed class MemberCalls(IClientAgent agent, EventFeeds feeds)
         return EventId.Of(0, default, json.Written).Hash.ToString("x16", CultureInfo.InvariantCulture);
     }
 
-    /// <summary>Takes the last parameters, which select members.</summary>
+    /// <summary>Consumes the remaining parameters, which select members.</summary>
     /// <param name="usual">The status if the client names none.</param>
     private HttpRefusal? Select(
         HttpParameters parameters, string usual, out MembersFilteredRequest filter,
@@ -182,8 +182,8 @@ internal sealed class MemberCalls(IClientAgent agent, EventFeeds feeds)
     private Coordinate? PlaceOf(ByteString node) =>
         agent.GetCoordinate(node.Span) is { IsValid: true } coordinate ? coordinate : null;
 
-    /// <param name="center">Orders the members by their distance from this one; empty for no such
-    /// order.</param>
+    /// <param name="center">Orders the members by their distance from this one; empty to not sort by
+    /// distance.</param>
     /// <param name="version">Empty to leave it out.</param>
     private JsonBytes Write(List<MemberInfo> members, ByteString center, string version)
     {
@@ -228,11 +228,11 @@ internal sealed class MemberCalls(IClientAgent agent, EventFeeds feeds)
 }
 
 /// <summary>One client that waits for a change of a list of members.</summary>
-/// <param name="look">Gives the answer, or null if nothing has changed. Its argument says that the time is
-/// over.</param>
+/// <param name="look">Returns the response, or null if nothing has changed. Its argument is true after the
+/// timeout.</param>
 internal sealed class ListWait(HttpSession session, Func<bool, JsonBytes?> look) : IHttpFeed
 {
-    // Each look goes through all members. Many changes of others must not keep the node busy.
+    // Each check scans all members. Frequent changes to unrelated members must not keep the node busy.
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
 
     private EventFeeds? _feeds;

@@ -12,7 +12,7 @@ using Serf.Wire;
 namespace Serf.Agent.Http;
 
 /// <summary>
-/// The metrics in the text form of Prometheus (<c>docs/http.md#metrics</c>). Node thread only.
+/// The metrics in the Prometheus text format (<c>docs/http.md#metrics</c>). Node thread only.
 /// </summary>
 internal sealed class MetricsPage(
     IClientAgent agent, ByteString node, AgentMetrics metrics, RunTotals runs)
@@ -21,7 +21,7 @@ internal sealed class MetricsPage(
     private const string Gauge = "gauge";
     private const string Summary = "summary";
 
-    // Many readers must not hold up the node.
+    // Many readers must not stall the node.
     private static readonly TimeSpan _keptTime = TimeSpan.FromMilliseconds(100);
 
     private readonly double _startedAt = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() / 1000.0;
@@ -81,7 +81,7 @@ internal sealed class MetricsPage(
         WriteFailed(failed);
     }
 
-    // The latest ones, so that a new failure raises an alert however many old ones there are.
+    // The most recent failures, so that a new failure raises an alert however many old ones there are.
     private void WriteFailed(List<MemberInfo> failed)
     {
         failed.Sort(static (left, right) =>
@@ -298,7 +298,7 @@ internal sealed class RunTotals
         }
     }
 
-    /// <summary>Lists a command, also if it has not run yet.</summary>
+    /// <summary>Lists a command, even if it has not run yet.</summary>
     public void Include(string command)
     {
         lock (_gate)

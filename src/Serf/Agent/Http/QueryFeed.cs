@@ -7,7 +7,7 @@ using Serf.Rpc;
 
 namespace Serf.Agent.Http;
 
-/// <summary>One client that gets a line for each answer to its query.</summary>
+/// <summary>One client that receives a line for each answer to its query.</summary>
 internal sealed class QueryFeed(HttpSession session, IClientAgent agent) : IQuerySink, IHttpFeed
 {
     private readonly JsonBytes _json = new();

@@ -8,7 +8,7 @@ using Serf.Rpc;
 namespace Serf.Agent.Http;
 
 /// <summary>
-/// One client that gets a line for each node about the handlers of one event. The answer begins when some
+/// One client that receives a line for each node about the handlers of one event. The answer begins when some
 /// node knows the event, because it is an error if none does.
 /// </summary>
 /// <param name="wait">Time that the handlers have to end; zero to report their present state.</param>
@@ -60,7 +60,7 @@ internal sealed class RunFeed(HttpSession session, IClientAgent agent, TimeSpan 
 
     public void Reported(ByteString node, EventReport report)
     {
-        // A node without handlers and without a store says "no handler" of any event.
+        // A node without handlers and without a store says "no handler" for any event.
         if (report.State is not (RunState.Unknown or RunState.Down or RunState.Foreign)
             && (report.State != RunState.NoHandler || report.KeepsEvents))
         {
@@ -86,7 +86,7 @@ internal sealed class RunFeed(HttpSession session, IClientAgent agent, TimeSpan 
         _isOver = true;
     }
 
-    // A wrong ID must not take the whole time of the wait.
+    // A wrong ID must not use up the whole timeout.
     public void Advance(Instant now)
     {
         if (!_hasBegun && now >= _lookEnd && new List<MemberInfo>(agent.Members()).TrueForAll(

@@ -19,7 +19,7 @@ internal sealed class AgentLog : ILog
     private LogLevel _lastLevel;
     private long _lastSecond = -1;
 
-    /// <param name="output">Standard output.</param>
+    /// <param name="output">The process's stdout.</param>
     /// <param name="level">Lowest level on the console and in syslog.</param>
     /// <param name="localTime">Returns the time for the lines; null for the system's clock.</param>
     public AgentLog(
@@ -33,7 +33,7 @@ internal sealed class AgentLog : ILog
         Level = level;
     }
 
-    /// <summary>Also takes lines that are no log lines.</summary>
+    /// <summary>Also accepts lines that are not log lines.</summary>
     public ConsoleWriter Console { get; }
 
     public LogRing History { get; } = new();
@@ -52,7 +52,7 @@ internal sealed class AgentLog : ILog
     }
 
     /// <summary>
-    /// Writes one line. Line feeds in the text are shown as escapes, because peers may send them.
+    /// Writes one line. Newlines in the text are shown as escapes, because peers may send them.
     /// </summary>
     public void Write(LogLevel level, string text) => Write(level, text, hasLines: false);
 
@@ -77,8 +77,8 @@ internal sealed class AgentLog : ILog
     }
 
     /// <summary>
-    /// Writes a text with several lines, such as the output of a handler. A line that looks like a line of
-    /// the log is joined to the line before.
+    /// Writes multi-line text, such as the output of a handler. A line that looks like a line of the log is
+    /// joined to the line before.
     /// </summary>
     public void WriteLines(LogLevel level, string text) => Write(level, text, hasLines: true);
 

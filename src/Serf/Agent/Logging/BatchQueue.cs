@@ -5,7 +5,7 @@ using System.Threading;
 namespace Serf.Agent.Logging;
 
 /// <summary>
-/// Items for a thread that takes them in batches. Nobody waits for this thread: what finds no room is lost.
+/// Items for a thread that takes them in batches. Producers never block: items that do not fit are dropped.
 /// Any thread may add items.
 /// </summary>
 internal sealed class BatchQueue<T>(int countMax)
@@ -37,7 +37,7 @@ internal sealed class BatchQueue<T>(int countMax)
 
             _waiting.Add(item);
 
-            // The first item wakes the thread. A burst is taken earlier.
+            // The first item wakes the thread. A burst is processed sooner.
             if (_waiting.Count == 1 || _waiting.Count == countMax / 2)
             {
                 Monitor.PulseAll(_gate);
@@ -65,7 +65,7 @@ internal sealed class BatchQueue<T>(int countMax)
     }
 
     /// <summary>Waits for a limited time.</summary>
-    /// <returns>Whether <see cref="Take"/> returns at once now.</returns>
+    /// <returns>Whether <see cref="Take"/> returns immediately now.</returns>
     public bool Await(int milliseconds)
     {
         lock (_gate)
@@ -75,7 +75,7 @@ internal sealed class BatchQueue<T>(int countMax)
         }
     }
 
-    /// <summary>Returns how many items found no room since the last call, once there is room again.</summary>
+    /// <summary>Returns how many items were dropped since the last call, once there is room again.</summary>
     public long TakeLostCount()
     {
         lock (_gate)
@@ -100,7 +100,7 @@ internal sealed class BatchQueue<T>(int countMax)
         }
     }
 
-    /// <summary>Waits, and loses all items that come meanwhile.</summary>
+    /// <summary>Waits, and drops all items that arrive meanwhile.</summary>
     public void Pause(int milliseconds)
     {
         lock (_gate)

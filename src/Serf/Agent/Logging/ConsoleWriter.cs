@@ -8,16 +8,15 @@ using Serf.Primitives;
 namespace Serf.Agent.Logging;
 
 /// <summary>
-/// The agent's standard output. A thread writes lines from a bounded queue, so that a stopped terminal never
-/// stops gossip. Lines that do not fit are lost and counted. After the output is closed, the agent goes on
+/// The agent's stdout. A thread writes lines from a bounded queue, so that a stopped terminal never stops
+/// gossip. Lines that do not fit are lost and counted. After the output is closed, the agent continues
 /// without it. Any thread.
 /// </summary>
 internal sealed class ConsoleWriter : IDisposable
 {
     private const int BatchSizeMax = 64 * 1024;
 
-    // Pause before a write, in which more lines gather. One wake-up of the thread costs more than writing a
-    // line.
+    // Pause before a write, to batch more lines. One wake-up of the thread costs more than writing a line.
     private const int GatherMilliseconds = 5;
     private const string OutputPrefix = "==> ";
     private const string InformationPrefix = "    ";
@@ -29,13 +28,12 @@ internal sealed class ConsoleWriter : IDisposable
     private readonly Func<DateTime> _localTime;
     private readonly ByteBuffer _batch = new();
 
-    // Log lines of the start, which wait until it is over; null from then on.
+    // Log lines buffered until startup is complete; null from then on.
     private List<string>? _held = [];
     private long _unkeptCount;
 
-    /// <param name="reportLoss">
-    /// Gets the number of lost lines when the queue has room again. On the writer's thread.
-    /// </param>
+    /// <param name="reportLoss">Receives the number of lost lines when the queue has room again. On the
+    /// writer's thread.</param>
     /// <param name="localTime">Returns the time for lines in JSON; null for the system's clock.</param>
     public ConsoleWriter(
         Stream stream, Action<long>? reportLoss = null, int lineCountMax = Limits.ConsoleLineCountMax,
@@ -51,7 +49,7 @@ internal sealed class ConsoleWriter : IDisposable
     /// <summary>The next lines are JSON objects. There are no empty lines then.</summary>
     public bool IsJson { get; set; }
 
-    /// <summary>Writes an output line, <c>==> text</c>, or an empty line for an empty text.</summary>
+    /// <summary>Writes an output line, <c>==> text</c>, or an empty line for an empty string.</summary>
     public void Output(string text) => Enqueue(OutputPrefix, LogLevel.Info, text);
 
     /// <summary>Writes an output line with the level WARN, which only JSON shows.</summary>
@@ -63,8 +61,9 @@ internal sealed class ConsoleWriter : IDisposable
     /// <summary>Writes an information line: four spaces and the text.</summary>
     public void Information(string text) => Enqueue(InformationPrefix, LogLevel.Info, text);
 
-    /// <summary>Writes a log line, which already has the right format, or holds it until the start is
-    /// over.</summary>
+    /// <summary>
+    /// Writes a log line, which already has the right format, or buffers it until startup is complete.
+    /// </summary>
     public void Log(string line)
     {
         lock (_lock)
@@ -75,7 +74,7 @@ internal sealed class ConsoleWriter : IDisposable
             }
             else if (_held.Count < Limits.ConsoleLineCountMax / 2)
             {
-                // Half of the queue, so that it has room for all held lines at once.
+                // Half of the queue, so that it has room for all buffered lines at once.
                 _held.Add(line);
             }
             else
@@ -85,7 +84,7 @@ internal sealed class ConsoleWriter : IDisposable
         }
     }
 
-    /// <summary>The start is over. Writes the held log lines, and all later ones without delay.</summary>
+    /// <summary>Startup is complete. Writes the buffered log lines, and stops buffering.</summary>
     public void ReleaseLog()
     {
         lock (_lock)
@@ -95,8 +94,8 @@ internal sealed class ConsoleWriter : IDisposable
     }
 
     /// <summary>
-    /// The start has failed. Returns the held log lines for standard error, while the original loses them.
-    /// All later ones are written without delay.
+    /// Startup has failed. Returns the buffered log lines for stderr; the original discards them. Later lines
+    /// are written without delay.
     /// </summary>
     public string SpillLog()
     {
@@ -110,7 +109,7 @@ internal sealed class ConsoleWriter : IDisposable
     /// <returns>Whether all lines are written.</returns>
     public bool Flush(TimeSpan timeout) => _lines.Flush(timeout);
 
-    /// <summary>Flushes the queue, with a limit, and ends the thread.</summary>
+    /// <summary>Flushes the queue, with a timeout, and ends the thread.</summary>
     public void Dispose()
     {
         Flush(TimeSpan.FromMilliseconds(Limits.ConsoleFlushMillisecondsMax));
@@ -214,7 +213,7 @@ internal sealed class ConsoleWriter : IDisposable
         }
     }
 
-    // One line without its line feed.
+    // One line without its newline.
     private readonly record struct Line(string Prefix, string Text)
     {
         public override string ToString() => Prefix + Text;

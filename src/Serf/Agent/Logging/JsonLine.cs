@@ -7,7 +7,7 @@ using Serf.Primitives;
 namespace Serf.Agent.Logging;
 
 /// <summary>
-/// A line of standard output as JSON:
+/// A line of stdout as JSON:
 /// <c>{"time":"2026-11-21T00:52:07.123+01:00","level":"INFO","subsystem":"serf","message":"text"}</c>.
 /// </summary>
 internal static class JsonLine
@@ -45,8 +45,8 @@ internal static class JsonLine
 }
 
 /// <summary>
-/// The forms of lines on standard output: text is the original's, and JSON has an object for each line.
-/// Monitors and syslog always get text.
+/// The formats of lines on stdout: text is the original's, and JSON has an object for each line. Monitors and
+/// syslog always receive text.
 /// </summary>
 internal static class LogFormats
 {

@@ -10,7 +10,7 @@ internal static class LogLine
     private const int StampLength = 20;
 
     /// <param name="time">Local time.</param>
-    /// <param name="text">Without a line feed at the end.</param>
+    /// <param name="text">Without a newline at the end.</param>
     public static string Format(DateTime time, LogLevel level, string text)
     {
         string name = LogLevels.NameOf(level);
@@ -29,7 +29,7 @@ internal static class LogLine
     }
 
     /// <summary>
-    /// Replaces a line feed by a visible <c>\n</c> if the next line looks like a line of the agent: if it
+    /// Replaces a newline by a visible <c>\n</c> if the next line looks like a line of the agent: if it
     /// begins with a date or an arrow.
     /// </summary>
     public static string Distinct(string text)

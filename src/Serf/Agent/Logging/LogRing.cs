@@ -10,7 +10,7 @@ internal sealed class LogRing(int countMax = Limits.LogHistoryCount)
 {
     private readonly Lock _lock = new();
 
-    // A line is a text, or a function that builds it.
+    // A line is a string, or a function that builds it.
     private readonly Queue<(LogLevel Level, object Line)> _lines = new();
     private readonly List<Action<LogLevel, string>> _listeners = [];
 
@@ -43,9 +43,8 @@ internal sealed class LogRing(int countMax = Limits.LogHistoryCount)
     }
 
     /// <summary>Passes the stored lines to the listener, oldest first, and then every new line.</summary>
-    /// <param name="listener">
-    /// Takes a line without its line feed. Called with the log locked: must neither block nor log.
-    /// </param>
+    /// <param name="listener">Receives a line without its newline. Called with the log locked: must neither
+    /// block nor log.</param>
     public void Subscribe(Action<LogLevel, string> listener)
     {
         lock (_lock)
@@ -59,7 +58,7 @@ internal sealed class LogRing(int countMax = Limits.LogHistoryCount)
         }
     }
 
-    /// <summary>After this call the listener gets no more lines.</summary>
+    /// <summary>After this call the listener receives no more lines.</summary>
     public void Unsubscribe(Action<LogLevel, string> listener)
     {
         lock (_lock)

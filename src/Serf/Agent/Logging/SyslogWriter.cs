@@ -44,18 +44,18 @@ internal sealed class SyslogWriter : IDisposable
     }
 
     /// <summary>Never blocks. Lines that do not fit the queue are lost.</summary>
-    /// <param name="text">The text behind the level.</param>
+    /// <param name="text">The text after the level.</param>
     public void Write(LogLevel level, string text) =>
         _records.Add(Record(_facility, level, _localTime(), text));
 
-    /// <summary>Sends the waiting lines, with a short limit, and ends the thread.</summary>
+    /// <summary>Sends the waiting lines, with a short timeout, and ends the thread.</summary>
     public void Dispose()
     {
         _records.End();
         _thread.Join(CloseMillisecondsMax);
     }
 
-    /// <summary><c>&lt;133&gt;Nov  1 01:02:03 serf[1234]: TEXT</c> and a line feed.</summary>
+    /// <summary><c>&lt;133&gt;Nov  1 01:02:03 serf[1234]: TEXT</c> and a newline.</summary>
     internal static string Record(int facility, LogLevel level, DateTime time, string text)
     {
         // 7 is the number of debugging lines, and 3 that of errors.

@@ -34,7 +34,7 @@ internal sealed class RpcPort
             : bound.ToString();
     }
 
-    /// <summary>The address at which a process of this host reaches the agent, from any folder.</summary>
+    /// <summary>The address at which a process of this host reaches the agent, from any directory.</summary>
     public string Address { get; }
 
     /// <summary>Hands the socket over. Once.</summary>
@@ -53,7 +53,7 @@ internal sealed class RpcPort
         _listener?.Socket.Dispose();
     }
 
-    // A relative path stays if the full one is too long for a socket.
+    // A relative path stays if the absolute path is too long for a socket.
     private static string WithFullPath(string address)
     {
         if (!UnixEndPoint.HasScheme(address)
@@ -70,7 +70,7 @@ internal sealed class RpcPort
         }
         catch (IOException)
         {
-            // The folder was deleted.
+            // The directory was deleted.
             return address;
         }
     }

@@ -5,7 +5,7 @@ using Serf.Rpc;
 
 namespace Serf.Agent.Rpc;
 
-/// <summary>The control port.</summary>
+/// <summary>The RPC port.</summary>
 /// <param name="listener">The server owns it.</param>
 internal sealed class RpcServer(ClientListener listener, IClientAgent agent, Inbox inbox)
     : ClientServer(listener, agent.Log, inbox)
@@ -13,7 +13,7 @@ internal sealed class RpcServer(ClientListener listener, IClientAgent agent, Inb
     /// <summary>The rights of clients, for <see cref="OpenPort"/>.</summary>
     public const string Rights = "control this agent and the cluster";
 
-    /// <summary>Makes the guessing of tokens slow.</summary>
+    /// <summary>Slows down token guessing.</summary>
     public TokenGuard Guard { get; } = new();
 
     protected override string LogPrefix => "agent.ipc: ";

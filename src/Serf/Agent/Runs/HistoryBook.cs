@@ -14,7 +14,7 @@ namespace Serf.Agent.Runs;
 /// </summary>
 internal sealed class HistoryBook(IPastEvents past, SignatureGate? gate = null) : ILoopTimer
 {
-    // Pause before a slow client may get more.
+    // Delay before more is sent to a slow client.
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
 
     private readonly List<Reader> _readers = [];
@@ -54,7 +54,7 @@ internal sealed class HistoryBook(IPastEvents past, SignatureGate? gate = null) 
         Read(request with { Follow = false }, remote);
     }
 
-    /// <param name="added">Entries that are merged into the past, in the order of their times.</param>
+    /// <param name="added">Entries that are merged into the past, in chronological order.</param>
     public void Read(HistoryRequest request, IHistorySink sink, List<HistoryEntry>? added = null)
     {
         Reader reader = new(request, sink, new(added ?? []));
@@ -164,7 +164,7 @@ internal sealed class HistoryBook(IPastEvents past, SignatureGate? gate = null) 
 
         public bool IsPaused { get; set; }
 
-        /// <summary>The client gets more as soon as it has taken what it has got.</summary>
+        /// <summary>More is sent as soon as the client has read the pending output.</summary>
         public bool IsWaiting => IsPaused || _missedCount > 0;
 
         public void TakePast(HistoryEntry entry)
@@ -205,7 +205,7 @@ internal sealed class HistoryBook(IPastEvents past, SignatureGate? gate = null) 
             }
         }
 
-        /// <summary>Tells the client how many entries it has missed.</summary>
+        /// <summary>Reports to the client how many entries it has missed.</summary>
         /// <returns>False if it is still too slow.</returns>
         public bool TryReport()
         {
@@ -269,7 +269,8 @@ internal sealed class HistoryBook(IPastEvents past, SignatureGate? gate = null) 
                 && entry.Name == Request.Name)
             || (entry.Kind is HistoryEntry.Run or HistoryEntry.Done && _events.Contains(entry.Id));
 
-        // The store has another time for an event than its delivery. The ID alone identifies an event.
+        // The store records a different time for an event than its delivery time. The ID alone identifies an
+        // event.
         private static (EventId, long, string, string) KeyOf(HistoryEntry entry) => entry.Kind switch
         {
             HistoryEntry.Event => (entry.Id, 0, entry.Kind, ""),
@@ -283,7 +284,7 @@ internal sealed class HistoryBook(IPastEvents past, SignatureGate? gate = null) 
     /// <summary>Entries that a reader must remember while it reads the past.</summary>
     private sealed class PastEntries
     {
-        /// <summary>Entries that the client has got.</summary>
+        /// <summary>Entries that the client has received.</summary>
         public RecentSet<(EventId, long, string, string)> Seen { get; } = new(Limits.HistoryKeyCountMax);
 
         public List<HistoryEntry> Waiting { get; } = [];

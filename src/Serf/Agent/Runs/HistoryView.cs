@@ -35,7 +35,9 @@ internal sealed class HistoryView
         }
     }
 
-    /// <summary>The error for a node that is no member, and has been in no entry so far; else null.</summary>
+    /// <summary>
+    /// The error for a node that is not a member, and has not appeared in any entry so far; else null.
+    /// </summary>
     public string? Fault => _isKnown ? null : $"no member is named '{_node}'";
 
     /// <param name="since">How far to go back.</param>
@@ -65,7 +67,7 @@ internal sealed class HistoryView
     public string NodeOf(HistoryEntry entry) =>
         entry.SenderName.Length > 0 ? entry.SenderName : _names.GetValueOrDefault(entry.Sender, "");
 
-    /// <summary>One JSON object in a line.</summary>
+    /// <summary>One JSON object on a single line.</summary>
     public string Json(HistoryEntry entry)
     {
         using JsonBytes json = new();

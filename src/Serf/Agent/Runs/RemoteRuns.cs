@@ -13,7 +13,7 @@ namespace Serf.Agent.Runs;
 /// asks the other node for its results, newest event first. Node thread only.
 /// </summary>
 /// <param name="post">Does work on the node's thread, later.</param>
-/// <param name="collected">Gets the runs in the order of their times.</param>
+/// <param name="collected">Receives the runs in chronological order.</param>
 internal sealed class RemoteRuns(
     SerfNode node, string member, Action<Action> post, Action<List<HistoryEntry>> collected)
     : IHistorySink, IRunSink
@@ -28,7 +28,7 @@ internal sealed class RemoteRuns(
     private Instant _end;
     private EventReport? _report;
 
-    /// <summary>The client has gone.</summary>
+    /// <summary>The client has disconnected.</summary>
     public bool IsAbandoned { get; set; }
 
     bool IHistorySink.HasRoom => true;
@@ -58,7 +58,7 @@ internal sealed class RemoteRuns(
 
     void IRunSink.Ended()
     {
-        // A node that an event is not for gets no question, and there is no report.
+        // A node that the event does not target is not asked, so there is no report.
         if (_report?.State is RunState.Silent or RunState.Down or RunState.Foreign)
         {
             string reason = _report.State == RunState.Foreign ? "runs another program" : "does not answer";

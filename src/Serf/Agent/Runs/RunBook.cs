@@ -9,9 +9,9 @@ using Serf.Primitives;
 namespace Serf.Agent.Runs;
 
 /// <summary>
-/// How the handlers of this node have run for user events: for all that they have not finished, and for the
-/// last ones that they have. With an event store the results are written there as well, so that they outlive
-/// the agent. Node thread only, unless a comment says otherwise.
+/// How the handlers of this node have run for user events: for all unfinished events, and for the most recent
+/// finished events. With an event store the results are written there as well, so that they outlive the
+/// agent. Node thread only, unless a comment says otherwise.
 /// </summary>
 /// <param name="invocation">Describes an event for handlers.</param>
 /// <param name="post">Does work on the node's thread, after all results that came before.</param>
@@ -28,7 +28,7 @@ internal sealed class RunBook(
     // The events that may be forgotten, oldest first.
     private readonly Queue<Entry> _ended = new();
 
-    // Events that may be merged with others of their name.
+    // Events that may be coalesced with other events of the same name.
     private readonly Dictionary<ByteString, List<Entry>> _merging = new(ByteString.Comparer);
 
     private long _askedAt = -AskedMilliseconds;
@@ -51,7 +51,7 @@ internal sealed class RunBook(
             isOver);
     }
 
-    /// <summary>An event may be merged with others of its name.</summary>
+    /// <summary>An event may be coalesced with other events of the same name.</summary>
     public void Merging(UserEvent happened)
     {
         Entry entry = Add(happened);
@@ -65,8 +65,8 @@ internal sealed class RunBook(
         same.Add(entry);
     }
 
-    /// <summary>Handlers were given an event.</summary>
-    /// <param name="runCount">The number of runs that it will get.</param>
+    /// <summary>Handlers have received an event.</summary>
+    /// <param name="runCount">The number of runs that it will trigger.</param>
     /// <returns>False if it was <see cref="Merging"/> before.</returns>
     public bool Delivered(UserEvent happened, int runCount)
     {
@@ -114,7 +114,7 @@ internal sealed class RunBook(
         Entry entry = Add((UserEvent)run.Event);
         entry.RepeatCount -= run.IsRepeat ? 1 : 0;
 
-        // One slow handler can keep the results of many events here that another one has finished.
+        // One slow handler can keep the results of many events here that other handlers have finished.
         entry.Add(_entries.Count > 2 * Limits.HistoryCountMax ? result with { Output = [] } : result);
         Settle(entry);
     }
@@ -133,13 +133,13 @@ internal sealed class RunBook(
             happened ??= entry?.Event;
             if (happened is null)
             {
-                // A node that was away gets the event later, if events are durable.
+                // A node that was down receives the event later, if events are durable.
                 RunState state = handlers.IsEmpty && !past.IsDurable ? RunState.NoHandler : RunState.Unknown;
                 found(new EventReport(state, [], past.IsDurable));
                 return;
             }
 
-            // An event out of the store does not know yet whether it is for this node.
+            // For an event read from the store, it is not yet known whether it targets this node.
             Entry known = Add((UserEvent)invocation(happened).Event);
             known.Complete(results);
             Settle(known);
@@ -151,7 +151,7 @@ internal sealed class RunBook(
     private static string NameOf(string command) =>
         command.Length > Limits.RunTextSizeMax ? command[..Limits.RunTextSizeMax] : command;
 
-    // Only the thread of the handlers knows which of them still have to run.
+    // Only the handler thread knows which of them still have to run.
     private void Look(Entry entry, RetryOrder retry, Action<EventReport> found) => handlers.Do(runs =>
     {
         EventHandling handling = runs.Table.Describe(entry.Event);
@@ -174,7 +174,7 @@ internal sealed class RunBook(
             Admission? admission = gate.AdmitRetry(entry.Event, retry.Signature, now);
             if (admission?.Refusal is { } refusal)
             {
-                // Only the member that has asked gets this. The results stay as they are.
+                // This is sent only to the member that asked. The results stay as they are.
                 found(report with
                 {
                     Results = report.LastResults.ConvertAll(result => result.IsSuccess
@@ -196,7 +196,7 @@ internal sealed class RunBook(
         });
     });
 
-    // Runs the handlers again whose last run has failed.
+    // Retries the handlers whose last run failed.
     private void Repeat(Entry entry, EventReport report, Admission? admission)
     {
         HandlerInvocation again = invocation(entry.Event) with { IsRepeat = true, Retry = admission };
@@ -232,7 +232,7 @@ internal sealed class RunBook(
             return new EventReport(item, [.. entry.Results], past.IsDurable) { IsItem = true };
         }
 
-        // An event that waits to be merged need not be waited for if no handler will get it.
+        // There is no need to wait for an event to be coalesced if no handler will receive it.
         RunState state = entry.State == RunState.Waiting && handling.Count == 0 ? RunState.NoHandler
             : entry.State != RunState.Unknown ? entry.State
             : entry.Results.Count == 0 && (entry.IsStored ? handling.Count : entry.RunCount) == 0
@@ -296,10 +296,10 @@ internal sealed class RunBook(
         /// <summary>The store has no results from before the agent's restart that are missing here.</summary>
         public bool IsWhole { get; set; }
 
-        /// <summary>Waiting or merged; unknown once the handlers were given the event.</summary>
+        /// <summary>Waiting or coalesced; unknown once the handlers have received the event.</summary>
         public RunState State { get; set; }
 
-        /// <summary>Null if the handlers were given the event before the agent's start.</summary>
+        /// <summary>Null if the handlers received the event before the agent's start.</summary>
         public int? RunCount { get; set; }
 
         /// <summary>Runs on request that have not ended.</summary>
@@ -321,7 +321,7 @@ internal sealed class RunBook(
         public bool IsOpen =>
             State == RunState.Waiting || RepeatCount > 0 || (!IsStored && OverCount < RunCount);
 
-        /// <summary>Runs that have ended and are not tried again.</summary>
+        /// <summary>Runs that have ended and will not be retried.</summary>
         public int OverCount { get; private set; }
 
         public List<HandlerResult> Results { get; } = [];
@@ -331,7 +331,7 @@ internal sealed class RunBook(
             OverCount += result.IsOver ? 1 : 0;
             if (Results.Count >= Limits.RunResultCountMax)
             {
-                // The last result of each handler counts. An earlier one of the same handler makes room.
+                // Keeps the latest result of each handler, replacing any earlier result.
                 Results.RemoveAt(Math.Max(Results.FindIndex(old => old.Command == result.Command), 0));
             }
 

@@ -7,15 +7,16 @@ using Serf.Primitives;
 
 namespace Serf.Agent.Signing;
 
-/// <summary>The file of <see cref="UsedSignatures"/>: in the event store, or else beside the
-/// snapshot.</summary>
+/// <summary>
+/// The file of <see cref="UsedSignatures"/>: in the event store, or else next to the snapshot.
+/// </summary>
 /// <param name="schedule">Calls <see cref="Save"/> soon, on a thread that may wait for the disk.</param>
 internal sealed class SignatureFile(string path, Action<Action> schedule, ILog log) : ISignatureFile
 {
     private const string Suffix = ".signatures";
     private const int SizeMax = 2 * Limits.UsedSignatureCountMax * UsedSignatures.RecordSize;
 
-    // Guards the queue. Another lock guards the disk, so that the node's thread never waits for that.
+    // Guards the queue. Another lock guards the disk, so that the node's thread never waits for I/O.
     private readonly Lock _queueLock = new();
     private readonly Lock _diskLock = new();
     private readonly ByteBuffer _queued = new();

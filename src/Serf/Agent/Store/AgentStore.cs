@@ -10,14 +10,14 @@ using Serf.Primitives;
 namespace Serf.Agent.Store;
 
 /// <summary>
-/// The event store of an agent: its files, the thread that waits for their disk, and the checkpoints
-/// of handlers. The node hands the thread work and goes on.
+/// The event store of an agent: its files, the thread that waits for their disk, and the checkpoints of
+/// handlers. The node hands work to the thread and does not wait.
 /// </summary>
 internal sealed class AgentStore : IPastEvents, IStoreRunner
 {
     private const string Prefix = "Failed to set up the event store: ";
 
-    // While results follow each other closely, one write takes those of this time.
+    // Results that arrive within this time are batched into one write.
     private const int GatherMilliseconds = 2;
 
     private readonly BatchQueue<StoreWork> _waiting = new(int.MaxValue);
@@ -26,7 +26,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     private NodeLoop? _loop;
     private volatile bool _takesQueries = true;
 
-    // Records that wait for the disk. One write takes all of them.
+    // Records that wait for the disk. They are written as one batch.
     private readonly ByteBuffer _notes = new();
     private bool _isGathering;
 
@@ -108,7 +108,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
         }
     }
 
-    /// <summary>Writes the result of a handler behind the last event. Any thread.</summary>
+    /// <summary>Writes the result of a handler after the last event. Any thread.</summary>
     public void Add(EventId id, HandlerResult result) => Note(record => StoreNotes.Write(id, result, record));
 
     public void Read(ulong position, Action<IReadOnlyList<UserEvent>, ulong, ulong> read) =>

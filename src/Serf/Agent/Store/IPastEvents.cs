@@ -6,41 +6,41 @@ using Serf.Primitives;
 namespace Serf.Agent.Store;
 
 /// <summary>
-/// The user events that this node has got so far, the runs of its handlers, and changes of members. Each
-/// reader keeps the place up to which it has read. Node thread only. Callbacks run there, at once or later.
+/// The user events that this node has received so far, the runs of its handlers, and changes of members. Each
+/// reader keeps its own read position. Node thread only. Callbacks run there, at once or later.
 /// </summary>
 internal interface IPastEvents
 {
     /// <summary>The events outlive the agent.</summary>
     bool IsDurable { get; }
 
-    /// <summary>Notes a user event that the node delivers.</summary>
+    /// <summary>Records a user event that the node delivers.</summary>
     /// <param name="now">Milliseconds since 1970.</param>
     /// <returns>The position of the event.</returns>
     ulong Add(UserEvent happened, long now);
 
-    /// <summary>Notes the run of a handler, or the change of a member.</summary>
+    /// <summary>Records the run of a handler, or the change of a member.</summary>
     void Add(HistoryEntry entry);
 
-    /// <summary>Reads the next events from a position on, as many as there are at hand.</summary>
-    /// <param name="read">Gets the events, the position behind them, and the number of events before them
+    /// <summary>Reads the next events from a position on, as many as are available.</summary>
+    /// <param name="read">Receives the events, the position behind them, and the number of events before them
     /// that are gone.</param>
     void Read(ulong position, Action<IReadOnlyList<UserEvent>, ulong, ulong> read);
 
     /// <summary>Finds the position of the last events.</summary>
-    /// <param name="found">Gets the position of the first of them.</param>
+    /// <param name="found">Receives the position of the first of them.</param>
     void FindLast(int count, Action<ulong> found);
 
-    /// <param name="found">Gets the position of the event, or null if it is not there.</param>
+    /// <param name="found">Receives the position of the event, or null if it is not there.</param>
     void FindPosition(EventId id, Action<ulong?> found);
 
     /// <summary>Looks for an event and its runs that may be from before the agent's start.</summary>
-    /// <param name="found">Gets null for an event that is not there.</param>
+    /// <param name="found">Receives null for an event that is not there.</param>
     void FindRuns(EventId id, Action<UserEvent?, List<HandlerResult>> found);
 
     /// <param name="place">The default to begin with.</param>
     /// <param name="since">Milliseconds since 1970. Earlier entries may be left out.</param>
-    /// <param name="read">Gets the next entries, or null at the end, and the place behind them.</param>
+    /// <param name="read">Receives the next entries, or null at the end, and the place behind them.</param>
     void ReadHistory(
         HistoryCursor place, long since, Action<List<HistoryEntry>?, HistoryCursor, Instant> read);
 }

@@ -14,10 +14,10 @@ internal sealed class RecentEvents : IPastEvents
     // An event becomes an entry only when a client reads the history.
     private readonly Queue<(UserEvent? Event, long At, HistoryEntry? Entry)> _history = new();
 
-    // Apart from the rest, so that frequent queries do not displace it.
+    // Stored separately, so that frequent queries do not displace it.
     private readonly Queue<HistoryEntry> _queries = new();
 
-    // The position behind the newest event.
+    // The position after the newest event.
     private ulong _end;
 
     public bool IsDurable => false;

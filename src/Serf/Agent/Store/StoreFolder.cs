@@ -7,7 +7,7 @@ using Serf.Primitives;
 
 namespace Serf.Agent.Store;
 
-/// <summary>The files of an event store. While it is open, no other agent can use the folder.</summary>
+/// <summary>The files of an event store. While it is open, no other agent can use the directory.</summary>
 internal sealed class StoreFolder : IStoreFolder, IDisposable
 {
     private const uint FolderMode = 0x1C0; // rwx------
@@ -18,10 +18,10 @@ internal sealed class StoreFolder : IStoreFolder, IDisposable
     private readonly string _path;
     private int _lock = -1;
 
-    // The file that grows and the one beside it stay open.
+    // The active file and the file next to it stay open.
     private readonly List<OpenFile> _open = [];
 
-    /// <exception cref="SerfException">The folder cannot be made, or another agent uses it.</exception>
+    /// <exception cref="SerfException">The directory cannot be created, or another agent uses it.</exception>
     public StoreFolder(string path)
     {
         _path = path;
@@ -34,13 +34,15 @@ internal sealed class StoreFolder : IStoreFolder, IDisposable
         }
     }
 
-    /// <summary>Runs on the thread of the store after the newest events were synced to the disk.</summary>
+    /// <summary>Runs on the store thread after the newest events were synced to the disk.</summary>
     public Action? Synced { get; set; }
 
     public bool IsFull { get; private set; }
 
-    /// <summary>Runs on the thread of the store after somebody has deleted the folder or its files, and the
-    /// file with this path was written again.</summary>
+    /// <summary>
+    /// Runs on the store thread after somebody has deleted the directory or its files, and the file with this
+    /// path was written again.
+    /// </summary>
     public Action<string>? Restored { get; set; }
 
     public string PathOf(string file) => Path.Join(_path, file);
@@ -72,7 +74,7 @@ internal sealed class StoreFolder : IStoreFolder, IDisposable
         error = NoteRoom(Libc.WriteAll(descriptor, bytes, out long written));
         if (error != 0 && written > 0 && Libc.TryGetFacts(descriptor, out FileFacts facts))
         {
-            // A part of the bytes went out. Cutting it off needs no space.
+            // The write was partial. Truncating needs no disk space.
             _ = Libc.CutFile(descriptor, facts.Size - written);
         }
 
@@ -206,7 +208,7 @@ internal sealed class StoreFolder : IStoreFolder, IDisposable
         return 0;
     }
 
-    // Writes a deleted file again. Its content is there as long as it is open.
+    // Recreates a deleted file. Its content is available as long as it is open.
     private int Restore(OpenFile open)
     {
         if (!Libc.TryGetFacts(open.Descriptor, out FileFacts facts) || facts.LinkCount > 0)

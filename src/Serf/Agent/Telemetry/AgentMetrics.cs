@@ -27,7 +27,7 @@ internal sealed class AgentMetrics : IMetrics
     private readonly RuntimeGauges _gauges = new();
     private readonly IReadOnlyList<MetricSink> _sinks;
 
-    // For the sinks, by place.
+    // For the sinks, by slot.
     private readonly List<byte[]> _keys = [];
     private MetricInterval _current;
 
@@ -97,7 +97,7 @@ internal sealed class AgentMetrics : IMetrics
     }
 
     /// <summary>Returns the counts and sums since the start.</summary>
-    /// <param name="names">The metric and the name at each place.</param>
+    /// <param name="names">The metric and the name in each slot.</param>
     public MetricInterval Totals(out (Metric Metric, ByteString Name)[] names)
     {
         lock (_lock)
@@ -130,7 +130,7 @@ internal sealed class AgentMetrics : IMetrics
         _past.Add(_current);
         _clock.Adjust();
 
-        // Without activity in an interval, the present state of the process stands for the state at that
+        // Without activity in an interval, the current state of the process substitutes for the state at that
         // time.
         long next = _clock.Now / MetricInterval.Milliseconds;
         long first = _current.EndMilliseconds / MetricInterval.Milliseconds;
@@ -197,6 +197,6 @@ internal sealed class MetricClock
     /// <summary>Milliseconds of the Unix clock.</summary>
     public long Now => _counter() + _offset;
 
-    /// <summary>Follows the wall clock if that was set forward.</summary>
+    /// <summary>Follows the wall clock if it was set forward.</summary>
     public void Adjust() => _offset = Math.Max(_offset, _wall() - _counter());
 }

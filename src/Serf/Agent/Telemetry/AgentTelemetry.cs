@@ -24,9 +24,9 @@ internal sealed class AgentTelemetry : IDisposable
     private readonly PosixSignalRegistration _signal;
     private readonly List<MetricSink> _sinks = [];
 
-    /// <summary>Logs a wrong address of a sink, and goes on without the sink.</summary>
+    /// <summary>Logs a wrong address of a sink, and continues without the sink.</summary>
     /// <param name="log">Any thread may write to it.</param>
-    /// <param name="dump">Standard error.</param>
+    /// <param name="dump">Receives the dump: stderr.</param>
     public AgentTelemetry(AgentOptions options, ILog log, TextWriter dump)
     {
         _log = log;
@@ -56,7 +56,7 @@ internal sealed class AgentTelemetry : IDisposable
     public static string SinkFault(string kind, string reason) =>
         $"Failed to start {kind} sink. Got: {reason}";
 
-    /// <summary>Closes the sinks, and restores the default effect of SIGUSR1.</summary>
+    /// <summary>Closes the sinks, and restores the default action of SIGUSR1.</summary>
     public void Dispose()
     {
         _isStopping.Set();

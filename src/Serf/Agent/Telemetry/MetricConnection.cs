@@ -7,8 +7,8 @@ using Serf.Primitives;
 namespace Serf.Agent.Telemetry;
 
 /// <summary>
-/// A connection to a server of metrics. A statsite server takes a stream, a statsd server datagrams. Each
-/// call of <see cref="Open"/> looks up the name.
+/// A connection to a metrics server. statsite uses a stream, and statsd uses datagrams. Each call of
+/// <see cref="Open"/> looks up the name.
 /// </summary>
 internal sealed class MetricConnection(string host, ushort port, bool isStream) : IMetricTransport
 {
@@ -80,7 +80,7 @@ internal sealed class MetricConnection(string host, ushort port, bool isStream) 
     }
 }
 
-/// <summary>A connection to a server of metrics. One thread at a time; calls may block.</summary>
+/// <summary>A connection to a metrics server. One thread at a time; calls may block.</summary>
 internal interface IMetricTransport
 {
     /// <returns>Null, or the error.</returns>

@@ -96,9 +96,9 @@ internal struct MetricTotals
 }
 
 /// <summary>
-/// The places of all values in a <see cref="MetricInterval"/>: those of <see cref="Metric.All"/>, and then
+/// The slots of all values in a <see cref="MetricInterval"/>: those of <see cref="Metric.All"/>, and then
 /// those of the names of events, queries and commands that came first. All later names of a metric share a
-/// place, so that other nodes cannot fill the memory. One thread at a time.
+/// slot, so that other nodes cannot fill the memory. One thread at a time.
 /// </summary>
 internal sealed class MetricNames
 {

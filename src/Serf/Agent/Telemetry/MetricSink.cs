@@ -6,7 +6,7 @@ using Serf.Primitives;
 namespace Serf.Agent.Telemetry;
 
 /// <summary>
-/// Sends values to a statsite or statsd server on a thread of its own. Values of a tenth of a second share
+/// Sends values to a statsite or statsd server on a dedicated thread. Values of a tenth of a second share
 /// packets. Values that do not fit the queue are dropped, and so are all values for five seconds after a
 /// failure.
 /// </summary>
@@ -33,7 +33,7 @@ internal sealed class MetricSink : IDisposable
     private long _reportedMilliseconds;
 
     /// <param name="transport">The sink owns it.</param>
-    /// <param name="report">Gets failures, on the sink's thread.</param>
+    /// <param name="report">Receives failures, on the sink's thread.</param>
     public MetricSink(
         IMetricTransport transport, Action<string> report, int countMax = Limits.MetricQueueCountMax,
         int pauseMilliseconds = PauseMilliseconds)
@@ -50,7 +50,7 @@ internal sealed class MetricSink : IDisposable
     /// <param name="key">The beginning of a line. Must not change later.</param>
     public void Offer(byte[] key, double value, MetricKind kind) => _values.Add(new Value(key, value, kind));
 
-    /// <summary>Sends the waiting values, with a short limit, and ends the thread.</summary>
+    /// <summary>Sends the waiting values, with a short timeout, and ends the thread.</summary>
     public void Dispose()
     {
         _values.End();

@@ -45,7 +45,7 @@ internal static class MetricText
         }
     });
 
-    /// <summary><c>KEY:VALUE|TYPE</c> and a line feed, VALUE with six decimals.</summary>
+    /// <summary><c>KEY:VALUE|TYPE</c> and a newline, VALUE with six decimals.</summary>
     /// <returns>Number of bytes; 0 if the line does not fit.</returns>
     public static int WriteLine(Span<byte> destination, byte[] key, double value, MetricKind kind)
     {

@@ -10,7 +10,7 @@ namespace Serf.Agent.Telemetry;
 /// </summary>
 internal sealed class RuntimeGauges
 {
-    // The places of two fields in the file that ProcessTable reads.
+    // The indexes of two fields in the file that ProcessTable reads.
     private const int ThreadField = 17;
     private const int ResidentField = 21;
 
@@ -37,7 +37,7 @@ internal sealed class RuntimeGauges
         add(Metric.RuntimePauseTotal, pauses.TotalNanoseconds);
         add(Metric.RuntimeCollections, collections);
 
-        // The runtime has the total of the pauses only. Each one counts as their mean.
+        // The runtime has the total of the pauses only. Each pause is reported as the mean.
         for (int index = 0; index < count; index++)
         {
             add(Metric.RuntimePause, pause / count);
