@@ -138,7 +138,7 @@ public sealed class HealingTests : BlackboxTest
         first.Run("leave");
         Assert.Equal(0, first.Process.WaitForExit());
         stays.AwaitStatuses("first=left stays=alive");
-        stays.Process.WaitForOutput("A configured join address does not answer, and is tried again: failed to join ");
+        stays.Process.WaitForOutput("A configured join address does not answer, will retry: failed to join ");
 
         Agent second = Keep(
             new Agent(Binaries.Ours, "second", first.Address, [$"-config-file={config}"])).Started();

@@ -25,7 +25,7 @@ public static class Invariant
 }
 
 /// <summary>An invariant did not hold. Nothing catches it: the process stops.</summary>
-public sealed class InvariantException(string text) : Exception("Invariant does not hold: " + text);
+public sealed class InvariantException(string text) : Exception("Invariant violated: " + text);
 
 /// <summary>
 /// A mistake of the operator or a refusal of the system, with the text to show. Peers never cause one.

@@ -55,7 +55,7 @@ public sealed class RefusalLog(ILog log, string subsystem)
         if (_suppressed > 0 && now >= _windowEnd)
         {
             log.Write(
-                LogLevel.Warn, $"{subsystem}: {_suppressed} more lines about refused input were left out");
+                LogLevel.Warn, $"{subsystem}: {_suppressed} more lines about refused input were suppressed");
             _suppressed = 0;
         }
     }

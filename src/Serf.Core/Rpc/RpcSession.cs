@@ -239,7 +239,7 @@ public sealed partial class RpcSession : IClientSession
         if (!right && !IsGreeted && _guard.Missed(now))
         {
             _agent.Log.Write(
-                LogLevel.Warn, "agent.ipc: Many invalid authentication tokens: from now on each has to wait");
+                LogLevel.Warn, "agent.ipc: Many invalid authentication tokens: delaying further attempts");
         }
 
         _isAuthenticated |= right;

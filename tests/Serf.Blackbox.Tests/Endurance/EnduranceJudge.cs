@@ -110,7 +110,7 @@ public sealed class EnduranceJudge(
     private static string? Absence(EnduranceNode node, string handler, SentEvent happened) => node.Lives
         .SelectMany(life => life.Log)
         .FirstOrDefault(line => line.At >= happened.At && line.IsComplaint
-            && Names(line, "was away too long") && Names(line, $"' {handler} '"))
+            && Names(line, "fell too far behind") && Names(line, $"' {handler} '"))
         ?.Text.Trim();
 
     private static IEnumerable<Trouble> Repeated(EnduranceNode node, List<EnduranceRun> runs)

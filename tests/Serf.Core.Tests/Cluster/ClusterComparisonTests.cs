@@ -214,7 +214,7 @@ public sealed class ClusterComparisonTests
         Assert.Equal([200, 6, 6], sent.Take(3).Select(message => (int)message[0]));
         Assert.Equal(MemberStatus.Alive, again.StatusOf("n0"));
         Assert.Contains("user deploy", again.Events);
-        Assert.Contains(first.Lines, line => line.Contains("compares no states", StringComparison.Ordinal));
+        Assert.Contains(first.Lines, line => line.Contains("did not compare states", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -288,7 +288,7 @@ public sealed class ClusterEventWindowTests
 
         // Times 1 to 1999, but for the one that came after all.
         Assert.Equal([new("missed_events", "1998")], host.Serf.Losses());
-        Assert.Single(host.Lines, line => line.Contains("user events were missed: of 1998 times"));
+        Assert.Single(host.Lines, line => line.Contains("user events were missed: 1998 Lamport times"));
         world.Run(120);
         Assert.Single(host.Lines, line => line.Contains("user events were missed"));
     }

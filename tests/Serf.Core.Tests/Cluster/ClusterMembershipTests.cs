@@ -521,7 +521,7 @@ public sealed class ClusterMembershipTests
         world.Run(90);
 
         Assert.Equal(MemberStatus.Alive, observer.StatusOf("n1"));
-        Assert.Equal(1, subject.Lines.Count(line => line.Contains("Refuting an intent that is not ours")));
+        Assert.Equal(1, subject.Lines.Count(line => line.Contains("Refuting an intent that this node did not send")));
         Assert.Empty(observer.Events);
     }
 

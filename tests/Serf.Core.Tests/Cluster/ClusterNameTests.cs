@@ -24,7 +24,7 @@ public sealed class ClusterNameTests
         SerfHost host = world.Add("n0");
         host.Node.Receive(Peer, SwimMessage.Alive(name, Peer), world.Now);
         Assert.Single(host.Serf.Members());
-        Assert.Contains(host.Lines, line => line.Contains("it was refused by the layer above"));
+        Assert.Contains(host.Lines, line => line.Contains("it was refused by the Serf layer"));
         string text = Assert.Throws<SerfException>(() => new ClusterWorld(2).Add(name)).Message;
         Assert.Contains("invalid characters", text, StringComparison.Ordinal);
     }

@@ -11,7 +11,7 @@ namespace Serf.Core.Tests.Cluster;
 /// <summary>Configured join addresses are tried again for ever (docs/protocol/extensions.md#finding-lost-members).</summary>
 public sealed class ClusterSeedTests
 {
-    private const string Missed = "A configured join address does not answer, and is tried again";
+    private const string Missed = "A configured join address does not answer, will retry";
 
     private static readonly SerfOptions Seeded = ClusterWorld.Plain with { HasSeeds = true };
     private static readonly SwimOptions Fast = SwimOptions.Lan with { SuspicionMultiplier = 1 };

@@ -112,7 +112,7 @@ public sealed class SnapshotLogTests
         Assert.Equal("alive: b 10.0.0.2:7946\n", _file.Text);
         Assert.Equal(
             Enumerable.Repeat(
-                "Warn serf: Node name with a line feed is not kept in the snapshot: \"a\\nleave\"", 2),
+                "Warn serf: Not saving a node name with a newline in the snapshot: \"a\\nleave\"", 2),
             _told.Lines);
     }
 
@@ -284,7 +284,7 @@ public sealed class SnapshotLogTests
         RunToEnd(log, 4, 10);
         Assert.Equal(2, _file.ReplaceCount);
         Assert.Equal(
-            "Info serf: Snapshot is complete again, with what 6 lost lines told", _told.Lines[^1]);
+            "Info serf: Snapshot is complete again, lost lines recovered: 6", _told.Lines[^1]);
         Assert.Equal(0, log.MissedLineCount);
         Assert.Equal(["c", "b"], _file.Read().KnownPeers().Select(peer => peer.Name.ToString()));
 
@@ -338,8 +338,8 @@ public sealed class SnapshotLogTests
         log.RecordUserEvent(1, _now);
         Run(log, 1, 0);
 
-        Assert.Equal("Err serf: Failed to update snapshot: too many lines wait for the disk", _told.Lines[0]);
-        Assert.Equal("Info serf: Snapshot is complete again, with what 1 lost lines told", _told.Lines[1]);
+        Assert.Equal("Err serf: Failed to update snapshot: too many lines are waiting to be written", _told.Lines[0]);
+        Assert.Equal("Info serf: Snapshot is complete again, lost lines recovered: 1", _told.Lines[1]);
         Assert.Equal(1UL, _file.Read().EventTime);
     }
 
@@ -372,7 +372,7 @@ public sealed class SnapshotLogTests
 
         Assert.Equal(1, _file.ReplaceCount);
         Assert.Single(_file.Read().KnownPeers());
-        Assert.Equal("Warn serf: Snapshot was removed, replaced or cut by others, it is written again", _told.Lines[^1]);
+        Assert.Equal("Warn serf: Snapshot was removed, replaced or truncated, rewriting it", _told.Lines[^1]);
     }
 
     [Fact]
@@ -384,7 +384,7 @@ public sealed class SnapshotLogTests
         RunToEnd(log, 1, 1);
 
         log.WentMissing(_now);
-        Assert.EndsWith("it is written again within 30 seconds", _told.Lines[^1]);
+        Assert.EndsWith("rewriting it within 30 seconds", _told.Lines[^1]);
         RunToEnd(log, 1, 1);
         Assert.Equal(1, _file.ReplaceCount);
 

@@ -183,7 +183,7 @@ public sealed class SnapshotReaderTests
         Assert.Equal(100_000, state.WarningCount);
         Assert.Equal(Limits.SnapshotWarningCountMax + 1, _told.Lines.Count);
         Assert.Equal(
-            "Warn serf: 100000 snapshot lines could not be used; the first are named above", _told.Lines[^1]);
+            "Warn serf: 100000 snapshot lines could not be used; see the warnings above", _told.Lines[^1]);
     }
 
     [Fact]

@@ -29,7 +29,7 @@ public sealed class RpcLimitTests
         }
 
         Assert.Equal(
-            "Warn agent.ipc: Many invalid authentication tokens: from now on each has to wait",
+            "Warn agent.ipc: Many invalid authentication tokens: delaying further attempts",
             Assert.Single(_agent.Lines));
         Authenticate("secret", default);
         Send("members", 3);

@@ -69,7 +69,7 @@ public sealed class SwimLimitTests
         }
 
         Assert.InRange(count, 12_000, 30_000);
-        Assert.Contains(host.Lines, line => line.Contains("is one node too many"));
+        Assert.Contains(host.Lines, line => line.Contains("does not fit into the member table"));
 
         // Nor do those that are there grow beyond it.
         for (int grown = 0; grown < 3; grown++)
@@ -111,7 +111,7 @@ public sealed class SwimLimitTests
             Assert.NotEqual(StreamId.None, host.Node.StreamAccepted(Stranger, world.Now));
         }
 
-        int gone = host.Lines.Count(line => line.Contains("gave way to a newer stream"));
+        int gone = host.Lines.Count(line => line.Contains("closed to make room for a newer stream"));
         Assert.InRange(gone, 1, Limits.RefusalLogCountMax);
         StreamId last = host.Node.StreamAccepted(Stranger, world.Now);
         byte[] message = new byte[64];

@@ -17,7 +17,7 @@ public sealed class SwimVetoTests
         host.Unwanted = "b";
         host.Node.Receive(Peer, SwimMessage.Alive("b", Peer), world.Now);
         Assert.Null(host.StateOf("b"));
-        Assert.Contains(host.Lines, line => line.Contains("it was refused by the layer above"));
+        Assert.Contains(host.Lines, line => line.Contains("it was refused by the Serf layer"));
 
         // A known node as well.
         host.Node.Receive(Peer, SwimMessage.Alive("c", Peer), world.Now);

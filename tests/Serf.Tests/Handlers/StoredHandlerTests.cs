@@ -116,7 +116,7 @@ public sealed class StoredHandlerTests : StoredHandlerBed
         File.WriteAllText(worker, $"#!/bin/sh\nwhile read -r line; do {Record("worker", "echo")}; echo ok; done\n");
         File.SetUnixFileMode(worker, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         Await(3);
-        Assert.DoesNotContain(Observer.Lines, line => line.Contains("going on with the next", StringComparison.Ordinal));
+        Assert.DoesNotContain(Observer.Lines, line => line.Contains("skipping the event", StringComparison.Ordinal));
     }
 
     [Fact]

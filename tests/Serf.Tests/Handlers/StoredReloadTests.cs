@@ -78,7 +78,7 @@ public sealed class StoredReloadTests : StoredHandlerBed
         Send(4);
         Configure("user:other=true");
         Assert.Contains(Runner.Ask(), one => one.Command == "true");
-        Assert.Contains(Observer.Lines, line => line.Contains("is not configured any more", StringComparison.Ordinal));
+        Assert.Contains(Observer.Lines, line => line.Contains("is no longer configured", StringComparison.Ordinal));
     }
 
     private static bool HasEnded(Task task) => task.Wait(TimeSpan.FromSeconds(60));

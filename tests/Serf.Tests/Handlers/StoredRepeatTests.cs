@@ -37,7 +37,7 @@ public sealed class StoredRepeatTests : StoredHandlerBed
         Until(() => Runner.Ask() is [{ LastStatus: "ok", Waiting: 0 }], "the next event is handled");
         Assert.Equal([.. Enumerable.Range(1, expected).Select(run => $"0 {run}"), "1 1"], Lines());
         Assert.Contains(Observer.Lines, line => line.Contains($"{Cut} for event item ", StringComparison.Ordinal)
-            && line.EndsWith("no further try", StringComparison.Ordinal));
+            && line.EndsWith("not retrying", StringComparison.Ordinal));
     }
 
     [Theory]

@@ -60,7 +60,7 @@ public sealed class PacketIntakeTests : IDisposable
 
         _sender.Send(Array.Empty<byte>());
         TakeAll(_start + TimeSpan.FromSeconds(1));
-        Assert.Equal("Warn memberlist: 95 more lines about refused input were left out", _peer.Happened[^2]);
+        Assert.Equal("Warn memberlist: 95 more lines about refused input were suppressed", _peer.Happened[^2]);
     }
 
     [Theory]

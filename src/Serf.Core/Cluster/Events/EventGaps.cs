@@ -180,7 +180,7 @@ internal sealed class EventGaps(
             MissedCount += missed;
             Node.Log.Write(
                 LogLevel.Warn,
-                $"serf: user events were missed: of {missed} times between {from} and {end} none was heard");
+                $"serf: user events were missed: {missed} Lamport times between {from} and {end}");
         }
 
         _completeTo = end;

@@ -43,7 +43,7 @@ public sealed record HandlerRule(
             {
                 throw new SerfException(
                     $"Invalid event script: '{filter}' cannot have {OnceWord}: "
-                    + "another node begins an item again if its node dies")
+                    + "if the node that runs an item dies, another node runs it again")
                 {
                     Hint = $"{filters}={command}",
                 };

@@ -132,7 +132,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
             {
                 observer.Report(
                     LogLevel.Err,
-                    $"agent: Script '{queue.Command}' was away too long: the event store has dropped up to "
+                    $"agent: Script '{queue.Command}' fell too far behind: the event store dropped up to "
                     + $"{lostCount} events that it had not handled");
             }
         }
@@ -434,14 +434,14 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
             observer.Report(
                 LogLevel.Err,
                 $"agent: Error invoking script '{queue.Command}': {outcome.Failure} for event "
-                + $"{Describe(invocation)}, " + (isOver ? "no further try" : $"the next try waits {pause}"));
+                + $"{Describe(invocation)}, " + (isOver ? "not retrying" : $"the retry waits {pause}"));
         }
         else if (isOver && !outcome.IsSuccess && !outcome.IsFinal && Retries.Count > 0)
         {
             observer.Report(
                 LogLevel.Err,
                 $"agent: Script '{queue.Command}' failed {invocation.Attempt} times for event "
-                + $"{((UserEvent)invocation.Event).Id}, going on with the next");
+                + $"{((UserEvent)invocation.Event).Id}, skipping the event");
         }
 
         return isOver;

@@ -247,8 +247,8 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
                 {
                     observer.Report(
                         LogLevel.Warn,
-                        $"agent: Script '{queue.Command}' is not configured any more: "
-                        + $"{count.ToString(CultureInfo.InvariantCulture)} events wait until it is again");
+                        $"agent: Script '{queue.Command}' is no longer configured: "
+                        + $"{count.ToString(CultureInfo.InvariantCulture)} events are kept for it");
                 }
 
                 stored.Checkpoint.IsRemoved = true;

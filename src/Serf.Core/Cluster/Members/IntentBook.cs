@@ -296,7 +296,7 @@ internal sealed class IntentBook(
         // something newer.
         if (refutes)
         {
-            Node.Log.Write(LogLevel.Debug, "serf: Refuting an intent that is not ours");
+            Node.Log.Write(LogLevel.Debug, "serf: Refuting an intent that this node did not send");
             RepeatJoin(now);
         }
     }

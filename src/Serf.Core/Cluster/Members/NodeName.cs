@@ -22,7 +22,7 @@ internal static class NodeName
         // accident.
         if (name.ContainsAny((byte)'\n', (byte)0))
         {
-            return "Node name contains invalid characters: a line feed or NUL";
+            return "Node name contains invalid characters: a newline or NUL";
         }
 
         return isStrict ? Fault(name)

@@ -52,7 +52,7 @@ public sealed class VoteBook
 
         if (damagedSize > 0)
         {
-            log.Write(LogLevel.Err, $"serf: Event store: {damagedSize} bytes of the file votes are damaged");
+            log.Write(LogLevel.Err, $"serf: Event store: {damagedSize} bytes of the votes file are damaged");
         }
     }
 
@@ -134,7 +134,7 @@ public sealed class VoteBook
         switch (record.Kind)
         {
             case HeadKind when record.Body is not [Version]:
-                throw new SerfException("the file votes was written by a later version");
+                throw new SerfException("the votes file was written by a later version");
             case VoteKind:
                 _votes[ByteString.Copy(parts.Text())] = (Vote.Read(ref parts), (long)parts.Number());
                 break;

@@ -46,7 +46,7 @@ internal sealed class OpenQueries(NodeContext node, IMemberView members) : NodeP
 
         if (response.From.Length is 0 or > Limits.NameSizeMax)
         {
-            Node.Refusals.Write(now, LogLevel.Warn, $"serf: Refusing an answer without a proper sender");
+            Node.Refusals.Write(now, LogLevel.Warn, $"serf: Refusing a response with an invalid sender");
             return;
         }
 

@@ -93,7 +93,7 @@ internal sealed class QueryInbox(
     {
         if (!NodeAddress.TryFromBytes(query.Address, query.Port, out NodeAddress source) || query.Port == 0)
         {
-            node.Refusals.Write(now, LogLevel.Warn, $"serf: query without an address to answer to");
+            node.Refusals.Write(now, LogLevel.Warn, $"serf: query has no valid reply address");
             return;
         }
 

@@ -218,7 +218,7 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
         {
             _isAloneLogged = true;
             Node.Log.Write(
-                LogLevel.Info, "serf: Items wait until this node has met its cluster, for a minute at most");
+                LogLevel.Info, "serf: Work queue paused until this node joins its cluster (up to 1 minute)");
         }
 
         return !isAlone && !history.IsCatchingUp && peers.Self.IsAlive;

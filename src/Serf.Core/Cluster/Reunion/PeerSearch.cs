@@ -121,7 +121,7 @@ internal sealed class PeerSearch(
             if (isAnswered && Node.IsAlive && lost.Find(peer.Name.Span) == peer
                 && !dialer.IsDialling(peer.Address))
             {
-                Node.Log.Write(LogLevel.Info, $"serf: lost node answers again: {peer.Name} {peer.Address}");
+                Node.Log.Write(LogLevel.Info, $"serf: lost node is back: {peer.Name} {peer.Address}");
                 dialer.Dial(DialKind.Gone, peer.Address, at);
             }
         });

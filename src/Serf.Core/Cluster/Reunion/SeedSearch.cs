@@ -111,7 +111,7 @@ internal sealed class SeedSearch(NodeContext node, IMemberView members, Dialer d
     {
         Node.Log.Write(
             _isFaultLogged ? LogLevel.Debug : LogLevel.Info,
-            "serf: A configured join address does not answer, and is tried again: " + reason);
+            "serf: A configured join address does not answer, will retry: " + reason);
         _isFaultLogged = true;
     }
 }

@@ -55,7 +55,7 @@ public sealed class UsedSignatures
 
         if (!content.StartsWith(Magic) || content.Length < Magic.Length + sizeof(ulong))
         {
-            throw new SerfException("it is damaged, or a later version has written it");
+            throw new SerfException("it is damaged or was written by a later version");
         }
 
         VarintReader parts = new(content[Magic.Length..]);

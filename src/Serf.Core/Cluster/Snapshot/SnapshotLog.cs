@@ -151,7 +151,7 @@ public sealed class SnapshotLog
                 ReadOnlySpan<byte> name = member.Name.Span;
                 string shown = GoText.Quote(name[..Math.Min(name.Length, Limits.NameShownSizeMax)]);
                 _refusals.Write(
-                    LogLevel.Warn, "serf: Node name with a line feed is not kept in the snapshot: " + shown);
+                    LogLevel.Warn, "serf: Not saving a node name with a newline in the snapshot: " + shown);
             }
         }
 
@@ -327,7 +327,7 @@ public sealed class SnapshotLog
             _hasFailed = false;
             _log.Write(
                 LogLevel.Info,
-                $"serf: Snapshot is complete again, with what {MissedLineCount} lost lines told");
+                $"serf: Snapshot is complete again, lost lines recovered: {MissedLineCount}");
             MissedLineCount = 0;
         }
     }
@@ -338,7 +338,7 @@ public sealed class SnapshotLog
         // If the file is removed again and again, it is written again only once in each recovery interval.
         bool isAtOnce = now >= _retryFrom;
         _log.Write(
-            LogLevel.Warn, "serf: Snapshot was removed, replaced or cut by others, it is written again"
+            LogLevel.Warn, "serf: Snapshot was removed, replaced or truncated, rewriting it"
                 + (isAtOnce ? "" : " within 30 seconds"));
         _compactAt = Instant.Min(_compactAt, isAtOnce ? now : _retryFrom);
     }
@@ -467,7 +467,7 @@ public sealed class SnapshotLog
             if (!isTaken)
             {
                 _hasGap = true;
-                AppendFailed("too many lines wait for the disk", lineCount, now);
+                AppendFailed("too many lines are waiting to be written", lineCount, now);
             }
         }
     }

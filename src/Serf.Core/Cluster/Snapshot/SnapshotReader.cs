@@ -63,7 +63,7 @@ public sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
         {
             log.Write(
                 LogLevel.Warn,
-                $"serf: {_state.WarningCount} snapshot lines could not be used; the first are named above");
+                $"serf: {_state.WarningCount} snapshot lines could not be used; see the warnings above");
         }
 
         _line.Dispose();

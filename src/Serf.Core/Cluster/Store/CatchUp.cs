@@ -457,8 +457,8 @@ internal sealed class CatchUp(
         LostCount += to - from;
         Node.Log.Write(
             LogLevel.Warn,
-            $"serf: user events were missed: the other members have none from time {from} "
-            + $"to {to - 1} any more");
+            $"serf: user events were missed: no member still has the events from time {from} "
+            + $"to {to - 1}");
     }
 
     /// <summary>

@@ -98,7 +98,7 @@ public sealed partial class EventStore
 
         if (fault is not null && !_mayLackRecords)
         {
-            _log.Write(LogLevel.Warn, $"serf: Event store: {fault}. The last events were written again");
+            _log.Write(LogLevel.Warn, $"serf: Event store: {fault}. Rewrote the last events");
             fault = null;
         }
 

@@ -186,12 +186,12 @@ internal sealed class PredecessorSearch(
 
         string reason = isLate
             ? $"was not found in {LongPatience.TotalSeconds} s"
-            : "is at no member that can be reached";
+            : "was not found on any reachable member";
         Node.Refusals.Write(
             now,
             isLate ? LogLevel.Warn : LogLevel.Info,
             $"serf: The user event of time {waiting.MissingTime} {reason}. "
-                + $"Handlers run for later ones of its sender");
+                + $"Handlers continue with later events from its sender");
         order.GiveUp(waiting.Sender);
         return true;
     }

@@ -66,7 +66,7 @@ internal sealed class StoreHead
             StoreHead? read = isRead ? Parse(content.Written) : null;
             if (read is null && file is not null)
             {
-                log.Write(LogLevel.Err, $"serf: Event store: {name} is damaged and is written again");
+                log.Write(LogLevel.Err, $"serf: Event store: {name} is damaged, rewriting it");
             }
 
             isWhole &= read is not null;

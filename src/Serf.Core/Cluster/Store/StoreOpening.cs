@@ -74,7 +74,7 @@ public static class StoreOpening
             // prevent the start.
             log.Write(
                 LogLevel.Warn,
-                $"serf: The event store belonged to node {head.Node}. Node {options.Node} goes on with it");
+                $"serf: The event store belonged to node {head.Node}. Node {options.Node} takes it over");
             uint former = EventOrigin.HashOf(head.Node.Span);
             head.Unsent = head.Unsent is { } unsent ? unsent with { Former = former } : null;
             head.Node = options.Node;
@@ -164,7 +164,7 @@ public static class StoreOpening
 
         if (files.Content is { } lost)
         {
-            log.Write(LogLevel.Err, $"serf: Event store: {lost.Name} is damaged and is set aside");
+            log.Write(LogLevel.Err, $"serf: Event store: {lost.Name} is damaged, setting it aside");
             Check(folder.Move(lost.Name, DamagedPrefix + lost.Name));
         }
 

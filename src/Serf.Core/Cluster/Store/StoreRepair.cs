@@ -57,7 +57,7 @@ internal sealed class StoreRepair(
         log.Write(
             LogLevel.Err,
             $"serf: Event store: {file} is {(damage.File is null ? "missing" : "damaged")}: "
-            + $"{damage.MissingCount} of its {damage.Ids.Count} events are fetched from other members");
+            + $"fetching {damage.MissingCount} of its {damage.Ids.Count} events from other members");
         StoreSegment segment = new(first, isPacked: true)
         {
             Damage = damage,
@@ -177,9 +177,9 @@ internal sealed class StoreRepair(
         _ = StoreIndex.Replace(folder, packed.First, damage.Ids, packed);
         Exchange(index, packed);
         (LogLevel level, string text) = damage.MissingCount == 0
-            ? (LogLevel.Info, $"{packed.File} is whole again")
+            ? (LogLevel.Info, $"{packed.File} has been repaired")
             : (LogLevel.Err,
-                $"{damage.MissingCount} events of {packed.File} are lost: no member that answers has them");
+                $"{damage.MissingCount} events of {packed.File} are lost: no reachable member has them");
         log.Write(level, $"serf: Event store: {text}");
         return true;
 

@@ -84,7 +84,7 @@ internal sealed class AliveClaims(
         }
         else if (!isSelf && !node.Observer.AcceptsAlive(alive.Node, address, alive.Meta, versions))
         {
-            fault = "was refused by the layer above";
+            fault = "was refused by the Serf layer";
         }
 
         if (fault is not null)
@@ -100,7 +100,7 @@ internal sealed class AliveClaims(
         if (node.Members.Count >= Limits.MemberCountMax
             || !HasRoom(Limits.MemberRecordOverhead + alive.Node.Length + alive.Meta.Length))
         {
-            Refuse(alive, "is one node too many", now);
+            Refuse(alive, "does not fit into the member table", now);
             return null;
         }
 
@@ -130,7 +130,7 @@ internal sealed class AliveClaims(
 
         if (!isSelf && !HasRoom(alive.Meta.Length - member.Meta.Length))
         {
-            Refuse(alive, "has more metadata than there is room for", now);
+            Refuse(alive, "exceeds the memory limit for metadata", now);
             return false;
         }
 

@@ -115,7 +115,7 @@ internal sealed class StateComparison(
             && now - stream.BegunAt < node.Options.TcpTimeout;
         if (error is not null && isRefused && exchanges.CanBegin)
         {
-            node.Log.Write(LogLevel.Debug, $"memberlist: {stream.Peer} compares no states: {error}");
+            node.Log.Write(LogLevel.Debug, $"memberlist: {stream.Peer} did not compare states: {error}");
             exchanges.Begin(stream.PeerName, stream.Peer, now);
         }
         else if (error is not null)

@@ -35,7 +35,7 @@ internal sealed class Streams(SwimContext node) : SwimPart(node)
         {
             // An honest exchange takes milliseconds. The oldest stream therefore makes room, so that idle
             // connections cannot keep joiners out.
-            Close(FindAccepted(isLargest: false), "gave way to a newer stream", now);
+            Close(FindAccepted(isLargest: false), "closed to make room for a newer stream", now);
         }
 
         Node.Metrics.Add(Metric.StreamAccepted, 1);

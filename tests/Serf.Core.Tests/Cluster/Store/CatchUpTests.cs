@@ -153,7 +153,7 @@ public class CatchUpTests
         Assert.False(node.Store.HasDamage);
         Assert.Equal(1010, CountEvents(node.Store));
         Assert.Equal(isRunning ? 1000 : 0, node.CountOf("user past"));
-        Assert.Contains(node.Lines, line => line.Contains("whole again", StringComparison.Ordinal));
+        Assert.Contains(node.Lines, line => line.Contains("has been repaired", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -497,7 +497,7 @@ public class EventStoreTests
         _folder.Files["aside-head"] = [1];
         Assert.Equal(all, ReadAll(Open(Options with { Node = ByteString.FromText("localhost") })).Select(Show));
         Assert.Contains(_lines, line => line.EndsWith(
-            "The event store belonged to node web1. Node localhost goes on with it", StringComparison.Ordinal));
+            "The event store belonged to node web1. Node localhost takes it over", StringComparison.Ordinal));
         _lines.Clear();
         Assert.Equal(all, ReadAll(Open(Options with { Node = ByteString.FromText("localhost") })).Select(Show));
         Assert.Empty(_lines);

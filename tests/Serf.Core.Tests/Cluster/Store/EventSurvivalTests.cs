@@ -345,8 +345,8 @@ public class EventSurvivalTests
         Assert.InRange(count, heard + 100, 19_000);
         string loss = Assert.Single(_log, line => line.Contains("were missed", StringComparison.Ordinal));
         Assert.Equal(
-            $"n1 [Warn] serf: user events were missed: the other members have none from time {heard + 1} to "
-            + $"{20_000 + heard - (count - heard)} any more",
+            $"n1 [Warn] serf: user events were missed: no member still has the events from time {heard + 1} to "
+            + $"{20_000 + heard - (count - heard)}",
             loss);
         Assert.Contains(_world.Hosts[1].Serf.Losses(), loss => loss.Key == "missed_events");
     }
