@@ -4,8 +4,9 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// The effects of a <see cref="SerfNode"/> on its host, beside those of its <see cref="Swim.SwimNode"/>.
-/// Calls come on the node's thread. They must not call the node, except where a method allows it.
+/// The effects of a <see cref="SerfNode"/> on its host, in addition to those of its
+/// <see cref="Swim.SwimNode"/>. Calls come on the node's thread. They must not call the node, except where a
+/// method allows it.
 /// </summary>
 public interface ISerfEffects
 {
@@ -30,9 +31,9 @@ public interface ISerfEffects
     }
 
     /// <summary>
-    /// Delivers one event, in order and after coalescing. The node waits for no consumer. The host therefore
-    /// keeps a bounded queue for each one. It drops, counts and logs the events that find no room there, but
-    /// keeps the latest state of each member, so that a consumer never has a wrong list of members.
+    /// Delivers one event, in order and after coalescing. The node never waits for a consumer. The host
+    /// therefore keeps a bounded queue for each one. It drops, counts and logs the events that do not fit,
+    /// but keeps the latest state of each member, so that a consumer never has a wrong list of members.
     /// </summary>
     void Deliver(SerfEvent happened);
 
@@ -42,8 +43,10 @@ public interface ISerfEffects
     /// <returns>Null, or the fault. The change stays in force either way.</returns>
     string? SaveKeyring(Keyring keyring);
 
-    /// <summary>Whether the host has a keyring file. Without one, the next start has the keys of this
-    /// start.</summary>
+    /// <summary>
+    /// Whether the host has a keyring file. Without one, a restart reverts to the keys that the agent started
+    /// with.
+    /// </summary>
     bool HasKeyringFile => true;
 
     /// <summary>
@@ -80,7 +83,7 @@ public interface ISerfEffects
 }
 
 /// <summary>A call of the host has ended. The host may call the node from here.</summary>
-/// <param name="error">Null on success, else the fault in the original's words.</param>
+/// <param name="error">Null on success, else the original's error message.</param>
 /// <param name="count">For a join, the number of addresses that answered.</param>
 public delegate void CallEnded(string? error, int count, Instant now);
 

@@ -23,9 +23,11 @@ public sealed class LamportClock
     }
 
     /// <summary>Moves the clock up to the clock of a peer, as a state exchange reports it.</summary>
-    /// <remarks>A clock above <see cref="Limits.LamportClockMax"/> counts as that number, and is not refused.
+    /// <remarks>
+    /// A clock above <see cref="Limits.LamportClockMax"/> is clamped to that limit instead of being refused.
     /// Forged messages may have driven up the clock of a cluster. A node that joins must come near enough to
-    /// accept the cluster's messages, which then raise its clock further.</remarks>
+    /// accept the cluster's messages, which then raise its clock further.
+    /// </remarks>
     public void WitnessClock(ulong clock)
     {
         if (clock > 0)

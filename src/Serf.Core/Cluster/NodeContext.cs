@@ -64,7 +64,7 @@ internal sealed class NodeContext
 
     /// <summary>
     /// Runs <paramref name="work"/> when no other call is in progress. The gossip layer reports in the middle
-    /// of its own work, and the end of one call of the host may begin the next; neither may re-enter a part.
+    /// of its own work, and the completion of one host call may start the next; neither may re-enter a part.
     /// </summary>
     public void Later(Action<Instant> work) => _later.Enqueue(work);
 
@@ -75,7 +75,7 @@ internal sealed class NodeContext
     public bool IsHeard(ClusterMember member) =>
         Swim.Find(member.Name.Span) is { State: MemberState.Alive or MemberState.Suspect };
 
-    /// <summary>Does the work that was left for later, and that to which it leads.</summary>
+    /// <summary>Runs the deferred work, including any work that it defers in turn.</summary>
     public void RunLaterWork(Instant now)
     {
         while (_later.TryDequeue(out Action<Instant>? work))
@@ -105,8 +105,8 @@ internal sealed class NodeContext
     public bool IsPlausible(ulong time, ulong clock, Instant now)
     {
         // Near the end of the range only smaller steps are accepted. Otherwise a forged message could lift a
-        // clock so high that all peers refuse the node's messages for ever. A time behind the clock moves
-        // nothing.
+        // clock so high that all peers refuse the node's messages forever. A time earlier than the clock has
+        // no effect.
         ulong step = time >= Limits.LamportClockMax ? Limits.LamportHighStepMax : Limits.LamportStepMax;
         if (time < Limits.LamportTimeMax && (time <= clock || time - clock <= step))
         {
@@ -118,8 +118,8 @@ internal sealed class NodeContext
     }
 
     /// <summary>
-    /// Refuses user events that are longer than any node sends. One of megabytes would push all others out of
-    /// the buffers of the whole cluster, and every state exchange would carry it.
+    /// Refuses user events that are longer than any node sends. An event of several megabytes would push all
+    /// other events out of the buffers of the whole cluster, and every state exchange would carry it.
     /// </summary>
     public bool IsEventSize(int size, Instant now)
     {
@@ -132,7 +132,7 @@ internal sealed class NodeContext
         return false;
     }
 
-    /// <summary>Checks an event that a peer has sent out of its event store.</summary>
+    /// <summary>Checks an event that a peer has sent from its event store.</summary>
     /// <param name="clock">The time of the node's event clock.</param>
     public bool Accepts(in EventRecord happened, ulong clock, Instant now) =>
         IsPlausible(happened.Time, clock, now)

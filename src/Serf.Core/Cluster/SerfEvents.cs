@@ -79,7 +79,7 @@ public sealed class UserEvent : SerfEvent
 
     public ulong LamportTime { get; }
 
-    /// <summary>The name as it travels and is stored: with the signature and the target, if any.</summary>
+    /// <summary>The name as it is sent and stored: with the signature and the target, if any.</summary>
     public ByteString WireName { get; }
 
     /// <summary>The name with the target. Events are merged by it.</summary>
@@ -99,7 +99,8 @@ public sealed class UserEvent : SerfEvent
         Name.Length == MergeName.Length ? null : field ??= EventTarget.In(MergeName);
 
     /// <summary>
-    /// Handlers and streams of this node get the event. With a target that needs <see cref="CheckTarget"/>.
+    /// Handlers and streams of this node get the event. If the event has a target, call
+    /// <see cref="CheckTarget"/> first.
     /// </summary>
     public bool IsForThisNode => Name.Length == MergeName.Length || _isSelected;
 
@@ -119,12 +120,12 @@ public sealed class UserEvent : SerfEvent
     public long AcceptedAt { get; init; }
 
     /// <summary>
-    /// An event on its way into this node's store comes out of that of another node, and not by gossip.
+    /// The event is being written to this node's store and came from another node's store, not by gossip.
     /// </summary>
     internal bool IsFetched => AcceptedAt != 0;
 
     /// <summary>
-    /// The event's place in this node's store; <see cref="EventStore.NoPosition"/> without one.
+    /// The event's position in this node's store; <see cref="EventStore.NoPosition"/> without one.
     /// </summary>
     public ulong Position { get; internal set; } = EventStore.NoPosition;
 
@@ -132,8 +133,8 @@ public sealed class UserEvent : SerfEvent
     public bool IsSuperseded { get; internal set; }
 
     /// <summary>
-    /// When the event was sent, in milliseconds since 1970. A valid signature decides. If the sender has not
-    /// added a time, the time of acceptance; 0 if that is not known either.
+    /// When the event was sent, in milliseconds since 1970. The time in a valid signature takes precedence.
+    /// If the sender did not add a time, this is the time of acceptance, or 0 if that is not known either.
     /// </summary>
     public long SentAt => Admission?.Signer is not null ? Signature!.SignedAt
         : Origin.SentAt != 0 ? Origin.SentAt : AcceptedAt;
@@ -188,12 +189,12 @@ public sealed class QueryEvent(
 /// <param name="Text">For the operator.</param>
 public sealed record EventRefusal(EventRefusalKind Kind, string Text)
 {
-    /// <returns>Null without a text.</returns>
+    /// <returns>Null if the text is null.</returns>
     public static EventRefusal? Invalid(string? text) =>
         text is null ? null : new(EventRefusalKind.Invalid, text);
 }
 
-/// <summary>The cause of an <see cref="EventRefusal"/>, by the party that can remove it.</summary>
+/// <summary>The cause of an <see cref="EventRefusal"/>, classified by who can fix it.</summary>
 public enum EventRefusalKind : byte
 {
     /// <summary>The sender: the same event will always be refused.</summary>

@@ -5,7 +5,7 @@ using Serf.Wire;
 
 namespace Serf.Cluster;
 
-/// <summary>Hands the reports and requests of the gossip layer to the part they concern.</summary>
+/// <summary>Dispatches the reports and requests of the gossip layer to the part they concern.</summary>
 public sealed partial class SerfNode : ISwimObserver
 {
     ReadOnlySpan<byte> ISwimObserver.LocalMeta => _tags.Meta;
@@ -85,7 +85,7 @@ public sealed partial class SerfNode : ISwimObserver
             return;
         }
 
-        // The clock of a peer may be any number below the end of the range, however far it is ahead.
+        // The clock of a peer may be any number below the end of the range, however far ahead it is.
         if (_node.IsPlausible(view.LamportTime, view.LamportTime, now)
             && _node.IsPlausible(view.EventTime, view.EventTime, now)
             && _node.IsPlausible(view.QueryTime, view.QueryTime, now))
@@ -93,8 +93,8 @@ public sealed partial class SerfNode : ISwimObserver
             _queryClock.WitnessClock(view.QueryTime);
             _intents.Merge(view, now);
 
-            // A node gets every event since it came to the cluster. An event that is still on its way must
-            // not count as old because the node joins once more.
+            // A node receives every event sent since it joined the cluster. An event that is still in flight
+            // must not be treated as old because the node joins again.
             bool? ignoresOld = join ? _joins.IgnoresOld(exchange) : null;
             bool isInside = ignoresOld == true && _joins.LeadsToOwnCluster(exchange);
             _replay.Merge(view, ignoresOld, isInside, now);

@@ -9,14 +9,14 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// One Serf node: members, user events and queries, over one <see cref="SwimNode"/>. One thread owns it.
+/// One Serf node: members, user events and queries, on top of one <see cref="SwimNode"/>. One thread owns it.
 /// Bytes and instants go in, effects come out. Its parts do the work; docs/architecture.md names the main
 /// ones.
 /// </summary>
 public sealed partial class SerfNode
 {
-    // Maximum passes of one Advance. There are several, because the work of one part may be news for another.
-    // The next call does the rest.
+    // The maximum number of passes in one Advance. It takes several, because one part may create work for
+    // another. The next call does the rest.
     private const int PassCountMax = 8;
 
     private readonly NodeContext _node;
@@ -59,7 +59,9 @@ public sealed partial class SerfNode
     // Advance runs the parts in this order.
     private readonly NodePart[] _parts;
 
-    /// <exception cref="SerfException">Options that the original refuses, with its text.</exception>
+    /// <exception cref="SerfException">
+    /// Options that the original refuses, with the same error message.
+    /// </exception>
     public SerfNode(
         SerfOptions options,
         SwimOptions swimOptions,
@@ -131,7 +133,9 @@ public sealed partial class SerfNode
         SetClocks(memberClock, snapshot);
     }
 
-    /// <summary>The node still tries for the first time to reach the peers of its last run.</summary>
+    /// <summary>
+    /// The node is still in its first round of attempts to reach the peers from its last run.
+    /// </summary>
     public bool IsRejoining => _rejoin.IsFirstRound;
 
     /// <summary>The work queue, for the host's <c>one:</c> handlers.</summary>
@@ -172,7 +176,7 @@ public sealed partial class SerfNode
         }
     }
 
-    /// <summary>How long a query lasts unless it says otherwise. It grows with the cluster.</summary>
+    /// <summary>How long a query lasts unless it sets its own timeout. Grows with the cluster.</summary>
     public TimeSpan DefaultQueryTimeout => _queries.DefaultTimeout;
 
     /// <summary>The logical clocks: of intents, of user events, of queries.</summary>
@@ -196,7 +200,9 @@ public sealed partial class SerfNode
     internal bool HoldsMemberEvents => _outlet.HoldsMemberEvents;
 
     /// <summary>Checks the options before anything is opened.</summary>
-    /// <exception cref="SerfException">Options that the original refuses, with its text.</exception>
+    /// <exception cref="SerfException">
+    /// Options that the original refuses, with the same error message.
+    /// </exception>
     public static void Validate(SerfOptions options)
     {
         int version = options.ProtocolVersion;
@@ -227,7 +233,7 @@ public sealed partial class SerfNode
     }
 
     /// <summary>Checks the node's own name before anything is opened.</summary>
-    /// <exception cref="SerfException">Peers would refuse the name, or the options do.</exception>
+    /// <exception cref="SerfException">Peers would refuse the name, or the options forbid it.</exception>
     public static void ValidateName(SerfOptions options, ByteString name)
     {
         if (NodeName.Fault(name.Span, options.ValidateNodeNames) is { } fault)
@@ -270,7 +276,7 @@ public sealed partial class SerfNode
         }
     }
 
-    /// <summary>Stops for good. Nothing is announced, and open calls end. May be called twice.</summary>
+    /// <summary>Stops the node. Nothing is announced, and open calls end. May be called twice.</summary>
     /// <param name="now">The time at which the calls end.</param>
     public void Shutdown(Instant now = default)
     {
@@ -299,8 +305,8 @@ public sealed partial class SerfNode
 
     /// <summary>
     /// Joins through every target; joins run one after another. The call completes with the number of targets
-    /// that answered, and with an error only if there was none. The number is 0 if this node has reached only
-    /// itself.
+    /// that answered, and with an error only if no target answered. The number is 0 if this node has reached
+    /// only itself.
     /// </summary>
     /// <param name="ignoreOld">User events older than the join are not delivered.</param>
     public void BeginJoin(
@@ -308,8 +314,8 @@ public sealed partial class SerfNode
         _joins.Begin(targets, ignoreOld, ended, now);
 
     /// <summary>
-    /// Takes no more items, and waits until the handlers have finished theirs and other members know that.
-    /// Call this before a leave or a shutdown, or other nodes begin these items again.
+    /// Stops taking items, and waits until the handlers have finished theirs and other members know that.
+    /// Call this before a leave or a shutdown, or other nodes will run these items again.
     /// </summary>
     /// <param name="ended">Runs at once on a node without <c>one:</c> handlers.</param>
     public void FinishItems(TimeSpan limit, Action<Instant> ended, Instant now) =>
@@ -317,7 +323,9 @@ public sealed partial class SerfNode
 
     public void BeginLeave(CallEnded ended, Instant now) => _leave.Begin(ended, now);
 
-    /// <summary>Moves a failed member to left, and with <paramref name="prune"/> out of the list.</summary>
+    /// <summary>
+    /// Changes a failed member to left. With <paramref name="prune"/>, also removes it from the list.
+    /// </summary>
     public void BeginForceLeave(ReadOnlySpan<byte> name, bool prune, CallEnded ended, Instant now)
     {
         WaitingCalls.Call waiting = _forceLeaves.Add(ended, now);
@@ -345,42 +353,48 @@ public sealed partial class SerfNode
 
     /// <summary>
     /// Makes every node change or list its keys, this one included. The call completes when all members that
-    /// are believed alive have answered, and after <see cref="DefaultQueryTimeout"/> at the latest. It has an
-    /// error unless all of them succeeded.
+    /// are believed alive have answered, or after <see cref="DefaultQueryTimeout"/>. It reports an error
+    /// unless all of them succeeded.
     /// </summary>
     /// <param name="key">Empty for a list.</param>
-    /// <param name="report">Gets the answers. It is final when the call completes.</param>
+    /// <param name="report">Receives the answers. It is final when the call completes.</param>
     public void BeginKeyOperation(
         KeyOperation operation, ReadOnlySpan<byte> key, KeyReport report, CallEnded ended, Instant now) =>
         _keys.Begin(operation, key, report, ended, now);
 
     /// <summary>Sends a custom event to the cluster, this node included.</summary>
     /// <param name="payload">Null for none.</param>
-    /// <param name="lifetime">Seconds after which no handler runs for the event any more; 0 for no limit.
-    /// Only an event store keeps it.</param>
-    /// <param name="ended">Gets the Lamport time of the event, and null or the reason why it was refused.
-    /// With an event store this comes when the event is on disk, and a success survives the end of all
-    /// processes. Otherwise it comes before this method returns.</param>
+    /// <param name="lifetime">
+    /// Seconds after which handlers no longer run for the event; 0 for no limit. Only an event store keeps
+    /// it.
+    /// </param>
+    /// <param name="ended">
+    /// Called with the Lamport time of the event, and null or the reason why it was refused. With an event
+    /// store, the call comes once the event is on disk, so a success survives even if all processes die.
+    /// Without one, the call comes before this method returns.
+    /// </param>
     public void SendUserEvent(
         ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime,
         Action<ulong, EventRefusal?> ended, Instant now) =>
         _events.Send(name, payload, coalesce, lifetime, ended, now);
 
     /// <summary>
-    /// Asks the cluster, this node included. The query waits for all members that its filters select and that
-    /// are believed alive, and for all nodes that acknowledge it. It ends when these have answered, and at
-    /// its time-out at the latest.
+    /// Queries the cluster, this node included. The query waits for all members that its filters select and
+    /// that are believed alive, and for all nodes that acknowledge it. It ends when these nodes have
+    /// answered, or when it times out.
     /// </summary>
     /// <returns>Null, or the reason why the query was refused. The sink is not called then.</returns>
     public EventRefusal? BeginQuery(QueryParameters parameters, IQuerySink sink, Instant now) =>
         _queries.Begin(parameters, sink, now);
 
-    /// <summary>Closes a query whose answers are not needed any more. Its sink is not called again.</summary>
+    /// <summary>Closes a query whose answers are no longer needed. Its sink is not called again.</summary>
     public void AbandonQuery(IQuerySink sink) => _openQueries.Abandon(sink);
 
-    /// <summary>Asks all members how their handlers have run for an event.</summary>
-    /// <param name="follows">Asks until all handlers have ended; else until every node has answered.</param>
-    /// <param name="outputSizeMax">Maximum bytes of each output.</param>
+    /// <summary>Asks all members for the results of their handlers for an event.</summary>
+    /// <param name="follows">
+    /// If true, asks until all handlers have ended; otherwise until every node has answered.
+    /// </param>
+    /// <param name="outputSizeMax">The maximum size in bytes of each output.</param>
     /// <returns>Null, or the reason why the request was refused. The sink is not called then.</returns>
     public string? BeginRunWatch(
         EventId id,
@@ -396,7 +410,7 @@ public sealed partial class SerfNode
     /// <summary>A member waits for the results of some event, and wants <see cref="NoteRuns"/>.</summary>
     public bool AreRunsAwaited => _runs.Answers.IsAwaited;
 
-    /// <summary>The handlers have got an event, or one of them has ended.</summary>
+    /// <summary>The handlers have received an event, or one of them has ended.</summary>
     public void NoteRuns(EventId id, Instant now) => _runs.Answers.NoteNews(id, now);
 
     public void AbandonRunWatch(IRunSink sink) => _runs.Abandon(sink);
@@ -407,23 +421,23 @@ public sealed partial class SerfNode
         _answers.Respond(query, payload, now);
 
     /// <summary>
-    /// Reports to the sender of a query why this node has no answer. The host may call this while it takes an
-    /// event.
+    /// Reports to the sender of a query why this node has no answer. The host may call this while an event is
+    /// being delivered to it.
     /// </summary>
     /// <param name="mayChange">An answer may still follow.</param>
-    /// <param name="detail">The reason of a failure, a line feed, and the last line of the output.</param>
+    /// <param name="detail">The reason for a failure, a newline, and the last line of the output.</param>
     public void Report(QueryEvent query, QuerySilence reason, bool mayChange, byte[] detail) =>
         _node.Later(now => _answers.Report(query, reason, mayChange, detail, now));
 
     /// <summary>
-    /// Joins those of the configured addresses where no member is. <see cref="ISerfEffects.SeedsWanted"/>
+    /// Joins the configured addresses that do not belong to a member. <see cref="ISerfEffects.SeedsWanted"/>
     /// asks for this call.
     /// </summary>
-    /// <param name="targets">All configured addresses, resolved anew.</param>
+    /// <param name="targets">All configured addresses, freshly resolved.</param>
     public void TrySeeds(IReadOnlyList<JoinTarget> targets, Instant now) => _seeds.Try(targets, now);
 
-    /// <summary>The machine has given this node another address, which is announced to the others.</summary>
-    /// <returns>False if the node cannot take the address, or is about to end.</returns>
+    /// <summary>The machine's address has changed. Announces the new address to the cluster.</summary>
+    /// <returns>False if the node cannot use the address, or is shutting down.</returns>
     public bool ChangeAddress(in NodeAddress address, Instant now) =>
         _node.IsAlive && Swim.Move(address, now);
 
@@ -478,7 +492,7 @@ public sealed partial class SerfNode
     /// <summary>
     /// The statistics of <c>serf info</c>, ordered by key (<c>docs/troubleshooting.md#statistics</c>).
     /// </summary>
-    /// <param name="now">Without it, members that failed before the start do not count.</param>
+    /// <param name="now">Without it, members that failed before the start are not counted.</param>
     public IReadOnlyList<KeyValuePair<string, string>> Stats(Instant now = default)
     {
         int failedBefore = FailedBefore(now).Count;
@@ -508,8 +522,8 @@ public sealed partial class SerfNode
     public IReadOnlyList<KeyValuePair<string, string>> StoreStats() => _stored?.Stats() ?? [];
 
     /// <summary>
-    /// Everything that was lost, by name and number, ordered by name: messages that found no room in a queue;
-    /// user events that came too late, that never came, and that the event buffer had no room for. Empty if
+    /// Counters of everything that was lost, ordered by name: messages that did not fit into a queue, and
+    /// user events that arrived too late, never arrived, or did not fit into the event buffer. Empty if
     /// nothing was lost.
     /// </summary>
     public IReadOnlyList<KeyValuePair<string, string>> Losses()
@@ -564,7 +578,7 @@ public sealed partial class SerfNode
         bool isStored = _stored is { Writer.HasPast: true };
         _history.HasPast = isStored || snapshot is { HasPast: true } || stay is not null;
 
-        // An event store knows better how far the node has got.
+        // An event store has a more accurate record of the node's progress.
         _history.LastStay = isStored ? new ClusterStay(stay?.Peers ?? [], _stored!.Writer.TimeMax) : stay;
         if (snapshot is not null)
         {
@@ -573,7 +587,7 @@ public sealed partial class SerfNode
             _history.Clock.Witness(eventTime);
             _queryClock.Witness(queryTime);
 
-            // An event store knows better which events were delivered.
+            // An event store has a more accurate record of which events were delivered.
             _history.TimeMin = isStored ? _history.TimeMin : eventTime + 1;
             _queryInbox.TimeMin = queryTime + 1;
         }

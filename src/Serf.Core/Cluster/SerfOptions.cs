@@ -79,14 +79,14 @@ public sealed record SerfOptions
     public bool NameConflictResolution { get; init; } = true;
 
     /// <summary>
-    /// The host joins others at its start. With an event store, events of this node wait for the first
+    /// The host joins other nodes at its start. With an event store, events of this node wait for the first
     /// contact, so that they get a time that the cluster accepts.
     /// </summary>
     public bool ExpectsPeers { get; init; }
 
     /// <summary>
     /// A node without a past gets the recent user events of the cluster that it meets. Otherwise it begins
-    /// with the next event. A join by the host has its own choice.
+    /// with the next event. A join that the host asks for has its own option.
     /// </summary>
     public bool ReplaysOnJoin { get; init; }
 
@@ -102,11 +102,11 @@ public sealed record SerfOptions
     public TimeSpan NameConflictPause { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
-    /// Refuses node names of more than 128 characters, or with others than ASCII letters, digits, dashes and
-    /// dots.
+    /// Refuses node names of more than 128 characters, or with characters other than ASCII letters, digits,
+    /// dashes and dots.
     /// </summary>
     public bool ValidateNodeNames { get; init; }
 
-    /// <summary>Sends no network coordinate, and ignores those of peers.</summary>
+    /// <summary>Does not send a network coordinate, and ignores the coordinates of peers.</summary>
     public bool DisableCoordinates { get; init; }
 }

@@ -4,9 +4,9 @@ using Serf.Primitives;
 namespace Serf.Coordinates;
 
 /// <summary>
-/// A place in network space (<c>docs/protocol/cluster.md#network-coordinates</c>). The distance between two
-/// places estimates the round trip between their nodes. All values are seconds, except <see cref="Error"/>,
-/// which has no unit. Only its owner changes a coordinate; others get a <see cref="Clone"/>.
+/// A point in network space (<c>docs/protocol/cluster.md#network-coordinates</c>). The distance between two
+/// points estimates the round trip between their nodes. All values are seconds, except <see cref="Error"/>,
+/// which has no unit. Only its owner changes a coordinate; other code uses a <see cref="Clone"/>.
 /// </summary>
 public sealed class Coordinate(
     ReadOnlySpan<double> vector, double error, double adjustment, double height)
@@ -20,7 +20,7 @@ public sealed class Coordinate(
 
     public ReadOnlySpan<double> Vector => _vector;
 
-    /// <summary>How uncertain the place is; 0 is certain.</summary>
+    /// <summary>How uncertain the position is; 0 is certain.</summary>
     public double Error { get; internal set; } = error;
 
     /// <summary>A correction that is added to every distance, because no space fits a real network.</summary>
@@ -31,7 +31,7 @@ public sealed class Coordinate(
 
     public int Dimensions => _vector.Length;
 
-    /// <summary>No component is infinite or not a number.</summary>
+    /// <summary>No component is infinite or NaN.</summary>
     public bool IsValid => Array.TrueForAll(_vector, double.IsFinite)
         && double.IsFinite(Error) && double.IsFinite(Adjustment) && double.IsFinite(Height);
 
@@ -100,7 +100,7 @@ public sealed class Coordinate(
     }
 
     /// <summary>
-    /// Converts nanoseconds to seconds. As in the original, the fraction is rounded apart from the whole
+    /// Converts nanoseconds to seconds. As in the original, the fraction is rounded separately from the whole
     /// seconds.
     /// </summary>
     internal static double SecondsOf(long nanoseconds)
@@ -111,8 +111,8 @@ public sealed class Coordinate(
 
     private static long WholeNanoseconds(double seconds)
     {
-        // A number out of range becomes the lowest one, as in the original on x86. The runtime would give
-        // another one.
+        // A number out of range becomes the minimum value, as in the original on x86. The runtime would
+        // produce a different value.
         double nanoseconds = seconds * NanosecondsPerSecond;
         bool fits = nanoseconds is >= long.MinValue and < -(double)long.MinValue;
         return fits ? (long)nanoseconds : long.MinValue;

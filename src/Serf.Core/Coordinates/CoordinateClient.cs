@@ -10,7 +10,7 @@ namespace Serf.Coordinates;
 /// </summary>
 public sealed class CoordinateClient
 {
-    // A smaller distance or divisor counts as 0.
+    // A smaller distance or divisor is treated as 0.
     private const double ZeroThreshold = 1e-6;
 
     private readonly Coordinate _origin;
@@ -41,7 +41,7 @@ public sealed class CoordinateClient
     /// <summary>The node's coordinate. The next observation changes this object.</summary>
     public Coordinate Own { get; }
 
-    /// <summary>How often the node's coordinate became invalid, and started anew at the origin.</summary>
+    /// <summary>How often the node's coordinate became invalid, and was reset to the origin.</summary>
     public int ResetCount { get; private set; }
 
     /// <summary>How far the last accepted observation has moved the node.</summary>
@@ -50,7 +50,7 @@ public sealed class CoordinateClient
     /// <summary>A fresh coordinate: the origin.</summary>
     public Coordinate CreateCoordinate() => _origin.Clone();
 
-    /// <summary>Takes one observation. Nothing changes unless it is accepted.</summary>
+    /// <summary>Applies one observation. Nothing changes unless it is accepted.</summary>
     /// <param name="samples">The last round trips to the same node.</param>
     /// <param name="other">The coordinate that the other node has sent.</param>
     /// <param name="nanoseconds">The round trip.</param>
@@ -84,7 +84,7 @@ public sealed class CoordinateClient
 
     /// <summary>
     /// Starts at the node's coordinate from before a restart. Refuses an impossible coordinate, and one with
-    /// an error of 0, which would hold the node there for ever.
+    /// an error of 0, which would pin the node there forever.
     /// </summary>
     /// <returns>False if nothing has changed.</returns>
     internal bool TryRestore(Coordinate earlier)
@@ -100,7 +100,8 @@ public sealed class CoordinateClient
 
         Own.CopyFrom(earlier);
 
-        // The adjustment is the mean of the observations. Without them the first new one would replace it.
+        // The adjustment is the mean of the observations. Without them, the first new observation would
+        // replace the adjustment.
         Array.Fill(_adjustments, 2.0 * earlier.Adjustment);
         return true;
     }
@@ -204,7 +205,7 @@ public sealed class CoordinateClient
     }
 
     /// <summary>Makes the direction a unit vector, unless it is too short.</summary>
-    /// <returns>Its length before.</returns>
+    /// <returns>Its length before normalization.</returns>
     private double Normalize()
     {
         double sum = 0.0;
@@ -235,16 +236,14 @@ public enum CoordinateStatus : byte
     /// <summary>The other coordinate has another number of dimensions.</summary>
     Incompatible,
 
-    /// <summary>A component of the other coordinate is infinite or not a number.</summary>
+    /// <summary>A component of the other coordinate is infinite or NaN.</summary>
     Invalid,
 
     /// <summary>The round trip is negative or too long.</summary>
     RoundTripOutOfRange,
 }
 
-/// <summary>
-/// The last round trips to one node. Their median hides single slow answers.
-/// </summary>
+/// <summary>The last round trips to one node. Their median filters out occasional slow answers.</summary>
 public sealed class LatencySamples
 {
     // The samples are sorted on the stack.
@@ -278,7 +277,7 @@ public sealed class LatencySamples
 
 /// <summary>
 /// Constants of the network coordinates (<c>docs/protocol/cluster.md#network-coordinates</c>). All nodes use
-/// the defaults; tests use others.
+/// the defaults; tests use other values.
 /// </summary>
 public sealed record CoordinateOptions
 {
@@ -302,7 +301,7 @@ public sealed record CoordinateOptions
     /// <summary>The lowest height, in seconds.</summary>
     public double HeightMin { get; init; } = 1e-5;
 
-    /// <summary>The median is taken of this many round trips to one node, at least 1.</summary>
+    /// <summary>The median is computed over this many round trips to one node, at least 1.</summary>
     public int LatencyCount { get; init; } = 3;
 
     /// <summary>Seconds of distance from the origin at which the pull towards it is one second.</summary>

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 
 namespace Serf.Primitives;
 
-/// <summary>An amount that may be used up anew in each second.</summary>
+/// <summary>A budget that resets every second.</summary>
 public sealed class Allowance(long amount)
 {
     private static readonly TimeSpan Window = TimeSpan.FromSeconds(1);
@@ -22,13 +22,13 @@ public sealed class Allowance(long amount)
         return ref _left;
     }
 
-    /// <summary>Uses one, if there is one left.</summary>
+    /// <summary>Uses one unit, if any is left.</summary>
     public bool TryTake(Instant now) => Left(now) > 0 && _left-- > 0;
 }
 
 /// <summary>
-/// Limits the messages that others can make this node send: in each second one for each name, and a fixed
-/// number in all.
+/// Limits the messages that other nodes can make this node send: one per second for each name, and a fixed
+/// total per second.
 /// </summary>
 internal sealed class OncePerWindow(int countMax)
 {
@@ -36,7 +36,7 @@ internal sealed class OncePerWindow(int countMax)
     private readonly HashSet<ByteString> _names = new(ByteString.Comparer);
     private Instant _windowEnd = new(long.MinValue);
 
-    /// <returns>True when it may be sent; it then counts as sent.</returns>
+    /// <returns>True if the message may be sent. It is then counted as sent.</returns>
     public bool Allows(ByteString name, Instant now)
     {
         if (now >= _windowEnd)

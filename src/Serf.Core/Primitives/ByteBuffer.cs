@@ -19,8 +19,8 @@ public sealed class ByteBuffer : IDisposable
     public Span<byte> WrittenForUpdate => _bytes.AsSpan(0, Length);
 
     /// <summary>
-    /// At least <paramref name="size"/> writable bytes behind what was written; claim them
-    /// with <see cref="Advance"/>.
+    /// At least <paramref name="size"/> writable bytes after what was written; claim them with
+    /// <see cref="Advance"/>.
     /// </summary>
     public Span<byte> GetSpan(int size)
     {
@@ -50,7 +50,7 @@ public sealed class ByteBuffer : IDisposable
         Length++;
     }
 
-    /// <summary>Forgets what lies behind the first <paramref name="length"/> bytes.</summary>
+    /// <summary>Discards everything after the first <paramref name="length"/> bytes.</summary>
     public void Truncate(int length)
     {
         Invariant.Holds(length >= 0 && length <= Length);
@@ -68,8 +68,8 @@ public sealed class ByteBuffer : IDisposable
     public void Clear() => Length = 0;
 
     /// <summary>
-    /// Appends all of it to <paramref name="target"/> and leaves this buffer empty. An empty target takes the
-    /// memory over, and nothing is copied.
+    /// Appends the whole content to <paramref name="target"/> and leaves this buffer empty. An empty target
+    /// takes the memory over, and nothing is copied.
     /// </summary>
     public void MoveTo(ByteBuffer target)
     {
@@ -86,7 +86,9 @@ public sealed class ByteBuffer : IDisposable
         Dispose();
     }
 
-    /// <summary>Empties the buffer and gives its memory back; it may be used again.</summary>
+    /// <summary>
+    /// Empties the buffer and returns its memory to the pool. The buffer can still be reused.
+    /// </summary>
     public void Dispose()
     {
         Return();

@@ -4,8 +4,9 @@ using System.Collections.Generic;
 namespace Serf.Primitives;
 
 /// <summary>
-/// An immutable string of bytes: node names, tag keys and values, event names. The network promises no
-/// encoding for them, so they are compared, kept and passed on as bytes and become text only to be shown.
+/// An immutable string of bytes: node names, tag keys and values, event names. The protocol does not
+/// guarantee an encoding for them, so they are compared, stored and forwarded as bytes, and converted to text
+/// only for display.
 /// </summary>
 public readonly struct ByteString : IEquatable<ByteString>, IComparable<ByteString>
 {

@@ -7,7 +7,7 @@ namespace Serf.Primitives;
 
 /// <summary>
 /// Converts bytes to text and back without loss. Each byte that is not UTF-8 becomes a lone low surrogate,
-/// U+DC80 to U+DCFF, which no proper text contains. Names and payloads that are not UTF-8 therefore pass
+/// U+DC80 to U+DCFF, which no valid text contains. Names and payloads that are not UTF-8 therefore pass
 /// through arguments, log lines and the terminal unchanged.
 /// </summary>
 public static class ByteText
@@ -43,7 +43,7 @@ public static class ByteText
     }
 
     /// <summary>
-    /// Whether the text may hold bytes that are not UTF-8. It is never false for a text that does.
+    /// Whether the text may contain bytes that are not UTF-8. It is never false for a text that does.
     /// </summary>
     public static bool HoldsBytes(string text) => text.AsSpan().ContainsAnyInRange(EscapeFirst, EscapeLast);
 

@@ -14,13 +14,13 @@ public abstract class DeadlineEntry
 }
 
 /// <summary>
-/// The earliest deadline over a set of entries. An entry is moved or removed where it stands, so none
-/// ever fires late or twice. Equal deadlines come in the order they were set.
+/// The earliest deadline over a set of entries. An entry is moved or removed in place, so no entry ever fires
+/// late or twice. Equal deadlines come in the order they were set.
 /// </summary>
 public sealed class DeadlineIndex<T>
     where T : DeadlineEntry
 {
-    // A binary heap whose entries know their place.
+    // A binary heap whose entries know their index.
     private T[] _heap = [];
     private long _order;
 
@@ -32,7 +32,7 @@ public sealed class DeadlineIndex<T>
     /// <summary>The entry with the earliest deadline, or null.</summary>
     public T? First => Count == 0 ? null : _heap[0];
 
-    /// <summary>Adds the entry, or gives it another deadline.</summary>
+    /// <summary>Adds the entry, or changes its deadline.</summary>
     public void Set(T entry, Instant deadline)
     {
         entry.Deadline = deadline;

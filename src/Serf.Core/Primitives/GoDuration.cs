@@ -12,7 +12,7 @@ public static class GoDuration
 
     // text = [ "+" | "-" ] ( "0" | part { part } ) ;  part = ( digits [ "." digits ] | "." digits ) unit
     /// <param name="error">
-    /// On failure the original's text: <c>time: missing unit in duration "10"</c>.
+    /// On failure, the original's error message: <c>time: missing unit in duration "10"</c>.
     /// </param>
     public static bool TryParse(string text, out TimeSpan duration, [NotNullWhen(false)] out string? error)
     {
@@ -51,7 +51,7 @@ public static class GoDuration
         long ticks = (long)(nanoseconds / TimeSpan.NanosecondsPerTick);
         if (ticks == 0 && nanoseconds != 0)
         {
-            // Zero means "not given" to the callers, which a short duration must not turn into.
+            // Callers treat zero as "not set", so a short duration must not round to zero.
             ticks = 1;
         }
 
@@ -187,7 +187,9 @@ public static class DurationHint
     // Far above the longest duration, and small enough that no product overflows.
     private const decimal NumberMax = 1e12m;
 
-    /// <returns>A text that <see cref="GoDuration"/> reads, or null if nothing can be made of it.</returns>
+    /// <returns>
+    /// A string that <see cref="GoDuration"/> accepts, or null if the input cannot be interpreted.
+    /// </returns>
     public static string? Of(string text)
     {
         if (text.Length > SizeMax)
@@ -231,7 +233,7 @@ public static class DurationHint
         return GoDuration.TryParse(found, out _, out _) ? found : null;
     }
 
-    // Most people mean seconds by a number without a unit.
+    // A number without a unit usually means seconds.
     private static (string Unit, int Factor)? UnitOf(string word) => word switch
     {
         "ms" or "msec" or "msecs" or "millis" or "millisecond" or "milliseconds" => ("ms", 1),

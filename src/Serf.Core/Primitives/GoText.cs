@@ -5,10 +5,10 @@ using System.Text;
 
 namespace Serf.Primitives;
 
-/// <summary>Text as the original quotes it in its messages.</summary>
+/// <summary>Quotes strings the way the original does in its messages.</summary>
 public static class GoText
 {
-    /// <summary>In double quotes, with backslash escapes for what cannot be shown: <c>"a\tb"</c>.</summary>
+    /// <summary>In double quotes, with backslash escapes for unprintable characters: <c>"a\tb"</c>.</summary>
     public static string Quote(string text) => Quote(ByteText.ToBytes(text));
 
     /// <summary>The same for bytes; those that are not UTF-8 come out as <c>\xff</c>.</summary>

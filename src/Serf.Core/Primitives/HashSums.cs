@@ -9,7 +9,7 @@ namespace Serf.Primitives;
 /// </summary>
 public sealed class HashSums
 {
-    /// <summary>The number of buckets. Each has one bit in a number of 64 bits.</summary>
+    /// <summary>The number of buckets. Each has one bit in a 64-bit mask.</summary>
     public const int Count = 64;
 
     // All nodes must compute the same hashes, so the key is public: "serf states sums" in ASCII.
@@ -33,7 +33,7 @@ public sealed class HashSums
     public static ulong UsedIn(ReadOnlySpan<ulong> sums) => Differing(sums, _none);
 
     /// <summary>Reads what <see cref="Write"/> has written.</summary>
-    /// <returns>False if the bytes are cut off.</returns>
+    /// <returns>False if the bytes are truncated.</returns>
     public static bool TryRead(ref ReadOnlySpan<byte> source, scoped Span<ulong> sums)
     {
         sums.Clear();
@@ -47,7 +47,7 @@ public sealed class HashSums
         return !parts.IsDamaged;
     }
 
-    /// <summary>Puts a hash in the place of another. 0 stands for none.</summary>
+    /// <summary>Replaces one hash with another. 0 means none.</summary>
     public void Replace(int bucket, ulong before, ulong after) => _sums[bucket] += after - before;
 
     /// <returns>A bit for each bucket that differs from <paramref name="others"/>.</returns>

@@ -5,8 +5,8 @@ using System.Runtime.CompilerServices;
 namespace Serf.Primitives;
 
 /// <summary>
-/// Checks of our own reasoning, on in the shipped binary. A failure ends the process: a node that has
-/// lost track of itself must not gossip. Never used on bytes just received.
+/// Assertions that stay enabled in the shipped binary. A failure ends the process, because a node with
+/// inconsistent state must not gossip. Never used on untrusted input.
 /// </summary>
 public static class Invariant
 {
@@ -24,20 +24,20 @@ public static class Invariant
     private static void Fail(string text) => throw new InvariantException(text);
 }
 
-/// <summary>An invariant did not hold. Nothing catches it: the process stops.</summary>
+/// <summary>An invariant was violated. Nothing catches it: the process stops.</summary>
 public sealed class InvariantException(string text) : Exception("Invariant violated: " + text);
 
 /// <summary>
-/// A mistake of the operator or a refusal of the system, with the text to show. Peers never cause one.
+/// An operator error or a system failure, with the message to show. Peers never cause this exception.
 /// </summary>
 public sealed class SerfException(string text) : Exception(text)
 {
     /// <summary>
-    /// Tells the operator where to correct the mistake, if the message has the original's fixed text and does
-    /// not say it; else null.
+    /// Where the operator can correct the error, if the message is the original's fixed text and does not say
+    /// so; otherwise null.
     /// </summary>
     public string? Hint { get; init; }
 
-    /// <summary>The key of the setting that is at fault; empty if it is none.</summary>
+    /// <summary>The key of the setting that caused the error; empty if no setting did.</summary>
     public string Setting { get; init; } = "";
 }

@@ -8,7 +8,7 @@ public static partial class Limits
 
     /// <summary>
     /// Names of user events that have a metric of their own; the same for queries, and for commands. Peers
-    /// can make up any number of names, too many for this node and for the receiver of the metrics.
+    /// can invent any number of names, too many for this node and for the receiver of the metrics.
     /// </summary>
     public const int MetricNameCountMax = 256;
 
@@ -27,13 +27,15 @@ public static partial class Limits
     /// <summary>Lines of the log waiting for syslog.</summary>
     public const int SyslogLineCountMax = 1024;
 
-    /// <summary>One record to syslog, far above what daemons take.</summary>
+    /// <summary>One record to syslog, far above what daemons accept.</summary>
     public const int SyslogRecordSizeMax = 64 * 1024;
 
-    /// <summary>A snapshot file is rewritten above this size, or above a multiple of what it holds.</summary>
+    /// <summary>
+    /// A snapshot file is rewritten above this size, or above a multiple of its live content.
+    /// </summary>
     public const int SnapshotCompactionSizeMin = 128 * 1024;
 
-    /// <summary>One line of a snapshot. It holds a name, which has come in a packet.</summary>
+    /// <summary>One line of a snapshot. It contains a name that arrived in a packet.</summary>
     public const int SnapshotLineSizeMax = PacketSizeMax;
 
     /// <summary>Names and addresses of all nodes in a snapshot: those of a full table, and more.</summary>
@@ -52,32 +54,34 @@ public static partial class Limits
     /// </summary>
     public const int SnapshotBatchSize = 4096;
 
-    /// <summary>Lines waiting for a disk that does not take them: minutes of heavy traffic.</summary>
+    /// <summary>Lines waiting for a disk that has stalled: minutes of heavy traffic.</summary>
     public const int SnapshotPendingSizeMax = 4 * 1024 * 1024;
 
-    /// <summary>How long the exit waits for a disk that does not take the last lines.</summary>
+    /// <summary>How long the exit waits for a stalled disk to write the last lines.</summary>
     public const int SnapshotCloseMillisecondsMax = 5000;
 
-    /// <summary>Console lines waiting for a terminal that does not take them.</summary>
+    /// <summary>Console lines waiting for a terminal that has stalled.</summary>
     public const int ConsoleLineCountMax = 4096;
 
     /// <summary>Bytes kept of one handler's output: the last ones.</summary>
     public const int HandlerOutputSizeMax = 8192;
 
-    /// <summary>Handler processes running at the same time; what is configured may be less.</summary>
+    /// <summary>Handler processes running at the same time; the configured limit may be lower.</summary>
     public const int HandlerCountMax = 64;
 
     /// <summary>
-    /// How long a graceful end waits until handlers have started for all events. As process 1 the agent also
-    /// waits for the end of the handlers, because they end with it.
+    /// How long a graceful shutdown waits until handlers have started for all events. As PID 1, the agent
+    /// also waits for the handlers to exit, because they die with it.
     /// </summary>
     public const int HandlerDrainMillisecondsMax = 2000;
 
-    /// <summary>The same with an event store, where only handlers that run are waited for.</summary>
+    /// <summary>
+    /// The same timeout with an event store, where the agent waits only for running handlers.
+    /// </summary>
     public const int StoredHandlerEndMillisecondsMax = 20_000;
 
     /// <summary>
-    /// How long an agent that is process 1 waits at its end for other processes, which it has asked to end.
+    /// How long an agent that is PID 1 waits at shutdown for the other processes that it has asked to exit.
     /// </summary>
     public const int OrphanEndMillisecondsMax = 1000;
 
@@ -98,16 +102,18 @@ public static partial class Limits
     /// </summary>
     public const int HandlerQueueSizeMax = 64 * 1024 * 1024;
 
-    /// <summary>Items waiting for the node thread. The system's own buffers hold what comes beyond.</summary>
+    /// <summary>
+    /// Items waiting for the node thread. Anything beyond that stays in the system's own buffers.
+    /// </summary>
     public const int InboxCountMax = 4096;
 
     /// <summary>
-    /// Items that the node thread takes before it looks at the time, so that a flood cannot hold back failure
+    /// Items that the node thread handles before it checks the clock, so that a flood cannot delay failure
     /// detection.
     /// </summary>
     public const int InboxBatchCountMax = 256;
 
-    /// <summary>A key or token that a command reads from a file or from standard input.</summary>
+    /// <summary>A key or token that a command reads from a file or from stdin.</summary>
     public const int CommandSecretSizeMax = 64 * 1024;
 
     /// <summary>One configuration, tags or keyring file.</summary>
@@ -116,7 +122,7 @@ public static partial class Limits
     /// <summary>Changes of the tags that wait for their file: many more than an operator makes.</summary>
     public const int TagChangeCountMax = 64;
 
-    /// <summary>Bytes of a handler's output that are kept beside its event.</summary>
+    /// <summary>Bytes of a handler's output that are kept with its event.</summary>
     public const int RunOutputSizeMax = 4096;
 
     /// <summary>Characters of a command or a failure in the result of a run.</summary>
@@ -146,23 +152,25 @@ public static partial class Limits
     public const int RunBurstCountMax = 64;
 
     /// <summary>
-    /// Output of a run while a larger cluster is waited for: the answer fits into a packet.
+    /// Output of a run when waiting for a larger cluster, so that the answer fits into a packet.
     /// </summary>
     public const int RunBurstOutputSizeMax = 512;
 
-    /// <summary>Tag filters of one event. Every node compiles them for each such event.</summary>
+    /// <summary>Tag filters of one event. Every node compiles them for each event that has them.</summary>
     public const int TargetTagCountMax = 8;
 
-    /// <summary>Events and changes of members that the history holds in memory.</summary>
+    /// <summary>Events and changes of members that the history keeps in memory.</summary>
     public const int HistoryCountMax = 1000;
 
     /// <summary>
-    /// Queries of one name that the history and the log take in a row. Monitors ask all day, and their
-    /// queries must not displace everything else.
+    /// Consecutive queries of one name that the history and the log record. Monitors send queries all day,
+    /// and must not displace everything else.
     /// </summary>
     public const int RecordedQueryCountMax = 30;
 
-    /// <summary>Names of queries that have such a limit of their own. Further ones share one.</summary>
+    /// <summary>
+    /// Query names that have their own limit on recorded queries. All further names share one limit.
+    /// </summary>
     public const int RecordedQueryNameCountMax = 64;
 
     /// <summary>Bytes that the history keeps of a query's name, of its sender and of its payload.</summary>
@@ -171,7 +179,7 @@ public static partial class Limits
     /// <summary>Past entries of the history that are remembered while one client reads them.</summary>
     public const int HistoryKeyCountMax = 8192;
 
-    /// <summary>Stored events that wait in memory for one handler. The others stay on disk.</summary>
+    /// <summary>Stored events that wait in memory for one handler. The rest stay on disk.</summary>
     public const int StoredQueueCountMax = 1024;
 
     /// <summary>Bytes of stored events that wait in memory for one handler.</summary>
@@ -180,18 +188,18 @@ public static partial class Limits
     /// <summary>Filters and command of a handler, as the event store remembers them.</summary>
     public const int HandlerKeySizeMax = 128 * 1024;
 
-    /// <summary>A file that holds one key or one token.</summary>
+    /// <summary>A file that contains one key or one token.</summary>
     public const int SecretFileSizeMax = 4096;
 
-    /// <summary>Nesting in a configuration file; no key takes more than two levels.</summary>
+    /// <summary>Nesting in a configuration file; no key needs more than two levels.</summary>
     public const int ConfigDepthMax = 64;
 
-    /// <summary>Faults of one configuration file that are listed; the rest is counted.</summary>
+    /// <summary>Errors in one configuration file that are listed; the rest are only counted.</summary>
     public const int ConfigFaultCountMax = 100;
 
     /// <summary>Signals waiting for the main thread; the third one already ends the process.</summary>
     public const int SignalCountMax = 16;
 
-    /// <summary>How long the exit waits for a terminal that does not take the last lines.</summary>
+    /// <summary>How long the exit waits for a stalled terminal to accept the last lines.</summary>
     public const int ConsoleFlushMillisecondsMax = 1000;
 }

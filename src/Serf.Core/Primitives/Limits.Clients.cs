@@ -6,11 +6,13 @@ public static partial class Limits
     /// <summary>One RPC request, header and body.</summary>
     public const int RpcRequestSizeMax = 1 << 20;
 
-    /// <summary>The same before the handshake, and before the token where one is asked for.</summary>
+    /// <summary>
+    /// The same limit before the handshake, and before authentication if a token is required.
+    /// </summary>
     public const int RpcEarlyRequestSizeMax = 64 * 1024;
 
     /// <summary>
-    /// Wrong tokens of all clients together, in a short time, after which each token is checked with a delay.
+    /// Wrong tokens from all clients together within a short time, after which each token check is delayed.
     /// </summary>
     public const int RpcTokenMissCountMax = 16;
 
@@ -22,17 +24,17 @@ public static partial class Limits
     /// <summary>The filter list of one RPC stream; it is kept as long as the stream.</summary>
     public const int RpcFilterSizeMax = 16 * 1024;
 
-    /// <summary>Query events one RPC connection may still answer; the oldest gives way.</summary>
+    /// <summary>Query events one RPC connection may still answer; the oldest is evicted.</summary>
     public const int RpcQueryCountMax = 1024;
 
     /// <summary>
-    /// Replies and records a client has not taken; above it commands wait and records are dropped.
+    /// Replies and records a client has not read. Above this limit, commands wait and records are dropped.
     /// </summary>
     public const int RpcPendingSizeMax = 16 * 1024 * 1024;
 
     /// <summary>
-    /// Bytes that may always wait for one client, however many wait for others. With the most connections
-    /// they add up to <see cref="RpcPendingTotalSizeMax"/>.
+    /// Bytes that may always wait for one client, however many wait for other clients. With the maximum
+    /// number of connections they add up to <see cref="RpcPendingTotalSizeMax"/>.
     /// </summary>
     public const int RpcPendingSizeKept = 256 * 1024;
 
@@ -48,7 +50,9 @@ public static partial class Limits
     /// </summary>
     public const long RpcPendingTotalSizeEnd = 2 * RpcPendingTotalSizeMax;
 
-    /// <summary>One answer, as a client takes it: a member list of a few hundred thousand members.</summary>
+    /// <summary>
+    /// One answer, as a client accepts it: a member list of a few hundred thousand members.
+    /// </summary>
     public const int RpcAnswerSizeMax = 256 * 1024 * 1024;
 
     /// <summary>RPC connections open at the same time.</summary>
@@ -67,14 +71,14 @@ public static partial class Limits
     public const int RpcStreamSizeKept = 1_000_000;
 
     /// <summary>
-    /// Seconds after which a connection without a handshake, or without the required token, is closed if a
-    /// new client finds no room.
+    /// Seconds after which a connection without a handshake, or without the required token, is closed if
+    /// there is no room for a new client.
     /// </summary>
     public const int RpcGreetingSecondsMax = 10;
 
     /// <summary>
-    /// Queries that one RPC connection has open: it must leave some of <see cref="PendingQueryCountMax"/> to
-    /// others.
+    /// Queries that one RPC connection has open: it must leave some of <see cref="PendingQueryCountMax"/> for
+    /// other connections.
     /// </summary>
     public const int RpcOpenQueryCountMax = PendingQueryCountMax / 2;
 
@@ -83,7 +87,7 @@ public static partial class Limits
 
     /// <summary>
     /// Events whose handlers one RPC connection follows: it must leave some of <see cref="RunWatchCountMax"/>
-    /// to others.
+    /// for other connections.
     /// </summary>
     public const int RpcRunsCountMax = RunWatchCountMax / 2;
 
@@ -94,15 +98,15 @@ public static partial class Limits
     public const int HttpConnectionCountMax = 256;
 
     /// <summary>
-    /// HTTP connections that follow events, read the history or wait for members. The others stay free for
-    /// health checks and metrics.
+    /// HTTP connections that follow events, read the history or wait for members. The remaining connections
+    /// stay free for health checks and metrics.
     /// </summary>
     public const int HttpFeedCountMax = 192;
 
-    /// <summary>First line and headers of an HTTP request, as other servers have it.</summary>
+    /// <summary>The request line and headers of an HTTP request, as in other servers.</summary>
     public const int HttpHeadSizeMax = 16 * 1024;
 
-    /// <summary>The body of an HTTP request: the largest payload of the control port.</summary>
+    /// <summary>The body of an HTTP request: the largest payload of the RPC port.</summary>
     public const int HttpBodySizeMax = RpcRequestSizeMax;
 
     /// <summary>Requests of one connection that are answered before the node does something else.</summary>

@@ -8,7 +8,7 @@ public static partial class Limits
     /// </summary>
     public const int ItemsPerMessageMax = 48;
 
-    /// <summary>Done items in memory. The marks of others are read from the event store again.</summary>
+    /// <summary>Done items in memory. The marks of other items are read from the event store again.</summary>
     public const int DoneItemCountMax = 32768;
 
     /// <summary>Blocks of Lamport times whose done items are in memory, however few they have.</summary>
@@ -24,7 +24,7 @@ public static partial class Limits
     public const int SentMarkCountMax = 65536;
 
     /// <summary>
-    /// Work that waits for marks out of the event store. Peers repeat what is dropped beyond it.
+    /// Work that waits for marks from the event store. Further work is dropped, and peers retry it.
     /// </summary>
     public const int ItemWorkCountMax = 16384;
 
@@ -35,7 +35,7 @@ public static partial class Limits
     public const int ItemLeaseCountMax = 16384;
 
     /// <summary>
-    /// Names of events for which a sender lets free nodes wait. Clients can make up any number.
+    /// Names of events for which a sender lets free nodes wait. Clients can invent any number.
     /// </summary>
     public const int ItemNameCountMax = 1024;
 

@@ -1,8 +1,8 @@
 namespace Serf.Primitives;
 
 /// <summary>
-/// The bounds on memory and work, each with its reason. More stand in the files beside this one: those of the
-/// agent, of clients, of members and of names. Sizes are bytes.
+/// The bounds on memory and work, each with its reason. The other Limits files have the limits of the agent,
+/// of clients, of <c>serf once</c> and of the work queue. Sizes are in bytes.
 /// </summary>
 public static partial class Limits
 {
@@ -16,7 +16,9 @@ public static partial class Limits
     /// </summary>
     public const int StoreChunkSizeMax = 32 * 1024 * 1024;
 
-    /// <summary>Pasts that one event store shares with others: each merge of clusters adds one.</summary>
+    /// <summary>
+    /// Pasts that one event store shares with other stores: each merge of clusters adds one.
+    /// </summary>
     public const int StoreHistoryCountMax = 16;
 
     /// <summary>Accepted events that wait for the disk, and events of clients that wait for the end of a
@@ -33,7 +35,7 @@ public static partial class Limits
     public const int StoreSenderCountMax = 16384;
 
     /// <summary>
-    /// Blocks of events that differ from a peer's for good, for example because this node refuses some
+    /// Blocks of events that differ from a peer's permanently, for example because this node refuses some
     /// events.
     /// </summary>
     public const int StoreSettledCountMax = 1024;
@@ -50,7 +52,7 @@ public static partial class Limits
     /// <summary>Bytes of the head of an event store: its few lines with the longest name of a node.</summary>
     public const int StoreHeadSizeMax = 64 * 1024;
 
-    /// <summary>Node metadata; the rule of every sender on the network.</summary>
+    /// <summary>Node metadata; every sender on the network observes this limit.</summary>
     public const int MetaSizeMax = 512;
 
     /// <summary>
@@ -85,19 +87,20 @@ public static partial class Limits
     /// <summary>Push/pull state, user state and user messages over a stream.</summary>
     public const int StreamSizeMax = 20 * 1024 * 1024;
 
-    /// <summary>From here on a state is so near the limit that the operator should know.</summary>
+    /// <summary>Above this size, a state is so near the limit that the operator is warned.</summary>
     public const int StreamSizeWarned = StreamSizeMax / 5 * 3;
 
-    /// <summary>A decompressed stream message: the node records beside a full user state.</summary>
+    /// <summary>A decompressed stream message: the node records plus a full user state.</summary>
     public const int StreamExpansionMax = 2 * StreamSizeMax;
 
     /// <summary>
-    /// One stream as <c>serf decode</c> takes it: the largest message, its headers, its frame and its label.
+    /// One stream as <c>serf decode</c> accepts it: the largest message, its headers, its frame and its
+    /// label.
     /// </summary>
     public const int DecodeStreamSizeMax = StreamExpansionMax + (2 * StreamHeaderSizeMax);
 
     /// <summary>
-    /// User events of one push/pull that <c>serf decode</c> prints: all that fit into the 512 places of a
+    /// User events of one push/pull that <c>serf decode</c> prints: all that fit into the 512 slots of a
     /// node. An event may take one byte on the wire, and takes many times that when it is printed.
     /// </summary>
     public const int DecodeEventCountMax = 512 * EventsPerTimeMax;
@@ -124,12 +127,12 @@ public static partial class Limits
     public const int ClosingStreamCountMax = 256;
 
     /// <summary>
-    /// Bytes that all accepted streams together hold while their messages are incomplete: a dozen full
+    /// Bytes that all accepted streams together buffer while their messages are incomplete: a dozen full
     /// states.
     /// </summary>
     public const int StreamTotalSizeMax = 256 * 1024 * 1024;
 
-    /// <summary>Bytes a stream of any kind may hold before its kind is known.</summary>
+    /// <summary>Bytes a stream of any kind may buffer before its kind is known.</summary>
     public const int StreamHeaderSizeMax = 4096;
 
     /// <summary>
@@ -138,12 +141,12 @@ public static partial class Limits
     public const int StreamReadSize = 32 * 1024;
 
     /// <summary>
-    /// Output one TCP connection may hold for a peer that does not read: a full state and then some.
+    /// Output one TCP connection may buffer for a peer that does not read: a full state and then some.
     /// </summary>
     public const int StreamPendingSizeMax = 64 * 1024 * 1024;
 
     /// <summary>
-    /// Datagrams taken with one call before the node thread looks at the time. The costliest take a
+    /// Datagrams read with one call before the node thread checks the clock. The most expensive ones take a
     /// millisecond each.
     /// </summary>
     public const int UdpBatchCountMax = 64;
@@ -158,7 +161,8 @@ public static partial class Limits
     public const int PacketBufferSize = 2048;
 
     /// <summary>
-    /// Memory of this size is pooled. Larger pieces are needed rarely, and a pool would keep them for good.
+    /// Memory up to this size is pooled. Larger pieces are needed rarely, and a pool would keep them
+    /// permanently.
     /// </summary>
     public const int PooledBufferSizeMax = 1 << 17;
 
@@ -197,23 +201,25 @@ public static partial class Limits
     public const int ProbeCountMax = 256;
 
     /// <summary>
-    /// Members that are asked, one after the other, whether a host refuses them too. Nine tenths of a cluster
-    /// may have died at once, and do not answer.
+    /// Members that are asked in turn whether a host refuses their packets too. Nine tenths of a cluster may
+    /// have died at once, and those members do not answer.
     /// </summary>
     public const int ProbeRelayCountMax = 64;
 
-    /// <summary>Members that the announcer tells that another one is dead, because its host refuses
-    /// packets.</summary>
+    /// <summary>
+    /// Members that the announcer notifies directly that another member is dead because its host refuses
+    /// packets.
+    /// </summary>
     public const int VerdictTellCount = 1000;
 
     /// <summary>Members that pass a suspicion on to the suspect itself: all of a small cluster.</summary>
     public const int SuspicionTellerCount = 32;
 
-    /// <summary>Members whose hosts have refused a packet, and that get a second look.</summary>
+    /// <summary>Members whose hosts have refused a packet, and that are checked a second time.</summary>
     public const int SecondLookCountMax = 1024;
 
     /// <summary>
-    /// Pings in flight on behalf of other nodes: a forged flood of requests is cut off here.
+    /// Pings in flight on behalf of other nodes: a forged flood of requests is capped here.
     /// </summary>
     public const int RelayCountMax = 1024;
 
@@ -221,9 +227,9 @@ public static partial class Limits
     public const int PacketReplyCountMax = 8;
 
     /// <summary>
-    /// Members that a node asks in one second which of two claims about them is true, each once. There are
-    /// few, because restarts are rare. Also the members that it asks in one reap interval whether they are
-    /// really leaving.
+    /// Members per second that a node asks which of two claims about them is true, each member once. There
+    /// are few, because restarts are rare. This also limits the members per reap interval that the node asks
+    /// whether they are really leaving.
     /// </summary>
     public const int DoubtCountMax = 32;
 
@@ -234,19 +240,21 @@ public static partial class Limits
     /// </summary>
     public const int ReturnTellerCount = 32;
 
-    /// <summary>Claims in such a packet: about as many as a packet of gossip can carry.</summary>
+    /// <summary>
+    /// Claims in the packet for a returned member: about as many as a gossip packet can carry.
+    /// </summary>
     public const int ReturnClaimCountMax = 16;
 
     /// <summary>
-    /// Returned members to which a node sends such a packet in one second, each once. Half of a large cluster
-    /// returns over several seconds. A forger who makes members fail and return causes no more packets than
-    /// this.
+    /// Returned members per second to which a node sends a packet of alive claims, each member once. Half of
+    /// a large cluster returns over several seconds. A forger who makes members fail and return causes no
+    /// more packets than this.
     /// </summary>
     public const int ReturnedCountMax = 32;
 
     /// <summary>
-    /// Pings in flight above which members that have never answered get none. Such a member may be forged,
-    /// with the address of a victim.
+    /// Pings in flight above which members that have never answered are not pinged. These members may be
+    /// forged, with the address of a victim.
     /// </summary>
     public const int StrangerPingCountMax = 32;
 
@@ -266,7 +274,7 @@ public static partial class Limits
     public const int AckPayloadSizeMax = 1024;
 
     /// <summary>
-    /// Dimensions of a received coordinate, all that fit into such a payload; every known node has 8.
+    /// Dimensions of a received coordinate, as many as fit into an ack payload; every known node has 8.
     /// </summary>
     public const int CoordinateDimensionCountMax = AckPayloadSizeMax / 9;
 
@@ -276,8 +284,8 @@ public static partial class Limits
     public const int RefusalLogCountMax = 5;
 
     /// <summary>
-    /// Log lines about failed accepts in one second: all of a lasting failure, few of one that comes and
-    /// goes.
+    /// Log lines about failed accepts in one second: all lines of a persistent failure, but only a few of an
+    /// intermittent one.
     /// </summary>
     public const int AcceptFailureLogCountMax = 10;
 
@@ -288,12 +296,12 @@ public static partial class Limits
     public const int UserEventSizeMax = 9216;
 
     /// <summary>
-    /// All user events kept for duplicates and replay; one push/pull carries them beside the members.
+    /// All user events kept for duplicates and replay; one push/pull carries them along with the members.
     /// </summary>
     public const int EventBufferSizeMax = 8 * 1024 * 1024;
 
     /// <summary>
-    /// Bytes that a kept event costs beside its content: objects here, field names on the wire.
+    /// Bytes that a kept event costs in addition to its content: objects here, field names on the wire.
     /// </summary>
     public const int EventOverhead = 64;
 
@@ -301,14 +309,14 @@ public static partial class Limits
     public const int EventHashOverhead = 24;
 
     /// <summary>
-    /// Lamport times of which peers remember user events. They refuse older ones, which are replayed only to
+    /// Lamport times for which peers remember user events. They refuse older ones, which are replayed only to
     /// a node that comes back after an absence.
     /// </summary>
     public const int PeerEventTimeCount = 512;
 
     /// <summary>
-    /// Lamport times of which this node remembers user events: a burst of some seconds may come newest first.
-    /// Times without events take hardly any memory.
+    /// Lamport times for which this node remembers user events: a burst of some seconds may come newest
+    /// first. Times without events take hardly any memory.
     /// </summary>
     public const int EventTimeCount = 32768;
 
@@ -335,9 +343,9 @@ public static partial class Limits
     public const int LonelyEventCountMax = 64;
 
     /// <summary>
-    /// Sent events that wait until gossip repeats them. Above 25,000 events a second none waits long enough.
-    /// Otherwise most packets would hold repetitions, and a member notices a missing event by those that
-    /// follow.
+    /// Sent events that wait until gossip repeats them. Above 25,000 events a second no event stays long
+    /// enough to be repeated. Otherwise most packets would carry repetitions, and a member detects a missing
+    /// event from the following events anyway.
     /// </summary>
     public const int EventRepeatCountMax = 256;
 
@@ -357,7 +365,7 @@ public static partial class Limits
     /// <summary>Events too long for a packet that wait for their turn: two megabytes at most.</summary>
     public const int LongEventCountMax = 256;
 
-    /// <summary>Connections over which such events are sent at the same time.</summary>
+    /// <summary>Connections over which long events are sent at the same time.</summary>
     public const int LongEventStreamCountMax = 16;
 
     /// <summary>
@@ -366,7 +374,7 @@ public static partial class Limits
     /// </summary>
     public const int LongEventTargetCount = 16;
 
-    /// <summary>User events of one Lamport time: each that comes is compared with all of them.</summary>
+    /// <summary>User events of one Lamport time: each new event is compared with all of them.</summary>
     public const int EventsPerTimeMax = 1024;
 
     /// <summary>Queries of one Lamport time whose identifiers are kept.</summary>
@@ -375,7 +383,7 @@ public static partial class Limits
     /// <summary>Queries of our own that are open: each remembers all nodes it waits for.</summary>
     public const int PendingQueryCountMax = 256;
 
-    /// <summary>Nodes outside the list of members from which one query takes answers.</summary>
+    /// <summary>Nodes outside the list of members from which one query accepts answers.</summary>
     public const int QueryStrangerCountMax = 1024;
 
     /// <summary>
@@ -402,30 +410,32 @@ public static partial class Limits
     public const int ReconnectCountMax = 8;
 
     /// <summary>
-    /// Reaped members for which a node still looks: more than fail for good before an operator removes them.
+    /// Reaped members that a node still looks for: more than will fail permanently before an operator removes
+    /// them.
     /// </summary>
     public const int LostPeerCountMax = 1024;
 
     /// <summary>
-    /// Lamport times at and above this are refused: one such message would make all others old.
+    /// Lamport times at and above this are refused: a single message with this time would make all other
+    /// messages old.
     /// </summary>
     public const ulong LamportTimeMax = 1UL << 63;
 
     /// <summary>
-    /// A higher clock in a push/pull counts as this number. From here on, a single message may raise a clock
-    /// only by <see cref="LamportHighStepMax"/>. Half of all times remain for a cluster whose clock a forger
-    /// has driven up to here.
+    /// A higher clock in a push/pull is clamped to this number. From here on, a single message may raise a
+    /// clock only by <see cref="LamportHighStepMax"/>. Half of all times remain for a cluster whose clock a
+    /// forger has driven up to here.
     /// </summary>
     public const ulong LamportClockMax = 1UL << 62;
 
     /// <summary>
-    /// How far ahead of the own clock a message may be: a million steps a second for twelve days. A node that
-    /// is further behind learns the time from a push/pull.
+    /// How far ahead of the local clock a message may be: a million steps a second for twelve days. A node
+    /// that is further behind learns the time from a push/pull.
     /// </summary>
     public const ulong LamportStepMax = 1UL << 40;
 
     /// <summary>
-    /// The same above <see cref="LamportClockMax"/>: to use up the rest takes 2^38 messages.
+    /// The same limit above <see cref="LamportClockMax"/>. Using up the remaining times takes 2^38 messages.
     /// </summary>
     public const ulong LamportHighStepMax = 1UL << 24;
 
@@ -433,19 +443,19 @@ public static partial class Limits
     public const int KeyringCountMax = 256;
 
     /// <summary>
-    /// Expressions in one filter of members, or in one query: one for each tag that a request can hold.
+    /// Expressions in one filter of members, or in one query: one for each tag that a request can contain.
     /// </summary>
     public const int ExpressionCountMax = RpcListCountMax;
 
     /// <summary>A tag filter or member filter expression: a list of names as long as a request.</summary>
     public const int ExpressionSizeMax = RpcRequestSizeMax;
 
-    /// <summary>Groups inside each other in an expression, as in the original.</summary>
+    /// <summary>The nesting depth of groups in an expression, as in the original.</summary>
     public const int ExpressionDepthMax = 1000;
 
     /// <summary>
-    /// Steps of an expression with repetitions. One character of a value may lead through all of them. A list
-    /// of names may be longer, because most of its names are out after a few characters.
+    /// Steps of an expression with repetitions. One character of a value may visit all of them. A list of
+    /// names may be longer, because most of its names are ruled out after a few characters.
     /// </summary>
     public const int ExpressionRepeatedSizeMax = 100_000;
 
@@ -465,7 +475,8 @@ public static partial class Limits
 
     /// <summary>
     /// The highest incarnation that is believed if another node reports it. A member only counts its own
-    /// changes and refutations, and never comes near. The numbers above are left for further refutations.
+    /// changes and refutations, and never comes near this limit. The numbers above are left for further
+    /// refutations.
     /// </summary>
     public const uint IncarnationMax = uint.MaxValue - 65536;
 
@@ -477,7 +488,7 @@ public static partial class Limits
 
     /// <summary>
     /// Newcomers in one second with which a node exchanges states because they may have missed news of
-    /// members. Where more arrive, as when a large cluster starts, the usual exchanges do the rest.
+    /// members. When more arrive, as when a large cluster starts, the usual exchanges do the rest.
     /// </summary>
     public const int IntroductionCountMax = 8;
 
@@ -491,7 +502,7 @@ public static partial class Limits
     public const int ResolverRequestCountMax = 256;
 
     /// <summary>
-    /// Time limit for each step of a look-up of one name over TCP: to connect to the name server, to send the
+    /// Time limit for each step of a lookup of one name over TCP: to connect to the name server, to send the
     /// questions, and to read the answers.
     /// </summary>
     public const int NameServerStepMillisecondsMax = 2000;
@@ -502,7 +513,7 @@ public static partial class Limits
     /// <summary>A message of multicast DNS (RFC 6762, section 17).</summary>
     public const int MdnsMessageSizeMax = 9000;
 
-    /// <summary>One answer by multicast DNS: what a network carries in one piece.</summary>
+    /// <summary>One answer by multicast DNS: what a network carries without fragmentation.</summary>
     public const int MdnsAnswerSizeMax = PacketBudget;
 
     /// <summary>Questions of one message that are answered; peers send one.</summary>
@@ -514,8 +525,8 @@ public static partial class Limits
     public const int MdnsAnswerCountMax = 1024;
 
     /// <summary>
-    /// The same to one address: many nodes may run on one host. A forged sender address brings its owner no
-    /// more than this.
+    /// The same limit for one address: many nodes may run on one host. The victim of a forged sender address
+    /// receives no more than this.
     /// </summary>
     public const int MdnsAnswersToOneCountMax = 64;
 
@@ -530,12 +541,12 @@ public static partial class Limits
     /// </summary>
     public const int MdnsEntryCountMax = 128;
 
-    /// <summary>Questions about the missing records of such nodes in one poll.</summary>
+    /// <summary>Questions about the missing records of incomplete nodes in one poll.</summary>
     public const int MdnsFollowUpCountMax = 16;
 
     /// <summary>
     /// Addresses found by multicast DNS that one join contacts. One address of a cluster is enough, and a
-    /// later poll finds the others again.
+    /// later poll finds the other addresses again.
     /// </summary>
     public const int MdnsBatchCountMax = 64;
 
@@ -544,6 +555,6 @@ public static partial class Limits
     /// </summary>
     public const int MdnsPeerCountMax = 4096;
 
-    /// <summary>Bytes that are read of the file that names the name servers. The rest is ignored.</summary>
+    /// <summary>Bytes that are read from the file that lists the name servers. The rest is ignored.</summary>
     public const int ResolverFileSizeMax = 64 * 1024;
 }

@@ -13,15 +13,15 @@ public sealed class Metric
     public const string Prefix = "serf-agent";
 
     /// <summary>
-    /// Takes the place of names beyond <see cref="Limits.MetricNameCountMax"/>, and of those that are too
-    /// long to be keys.
+    /// Replaces names beyond <see cref="Limits.MetricNameCountMax"/>, and of those that are too long to be
+    /// keys.
     /// </summary>
     public const string OtherName = "_other";
 
     // The constructor adds each metric, so this list must come first.
     private static readonly List<Metric> _all = [];
 
-    /// <summary>Threads of the process, in the place of the original's goroutines.</summary>
+    /// <summary>Threads of the process, in place of the original's goroutines.</summary>
     public static readonly Metric RuntimeThreads = new("runtime.num_goroutines", MetricKind.Gauge);
 
     /// <summary>Bytes on the heap, garbage included.</summary>
@@ -33,13 +33,15 @@ public sealed class Metric
     /// <summary>Bytes allocated since the start, where the original counts objects.</summary>
     public static readonly Metric RuntimeAllocated = new("runtime.malloc_count", MetricKind.Gauge);
 
-    /// <summary>Bytes of them that were collected.</summary>
+    /// <summary>Allocated bytes that were collected.</summary>
     public static readonly Metric RuntimeFreed = new("runtime.free_count", MetricKind.Gauge);
 
-    /// <summary>The rest of them, so that the three add up as they do in the original.</summary>
+    /// <summary>
+    /// Allocated bytes that are still live, so that the three metrics add up as they do in the original.
+    /// </summary>
     public static readonly Metric RuntimeLive = new("runtime.heap_objects", MetricKind.Gauge);
 
-    /// <summary>Nanoseconds that collections have stopped the process, all together.</summary>
+    /// <summary>The total time that collections have paused the process, in nanoseconds.</summary>
     public static readonly Metric RuntimePauseTotal = new("runtime.total_gc_pause_ns", MetricKind.Gauge);
 
     /// <summary>Collections since the start.</summary>
@@ -59,7 +61,7 @@ public sealed class Metric
     public static readonly Metric MemberFailed = new("serf.member.failed", MetricKind.Counter);
     public static readonly Metric MemberUpdated = new("serf.member.update", MetricKind.Counter);
 
-    /// <summary>A failed member came back sooner than honest repairs take.</summary>
+    /// <summary>A failed member came back sooner than a real repair would take.</summary>
     public static readonly Metric MemberFlapped = new("serf.member.flap", MetricKind.Counter);
 
     /// <summary>Accepted user events of any name.</summary>
@@ -87,7 +89,7 @@ public sealed class Metric
     /// <summary>One line written to the snapshot.</summary>
     public static readonly Metric SnapshotLine = new("serf.snapshot.appendLine", MetricKind.Sample);
 
-    /// <summary>The snapshot written anew.</summary>
+    /// <summary>One rewrite of the snapshot.</summary>
     public static readonly Metric SnapshotCompaction = new("serf.snapshot.compact", MetricKind.Sample);
 
     /// <summary>How far one observation moved this node in network space.</summary>
@@ -169,10 +171,10 @@ public sealed class Metric
     public int Place { get; }
 }
 
-/// <summary>How the values of a metric are put together, in the order of the dump.</summary>
+/// <summary>How the values of a metric are aggregated, in the order of the dump.</summary>
 public enum MetricKind : byte
 {
-    /// <summary>The last value counts.</summary>
+    /// <summary>The last value wins.</summary>
     Gauge,
 
     Counter,
@@ -184,22 +186,22 @@ public enum MetricKind : byte
 }
 
 /// <summary>
-/// Takes counts and durations. Nothing that a node does depends on them. Calls neither block nor re-enter the
-/// node. They come from the node's thread, and in the agent from other threads too.
+/// Receives counts and durations. Nothing that a node does depends on them. Calls neither block nor re-enter
+/// the node. They come from the node's thread, and in the agent from other threads too.
 /// </summary>
 public interface IMetrics
 {
-    /// <param name="value">How often for a counter, else the value itself.</param>
+    /// <param name="value">The increment for a counter, otherwise the value itself.</param>
     void Add(Metric metric, double value);
 
-    /// <param name="metric">One with values for each name.</param>
+    /// <param name="metric">A metric that has values for each name.</param>
     /// <param name="name">Valid during the call. Peers choose the names: any bytes, and any number of
     /// names.</param>
     /// <param name="value">As for the other overload.</param>
     void Add(Metric metric, ReadOnlySpan<byte> name, double value);
 
     /// <summary>Begins to measure work that is over before its caller returns.</summary>
-    /// <returns>Means something to <see cref="Stop"/> only.</returns>
+    /// <returns>An opaque value for <see cref="Stop"/>.</returns>
     long Start();
 
     /// <summary>Adds the time since <see cref="Start"/>.</summary>

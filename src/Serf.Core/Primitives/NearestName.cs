@@ -3,15 +3,15 @@ using System.Collections.Generic;
 
 namespace Serf.Primitives;
 
-/// <summary>Finds the known name that a mistyped one stands for.</summary>
+/// <summary>Finds the known name that a user most likely meant by a mistyped name.</summary>
 public static class NearestName
 {
     private const int SizeMax = 64;
 
-    // One typing error is forgiven for each three letters.
+    // One typo is allowed for every three letters.
     private const int LettersPerSlip = 3;
 
-    // Minimum letters that stand for a longer name, if only one name begins with them.
+    // The minimum length of a prefix that matches a longer name, if only one name begins with it.
     private const int BeginningSizeMin = 3;
 
     /// <returns>The known name nearest to the given one, or null if none is near.</returns>

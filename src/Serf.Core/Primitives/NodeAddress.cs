@@ -87,7 +87,7 @@ public readonly struct NodeAddress : IEquatable<NodeAddress>
     /// </summary>
     public static bool TryParseIp(ReadOnlySpan<char> text, ushort port, out NodeAddress address)
     {
-        // The runtime also takes 1, 0x7f.1 and 010.0.0.1, which no peer does, and writes them in another way.
+        // The runtime also accepts 1, 0x7f.1 and 010.0.0.1, which no peer does, and writes them differently.
         bool isIp = IPAddress.TryParse(text, out IPAddress? ip)
             && (text.Contains(':') ? !text.ContainsAny('%', '[') : text.SequenceEqual(ip.ToString()));
         address = isIp ? FromIp(ip!, port) : default;

@@ -5,7 +5,7 @@ using System.Runtime.CompilerServices;
 namespace Serf.Primitives;
 
 /// <summary>
-/// Log lines that a peer can cause at will. A few a second are written; the others are counted, and their
+/// Log lines that a peer can cause at will. A few per second are written; the rest are counted, and their
 /// number is written later.
 /// </summary>
 public sealed class RefusalLog(ILog log, string subsystem)
@@ -49,7 +49,7 @@ public sealed class RefusalLog(ILog log, string subsystem)
         }
     }
 
-    /// <summary>Writes the number of lines that were left out, once their second is over.</summary>
+    /// <summary>Writes the number of lines that were suppressed, once their second is over.</summary>
     public void Report(Instant now)
     {
         if (_suppressed > 0 && now >= _windowEnd)

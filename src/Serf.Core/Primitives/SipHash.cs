@@ -5,12 +5,12 @@ using System.Numerics;
 namespace Serf.Primitives;
 
 /// <summary>
-/// SipHash-2-4 (Aumasson and Bernstein, 2012): a hash of 64 bits with a key of 128 bits. Two texts with the
+/// SipHash-2-4 (Aumasson and Bernstein, 2012): a hash of 64 bits with a key of 128 bits. Two inputs with the
 /// same hash cannot be found without the key.
 /// </summary>
 internal readonly struct SipHash(ulong key0, ulong key1)
 {
-    /// <summary>One hash of two texts. It differs for "ab", "c" and "a", "bc".</summary>
+    /// <summary>One hash of two strings. It differs for "ab", "c" and "a", "bc".</summary>
     public ulong Of(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
     {
         State state = new(key0, key1);
@@ -20,7 +20,7 @@ internal readonly struct SipHash(ulong key0, ulong key1)
         return state.End((ulong)second.Length);
     }
 
-    /// <summary>The hash of one text, as published.</summary>
+    /// <summary>The hash of one string, as published.</summary>
     public ulong Of(ReadOnlySpan<byte> text)
     {
         State state = new(key0, key1);
@@ -47,7 +47,7 @@ internal readonly struct SipHash(ulong key0, ulong key1)
         private ulong _c = key0 ^ 0x6c7967656e657261;
         private ulong _d = key1 ^ 0x7465646279746573;
 
-        /// <summary>Adds a text, with zeros up to a whole word.</summary>
+        /// <summary>Adds a string, padded with zeros to a whole word.</summary>
         public void Add(ReadOnlySpan<byte> text)
         {
             for (; text.Length >= 8; text = text[8..])

@@ -82,7 +82,7 @@ public sealed class TextDecoder
         !start.IsEmpty && (start[0] is 0 or 0xEF or 0xFE or 0xFF
         || (start.Length == 1 ? start[0] != '\n' : start[1] == 0));
 
-    // Null for what is taken as UTF-8.
+    // Null for input that is treated as UTF-8.
     private static Encoding? EncodingOf(ReadOnlySpan<byte> start, out int markSize)
     {
         markSize = 0;
@@ -95,7 +95,7 @@ public sealed class TextDecoder
             }
         }
 
-        // Two ASCII letters in UTF-16 are recognised by their zeros, which no UTF-8 text holds.
+        // Two ASCII letters in UTF-16 are recognised by their zeros, which no UTF-8 text contains.
         return start.Length < DecidingSize ? null
             : start[0] != 0 && start[1] == 0 && start[2] != 0 && start[3] == 0 ? Encoding.Unicode
             : start[0] == 0 && start[1] != 0 && start[2] == 0 && start[3] != 0 ? Encoding.BigEndianUnicode

@@ -11,7 +11,7 @@ internal abstract class TimedPart
 
     /// <summary>
     /// Does the work that is due. Afterwards <see cref="Deadline"/> is later than <paramref name="now"/>,
-    /// unless the work itself led to more.
+    /// unless the work itself created more work.
     /// </summary>
     public virtual void Advance(Instant now)
     {

@@ -28,7 +28,7 @@ internal static class Varint
         output.Advance(size);
     }
 
-    /// <summary>Writes bytes, and their number before them.</summary>
+    /// <summary>Writes a length-prefixed string of bytes.</summary>
     public static void WriteText(ReadOnlySpan<byte> text, ByteBuffer output)
     {
         Write((ulong)text.Length, output);

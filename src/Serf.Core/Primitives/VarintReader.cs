@@ -3,17 +3,17 @@ using System;
 namespace Serf.Primitives;
 
 /// <summary>
-/// Takes the parts of a message with <see cref="Varint"/> numbers, one after the other. If one is damaged or
-/// cut off, it and all further ones are 0 or empty, and the caller needs to look only once.
+/// Reads the fields of a message with <see cref="Varint"/> numbers in order. If a field is damaged or
+/// truncated, it and all later fields are 0 or empty, so the caller needs to check for errors only once.
 /// </summary>
 internal ref struct VarintReader(ReadOnlySpan<byte> source)
 {
-    /// <summary>All that was not taken yet.</summary>
+    /// <summary>The bytes that have not been read yet.</summary>
     public ReadOnlySpan<byte> Rest { get; private set; } = source;
 
     public bool IsDamaged { get; private set; }
 
-    /// <param name="max">A larger number is damaged.</param>
+    /// <param name="max">A larger number is treated as damage.</param>
     public ulong Number(ulong max = ulong.MaxValue)
     {
         ReadOnlySpan<byte> rest = Rest;
@@ -40,7 +40,7 @@ internal ref struct VarintReader(ReadOnlySpan<byte> source)
         return 0;
     }
 
-    /// <summary>Takes a number of a fixed size, the lowest byte first.</summary>
+    /// <summary>Reads a number of a fixed size, the lowest byte first.</summary>
     public ulong Fixed(int size)
     {
         ReadOnlySpan<byte> bytes = Bytes((ulong)size);
@@ -53,7 +53,7 @@ internal ref struct VarintReader(ReadOnlySpan<byte> source)
         return value;
     }
 
-    /// <summary>Takes what <see cref="Varint.WriteText"/> has written.</summary>
+    /// <summary>Reads what <see cref="Varint.WriteText"/> has written.</summary>
     public ReadOnlySpan<byte> Text() => Bytes(Number());
 
     private ReadOnlySpan<byte> Bytes(ulong size)

@@ -5,8 +5,8 @@ using System.Text;
 namespace Serf.Primitives;
 
 /// <summary>
-/// Text for people, in a log or on a screen. Names, payloads and errors come from any node of the cluster:
-/// a line feed in one would begin a line of its own, and a terminal would obey its escape codes.
+/// Makes text safe for a log or a terminal. Names, payloads and errors come from any node of the cluster: a
+/// newline in one would start a new line, and a terminal would obey its escape codes.
 /// </summary>
 public static class VisibleText
 {
@@ -16,19 +16,19 @@ public static class VisibleText
     private const char OldLetterLast = '\uDCFF';
 
     // Unicode: Bidi_Control, separators of lines and paragraphs, and characters without width. The joiners
-    // U+200C and U+200D belong to words of some languages, and stay.
+    // U+200C and U+200D are part of words in some languages, and are kept.
     private static readonly SearchValues<char> _hidden = SearchValues.Create(
         "\u061C\u180E\u200B\u200E\u200F\u2028\u2029\u202A\u202B\u202C\u202D\u202E"
         + "\u2060\u2061\u2062\u2063\u2064\u2066\u2067\u2068\u2069\u206A\u206B\u206C\u206D\u206E\u206F"
         + "\uFEFF\uFFF9\uFFFA\uFFFB");
 
     /// <summary>
-    /// The text with escapes for control characters, for invisible ones, for those that change the order of
-    /// the characters around them, and for bytes that are not UTF-8: <c>\n</c>, <c>\x1b</c>, <c>\u202e</c>.
+    /// The text with escapes for control characters, for invisible characters, for characters that reorder
+    /// the surrounding text, and for bytes that are not UTF-8: <c>\n</c>, <c>\x1b</c>, <c>\u202e</c>.
     /// </summary>
     /// <param name="text">In the form of <see cref="ByteText"/>.</param>
     /// <param name="hasLines">
-    /// Line feeds and tabs belong to the text, and stay; so do letters of an older encoding than UTF-8.
+    /// Keeps newlines and tabs, and also letters in an encoding older than UTF-8.
     /// </param>
     public static string Of(string text, bool hasLines = false)
     {

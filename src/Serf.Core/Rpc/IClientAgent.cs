@@ -9,7 +9,7 @@ namespace Serf.Rpc;
 
 /// <summary>
 /// The agent behind an <see cref="RpcSession"/>. All calls come on the node's thread. The agent calls each
-/// <c>ended</c> exactly once, at once or later.
+/// <c>ended</c> exactly once, either immediately or later.
 /// </summary>
 public interface IClientAgent
 {
@@ -17,7 +17,7 @@ public interface IClientAgent
 
     IMetrics Metrics => NoMetrics.Instance;
 
-    /// <summary>The present time, by which long work notices that it takes too long.</summary>
+    /// <summary>The current time, which long-running work uses to detect that it has run too long.</summary>
     Instant Clock => default;
 
     /// <summary>Why the node does not know the members of its cluster yet; null if it does.</summary>
@@ -29,10 +29,12 @@ public interface IClientAgent
     /// <summary>Ordered by name.</summary>
     IReadOnlyList<MemberInfo> Members();
 
-    /// <param name="ended">Gets null, or why the event was refused. No stream gets it then.</param>
+    /// <param name="ended">
+    /// Called with null, or why the event was refused. A refused event is not sent to any stream.
+    /// </param>
     void UserEvent(EventRequest request, Action<string?> ended);
 
-    /// <param name="ended">Gets the number of addresses that have answered.</param>
+    /// <param name="ended">Called with the number of addresses that have answered.</param>
     void Join(CallEnded ended, IReadOnlyList<ByteString> addresses, bool replay);
 
     /// <summary>Leaves the cluster. The agent shuts down after the answer.</summary>
@@ -42,23 +44,28 @@ public interface IClientAgent
 
     void SetTags(CallEnded ended, Tags set, IReadOnlyList<ByteString> delete);
 
-    /// <returns>Null, or why the answer was refused.</returns>
+    /// <returns>Null, or the reason why the answer was refused.</returns>
     string? Respond(QueryEvent query, ReadOnlySpan<byte> payload);
 
     /// <summary>The network coordinate of a node; null if it is not known.</summary>
     Coordinate? GetCoordinate(ReadOnlySpan<byte> node);
 
     /// <param name="key">Base64; empty for a list.</param>
-    /// <param name="report">Gets the answers of the nodes. It is complete when the call has ended.</param>
+    /// <param name="report">
+    /// Receives the answers of the nodes. It is complete when the call has ended.
+    /// </param>
     void ChangeKeys(CallEnded ended, KeyOperation operation, ByteString key, KeyReport report);
 
-    /// <summary>Gives the whole cluster a new key.</summary>
+    /// <summary>Rotates the whole cluster to a new key.</summary>
     /// <param name="isForced">Does not wait for members that are away, and so locks them out.</param>
-    /// <param name="ended">Gets null or why the rotation is not finished, and the steps that were
-    /// done.</param>
+    /// <param name="ended">
+    /// Called with null or why the rotation is not finished, and the steps that were done.
+    /// </param>
     void RotateKeys(bool isForced, Action<string?, List<string>> ended);
 
-    /// <returns>Null, or why the query was refused. The sink and the streams get nothing then.</returns>
+    /// <returns>
+    /// Null, or the reason why the query was refused. The sink and the streams then receive nothing.
+    /// </returns>
     EventRefusal? Query(QueryParameters parameters, IQuerySink sink);
 
     /// <summary>The sink needs no more answers. The query may have ended already.</summary>
@@ -68,10 +75,10 @@ public interface IClientAgent
     IReadOnlyList<KeyValuePair<string, Tags>> Stats();
 
     /// <summary>Sends an event whose handlers the client wants to follow.</summary>
-    /// <param name="sent">Gets the ID of the event, and null or why it was refused.</param>
+    /// <param name="sent">Called with the ID of the event, and null or why it was refused.</param>
     void Publish(EventRequest request, Action<EventId, EventRefusal?> sent);
 
-    /// <returns>Null, or why the request was refused. The sink gets nothing then.</returns>
+    /// <returns>Null, or the reason why the request was refused. The sink then receives nothing.</returns>
     string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IRunSink sink);
 
     void ReadHistory(HistoryRequest request, IHistorySink sink);
@@ -85,8 +92,10 @@ public interface IClientAgent
 
     HandlerList Handlers();
 
-    /// <summary>Passes over the events that wait for a handler.</summary>
-    /// <param name="ended">Gets their number, or an error if no handler has the command.</param>
+    /// <summary>Skips the events that wait for a handler.</summary>
+    /// <param name="ended">
+    /// Called with the number of skipped events, or with an error if no handler has the command.
+    /// </param>
     void SkipHandler(CallEnded ended, string command);
 
     /// <summary>A client is too slow: an event, a log line or an answer was not sent to it.</summary>

@@ -4,7 +4,8 @@ using Serf.Primitives;
 namespace Serf.Rpc;
 
 /// <summary>
-/// The session of one client, without the connection below it. It sends through an <see cref="IRpcOutput"/>.
+/// The session of one client, without its underlying connection. It sends through an
+/// <see cref="IRpcOutput"/>.
 /// </summary>
 public interface IClientSession
 {
@@ -14,11 +15,15 @@ public interface IClientSession
     /// <summary>When <see cref="Advance"/> has something to do.</summary>
     Instant NextDeadline { get; }
 
-    /// <summary>Whether the client has sent all that it must send before it is served. A client that has not
-    /// may lose its connection to a new one.</summary>
+    /// <summary>
+    /// Whether the client has sent all that it must send before it is served. Until then, the client may lose
+    /// its connection to a new one.
+    /// </summary>
     bool IsGreeted { get; }
 
-    /// <summary>Handles the next bytes. Without any, it continues with those that came in before.</summary>
+    /// <summary>
+    /// Handles the next bytes. With no bytes, it continues with the bytes that arrived earlier.
+    /// </summary>
     void Receive(ReadOnlySpan<byte> bytes, Instant now);
 
     /// <summary>Does the work that is due.</summary>
@@ -36,7 +41,7 @@ public interface IClientSession
     void Closed();
 }
 
-/// <summary>The connection below a session.</summary>
+/// <summary>The connection underlying a session.</summary>
 public interface IRpcOutput
 {
     /// <summary>Bytes queued and not yet written.</summary>
@@ -57,7 +62,7 @@ public interface IRpcOutput
     void Send(ReadOnlySpan<byte> unit, bool record);
 
     /// <summary>
-    /// Asks for a call of <see cref="IClientSession.SendLate"/> once the client has taken what is queued.
+    /// Asks for a call of <see cref="IClientSession.SendLate"/> once the client has read what is queued.
     /// </summary>
     void AwaitRoom()
     {

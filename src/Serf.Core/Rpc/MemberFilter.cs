@@ -15,8 +15,9 @@ public static class MemberFilter
     /// meanwhile.</summary>
     internal const int MillisecondsMax = 2000;
 
-    /// <summary>Explains a filter that matches no status. Null for any other, also for an invalid
-    /// one.</summary>
+    /// <summary>
+    /// Explains a filter that matches no status. Null for any other filter, including an invalid one.
+    /// </summary>
     public static string? CheckStatus(ByteString pattern)
     {
         bool isStatus = pattern.IsEmpty
@@ -31,7 +32,7 @@ public static class MemberFilter
     }
 
     /// <param name="selected">Not complete after an error.</param>
-    /// <returns>Null, or why the members were not all looked at.</returns>
+    /// <returns>Null, or the reason why not all members were checked.</returns>
     public static string? Select(
         in MembersFilteredRequest request, IClientAgent agent, out List<MemberInfo> selected)
     {

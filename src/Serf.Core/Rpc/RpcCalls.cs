@@ -7,7 +7,7 @@ namespace Serf.Rpc;
 
 /// <summary>One reply or stream record.</summary>
 /// <param name="Sequence">The number of the command that it belongs to.</param>
-/// <param name="Error">The server's text; empty on success.</param>
+/// <param name="Error">The server's error message; empty on success.</param>
 /// <param name="IsRecord">Whether it is a stream record and not the reply.</param>
 /// <param name="Body">The value after the header; empty if there is none.</param>
 public sealed record RpcAnswer(ulong Sequence, string Error, bool IsRecord, byte[] Body);
@@ -59,7 +59,8 @@ public sealed class RpcCalls : IDisposable
     public void Receive(ReadOnlySpan<byte> bytes) => _input.Add(bytes);
 
     /// <summary>
-    /// Takes the next whole answer, if there is one. After a <see cref="Fault"/> there is none any more.
+    /// Takes the next complete answer, if there is one. After a <see cref="Fault"/>, no more answers are
+    /// returned.
     /// </summary>
     public bool TryTake(out RpcAnswer? answer)
     {
@@ -113,7 +114,7 @@ public sealed class RpcCalls : IDisposable
             return null;
         }
 
-        // A stopped stream stays in the table, because some of its records may still be under way.
+        // A stopped stream stays in the table, because some of its records may still be in flight.
         if (expected == RpcAnswerForm.Opening && header.Error.Length == 0)
         {
             _open[header.Sequence] = RpcAnswerForm.Record;

@@ -10,7 +10,7 @@ internal sealed class RpcInput : IDisposable
     private readonly ByteBuffer _bytes = new();
     private MsgpackScanner _scanner;
 
-    // Bytes of the objects that were taken, and bytes scanned of the one behind them.
+    // The bytes of the objects already taken, and the bytes scanned of the next object.
     private int _start;
     private int _scanned;
 
@@ -42,7 +42,7 @@ internal sealed class RpcInput : IDisposable
         return status;
     }
 
-    /// <summary>Gives back the memory of the objects that were taken.</summary>
+    /// <summary>Releases the memory of the objects that were taken.</summary>
     public void Forget()
     {
         _bytes.Consume(_start);

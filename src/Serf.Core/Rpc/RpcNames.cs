@@ -2,9 +2,7 @@ using Serf.Cluster;
 
 namespace Serf.Rpc;
 
-/// <summary>
-/// Kinds of records and error texts, letter for letter (<c>docs/protocol/rpc.md#commands</c>).
-/// </summary>
+/// <summary>Kinds of records and error strings, verbatim (<c>docs/protocol/rpc.md#commands</c>).</summary>
 public static class RpcNames
 {
     /// <summary>Kinds of records of a query.</summary>
@@ -34,15 +32,13 @@ public static class RpcNames
     public const string ReservedQueryName = "Queries cannot contain the '_serf_' prefix";
     public const string NoSuchHandler = "no handler has this command";
 
-    /// <summary>Before the reason for which an agent has not joined.</summary>
+    /// <summary>The prefix of the reason why an agent has not joined.</summary>
     public const string NotJoined = "the agent has not joined its cluster yet: ";
 
     /// <summary>The one version of the protocol.</summary>
     public const int Version = 1;
 
-    /// <summary>
-    /// Whether an error stands alone, without the body its command normally has.
-    /// </summary>
+    /// <summary>Whether an error is sent without the body that its command normally has.</summary>
     public static bool IsHeaderOnly(string error) =>
         error is HandshakeRequired or AuthenticationRequired or UnsupportedCommand;
 

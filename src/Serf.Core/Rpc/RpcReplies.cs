@@ -50,7 +50,7 @@ public struct MembersReply(IReadOnlyList<RpcMember> members) : IRecord
 }
 
 /// <summary>A member as clients see it (<c>docs/protocol/rpc.md#members</c>).</summary>
-/// <param name="Status">The text that the agent sends, such as <c>alive</c>.</param>
+/// <param name="Status">The string that the agent sends, such as <c>alive</c>.</param>
 public record struct RpcMember(
     ByteString Name, NodeAddress Address, Tags Tags, string Status, NodeVersions Versions) : IRecord
 {
@@ -104,7 +104,7 @@ public record struct RpcMember(
         fields.Tags(3, "Tags"u8, ref tags);
         Tags = tags ?? Tags.Empty;
 
-        // Bytes that are no address count as none, as in the original's client.
+        // Bytes that are not a valid address are treated as no address, as in the original's client.
         Address = NodeAddress.TryFromBytes(ip, port, out NodeAddress address)
             ? address
             : default(NodeAddress).WithPort(port);
@@ -236,7 +236,7 @@ public record struct RotateKeysReply(IReadOnlyList<ByteString> Lines) : IRecord
     }
 }
 
-/// <summary>Reply to <c>once</c>. Both texts are empty if the call was refused.</summary>
+/// <summary>Reply to <c>once</c>. Both strings are empty if the call was refused.</summary>
 public record struct OnceReply(string Outcome, string Detail) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -265,20 +265,26 @@ public record struct HandlerList(IReadOnlyList<HandlerState> Handlers, long Even
 
 /// <summary>The state of one event handler (<c>docs/protocol/rpc.md#handlers</c>).</summary>
 /// <param name="Events">The filters as configured, separated by commas.</param>
-/// <param name="Waiting">Events in memory, and those in the event store that the handler has not read yet.
-/// Some of the latter may not concern it.</param>
-/// <param name="Position">The place of the next event in the event store; -1 if the handler does not read the
-/// store.</param>
-/// <param name="LastStatus">The outcome of the last run: <c>ok</c>, the reason of a failure, or empty for
-/// none.</param>
-/// <param name="Pause">The next run waits: <c>until TIME</c>, or <c>for process 123 of an earlier agent</c>.
-/// Empty otherwise.</param>
+/// <param name="Waiting">
+/// Events in memory, and those in the event store that the handler has not read yet. Some unread events may
+/// not concern the handler.
+/// </param>
+/// <param name="Position">
+/// The position of the next event in the event store; -1 if the handler does not read the store.
+/// </param>
+/// <param name="LastStatus">
+/// The outcome of the last run: <c>ok</c>, the reason for a failure, or empty for none.
+/// </param>
+/// <param name="Pause">
+/// Why the next run waits: <c>until TIME</c>, or <c>for process 123 of an earlier agent</c>. Empty otherwise.
+/// </param>
 public record struct HandlerState(
     string Events, string Command, bool IsWorker, bool IsRunning, long Waiting, long Position,
     string LastStatus, string Pause = "", string Item = "") : IRecord
 {
-    /// <summary>When the run in progress began, in milliseconds of the agent's steady clock. It is not
-    /// sent.</summary>
+    /// <summary>
+    /// When the run in progress began, in milliseconds of the agent's monotonic clock. It is not sent.
+    /// </summary>
     public long BegunAt { get; init; }
 
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -480,7 +486,9 @@ public interface IHistorySink
     void Take(HistoryEntry entry);
 
     /// <summary>The sink gets no more entries.</summary>
-    /// <param name="error">Empty if it has got all of them. With <see cref="HistoryRequest.Follow"/> there is
-    /// no such end.</param>
+    /// <param name="error">
+    /// Empty if the sink received all entries. With <see cref="HistoryRequest.Follow"/>, the history never
+    /// ends successfully.
+    /// </param>
     void Ended(string error = "");
 }

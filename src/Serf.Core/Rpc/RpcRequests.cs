@@ -31,7 +31,7 @@ public record struct AuthRequest(ByteString Token) : IRecord
 }
 
 /// <summary>Body of <c>event</c> and <c>publish</c>.</summary>
-/// <param name="Payload">Null where none was given.</param>
+/// <param name="Payload">Null if none was given.</param>
 /// <param name="Lifetime">Seconds after which no handler runs for the event; 0 for no limit.</param>
 public record struct EventRequest(
     ByteString Name, byte[]? Payload, bool Coalesce, uint Lifetime = 0) : IRecord
@@ -101,7 +101,7 @@ public record struct JoinRequest(IReadOnlyList<ByteString> Existing, bool Replay
 }
 
 /// <summary>Body of <c>members-filtered</c>: regular expressions.</summary>
-/// <param name="Release">A key of ours: asks for the fields of <see cref="RpcMember.IsDetailed"/>.</param>
+/// <param name="Release">An extension: asks for the fields of <see cref="RpcMember.IsDetailed"/>.</param>
 public record struct MembersFilteredRequest(
     Tags Tags, ByteString Status, ByteString Name, bool Release = false) : IRecord
 {
@@ -161,10 +161,10 @@ public record struct RespondRequest(ulong Id, byte[]? Payload) : IRecord
 /// <summary>Body of <c>query</c>.</summary>
 /// <param name="FilterTags">Regular expressions for the values.</param>
 /// <param name="Timeout">Nanoseconds; 0 for the default.</param>
-/// <param name="Prompt">A key of ours: this client handles all records before <c>done</c>, which therefore
-/// need not wait.</param>
-/// <param name="Reports">A key of ours: the client wants to know which nodes have no answer, and
-/// why.</param>
+/// <param name="Prompt">
+/// An extension: this client handles all records before <c>done</c>, which therefore need not wait.
+/// </param>
+/// <param name="Reports">An extension: the client wants to know which nodes have no answer, and why.</param>
 public record struct QueryRequest(
     IReadOnlyList<ByteString> FilterNodes,
     Tags FilterTags,
@@ -231,8 +231,9 @@ public record struct SkipHandlerRequest(string Command) : IRecord
 }
 
 /// <summary>Body of <c>runs</c>.</summary>
-/// <param name="Follow">Records follow until all handlers have ended; else until every node has
-/// answered.</param>
+/// <param name="Follow">
+/// If true, records follow until all handlers have ended; otherwise until every node has answered.
+/// </param>
 /// <param name="Retry">Handlers whose last run failed are run again.</param>
 /// <param name="Timeout">Nanoseconds; 0 leaves it to the agent.</param>
 /// <param name="OutputSize">Bytes of each output, at most.</param>

@@ -160,7 +160,7 @@ public sealed partial class RpcSession
 
     private void FilterMembers(MembersFilteredRequest request)
     {
-        // The original closes the connection without a reply here. Its client understands this one, too.
+        // The original closes the connection without a reply here. Its client understands this reply too.
         string? error = MemberFilter.Select(request, _agent, out List<MemberInfo> selected);
         if (error is not null)
         {

@@ -58,12 +58,12 @@ public sealed partial class RpcSession
         ReplyOnce(refusal?.Text);
     }
 
-    // Only the cluster itself sends queries with such names. A ping is allowed: nodes just acknowledge it.
+    // Only the cluster itself sends queries with these names. A ping is allowed: nodes just acknowledge it.
     private static bool IsReserved(in QueryRequest request) =>
         request.Name.Span.StartsWith("_serf_"u8)
         && !(request.Name.Equals("_serf_ping"u8) && request.Payload is null or []);
 
-    // A time that is not zero must not become zero, which stands for the default.
+    // A non-zero time must not round to zero, which means the default.
     private static TimeSpan Duration(long nanoseconds)
     {
         long ticks = nanoseconds / TimeSpan.NanosecondsPerTick;

@@ -26,7 +26,7 @@ public sealed partial class RpcSession
     public bool Deliver(SerfEvent happened, Instant now)
     {
         // An event in the middle of this client's own command shows that the agent has accepted the command.
-        // The reply goes first, because careless clients take the next message for it.
+        // The reply goes first, because careless clients assume that the next message is the reply.
         ReplyOnce("");
 
         bool isCurrent = SendLate(now);
@@ -40,7 +40,7 @@ public sealed partial class RpcSession
     }
 
     /// <summary>
-    /// Sends the member events that a client was too slow for. It is called when the client has taken what it
+    /// Sends the member events that a client was too slow for. It is called when the client has read what it
     /// was sent, and before every other event.
     /// </summary>
     /// <returns>False while the client is still too slow.</returns>
@@ -66,7 +66,7 @@ public sealed partial class RpcSession
         return true;
     }
 
-    /// <param name="line">Whole line, time stamp first, without its final line feed.</param>
+    /// <param name="line">Whole line, time stamp first, without its final newline.</param>
     public void DeliverLog(LogLevel level, string line)
     {
         if (_monitor is not { } sequence || level < _monitorLevel)
@@ -76,7 +76,7 @@ public sealed partial class RpcSession
 
         if (!HasRoom())
         {
-            // Logged once until the client takes lines again, because this line goes to the monitor, too.
+            // Logged once until the client reads lines again, because this line goes to the monitor, too.
             bool isLogged = _isDroppingLogs;
             _isDroppingLogs = true;
             ReportDropped("agent.ipc: Dropping logs to ipc.client: ", isLogged);
@@ -99,7 +99,7 @@ public sealed partial class RpcSession
                 continue;
             }
 
-            // A member event has found room before, and goes to all streams.
+            // Room for a member event was checked earlier, and the event goes to all streams.
             if (happened is not MemberEvent && !HasRoom())
             {
                 ReportDropped("agent.ipc: Dropping event to ipc.client: ");
@@ -114,7 +114,7 @@ public sealed partial class RpcSession
         return isSent;
     }
 
-    // Without the change, the client would have the member in a wrong state for good.
+    // Without the change, the client would have the member in the wrong state permanently.
     private void KeepLate(MemberEvent changed)
     {
         if (!_streams.Exists(stream => stream.Matches(changed)))
@@ -218,7 +218,7 @@ public sealed partial class RpcSession
             return;
         }
 
-        // The query is kept until its deadline, so that a second answer gets the error that fits.
+        // The query is kept until its deadline, so that a second answer gets the right error.
         string? refusal = _agent.Respond(_queries[index].Query, request.Payload);
         Reply(refusal is null ? "" : RpcNames.RespondFailed + refusal);
     }

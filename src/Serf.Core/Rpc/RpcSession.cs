@@ -9,9 +9,9 @@ namespace Serf.Rpc;
 
 /// <summary>
 /// Server side of one RPC connection: handshake, authentication, dispatch, streams
-/// (<c>docs/protocol/rpc.md</c>). The commands of a connection run one after another. Only
-/// <c>publish</c>, <c>rotate-keys</c>, <c>once</c> and an event that waits for the disk do not hold up later
-/// commands. Stream records may come between the replies.
+/// (<c>docs/protocol/rpc.md</c>). The commands of a connection run one after another. Only <c>publish</c>,
+/// <c>rotate-keys</c>, <c>once</c> and an event that waits for the disk do not block later commands. Stream
+/// records may come between the replies.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "Closed gives all back")]
 public sealed partial class RpcSession : IClientSession
@@ -37,7 +37,7 @@ public sealed partial class RpcSession : IClientSession
     private bool _isLeft;
     private bool _isProcessing;
 
-    // A command has begun that ends later.
+    // An asynchronous command is in progress.
     private bool _isRunning;
 
     // The agent is handling an event or a query of this client, which has no reply yet.
@@ -54,10 +54,10 @@ public sealed partial class RpcSession : IClientSession
     }
 
     /// <summary>
-    /// False while a command is running, while a token waits for its check, and while the client does not
-    /// take its answers. The connection need not be read meanwhile. When the value is true again, <see
-    /// cref="Receive"/> without bytes continues with commands that came in before. After a leave the value
-    /// stays false, because the agent ends.
+    /// False while a command is running, while a token waits for its check, and while the client is not
+    /// reading its answers. The connection need not be read meanwhile. When the value is true again,
+    /// <see cref="Receive"/> without bytes continues with commands that came in before. After a leave the
+    /// value stays false, because the agent is shutting down.
     /// </summary>
     public bool WantsInput =>
         !_isClosed && !_isLeft && !_isRunning && NextDeadline == Instant.Never && _output.HasRoom;
@@ -85,7 +85,7 @@ public sealed partial class RpcSession : IClientSession
         }
     }
 
-    /// <summary>Checks the token that has waited.</summary>
+    /// <summary>Checks the token whose check was delayed.</summary>
     public void Advance(Instant now)
     {
         if (_isClosed || now < NextDeadline)
@@ -178,7 +178,7 @@ public sealed partial class RpcSession : IClientSession
 
         _agent.Metrics.Add(Metric.RpcCommand, 1);
 
-        // The body of a refused command is read and forgotten, or it would be taken for the next header.
+        // The body of a refused command is read and discarded, or it would be mistaken for the next header.
         _isRefused = _isShaken && !_isAuthenticated && !_agent.AuthKey.IsEmpty
             && command != RpcCommands.Auth && command != RpcCommands.Handshake;
         if (_isRefused)
@@ -221,7 +221,8 @@ public sealed partial class RpcSession : IClientSession
 
     private void Authenticate(ByteString token)
     {
-        // An authenticated client has nothing to guess. Without a token, no client has.
+        // An authenticated client has nothing to guess, and neither does any client if no token is
+        // configured.
         Instant admission = IsGreeted ? _now : _guard.Admission(_now);
         if (admission <= _now)
         {
@@ -246,14 +247,14 @@ public sealed partial class RpcSession : IClientSession
         Reply(right ? "" : RpcNames.InvalidToken);
     }
 
-    /// <summary>Begins a command that ends later. Further ones wait for it.</summary>
-    /// <param name="reply">Gets the error and the number. Without it, the reply has no body.</param>
+    /// <summary>Begins an asynchronous command. Later commands wait for it.</summary>
+    /// <param name="reply">Called with the error and the number. Without it, the reply has no body.</param>
     private CallEnded Begin(Action<string?, int>? reply = null)
     {
         _isRunning = true;
         return (error, count, now) =>
         {
-            // The client may be gone meanwhile.
+            // The client may have disconnected in the meantime.
             if (!_isClosed)
             {
                 _isRunning = false;
@@ -264,7 +265,7 @@ public sealed partial class RpcSession : IClientSession
         };
     }
 
-    /// <summary>Replies to the present command, without a body.</summary>
+    /// <summary>Replies to the current command, without a body.</summary>
     private void Reply(string? error) => Reply(error, _header.Sequence);
 
     private void Reply<TBody>(string? error, scoped in TBody body)
@@ -310,7 +311,7 @@ public sealed partial class RpcSession : IClientSession
     {
         _agent.Log.Write(LogLevel.Err, "agent.ipc: " + reason);
 
-        // The line may have gone to this client's own monitor, and the session may have ended by that.
+        // The line may have gone to this client's own monitor, which may have ended the session.
         if (!_isClosed)
         {
             Closed();

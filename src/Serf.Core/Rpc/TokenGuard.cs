@@ -5,9 +5,9 @@ using Serf.Primitives;
 namespace Serf.Rpc;
 
 /// <summary>
-/// Makes the guessing of tokens slow. After a few wrong tokens, every token waits before it is checked, right
-/// or wrong. A guesser that does not wait learns nothing, and the number of its connections is limited. All
-/// connections count together, so a new one gives no fresh start. The original has no such limit.
+/// Slows down token guessing. After a few wrong tokens, every token waits before it is checked, right or
+/// wrong. A guesser that does not wait learns nothing, and the number of its connections is limited. The
+/// count is shared by all connections, so reconnecting does not reset it. The original has no such limit.
 /// </summary>
 public sealed class TokenGuard
 {
@@ -27,7 +27,7 @@ public sealed class TokenGuard
     }
 
     /// <summary>Counts a wrong token.</summary>
-    /// <returns>True if tokens have to wait from this one on.</returns>
+    /// <returns>True if tokens are delayed from now on.</returns>
     public bool Missed(Instant now)
     {
         Forget(now);
@@ -43,8 +43,10 @@ public sealed class TokenGuard
         return hadRoom && _missCount == Limits.RpcTokenMissCountMax;
     }
 
-    /// <summary>Compares a token with the right one. White space around them does not count, because files
-    /// and shells may add it. A right token of nothing but white space must match exactly.</summary>
+    /// <summary>
+    /// Compares a token with the right one. Surrounding whitespace is ignored, because files and shells may
+    /// add it. A configured token that consists only of whitespace must match exactly.
+    /// </summary>
     public static bool IsRight(ReadOnlySpan<byte> given, ReadOnlySpan<byte> expected)
     {
         ReadOnlySpan<byte> bare = expected.Trim(" \t\r\n"u8);

@@ -5,27 +5,31 @@ namespace Serf.Swim;
 
 /// <summary>The layer above a <see cref="SwimNode"/>: it gets reports, and is asked for data. All calls come
 /// on the node's thread. Spans are valid until a call returns.</summary>
-/// <remarks>The calls come in the middle of work. Those that report news allow calls that begin or send
-/// something. Those that ask for data or report the end of something allow only reading, and <see
-/// cref="CollectBroadcasts"/> taking from queues.</remarks>
+/// <remarks>
+/// These calls come in the middle of the node's work. Methods that report news may call the node to begin or
+/// send something. Methods that ask for data or report the end of something may only read, except that
+/// <see cref="CollectBroadcasts"/> may take messages from queues.
+/// </remarks>
 public interface ISwimObserver
 {
     /// <summary>Metadata for the next announcement, at most <see cref="Limits.MetaSizeMax"/> bytes.</summary>
     ReadOnlySpan<byte> LocalMeta { get; }
 
-    /// <summary>A node is alive that was unknown, dead or had left. The first one is this node.</summary>
+    /// <summary>
+    /// A node that was unknown, dead or had left is now alive. The first call is for this node.
+    /// </summary>
     void MemberJoined(Member member, Instant now);
 
     /// <summary>A member, or this node, is dead or has left; see <see cref="Member.State"/>.</summary>
     void MemberGone(Member member, Instant now);
 
-    /// <summary>A living member has other metadata, or this node has another address.</summary>
+    /// <summary>A living member has new metadata, or this node has a new address.</summary>
     void MemberUpdated(Member member, Instant now);
 
     /// <summary>An alive claim with another address for a known name was refused.</summary>
     void MemberConflict(Member existing, in NodeAddress claimed, Instant now);
 
-    /// <summary>Tells whether a claim that another node is alive may be accepted.</summary>
+    /// <summary>Returns whether a claim that another node is alive may be accepted.</summary>
     bool AcceptsAlive(
         ReadOnlySpan<byte> name, in NodeAddress address, ReadOnlySpan<byte> meta, NodeVersions versions) =>
         true;
@@ -48,25 +52,29 @@ public interface ISwimObserver
     /// <summary>Appends the state of the layer above for a state exchange.</summary>
     void WriteLocalState(bool join, ByteBuffer destination);
 
-    /// <summary>Gets a peer's state of the layer above, after the members were merged. It is never
-    /// empty.</summary>
+    /// <summary>
+    /// Merges a peer's state of the layer above, after the members were merged. The state is never empty.
+    /// </summary>
     void MergeRemoteState(ReadOnlySpan<byte> state, bool join, StreamId exchange, Instant now);
 
-    /// <summary>Tells whether a regular state exchange with the member begins with digests
-    /// (<c>docs/protocol/extensions.md#exchange-by-difference</c>).</summary>
+    /// <summary>
+    /// Returns whether a regular state exchange with the member begins with digests
+    /// (<c>docs/protocol/extensions.md#exchange-by-difference</c>).
+    /// </summary>
     bool ComparesStates(Member member) => false;
 
-    /// <summary>Writes what the peer of such an exchange needs to find the differences.</summary>
-    /// <param name="state">Gets a state for <see cref="MergeRemoteState"/>, without anything that the
-    /// digest covers.</param>
+    /// <summary>Writes what the peer needs to find the differences in an exchange by difference.</summary>
+    /// <param name="state">
+    /// Receives a state for <see cref="MergeRemoteState"/>, without anything that the digest covers.
+    /// </param>
     void WriteDigest(ByteBuffer state, ByteBuffer digest)
     {
     }
 
     /// <summary>Compares the digest of a peer with the state of this node.</summary>
     /// <param name="peerState">The state that came with the digest.</param>
-    /// <param name="state">Gets the state that the peer lacks.</param>
-    /// <param name="wanted">Gets what this node lacks, for <see cref="WriteWantedState"/>.</param>
+    /// <param name="state">Receives the state that the peer lacks.</param>
+    /// <param name="wanted">Receives what this node lacks, for <see cref="WriteWantedState"/>.</param>
     /// <returns>False if whole states must be exchanged.</returns>
     bool CompareState(
         ReadOnlySpan<byte> peerState, ReadOnlySpan<byte> digest, ByteBuffer state, ByteBuffer wanted) =>
@@ -83,14 +91,16 @@ public interface ISwimObserver
     /// <summary>A probed member has answered a direct ping in time.</summary>
     void PingCompleted(Member member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now);
 
-    /// <summary>The last announcement of <see cref="SwimNode.UpdateMeta"/> or <see cref="SwimNode.Leave"/>
-    /// was sent often enough, or dropped. One that another call has replaced is not reported.</summary>
+    /// <summary>
+    /// The last announcement of <see cref="SwimNode.UpdateMeta"/> or <see cref="SwimNode.Leave"/> was sent
+    /// often enough, or dropped. An announcement that another call has replaced is not reported.
+    /// </summary>
     void AnnouncementFinished()
     {
     }
 }
 
-/// <summary>Takes messages for the packet being filled.</summary>
+/// <summary>Collects messages for the packet being filled.</summary>
 public interface IBroadcastSink
 {
     /// <param name="message">Copied before the call returns.</param>

@@ -33,8 +33,8 @@ internal sealed class IncomingPacket(SwimContext node)
     public NodeAddress ReplyAddress(ReadOnlySpan<byte> ip, ushort port) =>
         port != 0 && NodeAddress.TryFromBytes(ip, port, out NodeAddress address) ? address : Source;
 
-    /// <summary>Counts one answer. A packet may hold thousands of pings, but peers send one.</summary>
-    /// <returns>False if the packet has had all answers that it may get.</returns>
+    /// <summary>Counts one answer. A packet may contain thousands of pings, but peers send one.</summary>
+    /// <returns>False if the packet has reached its limit of answers.</returns>
     public bool MayReply(Instant now)
     {
         if (_replyCount < Limits.PacketReplyCountMax)

@@ -10,13 +10,13 @@ namespace Serf.Swim;
 internal sealed class OutgoingPacket(SwimContext node, PacketWriter writer, GossipQueue claims)
     : IBroadcastSink
 {
-    // Bytes beside the messages. A user message also needs a type byte.
+    // The overhead in addition to the messages. A user message also needs a type byte.
     private const int ChecksumSize = 5;
     private const int CompoundHeadSize = 2;
     private const int PartHeadSize = 2;
     private const int UserPartOverhead = PartHeadSize + 1;
 
-    // The protocol version that brought checksums.
+    // The protocol version that introduced checksums.
     private const byte ProtocolChecksum = 5;
 
     private readonly List<NodeAddress> _others = [];
@@ -56,8 +56,10 @@ internal sealed class OutgoingPacket(SwimContext node, PacketWriter writer, Goss
         writer.Begin();
     }
 
-    /// <summary>Begins a packet without a known member. As in the original, it has a checksum if some
-    /// member's name is the address in text. Most pings and acks therefore have none.</summary>
+    /// <summary>
+    /// Begins a packet without a known member. As in the original, it has a checksum if some member's name
+    /// equals the address as a string. Most pings and acks therefore have none.
+    /// </summary>
     /// <param name="hasChecksum">The receiver is known to understand checksums.</param>
     public void BeginAt(in NodeAddress target, bool hasChecksum = false)
     {

@@ -4,7 +4,7 @@ using Serf.Wire;
 
 namespace Serf.Swim;
 
-/// <summary>Reads packets and hands each message to the part that it concerns.</summary>
+/// <summary>Reads packets and dispatches each message to the responsible part.</summary>
 internal sealed class PacketHandler(
     SwimContext node,
     PacketReader reader,

@@ -45,7 +45,9 @@ internal sealed class SwimContext
     /// <summary>This node. Null before the start.</summary>
     public Member Self { get; set; } = null!;
 
-    /// <summary>The instant of the last call of the host or of the layer above that has one.</summary>
+    /// <summary>
+    /// The instant of the last call from the host or the layer above that passed an instant.
+    /// </summary>
     public Instant Now { get; set; }
 
     /// <summary>The packet that is being handled, if any.</summary>
@@ -56,17 +58,19 @@ internal sealed class SwimContext
     /// <summary>Scratch memory for one message. Any call of another part may overwrite it.</summary>
     public ByteBuffer Scratch { get; } = new();
 
-    /// <summary>The start of a peer's text, for the log.</summary>
+    /// <summary>The start of a string from a peer, for the log.</summary>
     public static ByteString Shown(ReadOnlySpan<byte> name) =>
         ByteString.Copy(name.Length > Limits.NameShownSizeMax ? name[..Limits.NameShownSizeMax] : name);
 
     public bool IsSelf(ReadOnlySpan<byte> name) => Self.Name.Equals(name);
 
-    /// <summary>Starts a timer at a random phase, or nodes that start together would stay in step.</summary>
+    /// <summary>
+    /// Starts a timer at a random phase, or nodes that start together would stay synchronised.
+    /// </summary>
     public Instant FirstTick(TimeSpan interval, Instant now) =>
         interval > TimeSpan.Zero ? now + (interval - Chance.NextDelay(interval)) : Instant.Never;
 
-    /// <summary>The port of a message. In protocol version 1 all nodes have the same.</summary>
+    /// <summary>The port of a message. In protocol version 1 all nodes have the same port.</summary>
     public ushort PortOrOwn(ushort port) =>
         port == 0 || Options.Versions.ProtocolCur == 1 ? Options.BindPort : port;
 
@@ -84,7 +88,7 @@ internal sealed class SwimContext
         new() { Incarnation = incarnation, Node = name, From = Self.Name.Span };
 
     /// <summary>Encodes the claim that a member is dead because its host refuses packets.</summary>
-    /// <param name="isForAll">The receiver is to tell all members.</param>
+    /// <param name="isForAll">The receiver should notify all members.</param>
     public ReadOnlySpan<byte> EncodeRefusing(Member member, bool isForAll = false, bool isToAll = false) =>
         Encode(new Dead
         {

@@ -115,7 +115,7 @@ public sealed class SwimNode : IGossipNode
     public NodeAddress Address => Self?.Address ?? Options.AdvertiseAddress;
 
     /// <summary>
-    /// All known nodes, this one and those that are gone included, in the order of the probes.
+    /// All known nodes, including this node and nodes that are gone, in the order of the probes.
     /// </summary>
     public IReadOnlyList<Member> Members => _node.Members.List;
 
@@ -155,7 +155,7 @@ public sealed class SwimNode : IGossipNode
         }
     }
 
-    /// <summary>Equal on two nodes that have nothing to tell each other about members.</summary>
+    /// <summary>Equal on two nodes that have the same knowledge of members.</summary>
     internal ReadOnlySpan<ulong> StateSums => _node.Members.Sums.All;
 
     /// <summary>Claims that wait to be gossiped.</summary>
@@ -169,9 +169,9 @@ public sealed class SwimNode : IGossipNode
     public Member? Find(ReadOnlySpan<byte> name) => _node.Members.Find(name);
 
     /// <summary>Makes a queue for <see cref="ISwimObserver.CollectBroadcasts"/>.</summary>
-    /// <param name="countMax">Messages that the queue holds.</param>
+    /// <param name="countMax">The capacity of the queue.</param>
     /// <param name="sizeMax">A longer message is dropped.</param>
-    /// <param name="isNews">For news about members, which is gathered while there is much of it.</param>
+    /// <param name="isNews">For news about members, which is batched when there is a lot of it.</param>
     /// <param name="repeatCountMax">Messages that may wait for a repetition to eager members.</param>
     public GossipQueue CreateQueue(
         int countMax, int sizeMax, bool isNews = false, int repeatCountMax = int.MaxValue)
@@ -225,7 +225,7 @@ public sealed class SwimNode : IGossipNode
         }
     }
 
-    /// <summary>The host has called the node later than at <see cref="NextDeadline"/>.</summary>
+    /// <summary>The host called the node later than <see cref="NextDeadline"/>.</summary>
     public void NoteLag(TimeSpan lateness, Instant now) => _node.Lag.Add(lateness, now);
 
     /// <summary>Gossips once more, closes every stream and stops. Nothing is announced.</summary>
@@ -265,7 +265,9 @@ public sealed class SwimNode : IGossipNode
     }
 
     /// <summary>A connection has come in.</summary>
-    /// <returns>Its number. With <see cref="StreamId.None"/> it is refused: close it.</returns>
+    /// <returns>
+    /// The stream's ID. <see cref="StreamId.None"/> means that the connection is refused and must be closed.
+    /// </returns>
     public StreamId StreamAccepted(in NodeAddress source, Instant now) =>
         IsRunningAt(now) ? _streams.Accept(source, now) : StreamId.None;
 
@@ -308,25 +310,29 @@ public sealed class SwimNode : IGossipNode
     /// <returns>As <see cref="UpdateMeta"/>.</returns>
     public bool Leave(Instant now) => IsRunningAt(now) && _own.Leave(now);
 
-    /// <summary>Gives the node another address. The members know it within a second.</summary>
+    /// <summary>Changes the node's address. The members learn the new address within a second.</summary>
     /// <returns>False if the node cannot have the address, or is leaving.</returns>
     public bool Move(in NodeAddress address, Instant now) => IsRunningAt(now) && _moves.Begin(address, now);
 
     /// <summary>Pings a node once.</summary>
-    /// <param name="name">Only a node of this name answers.</param>
-    /// <param name="ended">Gets the round trip, or null without an answer. Like every function for the end of
-    /// a call, it is called in the middle of work, and must not call the node.</param>
+    /// <param name="name">Only a node with this name answers.</param>
+    /// <param name="ended">
+    /// Called with the round trip, or null without an answer. Like every completion callback, it is called in
+    /// the middle of work, and must not call the node.
+    /// </param>
     /// <param name="isRelayed">Some members ping the node, too: a broken link must not look like a
     /// death.</param>
-    /// <returns>False if nothing follows: the node does not run or has too many open pings, or the system
-    /// refused the packet.</returns>
+    /// <returns>
+    /// False if no callback will follow: the node does not run or has too many open pings, or the system
+    /// refused the packet.
+    /// </returns>
     public bool Ping(
         ReadOnlySpan<byte> name, in NodeAddress address, Instant now, Action<TimeSpan?> ended,
         bool isRelayed = false) =>
         IsRunningAt(now) && _pings.TryBegin(name, address, now, ended, isRelayed);
 
     /// <summary>Begins a state exchange.</summary>
-    /// <returns><see cref="StreamId.None"/> if the node does not run. Nothing follows then.</returns>
+    /// <returns><see cref="StreamId.None"/> if the node does not run. No callback follows then.</returns>
     public StreamId PushPull(
         in NodeAddress target, bool join, Instant now, Action<PeerOutcome>? ended = null) =>
         IsRunningAt(now)
@@ -334,7 +340,9 @@ public sealed class SwimNode : IGossipNode
 
     /// <summary>Sends one user message in a packet.</summary>
     /// <param name="checksum">The receiver is known to understand checksums.</param>
-    /// <returns>False if the system refused the packet, or if no packet can hold the message.</returns>
+    /// <returns>
+    /// False if the system refused the packet, or if the message does not fit into a packet.
+    /// </returns>
     public bool SendUserMessage(in NodeAddress target, ReadOnlySpan<byte> message, bool checksum) =>
         IsRunning && _messages.SendPacket(target, message, checksum);
 
@@ -354,7 +362,9 @@ public sealed class SwimNode : IGossipNode
         }
     }
 
-    /// <summary>A member did not answer at its address, but a node of its name does at another one.</summary>
+    /// <summary>
+    /// A member did not answer at its address, but a node with its name answers at another address.
+    /// </summary>
     public void SuspectMoved(ByteString name, in NodeAddress known, in NodeAddress claimed, Instant now)
     {
         if (IsRunningAt(now))

@@ -77,7 +77,7 @@ public sealed record SwimOptions
 
     public TimeSpan ProbeTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Probes the next member of a ring, beside random ones.</summary>
+    /// <summary>Probes the next member of a ring, in addition to random members.</summary>
     public bool WatchesNeighbour { get; init; } = true;
 
     public bool DisableTcpPings { get; init; }
@@ -95,8 +95,10 @@ public sealed record SwimOptions
     /// original. Containers often have another address when they start again.</summary>
     public TimeSpan DeadNodeReclaimTime { get; init; } = TimeSpan.FromTicks(1);
 
-    /// <summary>Sends and takes new messages at once, where members do so too
-    /// (<c>docs/protocol/extensions.md#eager-gossip</c>).</summary>
+    /// <summary>
+    /// Exchanges new messages at once with members that support it
+    /// (<c>docs/protocol/extensions.md#eager-gossip</c>).
+    /// </summary>
     public bool EagerGossip { get; init; } = true;
 
     /// <summary>Eager gossip: bytes that this node sends in one second.</summary>
@@ -108,8 +110,10 @@ public sealed record SwimOptions
     /// <summary>Bytes of one packet, all layers counted.</summary>
     public int PacketBudget { get; init; } = Limits.PacketBudget;
 
-    /// <summary>Bytes of the longest message that gossip can carry. It is alone in its packet, beside 9 bytes
-    /// for the checksum, the head of a compound and the length of a part.</summary>
+    /// <summary>
+    /// Bytes of the longest message that gossip can carry. It is alone in its packet, plus 9 bytes for the
+    /// checksum, the head of a compound and the length of a part.
+    /// </summary>
     public int BroadcastSizeMax => PacketBudget - Wire.Label.HeaderSize(Label.Span) - 9
         - (Encryption is null ? 0 : Encryption.OverheadOf(Encryption.Version));
 }

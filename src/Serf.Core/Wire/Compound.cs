@@ -16,7 +16,7 @@ public ref struct Compound
     /// <summary>Parts announced but not there, known once <see cref="TryNext"/> has returned false.</summary>
     public int TruncatedCount { get; private set; }
 
-    /// <summary>Bytes in front of the first part, type byte included.</summary>
+    /// <summary>Bytes before the first part, type byte included.</summary>
     public static int HeaderSize(int partCount) => 2 + (2 * partCount);
 
     /// <returns>Bytes written: <see cref="HeaderSize"/>.</returns>
@@ -33,8 +33,8 @@ public ref struct Compound
         return HeaderSize(partSizes.Length);
     }
 
-    /// <summary>NeedMore: the count or the lengths are cut short, and no part can be read.</summary>
-    /// <param name="body">The bytes behind the type byte.</param>
+    /// <summary>NeedMore: the count or the lengths are truncated, and no part can be read.</summary>
+    /// <param name="body">The bytes after the type byte.</param>
     public static ReadStatus TryOpen(ReadOnlySpan<byte> body, out Compound compound)
     {
         compound = default;
@@ -48,7 +48,7 @@ public ref struct Compound
         return ReadStatus.Ok;
     }
 
-    /// <summary>The next part, empty ones included. The first that is cut short ends the walk.</summary>
+    /// <summary>The next part, empty ones included. The first truncated part ends the iteration.</summary>
     public bool TryNext(out ReadOnlySpan<byte> part)
     {
         part = default;

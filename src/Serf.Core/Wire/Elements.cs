@@ -5,7 +5,7 @@ namespace Serf.Wire;
 
 // The elements of lists that stay encoded in messages.
 
-/// <summary>A text, such as the name of a member that left.</summary>
+/// <summary>A string, such as the name of a member that left.</summary>
 public ref struct TextElement : IElement<TextElement>
 {
     public ReadOnlySpan<byte> Value;
@@ -38,7 +38,7 @@ public ref struct QueryFilterElement : IElement<QueryFilterElement>
 }
 
 /// <summary>
-/// A member and the Lamport time of its last intent. If a name comes twice, its last time counts.
+/// A member and the Lamport time of its last intent. If a name comes twice, the last time wins.
 /// </summary>
 public ref struct StatusTimeElement : IElement<StatusTimeElement>
 {
@@ -101,7 +101,7 @@ public interface IElement<TSelf> : IRecord
     /// <summary>Whether the elements are the entries of a map.</summary>
     static virtual bool IsMapEntry => false;
 
-    /// <summary>Whether a nil in the list is an empty place, which is skipped.</summary>
+    /// <summary>Whether a nil in the list is an empty slot, which is skipped.</summary>
     static virtual bool SkipsNil => false;
 
     /// <summary>Elements that one list may have.</summary>

@@ -7,8 +7,8 @@ namespace Serf.Wire;
 /// <summary>
 /// How one node seals what it sends, and what it accepts: AES in GCM mode around a packet or a stream message
 /// (<c>docs/protocol/wire.md#encryption</c>), <c>version | nonce (12) | ciphertext | tag (16)</c>. Version 0
-/// pads to a whole number of blocks first, version 1 does not. The ring may change at any time; an empty one
-/// means that nothing is sealed, and that sealed streams are refused.
+/// pads to a whole number of blocks first, version 1 does not. The keyring may change at any time; an empty
+/// one means that nothing is sealed, and that sealed streams are refused.
 /// </summary>
 public sealed class Encryption
 {
@@ -24,8 +24,8 @@ public sealed class Encryption
     private const int NonceCount = 64;
 
     // Slots that remember which key last opened a sender's packets, by a hash of the sender. During a key
-    // rotation half of the cluster seals with a key other than the first one, and a wrong try costs more than
-    // the right one.
+    // rotation half of the cluster seals with a key other than the first one, and a wrong attempt costs more
+    // than the right one.
     private const int HintCount = 256;
 
     private readonly IEntropy _entropy;
@@ -33,7 +33,7 @@ public sealed class Encryption
     private readonly byte[] _hints = new byte[HintCount];
     private int _nextNonce = NonceCount;
 
-    /// <param name="keyring">Read anew for every packet.</param>
+    /// <param name="keyring">Read again for every packet.</param>
     /// <param name="entropy">Source of nonces.</param>
     /// <param name="version">The version of sent packets: 0 for a node that speaks protocol version 1, else
     /// 1.</param>
@@ -52,7 +52,7 @@ public sealed class Encryption
 
     public byte Version { get; }
 
-    /// <summary>False: clear packets and streams are accepted beside sealed ones.</summary>
+    /// <summary>False: clear packets and streams are accepted as well as sealed ones.</summary>
     public bool VerifyIncoming { get; init; } = true;
 
     /// <summary>False: what is sent is not sealed.</summary>
@@ -67,17 +67,19 @@ public sealed class Encryption
     /// <summary>Received packets must be sealed.</summary>
     public bool RefusesClear => IsOn && VerifyIncoming;
 
-    /// <summary>Bytes of a packet that the seal takes at the most.</summary>
+    /// <summary>The maximum number of bytes that the seal adds to a packet.</summary>
     public int Overhead => Seals ? OverheadOf(Version) : 0;
 
     /// <summary>Bytes that a packet's budget must leave free, as every peer calculates them.</summary>
     public static int OverheadOf(byte version) => HeaderSize + TagSize + (version == 0 ? BlockSize : 0);
 
-    /// <summary>Bytes behind the header: padding, if any, and tag included.</summary>
+    /// <summary>Bytes after the header: padding, if any, and tag included.</summary>
     public static int BodySize(byte version, int plainSize) =>
         plainSize + PaddingSize(version, plainSize) + TagSize;
 
-    /// <summary>The faults that <see cref="TryOpen"/> reports, in the words of peers.</summary>
+    /// <summary>
+    /// Describes the faults that <see cref="TryOpen"/> reports, with the same wording as peers.
+    /// </summary>
     /// <param name="block">Adds its unknown version or its size. Empty to leave them out.</param>
     public static string Describe(SealFault fault, ReadOnlySpan<byte> block = default) => fault switch
     {
@@ -91,7 +93,7 @@ public sealed class Encryption
     /// <summary>Seals the end of a buffer in place, with the primary key.</summary>
     /// <param name="buffer">Room of <see cref="HeaderSize"/> or more, then the plaintext.</param>
     /// <param name="start">Where the plaintext begins. It ends where the buffer does.</param>
-    /// <param name="associated">The label; for a stream, the frame's head in front of it.</param>
+    /// <param name="associated">The label; for a stream, the frame's head followed by the label.</param>
     /// <returns>Where the sealed block begins. The buffer ends with it.</returns>
     public int Seal(ByteBuffer buffer, int start, ReadOnlySpan<byte> associated)
     {
@@ -108,7 +110,7 @@ public sealed class Encryption
     }
 
     /// <param name="block">The sealed block.</param>
-    /// <param name="associated">The label; for a stream, the frame's head in front of it.</param>
+    /// <param name="associated">The label; for a stream, the frame's head followed by the label.</param>
     /// <param name="plain">Cleared, then filled with what was sealed.</param>
     /// <param name="sourceHash">A hash of the sender. Its last key is tried first.</param>
     public SealFault TryOpen(
@@ -123,10 +125,10 @@ public sealed class Encryption
 
     /// <summary>
     /// Opens a sealed block inside a buffer. The plaintext replaces the block and ends the buffer. With one
-    /// key on the ring that happens in place: a block of many megabytes needs no second memory. A block that
+    /// key on the ring that happens in place: a block of many megabytes needs no second buffer. A block that
     /// no key opens is lost.
     /// </summary>
-    /// <param name="buffer">Holds the block.</param>
+    /// <param name="buffer">Contains the block.</param>
     /// <param name="start">Where the block begins, and then the plaintext.</param>
     /// <param name="size">Bytes of the block. Later bytes in the buffer are dropped.</param>
     /// <param name="associated">The frame's head and the label; not a part of the buffer.</param>
@@ -148,7 +150,7 @@ public sealed class Encryption
     /// <param name="plain">At least as long as what is sealed. It must not overlap the block, except with one
     /// key on the ring: it may then be the ciphertext itself.</param>
     /// <param name="plainSize">Bytes of the plaintext; 0 after a fault.</param>
-    /// <param name="hint">The key to try first; then the one that fitted.</param>
+    /// <param name="hint">The key to try first; on return, the key that worked.</param>
     private SealFault Open(
         ReadOnlySpan<byte> block, ReadOnlySpan<byte> associated, Span<byte> plain, out int plainSize,
         ref byte hint)
@@ -193,7 +195,7 @@ public sealed class Encryption
         int first = hint < ring.Count ? hint : 0;
         for (int turn = 0; turn < ring.Count; turn++)
         {
-            // The hint, then the others in the order of the ring.
+            // The hint, then the other keys in the order of the ring.
             int index = turn == 0 ? first : turn <= first ? turn - 1 : turn;
             if (ring[index].TryOpen(
                 block[1..HeaderSize], block[HeaderSize..^TagSize], block[^TagSize..], plain, associated))

@@ -22,7 +22,7 @@ internal ref struct FieldReader : IFields
     private ReadStatus _status;
     private int _left;
 
-    // The name or the place of the next value.
+    // The name or the position of the next value.
     private ReadOnlySpan<byte> _name;
     private int _place = NoPlace;
 
@@ -47,7 +47,7 @@ internal ref struct FieldReader : IFields
     public static bool IsReader => true;
 
     /// <param name="source">Begins with the record.</param>
-    /// <param name="record">Holds what was read before an error.</param>
+    /// <param name="record">Contains what was read before an error.</param>
     /// <param name="size">Bytes of the record; 0 after an error.</param>
     /// <param name="reals">Receives a list of real numbers. A longer list is too large.</param>
     public static ReadStatus TryRead<TRecord>(
@@ -59,8 +59,8 @@ internal ref struct FieldReader : IFields
         int left;
         do
         {
-            // One visit reads all fields that stand in the order of their names, as peers write them. It also
-            // sets the values of missing fields.
+            // One visit reads all fields that are sorted by name, as peers write them. It also sets the
+            // values of missing fields.
             left = fields._left;
             read.Visit(ref fields);
             if (fields._left == left && left > 0)
@@ -75,7 +75,7 @@ internal ref struct FieldReader : IFields
         return fields._status;
     }
 
-    /// <summary>On success moves <paramref name="reader"/> behind the record.</summary>
+    /// <summary>On success moves <paramref name="reader"/> past the record.</summary>
     public static ReadStatus TryRead<TRecord>(
         scoped ref MsgpackReader reader, out TRecord record, Span<double> reals = default)
         where TRecord : IRecord, allows ref struct
@@ -291,7 +291,7 @@ internal ref struct FieldReader : IFields
         {
         }
 
-        // A list reader takes no bytes for an empty list. Here they mean that the message is cut short.
+        // A list reader treats no bytes as an empty list. Here, no bytes mean that the message is truncated.
         _status = rest.IsEmpty ? ReadStatus.NeedMore : list.Status;
         if (_status != ReadStatus.Ok || _reader.TryReadNil())
         {

@@ -14,7 +14,7 @@ internal ref struct FieldWriter : IFields
 
     private FieldWriter(MsgpackWriter writer) => _writer = writer;
 
-    /// <returns>The writer behind the record.</returns>
+    /// <returns>The writer after the record.</returns>
     public static MsgpackWriter Write<TRecord>(scoped in TRecord record, MsgpackWriter writer)
         where TRecord : IRecord, allows ref struct
     {

@@ -76,21 +76,21 @@ public sealed class GossipStreamReader : IDisposable
     /// <summary>The message was compressed.</summary>
     public bool IsExpanded { get; private set; }
 
-    /// <summary>Refused, because the message inside whole layers is cut short.</summary>
+    /// <summary>Refused because the layers are complete but the message inside them is truncated.</summary>
     public bool IsCutInside { get; private set; }
 
     /// <summary>Type of the complete message, or the type byte that was read last.</summary>
     public MessageType Type { get; private set; }
 
     /// <summary>
-    /// The complete message behind its type byte. Push/pull: header, records and user state, already checked
+    /// The complete message after its type byte. Push/pull: header, records and user state, already checked
     /// to be decodable and within the limits. User message, digest, difference: header and content. Ping,
     /// ack, err: the map.
     /// </summary>
     public ReadOnlySpan<byte> Body =>
         _stage == Stage.Complete ? _received.Written[_bodyStart.._position] : default;
 
-    /// <summary>Bytes of memory that the stream takes, up to twice as many as it has.</summary>
+    /// <summary>Bytes of memory that the stream takes, up to twice the size of its content.</summary>
     public int MemorySize => _received.Capacity;
 
     /// <summary>All layers so far are complete, and no bytes can be missing.</summary>
@@ -100,8 +100,8 @@ public sealed class GossipStreamReader : IDisposable
     public GossipStreamReader Next() => new(_label, expectLabel: false, _encryption);
 
     /// <summary>
-    /// Takes bytes as they come. Ok: the message is complete. NeedMore: go on reading. Else see
-    /// <see cref="Fault"/>. Bytes behind the message are ignored.
+    /// Accepts bytes as they arrive. Ok: the message is complete. NeedMore: keep reading. Otherwise see
+    /// <see cref="Fault"/>. Bytes after the message are ignored.
     /// </summary>
     public ReadStatus Receive(ReadOnlySpan<byte> bytes)
     {
@@ -115,7 +115,7 @@ public sealed class GossipStreamReader : IDisposable
             ReadStatus status = Step();
             if (status == ReadStatus.NeedMore && IsInside)
             {
-                // The layers are complete, so the message inside them is cut short. Peers treat that as the
+                // The layers are complete, so the message inside them is truncated. Peers treat that as the
                 // end of the stream: if the message has not begun, they close quietly.
                 IsCutInside = true;
                 bool isBegun = _stage is not (Stage.Type or Stage.Compressed);
@@ -146,7 +146,7 @@ public sealed class GossipStreamReader : IDisposable
         _received.Dispose();
     }
 
-    /// <summary>Ok: on to the next stage.</summary>
+    /// <summary>Ok means: proceed to the next stage.</summary>
     private ReadStatus Step() => _stage switch
     {
         Stage.Label => ReadLabel(),
@@ -393,7 +393,7 @@ public sealed class GossipStreamReader : IDisposable
         return ReadStatus.Ok;
     }
 
-    /// <summary>Scans on. <paramref name="found"/> is empty until the object is complete.</summary>
+    /// <summary>Continues scanning. <paramref name="found"/> is empty until the object is complete.</summary>
     private ReadStatus ScanObject(int sizeMax, out ReadOnlySpan<byte> found)
     {
         found = default;

@@ -21,7 +21,7 @@ public sealed class GossipStreamWriter
     private readonly Encryption? _encryption;
     private readonly bool _compress;
 
-    // Made for each message. Streams are rare beside packets, so the encoder's table is not kept.
+    // Made for each message. Streams are rare compared with packets, so the encoder's table is not kept.
     private LzwEncoder? _encoder;
 
     private ByteBuffer? _output;
@@ -46,8 +46,10 @@ public sealed class GossipStreamWriter
     /// <summary>Begins a message at the end of <paramref name="destination"/>.</summary>
     /// <param name="dials">True on the dialling side. An answer has no label header.</param>
     /// <param name="destination">Must not be touched before <see cref="End"/>.</param>
-    /// <param name="sizeHint">About how long the message will be: memory that is asked for at once need not
-    /// grow by copying.</param>
+    /// <param name="sizeHint">
+    /// The approximate size of the message, so that the buffer can be allocated once instead of growing by
+    /// copying.
+    /// </param>
     /// <param name="agreedLabel">The label of the dialling side, if that need not be the label of this
     /// node.</param>
     /// <param name="isPacked">The message is compressed already, or need not be.</param>
@@ -63,7 +65,7 @@ public sealed class GossipStreamWriter
         _output = destination;
         _agreedLabel = agreedLabel ?? _label;
 
-        // Records repeat their field names, so a state shrinks to half of its size and less.
+        // Records repeat their field names, so a state shrinks to half its size or less.
         destination.GetSpan((isCompressing ? sizeHint / 2 : sizeHint) + RoomSize);
         if (dials)
         {
@@ -119,8 +121,8 @@ public sealed class GossipStreamWriter
         _output = null;
     }
 
-    // The size of the header is known only now. That of a large message fills the room, so the content is not
-    // moved.
+    // The size of the header is known only now. The header of a large message fills the reserved room, so the
+    // content is not moved.
     private void CloseCompressed(ByteBuffer output)
     {
         Span<byte> written = output.WrittenForUpdate;

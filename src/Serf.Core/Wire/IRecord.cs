@@ -11,13 +11,13 @@ namespace Serf.Wire;
 /// </summary>
 public interface IRecord
 {
-    /// <summary>The byte in front of a record that is a message of its own.</summary>
+    /// <summary>The byte that precedes a record that is a message of its own.</summary>
     static virtual byte? TypeByte => null;
 
-    /// <summary>Bytes that one text or byte array in the record may have.</summary>
+    /// <summary>Bytes that one string or byte array in the record may have.</summary>
     static virtual int ValueSizeMax => Limits.StreamSizeMax;
 
-    /// <summary>Entries that a list of texts or a set of tags in the record may have.</summary>
+    /// <summary>Entries that a list of strings or a set of tags in the record may have.</summary>
     static virtual int EntryCountMax => Limits.MemberCountMax;
 
     /// <summary>
@@ -29,7 +29,8 @@ public interface IRecord
 
 /// <summary>
 /// A visitor of records: reads, writes or prints each field that <see cref="IRecord.Visit"/> passes. A field
-/// has a name and a place. Peers may send a record as a list, in which the places give the order of values.
+/// has a name and a position. Peers may send a record as a list, in which the positions determine the order
+/// of values.
 /// </summary>
 public interface IFields
 {

@@ -7,7 +7,7 @@ namespace Serf.Wire;
 /// <summary>
 /// The keys of a node. The first one, the primary key, seals. Any of them can open
 /// (<c>docs/protocol/wire.md#keyring</c>). Changes take effect with the next packet. An empty ring means that
-/// nothing is sealed; the first key added to it switches that on. Owned by the node's thread.
+/// nothing is sealed; the first key added to it turns sealing on. Owned by the node's thread.
 /// </summary>
 public sealed class Keyring
 {
@@ -31,7 +31,7 @@ public sealed class Keyring
     /// <param name="index">0 is the primary key.</param>
     public ReadOnlySpan<byte> KeyAt(int index) => _keys[index].Key;
 
-    /// <summary>Appends a key; one that is on the ring stays where it is.</summary>
+    /// <summary>Appends a key; a key that is already on the ring stays where it is.</summary>
     /// <returns>False if the size is wrong.</returns>
     public bool Add(ReadOnlySpan<byte> key)
     {
@@ -51,7 +51,7 @@ public sealed class Keyring
         return true;
     }
 
-    /// <summary>Makes a key of the ring the primary one; the order of the others is kept.</summary>
+    /// <summary>Makes a key of the ring the primary one; the order of the other keys is kept.</summary>
     /// <returns>False if the key is not on the ring.</returns>
     public bool Use(ReadOnlySpan<byte> key)
     {

@@ -4,13 +4,14 @@ using Serf.Primitives;
 namespace Serf.Wire;
 
 /// <summary>
-/// The cluster label in front of packets and of dialled streams (<c>docs/protocol/wire.md#labels</c>).
-/// Empty label: no header.
+/// The cluster label that prefixes packets and dialled streams (<c>docs/protocol/wire.md#labels</c>). Empty
+/// label: no header.
 /// </summary>
 public static class Label
 {
     /// <summary>
-    /// Maximum bytes of a label: its length is one byte on the wire. A longer one is refused at start.
+    /// The maximum size in bytes of a label: its length is one byte on the wire. A longer one is refused at
+    /// start.
     /// </summary>
     public const int SizeMax = byte.MaxValue;
 
@@ -45,7 +46,7 @@ public static class Label
     }
 
     /// <summary>
-    /// Splits off the header, if there is one. NeedMore: it is cut short, which is an error in a packet.
+    /// Splits off the header, if there is one. NeedMore: it is truncated, which is an error in a packet.
     /// Mismatch: a header with an empty label.
     /// </summary>
     public static ReadStatus TryStrip(

@@ -8,7 +8,7 @@ namespace Serf.Wire;
 
 /// <summary>
 /// Expands what <see cref="LzwEncoder"/> and peers have compressed (<c>docs/protocol/wire.md#lzw</c>). Keeps
-/// its table between calls. An entry is a place in the output: the expansion of one code and the byte behind
+/// its table between calls. An entry is a range in the output: the expansion of one code and the byte after
 /// it.
 /// </summary>
 public sealed class LzwDecoder
@@ -21,9 +21,9 @@ public sealed class LzwDecoder
     private readonly (int Start, int Size)[] _entries = new (int, int)[1 << WidthMax];
 
     /// <summary>
-    /// Appends the expansion to <paramref name="destination"/>, at most <paramref name="limit"/> bytes of
-    /// it. NeedMore: the input ends before its end code. Mismatch: a code that cannot be there. Nothing is
-    /// appended unless the result is Ok; what stands behind the end code is ignored.
+    /// Appends the expansion to <paramref name="destination"/>, at most <paramref name="limit"/> bytes of it.
+    /// NeedMore: the input ends before its end code. Mismatch: a code that cannot be there. Nothing is
+    /// appended unless the result is Ok; anything after the end code is ignored.
     /// </summary>
     /// <param name="size">Bytes expanded, also before an error. They measure the cost of the call.</param>
     public ReadStatus Decode(ReadOnlySpan<byte> input, int limit, ByteBuffer destination, out int size)
@@ -61,7 +61,7 @@ public sealed class LzwDecoder
                 continue;
             }
 
-            // The first byte of this expansion completes the previous entry. The code may stand for that very
+            // The first byte of this expansion completes the previous entry. The code may refer to that very
             // entry, so it is stored before the copy, which runs forward.
             if (last.Size > 0)
             {
@@ -133,7 +133,7 @@ public sealed class LzwDecoder
     private static Span<byte> Extend(ByteBuffer destination, int start, int used, int size)
     {
         // All free space counts as written, so a buffer that grows keeps the bytes expanded so far. Decode
-        // gives back the unused rest.
+        // releases the unused rest.
         destination.Truncate(start + used);
         destination.Advance(destination.GetSpan(size).Length);
         return destination.WrittenForUpdate[start..];

@@ -27,12 +27,12 @@ public sealed class LzwEncoder
     private int _slotBits;
     private uint _stamp;
 
-    // Where a run stands: the code that covers the bytes not yet put, or none; and the last entry made.
+    // The state of a run: the code that covers the bytes not yet written, or none; and the last entry made.
     private int _code = CodeNone;
     private int _last = CodeEnd;
     private BitState _bits;
 
-    /// <summary>The most bytes that an input of <paramref name="inputSize"/> bytes can take.</summary>
+    /// <summary>The maximum encoded size of an input of <paramref name="inputSize"/> bytes.</summary>
     public static int SizeMax(int inputSize)
     {
         // Codes have at most 12 bits. There is at most one for each byte, a clear code for each 3,837 bytes,
@@ -43,7 +43,7 @@ public sealed class LzwEncoder
 
     /// <summary>
     /// False if <paramref name="destination"/> is too small. Encoding stops when it is full, so a caller that
-    /// gains nothing from a long result gives a short destination.
+    /// gains nothing from a long result passes a short destination.
     /// </summary>
     public bool TryEncode(ReadOnlySpan<byte> input, Span<byte> destination, out int written)
     {
@@ -173,7 +173,7 @@ public sealed class LzwEncoder
     {
         if (_code != CodeNone)
         {
-            // The last code makes no entry, but peers count one. The widths must stay in step.
+            // The last code makes no entry, but peers count one. The widths must stay in sync.
             sink.Put(_code);
             _last++;
             sink.WidenAt(_last);

@@ -20,12 +20,12 @@ internal static class MsgpackCode
     public const byte FixRaw = 0xa0;
     public const byte FixRawLast = 0xbf;
 
-    /// <summary>Bytes a text may have and still take one byte of header.</summary>
+    /// <summary>Bytes a string may have and still take one byte of header.</summary>
     public const int FixRawMax = 31;
 
     public const byte Nil = 0xc0;
 
-    /// <summary>The one code that begins nothing.</summary>
+    /// <summary>The only code that does not begin a value.</summary>
     public const byte NeverUsed = 0xc1;
 
     public const byte False = 0xc2;
@@ -50,11 +50,13 @@ internal static class MsgpackCode
     /// <summary>e0 to ff are -32 to -1.</summary>
     public const byte NegativeFix = 0xe0;
 
-    /// <summary>Bytes of the length that stands behind each of the codes c0 to df.</summary>
+    /// <summary>The size of the length field that follows each of the codes c0 to df.</summary>
     public static ReadOnlySpan<byte> LengthSizes =>
         [0, 0, 0, 0, 1, 2, 4, 1, 2, 4, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 1, 2, 4, 2, 4, 2, 4];
 
-    /// <summary>Bytes of the value behind each of these codes, if that has no length.</summary>
+    /// <summary>
+    /// The size of the value that follows each of these codes, if the value has no length field.
+    /// </summary>
     public static ReadOnlySpan<byte> ValueSizes =>
         [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 4, 8, 1, 2, 4, 8, 1, 2, 4, 8, 2, 3, 5, 9, 17, 0, 0, 0, 0, 0, 0, 0];
 }

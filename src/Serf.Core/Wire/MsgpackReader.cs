@@ -6,8 +6,8 @@ namespace Serf.Wire;
 
 /// <summary>
 /// Reads MessagePack values from a span, without copying them. A failed read leaves the position alone. The
-/// reader accepts every form that peers of any age accept (<c>docs/protocol/wire.md#accepted-encodings</c>).
-/// Nil is the zero value of every kind.
+/// reader accepts every form that peers of any version accept
+/// (<c>docs/protocol/wire.md#accepted-encodings</c>). Nil is the zero value of every kind.
 /// </summary>
 public ref struct MsgpackReader
 {
@@ -24,10 +24,10 @@ public ref struct MsgpackReader
     /// <summary>The code of the next value; -1 at the end.</summary>
     private readonly int Code => _position < _source.Length ? _source[_position] : -1;
 
-    /// <summary>The status of a read that the next code does not suit.</summary>
+    /// <summary>The status of a read for which the next code has the wrong type.</summary>
     private readonly ReadStatus Misfit => Code < 0 ? ReadStatus.NeedMore : ReadStatus.Mismatch;
 
-    /// <summary>Takes a nil if the next value is one.</summary>
+    /// <summary>Consumes a nil if the next value is one.</summary>
     public bool TryReadNil()
     {
         bool isNil = Code == MsgpackCode.Nil;
@@ -117,7 +117,7 @@ public ref struct MsgpackReader
 
     /// <summary>
     /// Text or bytes in any raw, str or bin form; nil gives the default span. <paramref name="limit"/> is
-    /// checked before the length is believed.
+    /// checked before the length is trusted.
     /// </summary>
     public ReadStatus TryReadRaw(int limit, out ReadOnlySpan<byte> value)
     {
@@ -223,7 +223,7 @@ public ref struct MsgpackReader
 
     /// <summary>Steps over one value of any kind, ext included.</summary>
     /// <param name="depthMax">
-    /// Containers that may stand inside each other; see <see cref="MsgpackScanner"/>.
+    /// The maximum nesting depth of containers; see <see cref="MsgpackScanner"/>.
     /// </param>
     public ReadStatus TrySkip(int depthMax)
     {
@@ -315,7 +315,7 @@ public ref struct MsgpackReader
         return status;
     }
 
-    /// <summary>The big endian number behind the code that is next.</summary>
+    /// <summary>The big endian number after the code that is next.</summary>
     private readonly ReadStatus PeekNumber(int size, out ulong number)
     {
         number = 0;

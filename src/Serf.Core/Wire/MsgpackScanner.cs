@@ -15,7 +15,7 @@ public struct MsgpackScanner
 
     private int _depth;
 
-    /// <summary>Bytes of the current value still to be passed over.</summary>
+    /// <summary>Bytes of the current value still to be skipped.</summary>
     private ulong _skip;
 
     /// <summary>The code whose length is being collected, and what is known of the length.</summary>
@@ -25,13 +25,13 @@ public struct MsgpackScanner
     private uint _length;
 
     /// <summary>
-    /// Scans on. <see cref="ReadStatus.Ok"/>: the object ended, <paramref name="consumed"/> bytes of this
-    /// piece belong to it, and the next call begins the next object. <see cref="ReadStatus.NeedMore"/>: the
-    /// whole piece does. Other values: not MessagePack (c1), or nested deeper than
-    /// <paramref name="depthMax"/>.
+    /// Continues scanning. <see cref="ReadStatus.Ok"/>: the object ended, <paramref name="consumed"/> bytes
+    /// of this piece belong to it, and the next call begins the next object.
+    /// <see cref="ReadStatus.NeedMore"/>: the whole piece belongs to the object. Other values: not
+    /// MessagePack (c1), or nested deeper than <paramref name="depthMax"/>.
     /// </summary>
     /// <param name="depthMax">
-    /// Containers that may stand inside each other, at most <see cref="Limits.MsgpackDepthMax"/>.
+    /// The maximum nesting depth of containers, at most <see cref="Limits.MsgpackDepthMax"/>.
     /// </param>
     public ReadStatus Scan(ReadOnlySpan<byte> piece, int depthMax, out int consumed)
     {
@@ -133,7 +133,7 @@ public struct MsgpackScanner
         return false;
     }
 
-    /// <returns>Whether the object ended with the value that just did.</returns>
+    /// <returns>Whether the object ended with the value that just ended.</returns>
     private bool CloseValue()
     {
         while (_depth > 0)

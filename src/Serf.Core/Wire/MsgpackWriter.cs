@@ -153,7 +153,7 @@ public ref struct MsgpackWriter
         _written += encoded.Length;
     }
 
-    /// <summary>A byte that is not MessagePack, such as the type byte in front of a message.</summary>
+    /// <summary>A byte that is not MessagePack, such as the type byte before a message.</summary>
     public void WriteByte(byte value)
     {
         if (!_measuring)
@@ -165,7 +165,8 @@ public ref struct MsgpackWriter
     }
 
     /// <summary>
-    /// A text of at most 31 bytes. Inlined, because the copy of a constant name then takes few instructions.
+    /// A string of at most 31 bytes. Inlined, because the copy of a constant name then takes few
+    /// instructions.
     /// </summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal void WriteFieldName(ReadOnlySpan<byte> name)
@@ -208,7 +209,7 @@ public ref struct MsgpackWriter
         }
     }
 
-    // The code for 32 bits always follows that for 16.
+    // The code for 32 bits always follows the code for 16 bits.
     private void WriteLength(byte code16, int length)
     {
         bool isShort = length <= ushort.MaxValue;

@@ -6,9 +6,9 @@ using Serf.Primitives;
 namespace Serf.Wire;
 
 /// <summary>
-/// Peels a packet: label, seal, checksum, then commands, which may be compressed or compound in any depth up
-/// to <see cref="Limits.PacketDepthMax"/> (<c>docs/protocol/wire.md#packet-layers</c>). One per node; keeps
-/// its scratch memory. Parts are handed on in their order; one that is refused does not stop those behind it.
+/// Unwraps a packet: label, seal, checksum, then commands, which may be compressed or compound in any depth
+/// up to <see cref="Limits.PacketDepthMax"/> (<c>docs/protocol/wire.md#packet-layers</c>). One per node;
+/// keeps its scratch memory. Parts are passed on in order, and a refused part does not stop later parts.
 /// </summary>
 public sealed class PacketReader
 {
@@ -38,7 +38,7 @@ public sealed class PacketReader
     public bool LabelTransition { get; init; }
 
     /// <param name="packet">The datagram.</param>
-    /// <param name="sink">Gets what is in it.</param>
+    /// <param name="sink">Receives what is in it.</param>
     /// <param name="sourceHash">A hash of the sender. Its last key is tried first.</param>
     public void Read(ReadOnlySpan<byte> packet, IPacketSink sink, int sourceHash = 0)
     {
@@ -55,7 +55,7 @@ public sealed class PacketReader
             return;
         }
 
-        // Without a key, a sealed packet is read on as a command and refused there
+        // Without a key, a sealed packet is parsed as a command and refused there
         // (docs/protocol/wire.md#encryption).
         if (_encryption is { IsOn: true } encryption)
         {
@@ -188,7 +188,7 @@ public sealed class PacketReader
         }
     }
 
-    // One large packet must not hold its memory for good.
+    // One large packet must not pin its memory forever.
     private void ReleaseLargeBuffers()
     {
         if (_opened.Length > Limits.PacketBufferSize)
@@ -208,21 +208,21 @@ public sealed class PacketReader
     }
 }
 
-/// <summary>
-/// Takes the commands of a packet. Spans are valid until the call returns.
-/// </summary>
+/// <summary>Receives the commands of a packet. Spans are valid until the call returns.</summary>
 public interface IPacketSink
 {
-    /// <param name="type">A type that may stand in a packet and carries a message.</param>
-    /// <param name="body">The bytes behind the type byte.</param>
+    /// <param name="type">A type that may occur in a packet and carries a message.</param>
+    /// <param name="body">The bytes after the type byte.</param>
     void Accept(MessageType type, ReadOnlySpan<byte> body);
 
     /// <summary>A part, or the whole packet, was refused.</summary>
     /// <param name="fault">Why.</param>
     /// <param name="detail">The offending type byte, the number of truncated parts, the
     /// <see cref="ReadStatus"/> of a compressed part, or 0.</param>
-    /// <param name="part">The refused bytes, with the type byte or the checksum in front. Empty if the layers
-    /// around them were refused.</param>
+    /// <param name="part">
+    /// The refused bytes, starting with the type byte or the checksum. Empty if the layers around them were
+    /// refused.
+    /// </param>
     void Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part = default)
     {
     }

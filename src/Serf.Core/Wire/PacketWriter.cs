@@ -8,8 +8,8 @@ namespace Serf.Wire;
 /// <summary>
 /// Builds one packet at a time: parts are added, then every layer is put around them. One per node; keeps its
 /// scratch memory. Layers from the outside in: label, seal, checksum, compression, compound, message
-/// (<c>docs/protocol/wire.md#packet-layers</c>). Parts are written once, with room in front of them; each
-/// layer is then written into that room, from the inside out.
+/// (<c>docs/protocol/wire.md#packet-layers</c>). Parts are written once, with room before them; each layer is
+/// then written into that room, from the inside out.
 /// </summary>
 public sealed class PacketWriter
 {
@@ -80,7 +80,7 @@ public sealed class PacketWriter
     }
 
     /// <summary>
-    /// Completes the packet. One part stands alone, several become a compound (never more than
+    /// Completes the packet. A single part is sent as it is; several become a compound (never more than
     /// <see cref="Limits.CompoundPartCountMax"/>). The parts are sealed in place, so they are gone:
     /// <see cref="Begin"/> comes next.
     /// </summary>

@@ -19,7 +19,7 @@ internal sealed partial class SealCipher(ReadOnlySpan<byte> key) : IDisposable
     private AesGcm? _managed;
     private nint _native;
 
-    /// <summary>The version of OpenSSL that the program holds.</summary>
+    /// <summary>The version of OpenSSL that is linked into the program.</summary>
     public static string LibraryVersion =>
         IsLinked ? Marshal.PtrToStringUTF8(Library()) ?? "" : "of this machine";
 
@@ -37,8 +37,8 @@ internal sealed partial class SealCipher(ReadOnlySpan<byte> key) : IDisposable
     }
 
     /// <summary>
-    /// Whether the program holds SealCipher.c. build/cipher.targets sets this for the ahead-of-time compiler,
-    /// which then leaves out the other branch.
+    /// Whether SealCipher.c is linked into the program. build/cipher.targets sets this for the ahead-of-time
+    /// compiler, which then leaves out the other branch.
     /// </summary>
     [FeatureSwitchDefinition(LinkedSwitch)]
     private static bool IsLinked => AppContext.TryGetSwitch(LinkedSwitch, out bool isOn) && isOn;
@@ -59,7 +59,7 @@ internal sealed partial class SealCipher(ReadOnlySpan<byte> key) : IDisposable
     /// <summary>
     /// Decrypts <paramref name="text"/> into <paramref name="plain"/>, which may be the same memory.
     /// </summary>
-    /// <returns>False if the tag does not fit; <paramref name="plain"/> holds zeros then.</returns>
+    /// <returns>False if the tag does not match. <paramref name="plain"/> is then zeroed.</returns>
     public bool TryOpen(
         ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> text, ReadOnlySpan<byte> tag, Span<byte> plain,
         ReadOnlySpan<byte> associated)

@@ -332,7 +332,7 @@ public ref struct SerfPushPull
     public ReadOnlySpan<ByteString> LeftMembers;
     public ulong EventTime;
 
-    /// <summary>Null elements are empty places (nil on the wire).</summary>
+    /// <summary>Null elements are empty slots (nil on the wire).</summary>
     public ReadOnlySpan<EventBucket?> Events;
 
     public ulong QueryTime;

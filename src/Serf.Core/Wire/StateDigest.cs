@@ -25,7 +25,7 @@ public readonly ref struct StateDigest
         output.Write(UserDigest);
     }
 
-    /// <param name="members">Gets the sums; <see cref="HashSums.Count"/> long.</param>
+    /// <param name="members">Receives the sums; <see cref="HashSums.Count"/> long.</param>
     /// <returns>False if the bytes are damaged.</returns>
     public static bool TryRead(ReadOnlySpan<byte> source, scoped Span<ulong> members, out StateDigest digest)
     {
@@ -50,7 +50,7 @@ public readonly ref struct StateDifference
     // Minimum bytes of content that are compressed. Less is not worth the time.
     private const int PackedSizeMin = 512;
 
-    // Maximum bytes of content that one byte of an LZ4 block expands to.
+    // The maximum size in bytes of content that one byte of an LZ4 block expands to.
     private const int ExpansionMax = 255;
 
     /// <summary>The part of its state that the peer is asked for. Empty for nothing.</summary>

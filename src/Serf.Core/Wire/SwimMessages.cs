@@ -151,11 +151,13 @@ public ref struct Dead : IRecord
     public ReadOnlySpan<byte> Node;
     public ReadOnlySpan<byte> From;
 
-    /// <summary>The node's host refuses packets, as this member has confirmed; <see cref="From"/> if no other
-    /// one could. Originals skip the field.</summary>
+    /// <summary>
+    /// The node's host refuses packets, as this member has confirmed; <see cref="From"/> if no other member
+    /// could. Originals skip the field.
+    /// </summary>
     public ReadOnlySpan<byte> Refused;
 
-    /// <summary>The receiver is to tell all members.</summary>
+    /// <summary>The receiver should notify all members.</summary>
     public bool IsForAll;
 
     /// <summary>The announcer has sent the claim to all members.</summary>
@@ -211,7 +213,7 @@ public ref struct Alive : IRecord
 }
 
 /// <summary>
-/// The head of a push/pull (6), behind the type byte. Node records and the user state follow it.
+/// The head of a push/pull (6), after the type byte. Node records and the user state follow it.
 /// </summary>
 public struct PushPullHeader : IRecord
 {
@@ -253,7 +255,7 @@ public ref struct NodeRecord : IRecord
     }
 }
 
-/// <summary>The head of a user message on a stream (8), behind the type byte.</summary>
+/// <summary>The head of a user message on a stream (8), after the type byte.</summary>
 public struct UserStreamHeader : IRecord
 {
     public long MessageSize;
@@ -265,7 +267,7 @@ public struct UserStreamHeader : IRecord
 /// <summary>compress (9)</summary>
 public ref struct Compressed : IRecord
 {
-    /// <summary>Bytes in front of the content, at the most.</summary>
+    /// <summary>The maximum number of bytes before the content.</summary>
     public const int HeaderSizeMax = 17;
 
     /// <summary>0 for LZW, the only one there is.</summary>

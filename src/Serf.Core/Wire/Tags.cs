@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Wire;
 
 /// <summary>
-/// A node's tags: an immutable map of byte strings, ordered by key so that its encoding repeats.
+/// A node's tags: an immutable map of byte strings, ordered by key so that its encoding is deterministic.
 /// </summary>
 public sealed class Tags
 {
@@ -74,9 +74,9 @@ public sealed class Tags
     }
 
     /// <summary>
-    /// The same tags, with the texts of <paramref name="other"/> where they are equal. That saves memory: the
-    /// nodes of a cluster have mostly the same keys, and many the same values. These tags change in place, so
-    /// nothing else may hold them yet.
+    /// The same tags, sharing the strings of <paramref name="other"/> where they are equal. That saves
+    /// memory: the nodes of a cluster have mostly the same keys, and many the same values. These tags change
+    /// in place, so nothing else may refer to them yet.
     /// </summary>
     internal Tags SharingWith(Tags other)
     {

@@ -7,7 +7,7 @@ namespace Serf.Wire;
 /// <summary>Tags in node metadata (<c>docs/protocol/cluster.md#tags</c>).</summary>
 public static class TagsCodec
 {
-    /// <summary>First byte of metadata that holds a map; no other metadata begins with it.</summary>
+    /// <summary>First byte of metadata that contains a map; no other metadata begins with it.</summary>
     private const byte Magic = 0xff;
 
     /// <summary>The first protocol version with tags; before it the metadata is the role alone.</summary>
@@ -22,7 +22,7 @@ public static class TagsCodec
             WriteMap(tags, ref writer);
         });
 
-    /// <summary>Whether metadata holds a map. Otherwise all its bytes are the role.</summary>
+    /// <summary>Whether metadata contains a map. Otherwise all its bytes are the role.</summary>
     public static bool HasMap(ReadOnlySpan<byte> meta) => !meta.IsEmpty && meta[0] == Magic;
 
     /// <summary>
@@ -41,8 +41,8 @@ public static class TagsCodec
     }
 
     /// <summary>
-    /// A bare MessagePack map of text to text, no magic byte; nil gives no tags. On an error the tags are
-    /// those decoded before it.
+    /// A bare MessagePack map from string to string, no magic byte; nil gives no tags. On an error the tags
+    /// are those decoded before it.
     /// </summary>
     public static ReadStatus TryReadMap(
         ref MsgpackReader reader, out Tags tags, int countMax = Limits.StreamSizeMax)

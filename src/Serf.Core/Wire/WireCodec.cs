@@ -6,24 +6,24 @@ namespace Serf.Wire;
 /// <summary>Reads and writes messages of both layers, and the records of RPC.</summary>
 public static class WireCodec
 {
-    /// <summary>First byte of a filter that holds a list of node names.</summary>
+    /// <summary>First byte of a filter that contains a list of node names.</summary>
     public const byte NodeFilterKind = 0;
 
-    /// <summary>First byte of a filter that holds a tag and an expression.</summary>
+    /// <summary>First byte of a filter that contains a tag and an expression.</summary>
     public const byte TagFilterKind = 1;
 
     /// <summary>
-    /// Reads every form that the original reads. Missing fields are zero, and bytes behind the record are
+    /// Reads every form that the original reads. Missing fields are zero, and bytes after the record are
     /// ignored.
     /// </summary>
-    /// <param name="body">Begins behind the type byte.</param>
-    /// <param name="message">Holds what was read before an error.</param>
+    /// <param name="body">Begins after the type byte.</param>
+    /// <param name="message">Contains what was read before an error.</param>
     /// <param name="reals">Receives a list of real numbers. A longer list is refused.</param>
     public static ReadStatus TryRead<TRecord>(
         ReadOnlySpan<byte> body, out TRecord message, Span<double> reals = default)
         where TRecord : IRecord, allows ref struct => FieldReader.TryRead(body, out message, out _, reals);
 
-    /// <summary>On success moves <paramref name="reader"/> behind the record.</summary>
+    /// <summary>On success moves <paramref name="reader"/> past the record.</summary>
     public static ReadStatus TryRead<TRecord>(scoped ref MsgpackReader reader, out TRecord record)
         where TRecord : IRecord, allows ref struct => FieldReader.TryRead(ref reader, out record);
 
@@ -36,7 +36,7 @@ public static class WireCodec
             && TryRead(state[1..], out view) == ReadStatus.Ok;
     }
 
-    /// <param name="inner">The whole Serf message behind the header, its type byte first.</param>
+    /// <param name="inner">The whole Serf message after the header, its type byte first.</param>
     public static ReadStatus TryRead(
         ReadOnlySpan<byte> body,
         out RelayHeader header,

@@ -6,7 +6,7 @@ using Serf.Swim;
 namespace Serf.Cluster;
 
 /// <summary>
-/// The joins that the host asks for, one after the other (<c>docs/protocol/cluster.md#joining-a-cluster</c>).
+/// The joins that the host asks for, run one at a time (<c>docs/protocol/cluster.md#joining-a-cluster</c>).
 /// </summary>
 internal sealed class JoinCalls(
     NodeContext node, IMemberView members, PeerCalls peers, IntentBook intents)
@@ -14,8 +14,8 @@ internal sealed class JoinCalls(
 {
     private const string NotMember = "Serf can't Join after Leave or Shutdown";
 
-    // Time for an address to answer before the next one is tried beside it. A silent address therefore holds
-    // up the others for a moment only.
+    // How long to wait for an address before trying the next one in parallel. A silent address therefore
+    // delays the join only briefly.
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(250);
 
     private readonly Queue<Join> _joins = new();
@@ -38,8 +38,10 @@ internal sealed class JoinCalls(
         }
     }
 
-    /// <returns>Whether the exchange belongs to a join that leaves out old events; null if it belongs to no
-    /// join of the host.</returns>
+    /// <returns>
+    /// Whether the exchange belongs to a join that skips old events; null if it is not part of a join that
+    /// the host asked for.
+    /// </returns>
     public bool? IgnoresOld(StreamId exchange) =>
         _joins.TryPeek(out Join? join) && join.Exchanges.ContainsKey(exchange) ? join.IgnoreOld : null;
 
@@ -62,7 +64,8 @@ internal sealed class JoinCalls(
 
             _joins.Dequeue();
 
-            // A leave that has begun meanwhile stands. A newer join would turn it into a failure.
+            // Do not cancel a leave that has begun in the meantime: a newer join would turn it into a
+            // failure.
             if (join.Count > 0 && Node.IsAlive)
             {
                 intents.RepeatJoin(now);
@@ -161,7 +164,7 @@ internal sealed class JoinCalls(
 
         for (int index = 0; index < join.Errors.Length && !join.HasReachedOthers; index++)
         {
-            // Nobody can be at a name that does not exist yet.
+            // A name that does not exist yet has no node to contact.
             if (join.Errors[index] is { } silence && !join.Targets[index].IsUnknown)
             {
                 Node.Later(_ => Node.Effects.JoinUnanswered(silence));

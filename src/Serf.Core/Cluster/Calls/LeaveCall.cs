@@ -12,7 +12,7 @@ internal sealed class LeaveCall(NodeContext node, IMemberView members, IntentBoo
 {
     // Time for the intent to reach all members, after this node has sent it for the second time: some steps
     // from node to node, and a lost packet that is sent again. A member that hears of the node's end before
-    // the intent takes it for a failure.
+    // the intent treats it as a failure.
     private static readonly TimeSpan IntentSpreadTime = TimeSpan.FromMilliseconds(30);
 
     private CallEnded? _ended;
@@ -62,7 +62,8 @@ internal sealed class LeaveCall(NodeContext node, IMemberView members, IntentBoo
     /// <summary>The gossip layer has sent its announcement often enough.</summary>
     public void AnnouncementFinished(Instant now)
     {
-        // The announcement of new tags may end while the leave replaces it. It is not the one to wait for.
+        // An announcement of new tags may end while the leave replaces it. Wait for the leave's announcement
+        // only.
         if (_phase == Phase.Announcement)
         {
             DueAt = now;
@@ -79,8 +80,8 @@ internal sealed class LeaveCall(NodeContext node, IMemberView members, IntentBoo
                     Announce(now);
                     break;
                 case Phase.Announcement:
-                    // If all members take gossip at once, none waits for a tick, and all hear of the leave in
-                    // a fraction of the time.
+                    // If all members are eager, no member waits for a tick, and the leave spreads in a
+                    // fraction of the time.
                     bool isFast = Node.Swim.HasOnlyEagerPeers;
                     Enter(Phase.Propagation, now + (Node.Options.LeavePropagateDelay / (isFast ? 2 : 1)));
                     break;

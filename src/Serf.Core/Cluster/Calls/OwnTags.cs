@@ -45,7 +45,7 @@ internal sealed class OwnTags
             // The new announcement replaces the one that earlier calls wait for.
             _calls.EndAll(isSent: true);
 
-            // A node that is leaving announces nothing any more, so there is nothing to wait for.
+            // A node that is leaving no longer announces anything, so there is nothing to wait for.
             if (_node.IsAlive && _node.Swim.UpdateMeta(now))
             {
                 _calls.Add(ended, now);

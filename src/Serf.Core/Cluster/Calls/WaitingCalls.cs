@@ -3,9 +3,7 @@ using Serf.Primitives;
 
 namespace Serf.Cluster;
 
-/// <summary>
-/// Calls of the host that wait until a message is sent. All of them have the same time-out.
-/// </summary>
+/// <summary>Calls of the host that wait until a message is sent. All of them have the same timeout.</summary>
 internal sealed class WaitingCalls(NodeContext node, string timeoutError) : NodePart(node)
 {
     // The first call is the oldest, and so the first to time out.

@@ -117,7 +117,7 @@ internal sealed class CoordinateBook
         {
             if (roundTrip == TimeSpan.Zero)
             {
-                // It counts as an observation like any other.
+                // Treat it like any other observation.
                 _node.Metrics.Add(Metric.CoordinateZeroRoundTrip, 1);
             }
 

@@ -5,15 +5,15 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Holds events back to merge them (<c>docs/event-handlers.md#coalescing</c>). They are delivered when no
-/// event has come for the quiescent period, and at the latest when the coalesce period is over.
+/// Delays events to merge them (<c>docs/event-handlers.md#coalescing</c>). They are delivered when no event
+/// has arrived for the quiescent period, and at the latest when the coalesce period is over.
 /// </summary>
 internal abstract class Coalescer(TimeSpan coalescePeriod, TimeSpan quiescentPeriod, ISerfEffects effects)
 {
     private Instant _quantum = Instant.Never;
     private Instant _quiescent = Instant.Never;
 
-    /// <summary>When the events are delivered; <see cref="Instant.Never"/> if none is held.</summary>
+    /// <summary>When the events are delivered; <see cref="Instant.Never"/> if no event is pending.</summary>
     public Instant Deadline => Instant.Min(_quantum, _quiescent);
 
     protected ISerfEffects Effects { get; } = effects;
@@ -33,7 +33,7 @@ internal abstract class Coalescer(TimeSpan coalescePeriod, TimeSpan quiescentPer
         Release();
     }
 
-    /// <summary>No event is held any more.</summary>
+    /// <summary>Called when no event is pending.</summary>
     protected void Cancel()
     {
         _quantum = Instant.Never;
@@ -63,7 +63,9 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
     private readonly List<List<UserEvent>> _held = [];
     private readonly Dictionary<ByteString, List<UserEvent>> _byName = new(ByteString.Comparer);
 
-    /// <returns>False if a later event of the name is held back. This one is never delivered then.</returns>
+    /// <returns>
+    /// False if a later event with this name is pending. The given event is then never delivered.
+    /// </returns>
     public bool Absorb(UserEvent happened, Instant now)
     {
         if (!_byName.TryGetValue(happened.MergeName, out List<UserEvent>? events))

@@ -4,8 +4,8 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// The way of every event to the application: first into the snapshot, then through the coalescers, in one
-/// order.
+/// The path that every event takes to the application: first into the snapshot, then through the coalescers,
+/// in one order.
 /// </summary>
 internal sealed class EventOutlet : NodePart
 {
@@ -13,7 +13,7 @@ internal sealed class EventOutlet : NodePart
     private readonly MemberCoalescer? _members;
     private readonly UserCoalescer? _users;
 
-    /// <param name="memberClock">The snapshot keeps its time beside the members.</param>
+    /// <param name="memberClock">The snapshot stores this clock's time along with the members.</param>
     public EventOutlet(NodeContext node, LamportClock memberClock)
         : base(node)
     {

@@ -4,8 +4,8 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Member events that wait for a consumer. For each member only those are kept that lead to its present
-/// state. They give the consumer the same list of members as all events would.
+/// Member events that wait for a consumer. For each member, the backlog keeps only the events needed to reach
+/// its current state. The consumer ends up with the same list of members as if it had seen all events.
 /// </summary>
 public sealed class MemberBacklog
 {
@@ -16,7 +16,7 @@ public sealed class MemberBacklog
         SerfEventKind.MemberReap, SerfEventKind.MemberJoin,
     ];
 
-    // Places that an empty backlog keeps: after a large cluster has formed, few members change at a time.
+    // Capacity that an empty backlog keeps: after a large cluster has formed, few members change at a time.
     private const int KeptCapacityMax = 256;
 
     private readonly int _countMax;
@@ -50,7 +50,7 @@ public sealed class MemberBacklog
     public List<MemberEvent> Take() => ToEvents(TakeNews(joinsOnly: false));
 
     /// <summary>
-    /// Makes one event for each kind, and more only for members that changed in another order.
+    /// Creates one event of each kind, plus extra events only for members that changed in a different order.
     /// </summary>
     internal static List<MemberEvent> ToEvents(List<MemberNews> news)
     {
@@ -148,12 +148,12 @@ public sealed class MemberBacklog
 
 /// <summary>
 /// The events of one member that still have to be delivered, oldest first: its departures, and then its
-/// present state. A join or an update is left out if the member failed or left after it.
+/// current state. A join or an update is left out if the member failed or left after it.
 /// </summary>
 internal readonly struct MemberNews
 {
-    // Maximum departures that are kept. A member that moves often departs from another address each time. The
-    // first departure always stays, because the application knows that address.
+    // The maximum number of departures to keep. A member that moves often departs from another address each
+    // time. The first departure always stays, because the application knows that address.
     private const int EarlierCountMax = 4;
 
     private readonly (SerfEventKind Kind, MemberInfo Member)[] _earlier;

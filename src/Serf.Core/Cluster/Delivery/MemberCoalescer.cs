@@ -5,19 +5,19 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Merges member events (<c>docs/event-handlers.md#coalescing</c>). The events that it delivers give the
-/// application the members, addresses, tags and statuses that this node lists. <c>leaving</c> counts as
-/// alive.
+/// Merges member events (<c>docs/event-handlers.md#coalescing</c>). From the delivered events, the
+/// application can reconstruct the members, addresses, tags and statuses that this node lists. <c>leaving</c>
+/// counts as alive.
 /// </summary>
 internal sealed class MemberCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentPeriod, ISerfEffects effects)
     : Coalescer(coalescePeriod, quiescentPeriod, effects)
 {
     private readonly MemberBacklog _held = new(int.MaxValue);
 
-    // Each member as the application last heard of it, except those that are gone for good.
+    // Each member as the application last heard of it, except those that are gone permanently.
     private readonly Dictionary<ByteString, MemberInfo> _told = new(ByteString.Comparer);
 
-    /// <summary>Names that are remembered. Only members have one.</summary>
+    /// <summary>The number of remembered names. Only members are remembered.</summary>
     internal int KnownCount => _told.Count;
 
     public void Absorb(MemberEvent happened, Instant now)
@@ -82,7 +82,9 @@ internal sealed class MemberCoalescer(TimeSpan coalescePeriod, TimeSpan quiescen
         }
     }
 
-    /// <summary>Leaves out a failure that is over, and changes that the application knows already.</summary>
+    /// <summary>
+    /// Drops a failure that the member has recovered from, and changes that the application already knows.
+    /// </summary>
     /// <param name="news">The held events of a member.</param>
     /// <param name="before">The member as the application last heard of it. Null for never.</param>
     /// <returns>Null when nothing is left.</returns>

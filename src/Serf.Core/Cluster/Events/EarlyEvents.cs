@@ -5,8 +5,9 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// Events that a node sends before its first contact with a peer
-/// (<c>docs/protocol/extensions.md#early-events</c>). Their times are those of a clock that knows no cluster,
-/// and a cluster would refuse them as old. The node keeps them until it is clear which side joins the other.
+/// (<c>docs/protocol/extensions.md#early-events</c>). Their Lamport times come from a clock that has never
+/// synced with a cluster, so a cluster would refuse them as old. The node keeps them until it is clear which
+/// side joins the other.
 /// </summary>
 /// <param name="unsent">Sends them from the event store; null without one.</param>
 internal sealed class EarlyEvents(NodeContext node, EventHistory history, Outbox outbox, UnsentEvents? unsent)

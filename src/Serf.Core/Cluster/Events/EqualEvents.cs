@@ -6,17 +6,17 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Finds equal events that several nodes have sent with one Lamport time
-/// (<c>docs/protocol/extensions.md#equal-events</c>). They have one identity, so each node runs only the
-/// first that it hears. All nodes pass on the messages of all senders. The sender with the lowest hash keeps
-/// the time, and the others send their events again.
+/// Finds equal events that several nodes sent with the same Lamport time
+/// (<c>docs/protocol/extensions.md#equal-events</c>). These events share one ID, so each node runs only the
+/// first one it receives. All nodes forward the messages of all senders. The sender with the lowest hash
+/// keeps the time, and the remaining senders resend their events.
 /// </summary>
 internal sealed class EqualEvents(NodeContext node) : NodePart(node)
 {
-    // In this time the messages of all senders arrive.
+    // Long enough for the messages of all senders to arrive.
     private static readonly TimeSpan _patience = TimeSpan.FromMilliseconds(50);
 
-    // Between two senders that send again, so that the second has heard the first.
+    // The delay between two senders that resend, so that the second hears the first.
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(5);
 
     private readonly uint _self = EventOrigin.HashOf(node.Name.Span);
@@ -33,8 +33,7 @@ internal sealed class EqualEvents(NodeContext node) : NodePart(node)
     private uint _lastHash;
 
     /// <summary>
-    /// Sends the event of this node again that equals the given one. Its Lamport time must be at least the
-    /// given one.
+    /// Resends this node's event that equals the given event, with at least the given Lamport time.
     /// </summary>
     public Action<UserEvent, ulong, Instant>? SendAgain { get; set; }
 
@@ -87,7 +86,7 @@ internal sealed class EqualEvents(NodeContext node) : NodePart(node)
             first.IsInSet = _heard.Add(id.Mixed);
         }
 
-        // Not before a rival shows up: most events have none.
+        // Wait until a rival shows up: most events have no rival.
         if (isOwn)
         {
             _heard.Add(KeyOf(id, _self));
@@ -140,7 +139,7 @@ internal sealed class EqualEvents(NodeContext node) : NodePart(node)
         return ref _firsts[time % (Limits.EqualEventKeyCountMax / 2)];
     }
 
-    // The nodes that send again take different times: each leaves as many to others as have lower hashes.
+    // Resending nodes pick different times: each node skips one time for every sender with a lower hash.
     private void NoteRival(EventId id, in UserEventMessage message, Instant now)
     {
         int index = _rivals.FindIndex(rivals => rivals.Id == id);
@@ -168,7 +167,7 @@ internal sealed class EqualEvents(NodeContext node) : NodePart(node)
 
     /// <param name="Id">An event of this node.</param>
     /// <param name="Twin">The equal event of another node.</param>
-    /// <param name="Count">Senders of equal ones with lower hashes.</param>
+    /// <param name="Count">The number of senders of equal events that have a lower hash.</param>
     /// <param name="DueAt">When this node sends its event again.</param>
     private readonly record struct Rivals(EventId Id, UserEvent Twin, ulong Count, Instant DueAt);
 }

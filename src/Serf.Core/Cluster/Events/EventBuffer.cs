@@ -23,7 +23,7 @@ internal enum EventVerdict : byte
 /// for new ones. Events of times that peers also remember stay.
 /// </summary>
 /// <param name="timeCount">Lamport times that are remembered.</param>
-/// <param name="key">Random, so that no peer can make up an event that passes for another.</param>
+/// <param name="key">Random, so that no peer can forge an event that collides with another.</param>
 internal sealed class EventBuffer(int timeCount, (ulong First, ulong Second) key)
 {
     private readonly SipHash _hash = new(key.First, key.Second);
@@ -32,7 +32,7 @@ internal sealed class EventBuffer(int timeCount, (ulong First, ulong Second) key
     // Events before this time were dropped to make room. They are refused if they come again.
     private ulong _floor;
 
-    // Many events have the name of the one before.
+    // Many events have the same name as the previous event.
     private ByteString _lastName;
 
     /// <summary>The earliest time whose events can be replayed.</summary>
@@ -98,7 +98,9 @@ internal sealed class EventBuffer(int timeCount, (ulong First, ulong Second) key
     public void CopyTo(List<EventBucket?> destination, ulong time) =>
         _events.CopyTo(destination, time, time + 1);
 
-    /// <summary>Drops old events, if necessary, but none that is newer than the new one.</summary>
+    /// <summary>
+    /// Drops old events if necessary, but never an event that is newer than the one being added.
+    /// </summary>
     private bool HasRoom(int size, ulong time, ulong clock)
     {
         if (_events.Size + size > Limits.EventBufferSizeMax)

@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Finds the Lamport times of which one of two nodes has user events that the other lacks
+/// Finds the Lamport times for which one node has user events that the other node lacks
 /// (<c>docs/protocol/extensions.md#exchange-by-difference</c>). Each exchange looks at the times that every
 /// state carries.
 /// </summary>
@@ -37,8 +37,8 @@ internal sealed class EventComparison(EventHistory history)
         }
     }
 
-    /// <param name="missing">Gets the times of which the peer lacks events.</param>
-    /// <param name="wanted">Gets the times of which this node lacks events.</param>
+    /// <param name="missing">Receives the times for which the peer lacks events.</param>
+    /// <param name="wanted">Receives the times for which this node lacks events.</param>
     /// <returns>False if the digest is damaged.</returns>
     public bool TryCompare(ReadOnlySpan<byte> digest, List<ulong> missing, List<ulong> wanted)
     {

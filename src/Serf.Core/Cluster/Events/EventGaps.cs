@@ -7,9 +7,9 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// Finds user events that exist and have not arrived (<c>docs/protocol/extensions.md#missing-events</c>).
-/// Each event takes one Lamport time, so a time without an event is a gap. In a burst gossip misses an event
+/// Each event uses one Lamport time, so a time without an event is a gap. In a burst gossip misses an event
 /// here and there, and by the next state exchange it is older than the 512 times that an exchange carries.
-/// While there is a gap, the node therefore asks others for all events since.
+/// While there is a gap, the node therefore asks other members for all events since the gap.
 /// </summary>
 internal sealed class EventGaps(
     NodeContext node, EventHistory history, EventTrim trim, IMemberView members)
@@ -19,12 +19,12 @@ internal sealed class EventGaps(
     // events are kept for longer than this.
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);
 
-    // A missing event counts as lost after this time.
+    // A missing event is considered lost after this time.
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
     private readonly Queue<(ulong Clock, Instant At)> _marks = new();
 
-    // For each earlier time an event has arrived, none exists, or the loss is counted.
+    // For every earlier time, an event has arrived, no event exists, or the loss has been counted.
     private ulong _completeTo = 1;
     private Instant _answeredAt = new(long.MinValue);
     private int _lastAsked = -1;
@@ -37,7 +37,7 @@ internal sealed class EventGaps(
     /// </summary>
     public void Check(Instant now)
     {
-        // A node without contact misses nothing, unless a snapshot says where its last run ended.
+        // A node that has not met a peer misses nothing, unless a snapshot records where its last run ended.
         if (!history.IsContacted && history.TimeMin <= 1)
         {
             return;
@@ -57,9 +57,9 @@ internal sealed class EventGaps(
     }
 
     /// <summary>
-    /// No event before a time counts as missing, because the node has just come to the cluster.
+    /// Stops treating events before a time as missing, because the node has just joined the cluster.
     /// </summary>
-    /// <param name="time">Null for the present time.</param>
+    /// <param name="time">Null for the current time.</param>
     public void Reset(ulong? time = null) => _completeTo = time ?? history.Clock.Time;
 
     public override void Advance(Instant now)
@@ -130,8 +130,8 @@ internal sealed class EventGaps(
         SkipComplete();
         if (_completeTo == before && !HasEventSince(before))
         {
-            // The peer has brought a later clock, but no event of that time. The clock is from an earlier
-            // life of the cluster, and no present member has events of it.
+            // The peer sent a later clock, but no event of that time. The clock dates from an earlier life of
+            // the cluster, and no current member has events from then.
             Reset();
         }
 
@@ -146,7 +146,7 @@ internal sealed class EventGaps(
 
     private void SkipComplete()
     {
-        // A join that leaves out old events misses none of them.
+        // If a join skips old events, they are not missing.
         ulong clock = history.Clock.Time;
         _completeTo = Math.Max(_completeTo, Math.Min(history.TimeMin, clock));
         while (_completeTo < clock && history.Buffer.Holds(_completeTo))
@@ -155,7 +155,7 @@ internal sealed class EventGaps(
         }
     }
 
-    /// <param name="end">Missing events before this time are not expected any more.</param>
+    /// <param name="end">Stop expecting missing events before this time.</param>
     /// <param name="settled">When gossip about these events had ended. An answer after that is
     /// complete.</param>
     private void GiveUp(ulong end, Instant settled)
@@ -165,7 +165,7 @@ internal sealed class EventGaps(
             return;
         }
 
-        // If another member had no event of the time either, there was none: the original passes over a time
+        // If another member had no event of that time either, no event existed: the original skips a time
         // when two events begin at once.
         ulong from = _completeTo;
         if (_answeredAt < settled)
@@ -187,8 +187,8 @@ internal sealed class EventGaps(
         SkipComplete();
     }
 
-    // Members are asked in turn, because not all of them keep so many events. Each node begins with another
-    // one.
+    // Ask members in turn, because not all of them keep that many events. Each node starts with a different
+    // member.
     private void Ask(Instant now)
     {
         trim.Postpone();

@@ -3,7 +3,7 @@ using Serf.Swim;
 
 namespace Serf.Cluster;
 
-/// <summary>The past user events that the node knows. The parts of this folder share it.</summary>
+/// <summary>The past user events that the node knows. The parts of this directory share it.</summary>
 internal sealed class EventHistory(EventBuffer buffer)
 {
     public LamportClock Clock { get; } = new();
@@ -12,7 +12,8 @@ internal sealed class EventHistory(EventBuffer buffer)
     public EventBuffer Buffer { get; } = buffer;
 
     /// <summary>
-    /// Earlier events are not delivered: a snapshot says that they were, or a join asked to leave them out.
+    /// Earlier events are not delivered: a snapshot shows that they were delivered before, or a join asked to
+    /// skip them.
     /// </summary>
     public ulong TimeMin { get; set; }
 
@@ -29,11 +30,13 @@ internal sealed class EventHistory(EventBuffer buffer)
 
     /// <summary>
     /// The node has come back to its cluster, and wants the events from this time on. Null if it was not
-    /// away, and once it has got them.
+    /// away, and once it has received them.
     /// </summary>
     public ulong? MissedFrom { get; set; }
 
-    /// <summary>The node has got the state of a peer. Until then its clock knows no cluster.</summary>
+    /// <summary>
+    /// The node has received a peer's state. Until then its clock is not synced with any cluster.
+    /// </summary>
     public bool IsContacted { get; set; }
 
     /// <summary>Missed events are being fetched from another node's event store.</summary>
@@ -49,9 +52,9 @@ internal sealed class EventHistory(EventBuffer buffer)
     public ulong PeerFloor => Clock.Time - ulong.Min(Clock.Time, Limits.PeerEventTimeCount);
 
     /// <summary>
-    /// The first time whose events a node without a past gets from the cluster that it meets.
+    /// The Lamport time from which a node without a past receives events from the cluster that it meets.
     /// </summary>
-    /// <param name="replays">It wants the recent events, as many as an original sends.</param>
+    /// <param name="replays">The node wants the recent events, as many as the original sends.</param>
     public static ulong ArrivalTime(ulong clusterTime, bool replays) =>
         clusterTime - (replays ? ulong.Min(clusterTime, Limits.PeerEventTimeCount) : 0);
 

@@ -7,15 +7,15 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// Sends and accepts user events (<c>docs/protocol/cluster.md#user-events</c>). An event that was seen before
-/// is a duplicate, and goes no further.
+/// is a duplicate, and is dropped.
 /// </summary>
 internal sealed class EventIntake(
     NodeContext node, EventHistory history, EarlyEvents early, EventGaps gaps, EventTrim trim,
     IMemberView members, Outbox outbox, EventOutlet outlet, EqualEvents equal, StoredDelivery? stored,
     ItemDesk items)
 {
-    // A stored event gets its time and its origin after its size was checked. None takes more bytes than
-    // these.
+    // A stored event is assigned its time and origin after its size is checked. These values have the largest
+    // encoding.
     private static readonly byte[] LongestOrigin =
         new EventOrigin(uint.MaxValue, long.MaxValue, ulong.MaxValue, uint.MaxValue).ToBytes();
 
@@ -24,10 +24,10 @@ internal sealed class EventIntake(
     private readonly List<Arrival> _arrivals = [];
     private readonly ByteBuffer _arrivalBytes = new();
 
-    // Many events have the sender of the one before.
+    // Many events have the same sender as the previous event.
     private ByteString _lastSender;
 
-    /// <summary>Events that were older than the buffer reaches.</summary>
+    /// <summary>Events that were too old for the buffer.</summary>
     public ulong LateCount { get; private set; }
 
     /// <summary>Events that the buffer had no room for.</summary>
@@ -35,8 +35,9 @@ internal sealed class EventIntake(
 
     /// <summary>Sends an event to the cluster, this node included.</summary>
     /// <param name="payload">Null for none.</param>
-    /// <param name="lifetime">Seconds after which no handler runs for the event any more; 0 for no
-    /// limit.</param>
+    /// <param name="lifetime">
+    /// Seconds after which handlers no longer run for the event; 0 for no limit.
+    /// </param>
     /// <param name="ended">See <see cref="SerfNode.SendUserEvent"/>.</param>
     public void Send(
         ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime,
@@ -75,11 +76,12 @@ internal sealed class EventIntake(
     }
 
     /// <summary>
-    /// Sends an event of this node as another one, because the first counts as that of another node.
+    /// Resends an event of this node under a new ID, because the first ID is attributed to another node's
+    /// event.
     /// </summary>
     /// <param name="twin">The other node's event.</param>
-    /// <param name="timeMin">The lowest Lamport time that it may get.</param>
-    /// <param name="renamed">Gets the new identity.</param>
+    /// <param name="timeMin">The lowest Lamport time to assign.</param>
+    /// <param name="renamed">Receives the new identity.</param>
     public void SendAgain(UserEvent twin, ulong timeMin, Action<EventId, Instant> renamed, Instant now)
     {
         EventId id = twin.Id;
@@ -126,7 +128,7 @@ internal sealed class EventIntake(
         }
     }
 
-    // On a node without an event store. The name of the sender does not count towards the size limit.
+    // Used on a node without an event store. The sender's name does not count towards the size limit.
     private EventRefusal? SendNow(UserEventMessage message, byte[]? payload, Instant now)
     {
         if (!history.IsContacted)
@@ -154,7 +156,7 @@ internal sealed class EventIntake(
         return null;
     }
 
-    /// <summary>Takes a message out of a packet. It is handled in <see cref="EndPacket"/>.</summary>
+    /// <summary>Collects a message from a packet. <see cref="EndPacket"/> handles it.</summary>
     /// <param name="message">The whole message, its type byte included.</param>
     /// <returns>False if the message cannot be decoded.</returns>
     public bool Hear(ReadOnlySpan<byte> message, Instant now)
@@ -193,7 +195,7 @@ internal sealed class EventIntake(
     }
 
     /// <summary>Delivers the event if it is new.</summary>
-    /// <returns>Whether it was new, so that others need it too.</returns>
+    /// <returns>Whether it was new, in which case other members need it too.</returns>
     public bool Accept(in UserEventMessage message, Instant now)
     {
         if (!node.IsPlausible(message.LamportTime, history.Clock.Time, now))
@@ -297,8 +299,9 @@ internal sealed class EventIntake(
             return EventRefusal.Invalid(fault);
         }
 
-        // The sender gets an error, because otherwise an event would be dropped that no member has got yet. A
-        // node that is alone drops old events: no member misses them. Early ones wait in the store for room.
+        // Return an error to the sender, because the alternative is to drop an event that no member has
+        // received yet. A node that is alone drops old events, since no member misses them. Early events wait
+        // in the store until there is room.
         return outbox.IsFullOfUnsentEvents(encodedSize) && members.HasOtherAlive
             && stored is not { Unsent.IsHolding: true }
             ? new EventRefusal(
@@ -340,8 +343,8 @@ internal sealed class EventIntake(
 
 /// <summary>A message in a buffer, to be handled in the order of its Lamport time.</summary>
 /// <param name="Time">Lamport time.</param>
-/// <param name="Start">Its place in the buffer.</param>
-/// <param name="Size">Its bytes.</param>
+/// <param name="Start">Its offset in the buffer.</param>
+/// <param name="Size">Its size in bytes.</param>
 internal readonly record struct Arrival(ulong Time, int Start, int Size)
 {
     /// <summary>Messages of the same time keep the order in which they arrived.</summary>

@@ -44,9 +44,9 @@ internal sealed class EventReplay(
             early.Meet(isJoined: IsPeerNew);
         }
 
-        // In a join the peer may be a member that was away for long. This node then has failed or lost
-        // members, and sends the full history. Otherwise it sends only the last times, which is as much as
-        // peers accept, or the times that the peer asks for.
+        // In a join, the peer may be a member that was away for a long time. This node then has failed or
+        // lost members, and sends the full history. Otherwise it sends only the last times, which is as much
+        // as peers accept, or the times that the peer asks for.
         List<EventBucket?> sent = [];
         bool isReunion = isJoin && (members.Failed.Count > 0 || lost.Count > 0);
         ulong from = history.PeerFloor;
@@ -67,9 +67,11 @@ internal sealed class EventReplay(
         Add(sent, ref state);
     }
 
-    /// <param name="ignoresOld">The exchange belongs to a join that leaves out old events, or not. Null if it
-    /// belongs to no join of the host.</param>
-    /// <param name="isInside">The join leads to the cluster in which this node is already.</param>
+    /// <param name="ignoresOld">
+    /// Whether the exchange belongs to a join that skips old events; null if it is not part of a join that
+    /// the host asked for.
+    /// </param>
+    /// <param name="isInside">The join targets the cluster that this node is already in.</param>
     public void Merge(in SerfPushPullView view, bool? ignoresOld, bool isInside, Instant now)
     {
         ulong before = history.Clock.Time;
@@ -133,8 +135,8 @@ internal sealed class EventReplay(
     }
 
     /// <summary>
-    /// The node has a past that counts here. A snapshot without an event store also counts if its members are
-    /// gone: as with the original, only events up to its time are old.
+    /// The node has a past that matters here. A snapshot without an event store matters even if its members
+    /// are gone: as in the original, only events up to the snapshot's time are old.
     /// </summary>
     private bool HasPast => stored is null ? history.HasPast : stored.Writer.HasPast;
 
@@ -163,7 +165,7 @@ internal sealed class EventReplay(
 
         history.LastStay = null;
 
-        // If the clock has passed the old time among the members of today, it began anew with them.
+        // If the clock passed the old time among the current members, it was restarted with them.
         bool isAnew = !isFirst && before > stay.EventTime + 1;
         bool isStranger = !stay.HasPeers && digest is not null && !stored!.CatchUp.SharesPastWith(digest);
         return !isAnew && !isStranger && stay.Shares(members, node.Name) ? stay.EventTime + 1 : null;
@@ -188,7 +190,7 @@ internal sealed class EventReplay(
         ulong storedFrom = Math.Min(digest.WholeFrom, times.Cluster);
         if (history.MissedFrom < storedFrom)
         {
-            // The peer has got its store while this node was away.
+            // The peer acquired its store while this node was away.
             if (!catchUp.BeginReplay(isWhole, now))
             {
                 return true;
@@ -245,7 +247,7 @@ internal sealed class EventReplay(
         ListReader<EventBucketElement> buckets = new(events);
         while (buckets.TryNext(out EventBucketElement bucket))
         {
-            // Events below the floor have been delivered, or count as missed already.
+            // Events below the floor have been delivered, or were already counted as missed.
             if (bucket.Time < floor || bucket.Time >= end || !events.Overlaps(bucket.Entries, out int start))
             {
                 continue;

@@ -7,7 +7,7 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// The nodes whose handlers run for a user event (<c>docs/protocol/extensions.md#event-targets</c>). The
-/// target travels behind the event's name, because state exchanges carry nothing else: an event that lost its
+/// target is appended to the event's name, because state exchanges carry nothing else: an event that lost its
 /// target would run everywhere.
 /// </summary>
 public sealed class EventTarget
@@ -29,7 +29,7 @@ public sealed class EventTarget
             : QuerySelection.TryCreate(filters, out _selection, out string? fault) ? null : fault;
     }
 
-    /// <summary>Null, or why the target cannot be used.</summary>
+    /// <summary>Null, or the reason why the target cannot be used.</summary>
     public string? Fault { get; }
 
     public IReadOnlyList<ByteString> Nodes => _nodes;
@@ -42,11 +42,13 @@ public sealed class EventTarget
     /// <summary>The bytes that follow a name; empty for all nodes.</summary>
     public ByteString Bytes => Encode(_nodes, _tags);
 
-    /// <summary>No text has these bytes. A handler of a program without targets cannot even start for such a
-    /// name.</summary>
+    /// <summary>
+    /// These bytes never occur in valid text. A program that does not support targets cannot even start a
+    /// handler for a name that contains them.
+    /// </summary>
     internal static ReadOnlySpan<byte> Separator => [0x00, 0xC1];
 
-    /// <summary>Takes the target off a name as it travels.</summary>
+    /// <summary>Strips the target from a name in wire format.</summary>
     public static ByteString NameIn(ByteString wireName) =>
         wireName.Span.IndexOf(Separator) is >= 0 and int end
             ? ByteString.Copy(wireName.Span[..end])
@@ -56,7 +58,7 @@ public sealed class EventTarget
     public static EventTarget In(ByteString wireName) =>
         Read(wireName.Span[(wireName.Span.IndexOf(Separator) + Separator.Length)..]);
 
-    /// <returns>The name as it travels.</returns>
+    /// <returns>The name in wire format.</returns>
     public ByteString AddTo(ByteString name) => Write(name, _nodes, _tags);
 
     /// <inheritdoc cref="Bytes"/>
@@ -82,8 +84,8 @@ public sealed class EventTarget
     public bool Selects(ByteString name, Tags tags) =>
         !IsEverybody && _selection?.Selects(name, tags) == true;
 
-    /// <summary>Checks that the members can take an event with this target.</summary>
-    /// <returns>Null, or why the event must not be sent.</returns>
+    /// <summary>Checks that the members support an event with this target.</summary>
+    /// <returns>Null, or the reason why the event must not be sent.</returns>
     public string? Check(IReadOnlyList<MemberInfo> members)
     {
         List<MemberInfo> known = new List<MemberInfo>(members).FindAll(static member =>

@@ -5,9 +5,9 @@ using Serf.Swim;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Decides how long whole events are kept beyond the times that peers accept. Only a member that has failed
-/// or left and comes back, or one that asks for missed events, ever gets older ones. While there is none,
-/// hashes take their place, so that a steady stream of events takes a steady amount of memory.
+/// Decides how long whole events are kept beyond the times that peers accept. Older events are only ever sent
+/// to a member that returns after failing or leaving, or that asks for missed events. While no member could
+/// need them, hashes replace them, so that a steady stream of events uses a constant amount of memory.
 /// </summary>
 internal sealed class EventTrim(
     NodeContext node, EventHistory history, IMemberView members, LostPeers lost)
@@ -19,7 +19,7 @@ internal sealed class EventTrim(
     private ulong _mark;
     private bool _areEventsWanted;
 
-    /// <summary>A node misses events, so all whole ones are kept for one more period.</summary>
+    /// <summary>A node is missing events, so keep all whole events for one more period.</summary>
     public void Postpone() => _areEventsWanted = true;
 
     /// <summary>Call this when the event clock may have moved.</summary>

@@ -23,8 +23,9 @@ internal readonly record struct RecentMessage(ulong Hash, EventEntry Event = def
 
 /// <summary>
 /// The messages of the last Lamport times, to recognise duplicates. Nearly every time has one message, whose
-/// hash has a place in a ring. The ring is only as long as the span of times that have messages. Events that
-/// may be replayed have a shorter one. Further messages of a time stand beside the rings.
+/// hash is stored in a ring buffer. The ring is only as long as the span of times that have messages. Events
+/// that may be replayed have a shorter ring. Additional messages of the same time are stored outside the
+/// rings.
 /// </summary>
 /// <param name="timeCount">Lamport times that are remembered.</param>
 internal sealed class RecentMessages(int timeCount)
@@ -65,8 +66,7 @@ internal sealed class RecentMessages(int timeCount)
     }
 
     /// <summary>
-    /// Adds a message that is not held yet. The earliest times make room if the window does not reach them
-    /// any more.
+    /// Adds a new message. The earliest times are evicted once they fall outside the window.
     /// </summary>
     public void Add(ulong time, in RecentMessage message)
     {
@@ -133,7 +133,7 @@ internal sealed class RecentMessages(int timeCount)
         _events.Fit(_end - WholeStart(From, _end), WholeStart(From, _end), _end);
     }
 
-    /// <summary>A number that is equal on all nodes that hold the same events of a time.</summary>
+    /// <summary>A number that is equal on all nodes that have the same events of a time.</summary>
     /// <returns>0 if there are none, or only their hashes.</returns>
     public ulong SumOf(ulong time)
     {
@@ -197,7 +197,7 @@ internal sealed class RecentMessages(int timeCount)
         CollectionsMarshal.AsSpan(_others.GetValueOrDefault(time));
 }
 
-/// <summary>A value for each of successive Lamport times, in an array whose places are used again.</summary>
+/// <summary>A ring buffer with one value for each consecutive Lamport time.</summary>
 internal sealed class TimeRing<T>
 {
     private const int LengthMin = 64;

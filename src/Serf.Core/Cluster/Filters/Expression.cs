@@ -12,7 +12,7 @@ namespace Serf.Cluster;
 /// </summary>
 public sealed class Expression
 {
-    // Maximum characters of the message about an expression that cannot be used. Logs and answers carry it.
+    // The maximum length of the error message for an invalid expression. Logs and answers carry it.
     private const int FaultSizeMax = 1200;
 
     private readonly string _source;
@@ -24,7 +24,7 @@ public sealed class Expression
         Size = size;
     }
 
-    /// <summary>Maximum steps for one character of a value.</summary>
+    /// <summary>The maximum number of steps for one character of a value.</summary>
     internal int Size { get; }
 
     /// <param name="pattern">UTF-8, at most <see cref="Limits.ExpressionSizeMax"/> bytes.</param>
@@ -32,7 +32,7 @@ public sealed class Expression
     /// Puts <c>^</c> and <c>$</c> around the text without a group, as the original does: <c>a|b</c> becomes
     /// <c>^a|b$</c>.
     /// </param>
-    /// <param name="error">Null, or the fault in the original's words.</param>
+    /// <param name="error">Null, or the original's error message.</param>
     public static bool TryCreate(
         ReadOnlySpan<byte> pattern,
         bool anchored,
@@ -66,7 +66,7 @@ public sealed class Expression
     }
 
     /// <summary>
-    /// Searches the value for the expression. Each byte that is not UTF-8 counts as one U+FFFD.
+    /// Searches the value for the expression. Each byte that is not UTF-8 is treated as one U+FFFD.
     /// </summary>
     public bool Matches(ReadOnlySpan<byte> value) =>
         (_automaton ??= new ExpressionAutomaton(ExpressionParser.Parse(_source))).Matches(value);
@@ -81,7 +81,7 @@ internal sealed class ExpressionCache
     private int _next;
 
     /// <param name="pattern">Not anchored.</param>
-    /// <param name="error">Null, or the fault in the original's words.</param>
+    /// <param name="error">Null, or the original's error message.</param>
     public bool TryGet(
         ReadOnlySpan<byte> pattern,
         [NotNullWhen(true)] out Expression? expression,
@@ -102,7 +102,8 @@ internal sealed class ExpressionCache
             return false;
         }
 
-        // The oldest makes room, used or not. Peers can thereby cost this node some time, but no more.
+        // Evict the oldest entry, whether or not it was used recently. The worst a peer can do is cost this
+        // node some time.
         _kept[_next] = (ByteString.Copy(pattern), expression);
         _next = (_next + 1) % _kept.Length;
         return true;

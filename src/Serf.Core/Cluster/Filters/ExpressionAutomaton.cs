@@ -9,21 +9,21 @@ namespace Serf.Cluster;
 
 internal enum StepKind : byte
 {
-    /// <summary>Takes the character <see cref="Step.Value"/>.</summary>
+    /// <summary>Consumes the character <see cref="Step.Value"/>.</summary>
     Rune,
 
-    /// <summary>Takes one character of <see cref="Step.Class"/>.</summary>
+    /// <summary>Consumes one character of <see cref="Step.Class"/>.</summary>
     Class,
 
     /// <summary>
-    /// Goes on with the next step, and also with the one <see cref="Step.Value"/> steps away.
+    /// Continues with the next step, and also with the one <see cref="Step.Value"/> steps away.
     /// </summary>
     Split,
 
-    /// <summary>Goes on <see cref="Step.Value"/> steps away.</summary>
+    /// <summary>Continues <see cref="Step.Value"/> steps away.</summary>
     Jump,
 
-    // The kinds below take no character. They go on only at the place that they name.
+    // The kinds below do not consume a character. They match only at the position that they name.
     TextStart,
     TextEnd,
     LineStart,
@@ -38,16 +38,16 @@ internal enum StepKind : byte
 internal readonly record struct Step(StepKind Kind, int Value = 0, RuneClass? Class = null);
 
 /// <summary>
-/// Searches values for an expression, in time linear to their length. The steps that are possible after a
-/// character make up a state. The automaton keeps the states and the characters that lead from one to the
-/// next, so that a character usually costs one look-up.
+/// Searches values for an expression, in time linear in their length. The steps that are possible after a
+/// character make up a state. The automaton keeps the states and the transitions between them, so that a
+/// character usually costs one lookup.
 /// </summary>
 internal sealed class ExpressionAutomaton
 {
-    // Memory that all states together may take, in numbers of four bytes. A long expression gets more.
+    // The memory limit for all states together, in 32-bit words. A long expression has a higher limit.
     private const int KeptSizeMin = 100_000;
 
-    // Numbers that one state takes beside its steps.
+    // The words that one state needs in addition to its steps.
     private const int StateSize = 100;
 
     private const int End = -1;
@@ -220,7 +220,7 @@ internal sealed class ExpressionAutomaton
     {
         public ByteString Bytes { get; } = bytes;
 
-        /// <summary>The <see cref="Before"/>, and then the places of the next steps.</summary>
+        /// <summary>The <see cref="Before"/>, and then the positions of the next steps.</summary>
         public ReadOnlySpan<int> Key => MemoryMarshal.Cast<byte, int>(Bytes.Span);
 
         public Dictionary<int, State> Next { get; } = [];

@@ -11,7 +11,7 @@ namespace Serf.Cluster;
 /// </summary>
 internal sealed class ExpressionParser
 {
-    // Maximum repetitions, as in the original. The counts of nested repetitions are multiplied.
+    // The maximum number of repetitions, as in the original. The counts of nested repetitions are multiplied.
     private const int RepeatCountMax = 1000;
 
     private static readonly SearchValues<char> _nameUnits = SearchValues.Create(
@@ -56,9 +56,9 @@ internal sealed class ExpressionParser
         DotAll = 4,
     }
 
-    /// <summary>Checks an expression in time linear to its length: no part of it is repeated.</summary>
-    /// <param name="size">Places for characters, counted as often as they are repeated.</param>
-    /// <returns>Null, or the fault in the original's words.</returns>
+    /// <summary>Checks an expression in time linear in its length: no part of it is repeated.</summary>
+    /// <param name="size">Character positions, counted as often as they are repeated.</param>
+    /// <returns>Null, or the original's error message.</returns>
     public static string? Check(string source, out int size)
     {
         ExpressionParser parser = new(source, isCheck: true);
@@ -189,8 +189,8 @@ internal sealed class ExpressionParser
         }
     }
 
-    // (?flags) or (?flags:expression). A minus sign clears the flags behind it. U prefers short matches. That
-    // changes no answer.
+    // (?flags) or (?flags:expression). A minus sign clears the flags after it. U prefers short matches. That
+    // does not affect whether a value matches.
     private void ReadFlags(int start)
     {
         Flags flags = _group.Flags;
@@ -266,7 +266,8 @@ internal sealed class ExpressionParser
     /// <summary>Makes the steps since the last bar an alternative of their own.</summary>
     private void AddAlternative()
     {
-        // The jumps to the end of the group are a list: each holds the place of the one before it.
+        // The jumps to the end of the group form a linked list: each jump stores the position of the previous
+        // one.
         int length = _steps.Count - _group.Alternative;
         _steps.Insert(_group.Alternative, new Step(StepKind.Split, length + 2));
         _steps.Add(new Step(StepKind.Jump, _group.LastJump));
@@ -285,7 +286,7 @@ internal sealed class ExpressionParser
         }
     }
 
-    // n}, n,} or n,m}. Other text in braces stands for itself.
+    // n}, n,} or n,m}. Other text in braces is literal.
     private bool TryReadCounts(out int least, out int most)
     {
         int start = _text.Position;
@@ -304,7 +305,7 @@ internal sealed class ExpressionParser
 
     private bool TryReadNumber(out int number)
     {
-        // A number with a leading zero is no count.
+        // A number with a leading zero is not a count.
         number = 0;
         int start = _text.Position;
         bool isZero = _text.Rest is ['0', ..];
@@ -317,7 +318,7 @@ internal sealed class ExpressionParser
         return length == 1 || (length > 1 && !isZero);
     }
 
-    /// <param name="start">The place of the operator.</param>
+    /// <param name="start">The position of the operator.</param>
     /// <param name="most">-1 for any number.</param>
     private void Repeat(int start, int least, int most)
     {
@@ -329,7 +330,7 @@ internal sealed class ExpressionParser
             return;
         }
 
-        // A question mark behind the operator also only prefers short matches.
+        // A question mark after the operator also just prefers short matches.
         _text.TrySkip("?");
         if (!_group.HasOperand)
         {
@@ -413,7 +414,7 @@ internal sealed class ExpressionParser
         public readonly int SizeBefore = sizeBefore;
         public Flags Flags = flags;
 
-        /// <summary>Where the steps of the present alternative begin.</summary>
+        /// <summary>Where the steps of the current alternative begin.</summary>
         public int Alternative = start;
 
         /// <summary>The last jump to the end of the group; -1 for none.</summary>
@@ -426,7 +427,7 @@ internal sealed class ExpressionParser
         public int OperandSizeBefore;
         public int OperandRepeatCount;
 
-        /// <summary>The place of the operator that repeats the operand; -1 for none.</summary>
+        /// <summary>The position of the operator that repeats the operand; -1 for none.</summary>
         public int RepeatedAt = -1;
 
         public void SetOperand(int start, int sizeBefore, int repeatCount)

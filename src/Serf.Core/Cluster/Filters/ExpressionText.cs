@@ -4,12 +4,12 @@ using System.Text;
 
 namespace Serf.Cluster;
 
-/// <summary>The text of an expression, and the place up to which it is read.</summary>
+/// <summary>The text of an expression and the current read position.</summary>
 internal sealed class ExpressionText(string source)
 {
     public int Position { get; set; }
 
-    /// <summary>The first fault, in the original's words.</summary>
+    /// <summary>The first error, with the original's message.</summary>
     public string? Error { get; private set; }
 
     public bool IsAtEnd => Position == source.Length;
@@ -33,7 +33,7 @@ internal sealed class ExpressionText(string source)
     }
 
     /// <summary>
-    /// Takes the character behind a backslash: punctuation, a control letter, 101, x41 or x{10FFFF}.
+    /// Reads the character after a backslash: punctuation, a control letter, 101, x41 or x{10FFFF}.
     /// </summary>
     public int TakeEscapedRune()
     {

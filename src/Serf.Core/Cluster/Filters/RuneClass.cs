@@ -15,7 +15,7 @@ internal sealed class RuneClass(bool ignoresCase)
     private bool _isNegated;
 
     /// <summary>A dot.</summary>
-    /// <param name="hasLineFeed">It stands for a line feed, too.</param>
+    /// <param name="hasLineFeed">The dot also matches a newline.</param>
     public static RuneClass Any(bool hasLineFeed)
     {
         RuneClass any = new(ignoresCase: false);
@@ -34,7 +34,7 @@ internal sealed class RuneClass(bool ignoresCase)
         int start = text.Position - 1;
         _isNegated = text.TrySkip("^");
 
-        // A closing bracket in the first place stands for itself.
+        // A closing bracket in the first position is literal.
         for (bool isFirst = true; isFirst || !text.TrySkip("]"); isFirst = false)
         {
             if (!TryReadNamed(text) && !TryReadSet(text))

@@ -20,7 +20,8 @@ internal sealed class ClusterComparison(
     private readonly List<ulong> _missing = [];
     private readonly List<ulong> _wanted = [];
 
-    // A node without contact, or one that catches up, needs whole states to find out where it stands.
+    // A node that has not met a peer, or that is catching up, needs whole states to find out how far behind
+    // it is.
     private bool IsReady =>
         node.Options.Release.IsKnown && history.IsContacted && !history.IsCatchingUp;
 

@@ -8,8 +8,8 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// Sends user events that no packet can carry (<c>docs/protocol/extensions.md#long-events</c>). They travel
-/// over connections: from the sender to all members, or to some at random where there are many, and from each
-/// receiver on to as many members as gossip would reach.
+/// over connections: from the sender to all members, or to some at random where there are many, and then from
+/// each receiver to as many members as gossip would reach.
 /// </summary>
 internal sealed class LongEvents(NodeContext node, PeerCalls peers, IMemberView members) : NodePart(node)
 {
@@ -25,7 +25,7 @@ internal sealed class LongEvents(NodeContext node, PeerCalls peers, IMemberView 
 
     private bool IsReady => _waiting.Count > 0 && _streamCount < Limits.LongEventStreamCountMax;
 
-    /// <summary>Long events that found no room, or no connection.</summary>
+    /// <summary>Long events that were dropped for lack of room or of a connection.</summary>
     public long DroppedCount { get; private set; }
 
     /// <param name="isOwn">This node is the sender of the event.</param>
@@ -40,7 +40,8 @@ internal sealed class LongEvents(NodeContext node, PeerCalls peers, IMemberView 
         int count = BroadcastQueue.RetransmitLimit(Node.Swim.Options.RetransmitMultiplier, members.Count);
         LongEvent added = new(message.ToArray())
         {
-            // In a small cluster the sender reaches all members. Others need not repeat its state exchanges.
+            // In a small cluster the sender reaches all members. Other nodes need not repeat its state
+            // exchanges.
             SendsStates = isOwn || members.Count > Limits.LongEventTargetCount,
         };
         Draw(added, isOwn ? Math.Max(count, Limits.LongEventTargetCount) : count);
@@ -90,7 +91,7 @@ internal sealed class LongEvents(NodeContext node, PeerCalls peers, IMemberView 
             return;
         }
 
-        // One more try, with another member if there is one: each receiver passes the event on.
+        // Retry once, with another member if there is one: each receiver passes the event on.
         bool isWaiting = sent.Targets.Count > 0;
         if (!Draw(sent, 1, isSecondTry: true))
         {
@@ -103,7 +104,7 @@ internal sealed class LongEvents(NodeContext node, PeerCalls peers, IMemberView 
         }
     }
 
-    /// <summary>Draws alive members that the event was not drawn for yet.</summary>
+    /// <summary>Picks random alive members that have not been picked for this event yet.</summary>
     /// <returns>Whether there was one.</returns>
     private bool Draw(LongEvent next, int count, bool isSecondTry = false)
     {
@@ -133,10 +134,10 @@ internal sealed class LongEvents(NodeContext node, PeerCalls peers, IMemberView 
     {
         public byte[] Message { get; } = message;
 
-        /// <summary>Members that need a state exchange get one from this node.</summary>
+        /// <summary>Whether this node starts a state exchange with members that need one.</summary>
         public required bool SendsStates { get; init; }
 
-        /// <summary>All addresses that were ever drawn: a few dozen at most.</summary>
+        /// <summary>All addresses that were ever picked: a few dozen at most.</summary>
         public List<NodeAddress> Drawn { get; } = [];
 
         /// <summary>Addresses that the event still has to be sent to.</summary>
@@ -145,13 +146,14 @@ internal sealed class LongEvents(NodeContext node, PeerCalls peers, IMemberView 
 }
 
 /// <summary>
-/// Brings long user events to members that run HashiCorp Serf, in state exchanges. They would queue a
-/// message to pass it on, and never send or drop it, because it fits no packet. One exchange brings all
-/// recent events.
+/// Delivers long user events to members that run HashiCorp Serf, in state exchanges. Those members would
+/// queue a long message for forwarding, but never send or drop it, because it does not fit into a packet. One
+/// exchange carries all recent events.
 /// </summary>
 internal sealed class LongEventStates(NodeContext node, PeerCalls peers) : NodePart(node)
 {
-    // A state may have megabytes of events. While long events come all the time, a member gets them together.
+    // A state may have megabytes of events. While long events keep arriving, they are sent to a member in
+    // batches.
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
 
     // At most one for each member.

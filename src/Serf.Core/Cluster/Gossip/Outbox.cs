@@ -40,7 +40,7 @@ internal sealed class Outbox : NodePart
 
     public int EventCount => _events.Queue.Count;
 
-    /// <summary>Messages that were dropped before any member got them.</summary>
+    /// <summary>Messages that were dropped before any member received them.</summary>
     public long DroppedCount => _longEvents.DroppedCount + _intents.Queue.DroppedCount
         + _queries.Queue.DroppedCount + _events.Queue.DroppedCount;
 
@@ -50,7 +50,7 @@ internal sealed class Outbox : NodePart
     public void Start(Instant now) => DueAt = now + Node.Options.QueueCheckInterval;
 
     /// <summary>
-    /// Queues an intent. It replaces an older one about the same node, which no member needs any more.
+    /// Queues an intent. It replaces an older one about the same node, which is now obsolete.
     /// </summary>
     public void AddIntent(ReadOnlySpan<byte> message, ReadOnlySpan<byte> node) =>
         _intents.Queue.Add(message, _members.Find(node)?.Name ?? ByteString.Copy(node));
@@ -69,8 +69,9 @@ internal sealed class Outbox : NodePart
     }
 
     /// <summary>Queues an intent that a call waits for. Nothing replaces it.</summary>
-    /// <param name="ended">Gets true when the message was sent often enough, false when it was
-    /// dropped.</param>
+    /// <param name="ended">
+    /// Called with true when the message was sent often enough, false when it was dropped.
+    /// </param>
     public void AddIntent(ReadOnlySpan<byte> message, Action<bool, Instant> ended) =>
         _intents.Queue.Add(message, ended: isSent => Node.Later(now => ended(isSent, now)));
 
@@ -146,7 +147,7 @@ internal sealed class Outbox : NodePart
         return WireCodec.SizeOf(message) > limit ? plain : message;
     }
 
-    /// <summary>One more event of this size would push out another that no member has got yet.</summary>
+    /// <summary>One more event of this size would push out another that no member has received yet.</summary>
     public bool IsFullOfUnsentEvents(int size) =>
         size > MessageSizeMax ? _longEvents.IsFull : _events.Queue.IsFullOfUnsent;
 
@@ -164,8 +165,8 @@ internal sealed class Outbox : NodePart
     }
 
     /// <summary>
-    /// Fills a packet: intents first, then queries, then events. A queue that got no room although one before
-    /// it did goes first in the next packet, so that no queue waits for another to run dry.
+    /// Fills a packet: intents first, then queries, then events. If an earlier queue crowds a queue out, that
+    /// queue goes first in the next packet, so that no queue starves.
     /// </summary>
     public void Fill(GossipTarget target, int overhead, int limit, IBroadcastSink sink)
     {

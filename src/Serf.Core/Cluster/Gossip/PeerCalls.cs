@@ -5,14 +5,14 @@ using Serf.Swim;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Pings, state exchanges and long messages to one peer each. At the end of each, the function that was given
-/// with it is called, when no other call is in progress.
+/// Pings, state exchanges and long messages, each to a single peer. When one ends, its callback runs as soon
+/// as no other call is in progress.
 /// </summary>
 internal sealed class PeerCalls(NodeContext node)
 {
-    /// <param name="name">Only a node of this name answers.</param>
+    /// <param name="name">Only a node with this name answers.</param>
     /// <param name="isRelayed">As for <see cref="SwimNode.Ping"/>.</param>
-    /// <param name="ended">Gets whether the node answered in time.</param>
+    /// <param name="ended">Called with whether the node answered in time.</param>
     /// <returns>False if no ping was sent; <paramref name="ended"/> is not called then.</returns>
     public bool Ping(
         ByteString name, in NodeAddress address, Instant now, Action<bool, Instant> ended,

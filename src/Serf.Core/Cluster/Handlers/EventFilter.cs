@@ -28,7 +28,7 @@ public sealed record EventFilter(string Type, ByteString Name)
     public override string ToString() => Name.IsEmpty ? Type : Type + ":" + Name;
 
     /// <summary>
-    /// Reads words that are separated by commas. Empty text is <c>*</c>. Unknown words are accepted; see
+    /// Parses a comma-separated list. An empty string means <c>*</c>. Unknown words are accepted; see
     /// <see cref="IsValid"/>.
     /// </summary>
     public static IReadOnlyList<EventFilter> ParseList(ReadOnlySpan<byte> text)
@@ -52,11 +52,11 @@ public sealed record EventFilter(string Type, ByteString Name)
         }
     }
 
-    /// <summary>The filter takes the event, and the event is for this node.</summary>
+    /// <summary>The filter matches the event, and the event is for this node.</summary>
     public bool Matches(SerfEvent happened) =>
         happened is not UserEvent { IsForThisNode: false } && Names(happened);
 
-    /// <summary>The filter takes the event, whichever nodes it is for.</summary>
+    /// <summary>The filter matches the event, regardless of the event's target nodes.</summary>
     public bool Names(SerfEvent happened) => happened switch
     {
         _ when Type == Everything => true,

@@ -6,24 +6,26 @@ namespace Serf.Cluster;
 /// <summary>The progress of one handler in the event store, and the file that keeps it.</summary>
 public abstract class HandlerCheckpoint(HandlerKey key) : IDisposable
 {
-    /// <summary>The file follows with the next <see cref="Save"/>.</summary>
+    /// <summary>The next <see cref="Save"/> writes a new key to the file.</summary>
     public HandlerKey Key { get; set; } = key;
 
-    /// <summary>The handler is not configured any more.</summary>
+    /// <summary>The handler is no longer configured.</summary>
     public bool IsRemoved { get; set; }
 
     public HandlerProgress Progress { get; } = new();
 
     /// <summary>Writes the state if it has changed.</summary>
-    /// <returns>Null, or why the file was not written.</returns>
+    /// <returns>Null, or the reason why the file was not written.</returns>
     public abstract string? Save();
 
-    /// <summary>Makes everything written so far survive a power failure. Any thread: this waits for the
-    /// disk.</summary>
-    /// <returns>Null, or why it may not.</returns>
+    /// <summary>
+    /// Makes everything written so far survive a power failure. May be called from any thread; blocks on the
+    /// disk.
+    /// </summary>
+    /// <returns>Null, or the reason why the sync failed.</returns>
     public abstract string? Sync();
 
-    /// <summary>Opens the file again if somebody has deleted it.</summary>
+    /// <summary>Opens the file again if it was deleted.</summary>
     public abstract void Restore();
 
     public abstract void Dispose();
@@ -35,15 +37,17 @@ public interface IHandlerCheckpoints
     HandlerCheckpoint Create(HandlerKey key);
 
     /// <summary>
-    /// Opens the file of a handler. If only the command or only the filters of a handler are new, it goes on
-    /// where the old one was.
+    /// Opens the file of a handler. If only its command or only its filters have changed, the handler resumes
+    /// where the old handler stopped.
     /// </summary>
     /// <param name="configured">The keys of all configured handlers.</param>
     /// <returns>The stored progress. It is empty for a new handler, and if the file cannot be opened, which
     /// is logged.</returns>
     byte[] Open(HandlerCheckpoint checkpoint, IReadOnlyCollection<HandlerKey> configured);
 
-    /// <summary>Sets the files of removed handlers aside. Such a handler goes on there if it is configured
-    /// again, but no other takes the file over.</summary>
+    /// <summary>
+    /// Sets the files of removed handlers aside. A removed handler resumes from its file if it is configured
+    /// again, but no other handler inherits the file.
+    /// </summary>
     void SetAside(IReadOnlyCollection<HandlerKey> configured);
 }

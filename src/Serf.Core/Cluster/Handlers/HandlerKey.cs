@@ -3,8 +3,8 @@ using Serf.Primitives;
 
 namespace Serf.Cluster;
 
-/// <summary>Recognises a handler after a restart.</summary>
-/// <param name="Filters">As configured, separated by commas. A worker has <c>worker </c> in front.</param>
+/// <summary>Identifies a handler across restarts.</summary>
+/// <param name="Filters">As configured, separated by commas. A worker has the prefix <c>worker </c>.</param>
 public sealed record HandlerKey(string Filters, string Command)
 {
     public ulong Hash => EventId.Of(0, ByteText.ToBytes(Filters), ByteText.ToBytes(Command)).Hash;

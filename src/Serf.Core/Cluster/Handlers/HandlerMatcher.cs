@@ -4,8 +4,8 @@ using System.Collections.Generic;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Counts the runs that an event will get. The node's thread needs this number at once, and does not wait for
-/// the thread of the handlers. Never changes: each configuration has one of its own.
+/// Counts the runs that an event will cause. The node's thread needs this number at once, and does not wait
+/// for the thread of the handlers. Immutable: each configuration has its own matcher.
 /// </summary>
 public sealed class HandlerMatcher
 {
@@ -13,7 +13,7 @@ public sealed class HandlerMatcher
     private readonly List<EventFilter>[] _handlers;
     private readonly bool _hasStore;
 
-    /// <param name="hasStore">User events may come out of an event store.</param>
+    /// <param name="hasStore">User events may come from an event store.</param>
     public HandlerMatcher(IReadOnlyList<HandlerRule> handlers, bool hasStore)
     {
         Dictionary<(string, bool, bool), List<EventFilter>> filters = [];

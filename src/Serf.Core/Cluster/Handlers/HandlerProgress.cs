@@ -8,30 +8,31 @@ namespace Serf.Cluster;
 
 /// <summary>An event that a handler has taken and not finished.</summary>
 /// <param name="RunCount">The runs that have begun.</param>
-/// <param name="IsRunning">The last of them has not ended, or the agent has ended before it.</param>
-/// <param name="CutAge">0 if the last run has ended by itself; 1 if it has ended with its agent, and 1 more
-/// for each start of an agent since then.</param>
+/// <param name="IsRunning">The last run has not ended, or the agent exited before it did.</param>
+/// <param name="CutAge">
+/// 0 if the last run ended by itself; 1 if it ended with its agent, plus 1 for each agent start since then.
+/// </param>
 public readonly record struct OpenEvent(ushort RunCount, bool IsRunning = false, byte CutAge = 0);
 
 /// <summary>
-/// How far one event handler is in the event store. Runs end out of order where events are merged or tried
-/// again, so one position is not enough. After a restart the handler goes on with <see cref="Open"/>, and
+/// The progress of one event handler in the event store. Runs end out of order where events are merged or
+/// retried, so one position is not enough. After a restart the handler continues with <see cref="Open"/>, and
 /// then with the events from <see cref="Next"/> on.
 /// </summary>
 public sealed class HandlerProgress
 {
-    /// <summary>Bytes of the stored form. A disk writes this many in one step.</summary>
+    /// <summary>The size of the stored form. A disk writes this many bytes atomically.</summary>
     public const int StoredSize = 512;
 
-    // Most open events in the stored form. If there are more, the handler goes on from the first that did not
-    // fit, and repeats some runs.
+    // The maximum number of open events in the stored form. If there are more, the handler resumes from the
+    // first event that did not fit, and repeats some runs.
     private const int StoredOpenMax = 32;
 
     private const int EntrySize = sizeof(ulong) + sizeof(ushort);
     private const int EntriesStart = 40;
 
     // A byte for each entry: 255 for a run in progress, 254 for one that the agent has left behind, or else
-    // its CutAge. The first releases wrote zeros here, and no sign that the bytes mean anything.
+    // its CutAge. The first releases wrote zeros here, without the marker that makes these bytes valid.
     private const int MarksStart = EntriesStart + (StoredOpenMax * EntrySize);
     private const byte RunningMark = 255;
     private const byte LeftMark = 254;
@@ -47,7 +48,7 @@ public sealed class HandlerProgress
     private ulong _startedEnd;
 
     /// <summary>
-    /// Earlier events were taken out of the store, and run, wait in memory, or are finished.
+    /// Earlier events have been read from the store: they are running, waiting in memory or finished.
     /// </summary>
     public ulong Next { get; private set; }
 
@@ -72,12 +73,11 @@ public sealed class HandlerProgress
     public int Process { get; private set; }
 
     /// <summary>
-    /// When that process started, in the kernel's unit. It shows whether the number belongs to another
-    /// process now.
+    /// When that process started, in the kernel's unit. It shows whether the PID has been reused.
     /// </summary>
     public ulong ProcessStart { get; private set; }
 
-    /// <summary>Forgets all events, and begins anew at <paramref name="next"/>.</summary>
+    /// <summary>Forgets all events, and restarts at <paramref name="next"/>.</summary>
     /// <param name="running">The event of a run that is in progress. It stays open.</param>
     public void Reset(ulong next, ulong? running = null)
     {
@@ -94,7 +94,7 @@ public sealed class HandlerProgress
         Next = next;
     }
 
-    /// <summary>An event that does not concern the handler is passed over.</summary>
+    /// <summary>Skips an event that does not concern the handler.</summary>
     public void Pass(ulong position) => Next = Math.Max(Next, position + 1);
 
     /// <summary>An event was taken, and waits for its run.</summary>
@@ -131,7 +131,7 @@ public sealed class HandlerProgress
         Take(position);
     }
 
-    /// <summary>An event takes the place of those of its name that wait to be merged and are older.</summary>
+    /// <summary>Replaces older events with the same name that are waiting to be merged.</summary>
     public void Supersede(ByteString name, ulong time)
     {
         if (_merging.TryGetValue(name, out Merging? merging) && time > merging.Time)
@@ -164,7 +164,7 @@ public sealed class HandlerProgress
     public void Wait(ulong position, byte cutAge = 0) =>
         _open[position] = new OpenEvent(_open.GetValueOrDefault(position).RunCount, CutAge: cutAge);
 
-    /// <summary>The agent has started. Runs that have ended with an earlier one are a start older.</summary>
+    /// <summary>The agent has started. Runs that ended with an earlier agent age by one start.</summary>
     public void NoteStart()
     {
         foreach ((ulong position, OpenEvent found) in new List<KeyValuePair<ulong, OpenEvent>>(_open))
@@ -176,7 +176,7 @@ public sealed class HandlerProgress
         }
     }
 
-    /// <summary>The agent ends, and leaves the run in progress behind.</summary>
+    /// <summary>The agent is shutting down, and leaves the run in progress behind.</summary>
     public void Leave(ulong position)
     {
         if (_open.TryGetValue(position, out OpenEvent found) && found.IsRunning)
@@ -189,10 +189,10 @@ public sealed class HandlerProgress
     public void End(ulong position) => _open.Remove(position);
 
     /// <summary>The last run has a process.</summary>
-    /// <param name="start">When it started, in the kernel's unit.</param>
+    /// <param name="start">When the process started, in the kernel's unit.</param>
     public void NoteProcess(int process, ulong start) => (Process, ProcessStart) = (process, start);
 
-    /// <summary>The event is not merged any more, and waits for its run.</summary>
+    /// <summary>The event is no longer being merged and waits for its run.</summary>
     /// <returns>False if it did not wait to be merged.</returns>
     public bool EndMerging(ByteString name, ulong position)
     {

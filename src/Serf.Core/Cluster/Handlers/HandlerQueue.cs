@@ -10,12 +10,12 @@ namespace Serf.Cluster;
 /// <remarks>
 /// A full queue drops user events and queries. With an event store, user events wait there instead. The
 /// handler then loses only those that the store has dropped meanwhile (<see cref="HandlerRuns.Fill"/>), and
-/// those that are too old when it is their turn. The queue merges member events, and passes them on when it
+/// those that are too old when their turn comes. The queue merges member events, and passes them on when it
 /// has room again: the handler learns the state of the cluster late, but correctly.
 /// </remarks>
 public sealed class HandlerQueue
 {
-    // Bytes that an event and each of its members take beside the payload.
+    // The memory overhead of an event and of each of its members, in addition to the payload.
     private const int EventWeight = 128;
     private const int MemberWeight = 256;
 
@@ -39,20 +39,25 @@ public sealed class HandlerQueue
     /// <summary>The command for the C library, on the pinned heap, with a zero byte at the end.</summary>
     public byte[] CommandBytes { get; }
 
-    /// <summary>Empty after a reload has removed the handler. Events that wait still get to it.</summary>
+    /// <summary>
+    /// Empty after a reload has removed the handler. Waiting events are still delivered to it.
+    /// </summary>
     public List<EventFilter> Filters { get; private set; } = [];
 
     /// <summary>The command never runs again for an event.</summary>
     public bool IsOnce { get; set; }
 
-    /// <summary>The command keeps running, and gets one event after the other.</summary>
+    /// <summary>The command keeps running, and receives one event at a time.</summary>
     public bool IsWorker { get; init; }
 
-    /// <summary>All filters are <c>one:NAME</c>. A command that also has others is two handlers.</summary>
+    /// <summary>
+    /// All filters are <c>one:NAME</c>. A command that also has other filters is split into two handlers.
+    /// </summary>
     public bool TakesItems { get; init; }
 
-    /// <summary>The program of a worker, as <see cref="IHandlerHost"/> keeps it; null until it has got an
-    /// event.</summary>
+    /// <summary>
+    /// The program of a worker, as <see cref="IHandlerHost"/> keeps it; null until it has received an event.
+    /// </summary>
     public object? Worker { get; set; }
 
     /// <summary>The outcome of the last run, <c>ok</c> or the reason of its failure; empty before the
@@ -92,7 +97,9 @@ public sealed class HandlerQueue
     public long LostCount { get; set; }
 
     /// <summary>Adds the event once for each filter that matches, or once to the store's queue.</summary>
-    /// <returns>The number of runs that it will get, and of those that were dropped.</returns>
+    /// <returns>
+    /// The number of runs that the event will cause, and the number of runs that were dropped.
+    /// </returns>
     public (int Runs, int Lost) Accept(HandlerInvocation invocation)
     {
         if (Stored is not null && invocation.IsStored)
@@ -135,9 +142,7 @@ public sealed class HandlerQueue
         return (runs, lost);
     }
 
-    /// <summary>
-    /// Takes the next event out. Events of the store come last, because there may be many.
-    /// </summary>
+    /// <summary>Dequeues the next event. Events of the store come last, because there may be many.</summary>
     public HandlerInvocation Take()
     {
         if (_waiting.Count == 0)
@@ -162,7 +167,7 @@ public sealed class HandlerQueue
         return invocation;
     }
 
-    /// <summary>Begins to configure the handler anew, without filters.</summary>
+    /// <summary>Starts reconfiguring the handler, with no filters yet.</summary>
     public void BeginChange()
     {
         Filters = [];
@@ -173,9 +178,9 @@ public sealed class HandlerQueue
         }
     }
 
-    /// <summary>Passes over everything that waits.</summary>
-    /// <param name="end">The position behind the last event of the store.</param>
-    /// <param name="dropped">Gets the runs that do not take place.</param>
+    /// <summary>Skips all waiting events.</summary>
+    /// <param name="end">The position after the last event of the store.</param>
+    /// <param name="dropped">Receives the runs that do not take place.</param>
     /// <returns>The number of events.</returns>
     public long Skip(ulong end, List<HandlerInvocation> dropped)
     {
@@ -189,7 +194,7 @@ public sealed class HandlerQueue
         return count;
     }
 
-    /// <param name="end">The position behind the last event of the store.</param>
+    /// <param name="end">The position after the last event of the store.</param>
     public long CountWaiting(ulong end) => _waiting.Count + (Stored?.CountWaiting(end) ?? 0);
 
     /// <summary>Adds a run that a user has requested, even if the queue is full.</summary>
@@ -201,7 +206,7 @@ public sealed class HandlerQueue
         _weight += Weigh(invocation.Event);
     }
 
-    /// <summary>The bytes that an event takes while it waits.</summary>
+    /// <summary>The memory that an event uses while it waits, in bytes.</summary>
     public static int Weigh(SerfEvent happened) => happened switch
     {
         MemberEvent members => EventWeight + (members.Members.Count * MemberWeight),

@@ -8,18 +8,18 @@ namespace Serf.Cluster;
 /// A command and the events that it runs for (docs/event-handlers.md#specification).
 /// </summary>
 /// <param name="Command">Passed to <c>/bin/sh -c</c> without changes.</param>
-/// <param name="IsWorker">The command keeps running, and gets one event after the other.</param>
+/// <param name="IsWorker">The command keeps running, and receives one event at a time.</param>
 /// <param name="IsOnce">The command never runs again for an event, however its run has ended.</param>
 public sealed record HandlerRule(
     EventFilter Filter, string Command, bool IsWorker = false, bool IsOnce = false)
 {
-    /// <summary>The word among the filters that gives <see cref="IsOnce"/>.</summary>
+    /// <summary>The filter word that sets <see cref="IsOnce"/>.</summary>
     public const string OnceWord = "no-repeat";
 
     /// <summary>Rules with the same value make one handler.</summary>
     public (string Command, bool IsWorker, bool TakesItems) Group => (Command, IsWorker, Filter.IsForItems);
 
-    /// <summary>Parses <c>[FILTERS=]COMMAND</c>. Each filter gives a handler.</summary>
+    /// <summary>Parses <c>[FILTERS=]COMMAND</c>. Each filter yields one handler.</summary>
     /// <exception cref="SerfException">
     /// <c>Invalid event script: Event 'bogus' invoking 'foo.sh'</c>
     /// </exception>

@@ -5,8 +5,8 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Decides which handler runs for which event. After a run, <see cref="StoredQueue.End"/> decides about a
-/// repeat. The runs of one command keep the order of the events and never overlap. One thread owns this;
+/// Decides which handler runs for which event. After a run, <see cref="StoredQueue.End"/> decides whether to
+/// retry. The runs of one command keep the order of the events and never overlap. One thread owns this;
 /// <see cref="IHandlerHost"/> starts the programs.
 /// </summary>
 public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, int queueDepthMax)
@@ -25,7 +25,9 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
     /// <summary>Null if no signatures are checked.</summary>
     public SignatureGate? Gate { get; set; }
 
-    /// <summary>The agent ends, and the next one continues with the events in the store.</summary>
+    /// <summary>
+    /// The agent is shutting down, and the next agent continues with the events in the store.
+    /// </summary>
     public bool LeavesStored { get; set; }
 
     /// <summary>
@@ -33,13 +35,13 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
     /// </summary>
     public bool EndsItems { get; set; }
 
-    /// <summary>The position behind the last stored event that was taken here.</summary>
+    /// <summary>The position after the last stored event that was taken here.</summary>
     public ulong StoredEnd { get; set; }
 
     /// <summary>Events that full queues have dropped.</summary>
     public long DroppedCount { get; private set; }
 
-    /// <summary>Commands that run at the same time, without workers.</summary>
+    /// <summary>The maximum number of commands that run at the same time, not counting workers.</summary>
     public int ProcessCountMax { get; set; }
 
     /// <summary>Runs in progress, those of workers included.</summary>
@@ -100,8 +102,8 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         }
     }
 
-    /// <summary>Handlers read the events from a position on out of the store.</summary>
-    /// <param name="end">The position behind the last of them.</param>
+    /// <summary>Makes handlers read events from the store, starting at a position.</summary>
+    /// <param name="end">The position after the last of them.</param>
     public void FallBehind(ulong position, ulong end)
     {
         StoredEnd = Math.Max(StoredEnd, end);
@@ -112,7 +114,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         }
     }
 
-    /// <summary>Takes events that were read for a handler.</summary>
+    /// <summary>Accepts events that were read for a handler.</summary>
     /// <param name="next">The position up to which the store was read.</param>
     /// <param name="lostCount">Events that the store had dropped before the handler got them.</param>
     public void Fill(
@@ -138,7 +140,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         }
     }
 
-    /// <summary>Passes over all events that wait for a command. A run in progress continues.</summary>
+    /// <summary>Skips all events that are waiting for a command. A run in progress continues.</summary>
     /// <returns>Their number; null if no handler has this command.</returns>
     public long? Skip(string command)
     {
@@ -240,7 +242,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         queue.LastStatus = outcome.Failure ?? "ok";
         Free(queue);
 
-        // At the end of the line, so that a busy handler does not keep others from running.
+        // Go to the back of the line, so that a busy handler does not starve other handlers.
         Activate(queue);
         if (invocation.Source is { } source)
         {
@@ -260,8 +262,10 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         }
     }
 
-    /// <summary>Puts handlers in line whose next run was put off until now, and lets free ones ask for
-    /// items. Call this after each turn.</summary>
+    /// <summary>
+    /// Queues the handlers whose delayed run is now due, and lets idle handlers ask for items. Call this
+    /// after each turn.
+    /// </summary>
     /// <returns>When the next one is ready; <see cref="long.MaxValue"/> for never.</returns>
     public long ActivateDue()
     {
@@ -286,7 +290,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         return next;
     }
 
-    /// <summary>The agent ends. Runs that have not begun are left to the next one.</summary>
+    /// <summary>The agent is shutting down. Runs that have not begun are left to the next agent.</summary>
     public void End()
     {
         foreach ((HandlerQueue queue, HandlerInvocation invocation) in _syncing)
@@ -307,8 +311,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         }
     }
 
-    /// <summary>Puts a command in line if it has something to do. Workers take their events by
-    /// themselves.</summary>
+    /// <summary>Queues a command if it has work to do. Workers fetch their events themselves.</summary>
     public void Activate(HandlerQueue queue)
     {
         if (!queue.IsActive && !queue.IsWorker && queue.IsReady(host.Now, !LeavesStored))
@@ -355,7 +358,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         }
     }
 
-    // A handler may stop the machine the hard way.
+    // A handler may crash or power off the machine.
     private void StartSynced(HandlerQueue queue, HandlerInvocation invocation, HandlerCheckpoint? checkpoint)
     {
         _syncing.Add((queue, invocation));
@@ -386,7 +389,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         });
     }
 
-    // The run does not take place before the end of the agent.
+    // The run will not start before the agent exits.
     private void GiveBack(HandlerQueue queue, HandlerInvocation invocation)
     {
         _ = invocation.Source?.End(invocation, new RunOutcome("", IsAttempt: false), Retries);
@@ -403,7 +406,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
     }
 
     /// <param name="outcome">Changed if the end of the agent has cut the run short.</param>
-    /// <returns>False if the event is tried again.</returns>
+    /// <returns>False if the event is retried.</returns>
     private bool EndStored(HandlerQueue queue, HandlerInvocation invocation, ref RunOutcome outcome)
     {
         if (invocation.Source is not { } source)

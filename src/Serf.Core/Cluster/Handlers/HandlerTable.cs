@@ -17,12 +17,16 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
 
     public IReadOnlyList<HandlerQueue> Queues => _queues;
 
-    /// <summary>Gives each handler a checkpoint in the event store. Before the first
-    /// <see cref="Configure"/>.</summary>
+    /// <summary>
+    /// Assigns each handler a checkpoint in the event store. Set this before the first
+    /// <see cref="Configure"/>.
+    /// </summary>
     public IHandlerCheckpoints? Checkpoints { get; set; }
 
-    /// <summary>Time between the agent's start and the first repeat of a run that an earlier agent has
-    /// left.</summary>
+    /// <summary>
+    /// The delay between the agent's start and the first retry of a run that an earlier agent left
+    /// unfinished.
+    /// </summary>
     public TimeSpan CutPause { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The position of the first stored event that some handler still needs.</summary>
@@ -41,8 +45,8 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
     }
 
     /// <summary>
-    /// Replaces the handlers. A command that stays keeps its queue. A command that was removed still gets the
-    /// events that wait for it, so that a reload loses none.
+    /// Replaces the handlers. A command that stays keeps its queue. A command that was removed still receives
+    /// the events that wait for it, so that a reload loses none.
     /// </summary>
     /// <param name="end">The position of the next stored event. New handlers begin there.</param>
     public void Configure(IReadOnlyList<HandlerRule> handlers, ulong end)
@@ -101,7 +105,7 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
         SaveCheckpoints();
     }
 
-    /// <summary>How far the handlers are with an event, as far as the event store shows.</summary>
+    /// <summary>The progress of the handlers on an event, according to the event store.</summary>
     public EventHandling Describe(UserEvent happened)
     {
         EventHandling handling = default;
@@ -140,8 +144,10 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
     }
 
     /// <param name="isWanted">Returns whether the handler with this command is meant.</param>
-    /// <param name="happened">The handler must be for its name. The right to run one name is no right to run
-    /// the handler of another.</param>
+    /// <param name="happened">
+    /// The handler must match this event's name. Permission to run one name does not allow running the
+    /// handler of another name.
+    /// </param>
     public HandlerQueue? Find(Func<string, bool> isWanted, SerfEvent happened) =>
         _queues.Find(one => one.Filters.Exists(filter => filter.Names(happened)) && isWanted(one.Command));
 
@@ -161,7 +167,9 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
         }
     }
 
-    /// <summary>The agent ends: writes the checkpoints of all handlers, and waits for the disk.</summary>
+    /// <summary>
+    /// The agent is shutting down: writes the checkpoints of all handlers, and waits for the disk.
+    /// </summary>
     public void Close()
     {
         _queues.ForEach(queue => queue.Stored?.Leave());
@@ -177,7 +185,7 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
 
     public void Sync(HandlerCheckpoint checkpoint) => Report(checkpoint.Sync());
 
-    /// <summary>Takes a removed handler out that has nothing to do.</summary>
+    /// <summary>Discards a removed handler that has no work left.</summary>
     public void Remove(HandlerQueue queue)
     {
         _queues.Remove(queue);
@@ -263,7 +271,8 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
             return;
         }
 
-        // A new handler may find the file of a removed one, or one that had its name: those come first.
+        // A new handler may inherit the file of a removed handler, or of one that had its name, so handle
+        // those first.
         AllCheckpoints().ForEach(Save);
         _unusedCheckpoints.ForEach(checkpoint => checkpoint.Dispose());
         _unusedCheckpoints.Clear();
@@ -290,9 +299,9 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
 
 /// <summary>The handlers of a node for one event.</summary>
 /// <param name="Count">Handlers whose filters match.</param>
-/// <param name="ItemCount">Those of them for which the event is an item.</param>
-/// <param name="IsPending">One of them has not finished the event.</param>
+/// <param name="ItemCount">The matching handlers for which the event is an item.</param>
+/// <param name="IsPending">One of the handlers has not finished the event.</param>
 /// <param name="IsTaken">This node has the item.</param>
-/// <param name="Nearest">Without a handler: a similar name that has one, or null.</param>
+/// <param name="Nearest">If no handler matches: a similar name that has a handler, or null.</param>
 public readonly record struct EventHandling(
     int Count, int ItemCount, bool IsPending, bool IsTaken, string? Nearest = null);

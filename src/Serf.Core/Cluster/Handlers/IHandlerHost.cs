@@ -5,20 +5,22 @@ namespace Serf.Cluster;
 /// <summary>The program around <see cref="HandlerRuns"/>: its clocks, processes and thread.</summary>
 public interface IHandlerHost
 {
-    /// <summary>Milliseconds of a clock that never jumps.</summary>
+    /// <summary>Milliseconds on a monotonic clock.</summary>
     long Now { get; }
 
     /// <summary>Milliseconds since 1970.</summary>
     long WallTime { get; }
 
-    /// <summary>No more runs begin, because the agent ends.</summary>
+    /// <summary>No more runs begin, because the agent is shutting down.</summary>
     bool IsEnding { get; }
 
-    /// <summary>The date and time of a moment of <see cref="Now"/>, for people.</summary>
+    /// <summary>Formats a value of <see cref="Now"/> as a human-readable date and time.</summary>
     string TimeText(long moment);
 
-    /// <summary>Starts a program for an event, or gives the event to a worker.
-    /// <see cref="HandlerRuns.Complete"/> reports the end, possibly within this call.</summary>
+    /// <summary>
+    /// Starts a program for an event, or passes the event to a worker. <see cref="HandlerRuns.Complete"/>
+    /// reports the end, possibly within this call.
+    /// </summary>
     void Start(HandlerQueue queue, HandlerInvocation invocation);
 
     /// <summary>Finds a process that has outlived the agent which started it.</summary>
@@ -28,7 +30,7 @@ public interface IHandlerHost
     /// end.</returns>
     IHandlerSurvivor? FindSurvivor(int process, ulong start, bool isWorker);
 
-    /// <summary>Does work on the thread that owns the handlers, later. Any thread.</summary>
+    /// <summary>Schedules work on the thread that owns the handlers. May be called from any thread.</summary>
     void Post(Action work);
 }
 

@@ -6,7 +6,7 @@ namespace Serf.Cluster;
 /// <summary>Receives the results of handlers, on their thread.</summary>
 public interface IHandlerObserver
 {
-    /// <summary>Takes the duration of a run.</summary>
+    /// <summary>Reports the duration of a run.</summary>
     /// <param name="command">With a zero byte at the end. Must not be changed.</param>
     void Ran(byte[] command, TimeSpan time)
     {
@@ -23,29 +23,32 @@ public interface IHandlerObserver
     {
     }
 
-    /// <summary>Takes a log line: a slow run, its output or failure, dropped events.</summary>
+    /// <summary>Reports a log line: a slow run, its output or failure, dropped events.</summary>
     void Report(LogLevel level, string text);
 
-    /// <summary>Takes a log line whose text has several lines.</summary>
+    /// <summary>Reports a multi-line log entry.</summary>
     void ReportLines(LogLevel level, string text) => Report(level, text);
 
-    /// <summary>A handler wants events of the store: <see cref="HandlerRuns.Fill"/> takes them.</summary>
+    /// <summary>
+    /// Requests events from the store for a handler. Pass them to <see cref="HandlerRuns.Fill"/>.
+    /// </summary>
     void ReadStored(StoredQueue queue, ulong position)
     {
     }
 
-    /// <summary>Does work that waits for the disk, when the events so far have reached it. Otherwise a power
-    /// failure could take events whose runs are noted, and bring them back as new ones. Handlers do not wait
-    /// for it if this uses another thread.</summary>
+    /// <summary>
+    /// Runs work that blocks on the disk, once the events so far have been synced. Otherwise a power failure
+    /// could lose events whose runs are recorded, and they would come back as new events. Handlers do not
+    /// wait for the work if this method uses another thread.
+    /// </summary>
     void RunOnDisk(Action work) => work();
 
-    /// <summary>Does work with the work queue on the node's thread, later and in the order of the
-    /// calls.</summary>
+    /// <summary>Schedules work on the work queue on the node's thread, in the order of the calls.</summary>
     void RunAtDesk(Action<IItemDesk, Instant> work)
     {
     }
 
-    /// <summary>Takes the answer to a query: the output of a successful run.</summary>
+    /// <summary>Reports the answer to a query: the output of a successful run.</summary>
     void Respond(QueryEvent query, byte[] output);
 
     /// <summary>The runs that the end of the agent waits for are over.</summary>

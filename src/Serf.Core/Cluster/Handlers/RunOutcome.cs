@@ -3,9 +3,11 @@ using System;
 namespace Serf.Cluster;
 
 /// <summary>How the run of a handler for one event ended.</summary>
-/// <param name="Failure">Null, or why it failed.</param>
-/// <param name="IsAttempt">False if the system could not start the program. The event store then keeps the
-/// event, and the run does not count as a try.</param>
+/// <param name="Failure">Null, or the reason why it failed.</param>
+/// <param name="IsAttempt">
+/// False if the system could not start the program. The event store then keeps the event, and the run does
+/// not count as an attempt.
+/// </param>
 public readonly record struct RunOutcome(string? Failure, bool IsAttempt = true)
 {
     public static RunOutcome Success => new(null);
@@ -14,14 +16,14 @@ public readonly record struct RunOutcome(string? Failure, bool IsAttempt = true)
     public static RunOutcome Expired => new("expired") { IsFinal = true };
 
     /// <summary>
-    /// The agent has ended during the run, and nobody knows what the program has done. Such a run is repeated
-    /// rarely: a handler may restart the agent or the machine.
+    /// The agent has ended during the run, and nobody knows what the program has done. The run is retried
+    /// only at long intervals, because a handler may restart the agent or the machine.
     /// </summary>
     public static RunOutcome Cut => new("the agent ended during the run") { IsCut = true };
 
     public bool IsSuccess => Failure is null;
 
-    /// <summary>The event is not tried again.</summary>
+    /// <summary>The event is not retried.</summary>
     public bool IsFinal { get; init; }
 
     /// <inheritdoc cref="Cut"/>

@@ -8,7 +8,7 @@ namespace Serf.Cluster;
 // handler, or reports that it is done. Once it is given, it runs like any other stored event.
 public sealed partial class StoredQueue : IItemHandler
 {
-    // A handler takes as many items at once as it finishes in this time, to save questions.
+    // A handler claims as many items at once as it can finish in this time, to save round trips.
     private const int BatchMilliseconds = 20;
     private const int BatchCountMax = 32;
 
@@ -18,7 +18,7 @@ public sealed partial class StoredQueue : IItemHandler
     // Open items that this handler does not have, by their positions.
     private readonly SortedDictionary<ulong, HandlerInvocation> _offered = [];
 
-    // Items that it has got, and for which no run has begun since.
+    // Items that the handler has claimed but not started since.
     private readonly HashSet<ulong> _unbegun = [];
     private long _givenAt;
     private int _batchCount = 1;
@@ -26,7 +26,7 @@ public sealed partial class StoredQueue : IItemHandler
     private bool _isGone;
 
     /// <summary>
-    /// Does work with the work queue on the node's thread. Null unless the events are items.
+    /// Schedules work on the work queue on the node's thread. Null unless the events are items.
     /// </summary>
     public Action<Action<IItemDesk, Instant>>? Desk { get; init; }
 
@@ -35,7 +35,7 @@ public sealed partial class StoredQueue : IItemHandler
 
     /// <summary>Asks for items if the handler is free, and gives back those that it cannot begin.</summary>
     /// <param name="canStart">A run could begin now.</param>
-    /// <param name="isLeaving">No more runs begin, because the agent ends.</param>
+    /// <param name="isLeaving">No more runs begin, because the agent is shutting down.</param>
     /// <returns>When to call this again at the latest.</returns>
     public long ShareItems(bool canStart, bool isLeaving)
     {
@@ -60,7 +60,7 @@ public sealed partial class StoredQueue : IItemHandler
             _retryAt > now ? _retryAt : long.MaxValue);
     }
 
-    /// <summary>The handler is gone for good.</summary>
+    /// <summary>The handler is gone permanently.</summary>
     public void Remove()
     {
         if (Desk is null)
@@ -102,7 +102,8 @@ public sealed partial class StoredQueue : IItemHandler
             }
             else if (Progress.Open.ContainsKey(position))
             {
-                // Another node has done an item that this one has. It goes back unless it is running.
+                // Another node has finished an item that this node holds. Release the item unless it is
+                // running.
                 TakeWaiting(other => other == position).ForEach(Offer);
             }
         }
@@ -132,7 +133,7 @@ public sealed partial class StoredQueue : IItemHandler
         return invocation;
     }
 
-    // Takes items out that wait for a run on this node.
+    // Removes items that are waiting for a run on this node.
     private List<HandlerInvocation> TakeWaiting(Predicate<ulong> isWanted)
     {
         List<HandlerInvocation> taken = new List<HandlerInvocation>(_waiting).FindAll(
@@ -160,7 +161,7 @@ public sealed partial class StoredQueue : IItemHandler
         ulong position = PositionOf(invocation);
         if (outcome.IsCut || !outcome.IsAttempt)
         {
-            // The fault is this node's, so the item goes back to all.
+            // The failure is local to this node, so release the item to all nodes.
             _running = null;
             _retryAt = _host.Now + PauseAfter(_startFaultCount++);
             Progress.Unbegin(position, cutAge: 0);
@@ -183,7 +184,7 @@ public sealed partial class StoredQueue : IItemHandler
         return isOver;
     }
 
-    // Items that are still in the store are passed over when they are read, so that each gets its mark.
+    // Items that are still in the store are skipped when they are read, so that each gets its mark.
     private void SkipItems(ulong next)
     {
         (_skippedEnd, _retryAt, Survivor) = (next, 0, null);

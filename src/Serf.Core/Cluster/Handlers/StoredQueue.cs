@@ -5,19 +5,20 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// The user events of one handler on their way out of the event store. Some of them wait in memory; a handler
+/// The user events of one handler on their way from the event store. Some of them wait in memory; a handler
 /// that is behind reads the rest from the store.
 /// </summary>
 public sealed partial class StoredQueue
 {
-    // Maximum events that are retried while later ones go on. With more, the later ones wait.
+    // The maximum number of events that are retried while later events continue. Beyond that, later events
+    // wait.
     private const int RetriesMax = 16;
 
     private static readonly TimeSpan _retryPauseMax = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan _cutPauseMax = TimeSpan.FromMinutes(10);
 
-    // A machine that has been up for longer was not restarted by a run that the agent finds unfinished.
+    // If the machine has been up for longer than this, an unfinished run did not reboot it.
     private static readonly TimeSpan _recentStart = TimeSpan.FromMinutes(5);
 
     private readonly IHandlerHost _host;
@@ -26,15 +27,15 @@ public sealed partial class StoredQueue
     // Events that were taken and not finished before the agent's restart.
     private readonly SortedSet<ulong> _resumed = [];
 
-    // Events that are tried again while others go on.
+    // Events that are retried while later events continue.
     private readonly List<(HandlerInvocation Invocation, long At)> _retries = [];
     private long _size;
     private long _retryAt;
 
-    // How often in a row no program could be started.
+    // The number of consecutive failures to start a program.
     private int _startFaultCount;
 
-    // The event of the run in progress, and the end of the events that were passed over on request.
+    // The event of the run in progress, and the end of the events that were skipped on request.
     private ulong? _running;
     private ulong _skippedEnd;
 
@@ -48,8 +49,10 @@ public sealed partial class StoredQueue
     private bool _hasBegun;
 
     /// <param name="next">The position of the next event. A new handler begins there.</param>
-    /// <param name="cutPause">The time between the agent's start and the first repeat of a run that an
-    /// earlier agent has left. It doubles with each run.</param>
+    /// <param name="cutPause">
+    /// The delay between the agent's start and the first retry of a run that an earlier agent left
+    /// unfinished. It doubles with each run.
+    /// </param>
     public StoredQueue(IHandlerHost host, HandlerCheckpoint checkpoint, ulong next, TimeSpan cutPause)
     {
         _host = host;
@@ -64,26 +67,28 @@ public sealed partial class StoredQueue
 
     public HandlerCheckpoint Checkpoint { get; }
 
-    /// <summary>Those of the present handler; none after its removal.</summary>
+    /// <summary>The filters of the current handler; empty after its removal.</summary>
     public List<EventFilter> Filters { get; set; } = [];
 
     /// <summary>No run is repeated.</summary>
     public bool IsOnce { get; set; }
 
     /// <summary>
-    /// The progress must be on the disk before the run begins. Otherwise a handler that stops the machine the
-    /// hard way would begin anew at each start.
+    /// The progress must be on the disk before the run begins. Otherwise a handler that crashes the machine
+    /// would run again at every start.
     /// </summary>
     public bool MustSync { get; private set; }
 
     /// <summary>A process from before the agent's restart. No run begins before it has ended.</summary>
     public IHandlerSurvivor? Survivor { get; private set; }
 
-    /// <summary>How the run has ended that was in progress when an earlier agent ended.</summary>
+    /// <summary>The outcome of the run that was in progress when an earlier agent exited.</summary>
     public RunOutcome CutOutcome { get; private set; } = RunOutcome.Cut;
 
-    /// <summary>The next run waits: <c>until TIME</c>, or <c>for process 123 of an earlier agent</c>. Empty
-    /// otherwise.</summary>
+    /// <summary>
+    /// Why the next run waits: <c>until TIME</c>, or <c>for process 123 of an earlier agent</c>. Empty
+    /// otherwise.
+    /// </summary>
     public string Pause
     {
         get
@@ -108,9 +113,10 @@ public sealed partial class StoredQueue
     public ulong Cursor { get; private set; }
 
     /// <summary>
-    /// Events that wait, with those that were not read yet. Some of the latter may not concern the handler.
+    /// The number of waiting events, including those not read yet. Some unread events may not concern the
+    /// handler.
     /// </summary>
-    /// <param name="end">The position behind the last event.</param>
+    /// <param name="end">The position after the last event.</param>
     public long CountWaiting(ulong end)
     {
         long unread = IsBehind && end > Cursor ? (long)(end - Cursor) : 0;
@@ -124,7 +130,7 @@ public sealed partial class StoredQueue
     public bool IsOpen(ulong position) =>
         IsOpening || position >= Progress.Next || Progress.Open.ContainsKey(position);
 
-    /// <summary>There is room for more events out of the store.</summary>
+    /// <summary>There is room for more events from the store.</summary>
     public bool WantsEvents =>
         IsBehind && !IsOpening && !IsRemoved && !IsReading
         && Quarters <= (Desk is null ? 1 : 3);
@@ -136,7 +142,7 @@ public sealed partial class StoredQueue
     {
         get
         {
-            // After a reload the handler before this one may still run.
+            // After a reload, the previous handler may still be running.
             if (_running is not null || Survivor is not null)
             {
                 return long.MaxValue;
@@ -154,18 +160,19 @@ public sealed partial class StoredQueue
 
     private HandlerProgress Progress => Checkpoint.Progress;
 
-    // Events wait in the store until the handler is configured again. Meanwhile its last run may go on.
+    // Events wait in the store until the handler is configured again. Meanwhile its last run may continue.
     private bool IsRemoved => Filters.Count == 0;
 
     private bool IsFull => Quarters >= 4;
 
-    // How full the memory for events is. That for items is filled sooner: other nodes may have most of them.
+    // How full the event buffer is. The buffer for items is refilled sooner, because other nodes may hold
+    // most of them.
     private double Quarters => 4 * Math.Max(
         (double)(_waiting.Count + _offered.Count) / Limits.StoredQueueCountMax,
         (double)_size / Limits.StoredQueueSizeMax);
 
-    /// <summary>Begins where the handler was.</summary>
-    /// <param name="progress">As the file has it; anything else for a new handler.</param>
+    /// <summary>Resumes where the handler stopped.</summary>
+    /// <param name="progress">The progress stored in the file; any other value for a new handler.</param>
     /// <param name="isWorker">The process of the handler may be older than its last run.</param>
     public void Open(ReadOnlySpan<byte> progress, bool isWorker)
     {
@@ -174,7 +181,8 @@ public sealed partial class StoredQueue
             return;
         }
 
-        // After a power failure the store may have lost its last events. New events then get their positions.
+        // After a power failure the store may have lost its last events. New events then reuse their
+        // positions.
         ulong next = Progress.Next;
         if (!Progress.TryRead(progress) || Progress.Next > next)
         {
@@ -215,7 +223,7 @@ public sealed partial class StoredQueue
         }
     }
 
-    /// <summary>Events from a position on do not come live, but wait in the store.</summary>
+    /// <summary>Starting at a position, events are not delivered live but wait in the store.</summary>
     public void Miss(ulong position)
     {
         if (!IsBehind)
@@ -224,8 +232,8 @@ public sealed partial class StoredQueue
         }
     }
 
-    /// <summary>Takes a live event.</summary>
-    /// <returns>The number of runs that it will get.</returns>
+    /// <summary>Accepts a live event.</summary>
+    /// <returns>The number of runs that the event will cause.</returns>
     public int Accept(HandlerInvocation invocation)
     {
         UserEvent happened = (UserEvent)invocation.Event;
@@ -249,10 +257,10 @@ public sealed partial class StoredQueue
         return CountMatches(happened) > 0 ? 1 : 0;
     }
 
-    /// <summary>Takes events out of the store.</summary>
+    /// <summary>Accepts events that were read from the store.</summary>
     /// <param name="next">The position up to which the store was read.</param>
-    /// <param name="end">The position behind the last event that came live.</param>
-    /// <param name="keepsOrder">Later events wait for those that are tried again.</param>
+    /// <param name="end">The position after the last event that came live.</param>
+    /// <param name="keepsOrder">Later events wait for those that are retried.</param>
     public void Fill(IReadOnlyList<HandlerInvocation> invocations, ulong next, ulong end, bool keepsOrder)
     {
         IsReading = false;
@@ -294,14 +302,14 @@ public sealed partial class StoredQueue
     public bool IsReady(long now) => ReadyAt <= now;
 
     /// <summary>The process from before the agent's restart has ended.</summary>
-    /// <param name="failure">Null, or why the agent has ended it.</param>
+    /// <param name="failure">Null, or the reason why the agent has ended it.</param>
     public void EndSurvivor(string? failure)
     {
         Survivor = null;
         CutOutcome = failure is null ? RunOutcome.Cut : new RunOutcome(failure);
     }
 
-    /// <summary>Takes the next event out, for its run.</summary>
+    /// <summary>Dequeues the next event for its run.</summary>
     public HandlerInvocation Begin()
     {
         int retry = _retries.FindIndex(one => one.At <= _host.Now);
@@ -328,7 +336,7 @@ public sealed partial class StoredQueue
             : invocation with { Source = this, Attempt = Progress.Begin(position), IsCut = false };
     }
 
-    /// <summary>The agent ends.</summary>
+    /// <summary>The agent is shutting down.</summary>
     public void Leave()
     {
         if (_running is { } position)
@@ -342,7 +350,7 @@ public sealed partial class StoredQueue
     public void NoteProcess(int process, ulong start) => Progress.NoteProcess(process, start);
 
     /// <summary>A run has ended.</summary>
-    /// <returns>False if the event is tried again.</returns>
+    /// <returns>False if the event is retried.</returns>
     public bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries)
     {
         bool isOver =
@@ -368,7 +376,7 @@ public sealed partial class StoredQueue
 
         if (!outcome.IsAttempt)
         {
-            // No program got the event, so this does not count as a try.
+            // No program received the event, so this does not count as an attempt.
             Progress.Unbegin(position, _cutAge);
             TryAgain(invocation, now + PauseAfter(_startFaultCount++), waits: true);
             return false;
@@ -382,8 +390,8 @@ public sealed partial class StoredQueue
             return true;
         }
 
-        // The run may have stopped the agent or the machine, but did not if the agent was killed. A run that
-        // ends with this agent is a start younger than one that an earlier agent has left.
+        // The run may have stopped the agent or the machine, unless the agent was killed. A run that ends
+        // with this agent is one start younger than a run that an earlier agent left unfinished.
         bool wasLeft = Progress.Open.GetValueOrDefault(position).CutAge > 0;
         bool isSuspect = outcome.IsCut
             && (!invocation.IsCut || wasLeft || _openedAt < (long)_recentStart.TotalMilliseconds);
@@ -395,8 +403,9 @@ public sealed partial class StoredQueue
         return false;
     }
 
-    /// <summary>Passes over everything that waits. A run in progress goes on, and is not repeated if it
-    /// fails.</summary>
+    /// <summary>
+    /// Skips all waiting events. A run in progress continues, but is not retried if it fails.
+    /// </summary>
     /// <param name="next">The position of the next event.</param>
     public void Skip(ulong next)
     {
@@ -415,7 +424,7 @@ public sealed partial class StoredQueue
         _skippedEnd = next;
         IsOpening = false;
 
-        // A user passes over the events to be rid of a process that hangs.
+        // A user skips the events to get rid of a hung process.
         Survivor = null;
         Cursor = next;
         IsBehind = false;
@@ -427,7 +436,7 @@ public sealed partial class StoredQueue
         Cursor = position;
     }
 
-    // A second, then twice as long each time.
+    // Exponential backoff: one second, then twice as long each time.
     private static long PauseAfter(int count) =>
         (long)(Math.Min(Math.Pow(2, count), _retryPauseMax.TotalSeconds) * 1000);
 

@@ -29,24 +29,26 @@ internal sealed class ClusterMember(ByteString name)
     public ulong StatusTime { get; set; }
 
     /// <summary>
-    /// When a join intent arrived for a member that counts as left here. <see cref="Instant.Never"/> for
+    /// When a join intent arrived for a member that this node lists as left. <see cref="Instant.Never"/> for
     /// none.
     /// </summary>
     public Instant ReturnsSince { get; set; } = Instant.Never;
 
-    /// <summary>The member has shown that it has an event store.</summary>
+    /// <summary>The member is known to have an event store.</summary>
     public bool KeepsEvents { get; set; }
 
     /// <summary>
-    /// The Lamport time from which on its event store shares its past with this node's, as of the last state
+    /// The Lamport time from which its event store shares its past with this node's, as of the last state
     /// exchange; null if that is not known.
     /// </summary>
     public ulong? SharedSince { get; set; }
 
-    /// <summary>How the search for missing events goes on with the member; null before any.</summary>
+    /// <summary>
+    /// The state of the search for missing events with this member; null before the first search.
+    /// </summary>
     public EventQuestions? Questions { get; set; }
 
-    /// <summary>The member in the work queue; null until this node has had to do with items.</summary>
+    /// <summary>The member in the work queue; null until this node has dealt with items.</summary>
     public QueuePeer? Queue { get; set; }
 
     /// <summary>
@@ -56,7 +58,7 @@ internal sealed class ClusterMember(ByteString name)
     public bool MayKeepEvents => KeepsEvents || Release != default;
 
     /// <summary>
-    /// When the member failed, left, or began to leave. For a peer out of a snapshot, when this node started.
+    /// When the member failed, left, or began to leave. For a peer from a snapshot, when this node started.
     /// </summary>
     public Instant LeaveTime { get; set; }
 
@@ -92,7 +94,7 @@ internal sealed class ClusterMember(ByteString name)
         Reason = Reason,
     };
 
-    /// <summary>A node out of a snapshot that is no member yet.</summary>
+    /// <summary>A node from a snapshot that is not a member yet.</summary>
     public static ClusterMember Lost(in KnownPeer peer, Instant now)
     {
         ClusterMember lost = new(peer.Name) { LeaveTime = now, TriedAt = now, IsErased = true };
@@ -107,7 +109,7 @@ internal sealed class ClusterMember(ByteString name)
         _info = null;
     }
 
-    /// <summary>For <see cref="ClusterMembers"/>, which keeps its lists in step.</summary>
+    /// <summary>For <see cref="ClusterMembers"/>, which keeps its lists in sync.</summary>
     public void SetStatus(MemberStatus status)
     {
         Status = status;

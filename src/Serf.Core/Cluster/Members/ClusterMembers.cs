@@ -11,7 +11,7 @@ namespace Serf.Cluster;
 /// </summary>
 internal sealed class ClusterMembers : IMemberView
 {
-    // Entries of _fresh whose memory is kept. One state exchange may bring a million members.
+    // The capacity that _fresh keeps. One state exchange may bring a million members.
     private const int FreshKept = 1024;
 
     private static readonly Comparer<ClusterMember> ByName = Comparer<ClusterMember>.Create(
@@ -200,18 +200,18 @@ internal interface IMemberView
 
     int Count { get; }
 
-    /// <summary>Another member than this node is alive.</summary>
+    /// <summary>A member other than this node is alive.</summary>
     bool HasOtherAlive { get; }
 
     ClusterMember? Find(ReadOnlySpan<byte> name);
 
     /// <summary>
-    /// Members in any order, for a search that needs none. Cheaper than <see cref="All"/> while members come
-    /// and go.
+    /// Members in any order, for a search that does not depend on order. Cheaper than <see cref="All"/> while
+    /// members come and go.
     /// </summary>
     ClusterMember At(int index);
 
-    /// <summary>The members but this node, in any order.</summary>
+    /// <summary>All members except this node, in any order.</summary>
     List<ClusterMember> FindOthers(Predicate<ClusterMember> match);
 
     /// <summary>A member that is alive has the address.</summary>

@@ -20,7 +20,7 @@ internal sealed class IntentBook(
     // above all of these leaves.
     private const int RepeatedJoinDistance = 16;
 
-    // Entries of _leftTimes whose memory is kept between two state exchanges.
+    // The capacity that _leftTimes keeps between two state exchanges.
     private const int LeftTimesKept = 4096;
 
     private readonly List<StatusTime> _statuses = [];
@@ -29,13 +29,13 @@ internal sealed class IntentBook(
 
     public ulong Time => clock.Time;
 
-    // While a state is merged: the members that it counts as left, with their status times.
+    // While a state is being merged: the members that it lists as left, with their status times.
     private Dictionary<ByteString, ulong>.AlternateLookup<ReadOnlySpan<byte>> Left =>
         _leftTimes.GetAlternateLookup<ReadOnlySpan<byte>>();
 
     public void Start(Instant now) => DueAt = now + Node.Options.ReapInterval;
 
-    /// <returns>Whether the intent is news, to be gossiped on.</returns>
+    /// <returns>Whether the intent is news, and must be gossiped further.</returns>
     public bool Hear(in LeaveIntent intent, Instant now)
     {
         bool isNews = IsNews(
@@ -53,13 +53,13 @@ internal sealed class IntentBook(
         }
 
         // The time is kept even if the leave changes nothing else. Otherwise two leaves with different times
-        // would be passed on for ever.
+        // would be passed on forever.
         members.SetStatusTime(record, intent.LamportTime);
         book.ApplyLeave(record, intent.Prune, now);
         return true;
     }
 
-    /// <returns>Whether the intent is news, to be gossiped on.</returns>
+    /// <returns>Whether the intent is news, and must be gossiped further.</returns>
     public bool Hear(in JoinIntent intent, Instant now)
     {
         bool isNews = IsNews(
@@ -76,8 +76,8 @@ internal sealed class IntentBook(
 
     /// <summary>
     /// Announces again that this node is a member. A peer that counts it as left has derived a leave from the
-    /// node's last intent, one step later, and others may have derived more. The new intent is above all of
-    /// these.
+    /// node's last intent, one step later, and other peers may have derived more. The new intent has a higher
+    /// time than all of these leaves.
     /// </summary>
     public void RepeatJoin(Instant now)
     {
@@ -85,7 +85,7 @@ internal sealed class IntentBook(
         SendJoin(last == 0 ? clock.Time : Math.Max(clock.Time, last + RepeatedJoinDistance), now);
     }
 
-    /// <summary>Applies a leave of this or another node here, and encodes it for the others.</summary>
+    /// <summary>Applies a leave of this or another node here, and encodes it for the other members.</summary>
     /// <returns>The message. It is valid until the scratch memory is used again.</returns>
     public ReadOnlySpan<byte> MakeLeave(ReadOnlySpan<byte> name, bool prune, Instant now)
     {
@@ -113,7 +113,7 @@ internal sealed class IntentBook(
     {
         DueAt = now + Node.Options.ReapInterval;
 
-        // Other nodes remember a failed member for so long.
+        // Other nodes remember a failed member for this long.
         early.Expire(now, Node.Options.RecentIntentTimeout, Node.Options.ReconnectTimeout);
         DoubtLongLeaves(now);
         foreach (ClusterMember member in members.Left)
@@ -143,7 +143,7 @@ internal sealed class IntentBook(
 
         foreach (ClusterMember member in members.Left)
         {
-            // Peers would take the time of a join for that of a later leave, and would show the member as
+            // Peers would mistake the time of a join for that of a later leave, and would show the member as
             // leaving once it is back. They still learn from the gossip layer that it has left.
             if (member.ReturnsSince == Instant.Never && IsIn(buckets, member.Name))
             {
@@ -173,7 +173,7 @@ internal sealed class IntentBook(
     private static bool IsIn(ulong buckets, ByteString name) =>
         buckets == ulong.MaxValue || (buckets != 0 && ((buckets >> HashSums.BucketOf(name.Span)) & 1) != 0);
 
-    /// <param name="record">The member; null for a node that is none.</param>
+    /// <param name="record">The member; null if the node is not a member.</param>
     private bool IsNews(
         IntentKind kind, ReadOnlySpan<byte> name, ulong time, Instant now, out ClusterMember? record)
     {
@@ -192,7 +192,7 @@ internal sealed class IntentBook(
 
         if (kind == IntentKind.Leave && lost.Find(name) is { } peer && time > peer.StatusTime)
         {
-            // A peer that left, or that an operator removed, is not looked for any more.
+            // Stop looking for a peer that left or that an operator removed.
             lost.Forget(name);
             Node.Snapshot?.Forget(peer.Name);
         }
@@ -240,7 +240,7 @@ internal sealed class IntentBook(
         {
             ReadOnlySpan<byte> name = member.Value;
 
-            // A state may name a million nodes. Unknown ones are taken as long as there is room for their
+            // A state may name a million nodes. Unknown nodes are accepted as long as there is room for their
             // intents.
             bool isKnown = members.Find(name) is not null || lost.Find(name) is not null;
             if (isKnown || Left.ContainsKey(name) || strangers++ < Limits.RecentIntentCountMax)

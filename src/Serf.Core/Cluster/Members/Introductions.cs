@@ -7,16 +7,16 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// Brings new and returned members up to date (<c>docs/protocol/extensions.md#new-and-returning-members</c>).
-/// A node that joins gets the state of one peer, and it gets gossip only when the others know it. It misses
-/// what is gossiped in between. Some peers therefore exchange state with it once more if there were events at
-/// that moment. Members that take gossip in ticks only are announced more slowly, so that they may miss
-/// changes of members as well.
+/// A joining node receives the state of one peer, but receives gossip only once the other members know it. It
+/// misses what is gossiped in between. Some peers therefore exchange state with it once more if there were
+/// events at that moment. Members that are not eager are announced more slowly, so that they may miss changes
+/// of members as well.
 /// </summary>
 internal sealed class Introductions(
     NodeContext node, IMemberView members, IntentBook intents, RecentNews news, EventHistory events)
     : NodePart(node)
 {
-    // Time until all members know a new one, also those that take gossip in ticks only.
+    // Time until all members know a new member, including members that are not eager.
     private static readonly TimeSpan SpreadTime = TimeSpan.FromSeconds(1);
 
     private readonly Queue<Newcomer> _newcomers = new();
@@ -31,7 +31,7 @@ internal sealed class Introductions(
     /// <param name="record">Its address and tags are still the old ones.</param>
     public void MemberJoined(Member member, MemberStatus before, ClusterMember record, Instant now)
     {
-        // The original does none of this. If there are eager members, only they help the others.
+        // The original does none of this. If there are eager members, only they update other members.
         bool mayMissNews = !member.IsEager && !Node.Swim.IsJoining;
         if (before == MemberStatus.Failed
             || (mayMissNews && member.Name != Node.Name && HasOtherNews(member.Name, now)))
@@ -53,7 +53,7 @@ internal sealed class Introductions(
     {
         while (Deadline <= now)
         {
-            // A newcomer that is gone again is passed over.
+            // Skip a newcomer that is gone again.
             Newcomer newcomer = _newcomers.Dequeue();
             if ((now - events.LastAt < 2 * SpreadTime || HasMissedNews(newcomer, now))
                 && Node.Swim.Find(newcomer.Name.Span) is { State: MemberState.Alive } member)
@@ -82,19 +82,19 @@ internal sealed class Introductions(
 }
 
 /// <summary>
-/// When members last came, went or changed. A node that joins at such a moment may miss the news.
+/// When members last joined, went or changed. A node that joins at the same time may miss the news.
 /// </summary>
 internal sealed class RecentNews(NodeContext node)
 {
     private ByteString _name;
     private Instant _at = Member.LongAgo;
 
-    // The newest change of any other member than _name.
+    // The newest change of any member other than _name.
     private Instant _otherAt = Member.LongAgo;
 
     public void Note(ByteString name, Instant now)
     {
-        // The members that a node learns of while it joins are no news to the others.
+        // The members that a node learns of while it joins are not news to the rest of the cluster.
         if (!node.Swim.IsJoining)
         {
             _otherAt = name == _name ? _otherAt : _at;
@@ -104,7 +104,7 @@ internal sealed class RecentNews(NodeContext node)
     }
 
     /// <summary>
-    /// Another member than <paramref name="name"/> changed at most <paramref name="age"/> ago.
+    /// A member other than <paramref name="name"/> changed at most <paramref name="age"/> ago.
     /// </summary>
     public bool HasOther(ByteString name, TimeSpan age, Instant now) =>
         now - (name == _name ? _otherAt : _at) < age;

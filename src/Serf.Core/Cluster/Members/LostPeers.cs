@@ -26,7 +26,9 @@ internal sealed class LostPeers(ClusterMembers members)
             ? peer
             : null;
 
-    /// <summary>Adds a peer that can be looked for: it has a name and an address, and is no member.</summary>
+    /// <summary>
+    /// Adds a peer that can be looked for: it has a name and an address, and is not a member.
+    /// </summary>
     /// <param name="own">The address of this node, which is not looked for.</param>
     public void Add(ClusterMember peer, in NodeAddress own)
     {
@@ -48,7 +50,7 @@ internal sealed class LostPeers(ClusterMembers members)
         members.Sums.Add(peer.Name, MemberStatus.Failed, peer.StatusTime);
     }
 
-    /// <returns>False if no such peer was lost.</returns>
+    /// <returns>False if the peer is not among the lost peers.</returns>
     public bool Forget(ReadOnlySpan<byte> name)
     {
         if (!_byName.GetAlternateLookup<ReadOnlySpan<byte>>().Remove(name, out _, out ClusterMember? peer))

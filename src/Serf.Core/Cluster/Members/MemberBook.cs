@@ -75,7 +75,7 @@ internal sealed class MemberBook(
             return;
         }
 
-        // A leave that the gossip layer knows is a leave, even if its intent has not arrived.
+        // If the gossip layer reports a leave, accept it even if the intent has not arrived.
         bool hasLeft = record.Status == MemberStatus.Leaving || member.State == MemberState.Left;
         members.SetStatus(record, hasLeft ? MemberStatus.Left : MemberStatus.Failed);
         record.LeaveTime = now;
@@ -103,7 +103,7 @@ internal sealed class MemberBook(
     }
 
     /// <summary>
-    /// A leave intent has arrived: an alive member is leaving, and a failed one counts as left.
+    /// A leave intent has arrived: an alive member becomes leaving, and a failed member becomes left.
     /// </summary>
     public void ApplyLeave(ClusterMember record, bool prune, Instant now)
     {
@@ -120,7 +120,7 @@ internal sealed class MemberBook(
             Announce("EventMemberLeave (forced)", SerfEventKind.MemberLeave, record, now);
         }
 
-        // The node itself goes on gossiping until it is shut down, and needs its own record until then.
+        // The node itself keeps gossiping until it is shut down, and needs its own record until then.
         if (!prune || record.Name == Node.Name)
         {
             return;
@@ -183,8 +183,8 @@ internal sealed class MemberBook(
         return record;
     }
 
-    // The member is back, whatever intents say: they are older than this evidence. The status time stays, so
-    // that they are refused if they arrive again.
+    // The member is back, regardless of intents: they are older than this evidence. Keep the status time, so
+    // that the intents are refused if they arrive again.
     private void Revive(ClusterMember record, Instant now)
     {
         if (record.Status == MemberStatus.Failed && now - record.LeaveTime < Node.Options.FlapTimeout)
@@ -200,7 +200,7 @@ internal sealed class MemberBook(
 
     private void Describe(ClusterMember record, Member member)
     {
-        // A damaged map still yields the tags in front of the damage.
+        // A damaged map still yields the tags before the damage.
         _ = TagsCodec.Read(member.Meta, out Tags tags);
         record.Describe(
             member.Address,
@@ -294,8 +294,7 @@ internal sealed class MemberBook(
 
 /// <summary>
 /// Saves memory: members with equal tags share one object. Usually a whole cluster has a few different sets
-/// of tags. Two sets with the same place in the table displace each other, and then take memory more than
-/// once.
+/// of tags. Two sets that hash to the same slot evict each other, and are then stored more than once.
 /// </summary>
 internal sealed class CommonTags
 {

@@ -8,12 +8,12 @@ namespace Serf.Cluster;
 /// Finds out whether a member has moved when another address claims its name
 /// (<c>docs/protocol/extensions.md#moved-members</c>). The member is pinged at its old address, and if it is
 /// silent there, at the new one. If only the new address answers, the old one is suspected, and the suspicion
-/// counts as confirmed: nodes that moved together would wait for a confirmation in vain. A member that still
-/// is where it was refutes, and keeps its name.
+/// counts as confirmed: nodes that moved together would wait for a confirmation in vain. A member that has
+/// not moved refutes the suspicion and keeps its name.
 /// </summary>
 internal sealed class MoveWatch(NodeContext node, PeerCalls peers)
 {
-    // Pings to each address: one lost packet must not decide.
+    // Pings to each address, so that one lost packet does not decide the outcome.
     private const int PingCount = 2;
 
     private readonly HashSet<ByteString> _names = new(ByteString.Comparer);

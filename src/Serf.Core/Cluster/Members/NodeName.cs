@@ -7,7 +7,7 @@ namespace Serf.Cluster;
 /// <summary>Decides which node names are accepted (<c>docs/protocol/cluster.md#node-names</c>).</summary>
 internal static class NodeName
 {
-    // Maximum bytes of a name if names are validated.
+    // The maximum size in bytes of a name if names are validated.
     private const int StrictSizeMax = 128;
 
     private static readonly SearchValues<byte> _allowed = SearchValues.Create(
@@ -17,9 +17,9 @@ internal static class NodeName
     /// <returns>Null, or the reason why the name is refused.</returns>
     public static string? Fault(ReadOnlySpan<byte> name, bool isStrict)
     {
-        // A line feed would forge lines in logs, in lists and in files with one member a line. A NUL would
-        // cut off the environment of handlers. The original accepts both, but no node gets such a name by
-        // accident.
+        // A newline would forge lines in logs, in lists and in files with one member per line. A NUL would
+        // truncate the environment of handlers. The original accepts both, but no node has a name like that
+        // by accident.
         if (name.ContainsAny((byte)'\n', (byte)0))
         {
             return "Node name contains invalid characters: a newline or NUL";
@@ -30,7 +30,7 @@ internal static class NodeName
             : $"Node name is {name.Length} bytes long, and members accept at most {Limits.NameSizeMax}";
     }
 
-    /// <returns>Null, or the fault in the original's words. An empty name has none.</returns>
+    /// <returns>Null, or the original's error message. An empty name is valid here.</returns>
     public static string? Fault(ReadOnlySpan<byte> name)
     {
         if (name.IndexOfAnyExcept(_allowed) >= 0)

@@ -51,8 +51,10 @@ public readonly record struct ProgramRelease(byte Major, byte Minor, byte Patch)
             : default;
     }
 
-    /// <returns>The metadata with the release behind it. It is unchanged if it has no room for the release
-    /// and the eager mark.</returns>
+    /// <returns>
+    /// The metadata with the release appended. It is unchanged if it has no room for the release and the
+    /// eager mark.
+    /// </returns>
     public byte[] AddTo(byte[] meta) => IsKnown && meta.Length + Size < Limits.MetaSizeMax
         ? [.. meta, ArrayOfThree, Major, Minor, Patch]
         : meta;

@@ -24,10 +24,10 @@ internal sealed class RecentIntents(int countMax)
     public int Count => _byName.Count;
 
     /// <summary>
-    /// Nodes that others count as members and this node has never seen alive. Mostly they have failed before
-    /// it came.
+    /// Nodes that peers list as members but this node has never seen alive. Most of them failed before this
+    /// node joined.
     /// </summary>
-    /// <param name="end">Only those that others have named before this time.</param>
+    /// <param name="end">Only nodes that peers named before this time.</param>
     public List<ByteString> Strangers(Instant end)
     {
         List<ByteString> names = [];

@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>A client asks for the right to start the command of a key.</summary>
-/// <param name="VoterCountMin">The least number of voters; 0 for the default.</param>
+/// <param name="VoterCountMin">The minimum number of voters; 0 for the default.</param>
 /// <param name="Keep">The time for which the key stays taken after this call.</param>
 public readonly record struct OnceOrder(ByteString Key, int VoterCountMin, TimeSpan Keep, TimeSpan Timeout);
 
@@ -28,8 +28,8 @@ public readonly record struct OnceClient(Func<bool> IsWaiting, Action<OnceResult
 internal sealed class OnceCall(ulong id, OnceOrder order, OnceClient client, Instant start)
 {
     /// <summary>
-    /// For this time a call waits for all living voters, and not for a majority only. After many joins and
-    /// leaves, few of them may know the winner.
+    /// How long a call waits for all live voters rather than just a majority. After many joins and leaves,
+    /// only a few voters may know the winner.
     /// </summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
@@ -53,12 +53,12 @@ internal sealed class OnceCall(ulong id, OnceOrder order, OnceClient client, Ins
     /// <summary>The last answer of each voter.</summary>
     public Dictionary<ByteString, VoteAnswer> Answers { get; } = new(ByteString.Comparer);
 
-    /// <summary>Members that have answered that they are no voters.</summary>
+    /// <summary>Members that have answered that they are not voters.</summary>
     public HashSet<ByteString> Abstainers { get; } = new(ByteString.Comparer);
 
     public Instant AskAt { get; private set; } = start;
 
-    /// <summary>When the call outbids another one that has not come to an end.</summary>
+    /// <summary>When the call outbids another call that has not finished.</summary>
     public Instant OutbidAt { get; set; } = Instant.Never;
 
     /// <summary>An answer has come that is not counted yet.</summary>

@@ -137,7 +137,7 @@ internal sealed class OnceDesk : NodePart
         }
     }
 
-    // Counts the answers, and takes the call to its next step.
+    // Counts the answers, and advances the call to its next step.
     private bool TryEnd(OnceCall call, Instant now)
     {
         HashSet<ByteString> voters = _roll!.Others();
@@ -148,7 +148,7 @@ internal sealed class OnceDesk : NodePart
         (int grantCount, Vote latest, Ballot rival) = (0, default, default);
         foreach ((_, Vote vote, int remembered, ByteString name) in call.Answers.Values)
         {
-            // A new node may have joined one that is cut off from the others.
+            // A new node may have joined a node that is partitioned from the rest of the cluster.
             voterCount = Math.Max(voterCount, remembered - call.Abstainers.Count);
             grantCount += call.IsGranted(vote) && voters.Contains(name) ? 1 : 0;
             latest = vote.Accepted.IsAbove(latest.Accepted) ? vote : latest;
@@ -199,7 +199,7 @@ internal sealed class OnceDesk : NodePart
 
     private void AskAll(OnceCall call, in Vote wanted)
     {
-        // Votes must outlast the call that counts on them.
+        // Votes must outlast the call that relies on them.
         double keep = Math.Ceiling((call.Order.Keep + call.Order.Timeout).TotalSeconds);
         VoteRequest request = new(
             call.Order.Key, wanted, (int)Math.Min(keep, Limits.OnceKeepSecondsMax), Node.Name);

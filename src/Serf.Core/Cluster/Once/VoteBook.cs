@@ -21,7 +21,7 @@ public sealed class VoteBook
     private const byte VoterKind = 3;
     private const byte NoVoterKind = 4;
 
-    // The file is written anew when it has doubled, and has grown by at least so many bytes.
+    // The file is rewritten when it has doubled in size and has grown by at least this many bytes.
     private const int GrowthMin = 64 * 1024;
 
     private readonly Dictionary<ByteString, (Vote Vote, long Until)> _votes = new(ByteString.Comparer);
@@ -37,7 +37,7 @@ public sealed class VoteBook
     private long _room;
 
     /// <param name="content">The file; empty if there is none.</param>
-    /// <param name="wallTime">Gives the milliseconds since 1970.</param>
+    /// <param name="wallTime">Returns the milliseconds since 1970.</param>
     /// <exception cref="SerfException">A later version has written the file.</exception>
     public VoteBook(ReadOnlySpan<byte> content, VoteWrite write, Func<long> wallTime, ILog log)
     {
@@ -56,7 +56,7 @@ public sealed class VoteBook
         }
     }
 
-    /// <summary>The voters besides this node, in any order.</summary>
+    /// <summary>The voters other than this node, in any order.</summary>
     public IReadOnlySet<ByteString> Voters => _voters;
 
     /// <summary>Why the last vote was not stored; null if it was.</summary>
@@ -82,7 +82,7 @@ public sealed class VoteBook
     }
 
     /// <summary>Grants the request unless a higher ballot has come before.</summary>
-    /// <param name="stored">Gets the vote when it is on disk, and is not called if that fails.</param>
+    /// <param name="stored">Called with the vote once it is on disk. Not called if the write fails.</param>
     public void Cast(in VoteRequest request, Action<Vote> stored)
     {
         if (_waiting.Count >= Limits.OnceAnswerCountMax || !HasRoomFor(request.Key))
@@ -147,7 +147,7 @@ public sealed class VoteBook
         }
     }
 
-    // No vote is dropped before its time: the command of its key could start again.
+    // Never drop a vote before it expires: the command of its key could start again.
     private bool HasRoomFor(ByteString key)
     {
         if (_votes.Count >= Limits.OnceKeyCountMax && _purgedAt != Now)
@@ -169,7 +169,7 @@ public sealed class VoteBook
         }
     }
 
-    // One write is in progress at a time. The next one takes all that has come meanwhile.
+    // One write is in progress at a time. The next write includes everything that arrived in the meantime.
     private void Flush(bool retries = false)
     {
         if (_isWriting)

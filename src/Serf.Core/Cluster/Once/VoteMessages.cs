@@ -3,17 +3,17 @@ using Serf.Primitives;
 
 namespace Serf.Cluster;
 
-/// <summary>One attempt of one call to get a key. A higher one displaces a lower one.</summary>
+/// <summary>One attempt of one call to win a key. A higher ballot supersedes a lower one.</summary>
 /// <param name="Call">The random number of the call.</param>
 public readonly record struct Ballot(ulong Round, ulong Call)
 {
-    /// <summary>Above all others. It carries a winner that a majority has accepted.</summary>
+    /// <summary>Higher than any other ballot. It carries a winner that a majority has accepted.</summary>
     public static readonly Ballot Final = new(ulong.MaxValue, ulong.MaxValue);
 
     public bool IsAbove(Ballot other) => Round != other.Round ? Round > other.Round : Call > other.Call;
 }
 
-/// <summary>A call that shall start the command, and its node. The default is none.</summary>
+/// <summary>A call that is to start the command, and its node. The default is none.</summary>
 public readonly record struct Winner(ulong Call, ByteString Node);
 
 /// <summary>The state of one key at one voter (<c>docs/protocol/extensions.md#votes</c>).</summary>
@@ -49,7 +49,7 @@ public readonly record struct Vote(Ballot Promised, Ballot Accepted, Winner Winn
 
 /// <summary>Asks a voter to promise a ballot, and to accept a winner if there is one.</summary>
 /// <param name="Wanted">The vote that the sender wants the voter to have.</param>
-/// <param name="KeepSeconds">The voter keeps its vote for at least so long.</param>
+/// <param name="KeepSeconds">The voter keeps its vote for at least this long.</param>
 public readonly record struct VoteRequest(ByteString Key, Vote Wanted, int KeepSeconds, ByteString Node)
 {
     public static VoteRequest? Read(ReadOnlySpan<byte> source)
@@ -74,8 +74,8 @@ public readonly record struct VoteRequest(ByteString Key, Vote Wanted, int KeepS
 
 /// <summary>The answer to a <see cref="VoteRequest"/>.</summary>
 /// <param name="Call">The call that has asked.</param>
-/// <param name="Vote">As it is on the voter's disk. The default if the node is no voter.</param>
-/// <param name="VoterCount">The voters that the node remembers, with itself.</param>
+/// <param name="Vote">As it is on the voter's disk. The default if the node is not a voter.</param>
+/// <param name="VoterCount">The voters that the node remembers, including itself.</param>
 public readonly record struct VoteAnswer(ulong Call, Vote Vote, int VoterCount, ByteString Node)
 {
     public static VoteAnswer? Read(ReadOnlySpan<byte> source)

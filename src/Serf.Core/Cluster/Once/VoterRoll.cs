@@ -5,8 +5,8 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Decides who counts as a voter. The names are on disk, because a node that has restarted, or that has
-/// reaped the other side of a cut, must not take the members that it sees for all.
+/// Decides which nodes are voters. The names are stored on disk, because a node that has restarted, or has
+/// reaped the other side of a partition, must not assume that the members it sees are the whole cluster.
 /// </summary>
 internal sealed class VoterRoll(NodeContext node, VoteBook book, IMemberView members, RecentIntents early)
     : NodePart(node)
@@ -39,10 +39,10 @@ internal sealed class VoterRoll(NodeContext node, VoteBook book, IMemberView mem
         }
     }
 
-    /// <summary>The voters besides this node, in any order.</summary>
+    /// <summary>The voters other than this node, in any order.</summary>
     public HashSet<ByteString> Others()
     {
-        // Nodes that have failed before this one came may be voters.
+        // Nodes that failed before this node joined may be voters.
         HashSet<ByteString> names = new(book.Voters, ByteString.Comparer);
         names.UnionWith(early.Strangers(Instant.Never));
         names.Remove(Node.Name);
@@ -50,8 +50,8 @@ internal sealed class VoterRoll(NodeContext node, VoteBook book, IMemberView mem
     }
 
     /// <summary>
-    /// Repeats a write that has failed, and forgets voters that are long gone. Only the larger side of a cut
-    /// may forget.
+    /// Retries a failed write, and forgets voters that are long gone. Only the larger side of a partition may
+    /// forget voters.
     /// </summary>
     public override void Advance(Instant now)
     {

@@ -6,9 +6,9 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Sends the responses of this node, and forwards those of others
+/// Sends the responses of this node, and forwards those of other nodes
 /// (<c>docs/protocol/cluster.md#query-responses</c>). A forged query may name the address of a victim, so the
-/// number of responses to addresses of strangers is limited
+/// number of responses to non-member addresses is limited
 /// (<c>docs/protocol/extensions.md#limited-answers</c>).
 /// </summary>
 internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQueries open, PeerCalls peers)
@@ -20,7 +20,7 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
     // Nodes below this version of the gossip protocol do not unwrap relayed messages.
     private const byte RelayProtocolMin = 5;
 
-    // Bytes for the header of the payload, and for that of a relayed copy.
+    // Bytes for the header of the payload and for the header of a relayed copy.
     private const int ReportOverhead = 64;
 
     private readonly DeadlineIndex<RepeatedAnswer> _repeats = new();
@@ -63,10 +63,10 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
     }
 
     /// <summary>
-    /// Tells the sender of a query why this node has no answer, if the sender wants to know.
+    /// Reports to the sender of a query why this node has no answer, if the sender asked for that.
     /// </summary>
     /// <param name="mayChange">An answer may still follow.</param>
-    /// <param name="detail">Cut off where it would make the packet too long.</param>
+    /// <param name="detail">Truncated if it would make the packet too long.</param>
     public void Report(
         QueryEvent query, QuerySilence reason, bool mayChange, ReadOnlySpan<byte> detail, Instant now)
     {
@@ -75,7 +75,7 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
             return;
         }
 
-        // The output of a handler that failed may hold secrets, which are for members only.
+        // The output of a failed handler may contain secrets, which are for members only.
         detail = IsMember(query.SourceNode.Span, query.Source, now) ? detail : default;
         QueryResponseMessage report = NewResponse(query);
         report.Flags = QueryResponseMessage.FlagAck;
@@ -85,7 +85,7 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
         _ = Send(query, report, now);
     }
 
-    /// <summary>Bytes of the longest message that the sender of the query takes as an answer.</summary>
+    /// <summary>The size of the longest answer message that the sender of the query accepts.</summary>
     public int SizeMaxFor(QueryEvent query) =>
         TakesLongAnswer(query) ? Limits.LongAnswerSizeMax : Node.Options.QueryResponseSizeMax;
 
@@ -97,7 +97,7 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
         return WireCodec.SizeOf(response);
     }
 
-    /// <summary>Tells the sender of the query that this node has it.</summary>
+    /// <summary>Acknowledges the query to its sender.</summary>
     public void Acknowledge(QueryEvent query, Instant now)
     {
         QueryResponseMessage ack = NewResponse(query);
@@ -109,8 +109,8 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
     }
 
     /// <summary>
-    /// Forwards a response to the node it is for. Only responses are forwarded, and only to members, because
-    /// a relay must not become an open forwarder.
+    /// Forwards a response to its recipient. Only responses are forwarded, and only to members, because a
+    /// relay must not become an open forwarder.
     /// </summary>
     /// <returns>False if the message cannot be decoded.</returns>
     public bool Forward(ReadOnlySpan<byte> body, Instant now)
@@ -143,7 +143,7 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
         }
     }
 
-    // Long answers go over streams. Only members that run this program take them.
+    // Long answers are sent over streams. Only members that run this program accept them.
     private bool TakesLongAnswer(QueryEvent query) =>
         query.WantsReport
         && members.Find(query.SourceNode.Span) is { } member && member.Address == query.Source;
@@ -168,7 +168,7 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
     /// <summary>
     /// Sends a response straight to the sender of the query, and copies of it through other nodes.
     /// </summary>
-    /// <returns>Whether the direct response was sent. The copies are a help only.</returns>
+    /// <returns>Whether the direct response was sent. The relayed copies are best effort.</returns>
     private bool Send(QueryEvent query, in QueryResponseMessage response, Instant now)
     {
         ReadOnlySpan<byte> targetName = query.SourceNode.Span;
@@ -178,8 +178,8 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
             return true;
         }
 
-        // The address of a stranger may belong to a node that has just joined, to one whose name is disputed,
-        // to a tool, or to a victim of a forger.
+        // A non-member address may belong to a node that has just joined, a node whose name is disputed, a
+        // tool, or the victim of a forged query.
         bool isMember = IsMember(targetName, query.Source, now);
         if (!isMember && !_strangerAnswers.TryTake(now))
         {
@@ -208,8 +208,8 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
     }
 
     /// <summary>
-    /// The member counts a repeated response once. Nodes learned that together with relaying, which brings
-    /// copies.
+    /// The member ignores duplicate responses. That feature arrived together with relaying, which produces
+    /// duplicates.
     /// </summary>
     private bool DropsDuplicates(ReadOnlySpan<byte> name, in NodeAddress address) =>
         members.Find(name) is { } member && member.Address == address
@@ -234,7 +234,8 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
         Span<byte> wrapped = _relayed.GetSpan(size);
         message.CopyTo(wrapped[WireCodec.Write(header, wrapped)..]);
 
-        // The search ends after three random draws for each member. Fewer relays than requested do no harm.
+        // The search ends after three random draws for each member. Finding fewer relays than requested is
+        // harmless.
         Span<int> chosen = stackalloc int[query.RelayFactor];
         int count = 0;
         for (int draw = 0; draw < 3 * members.Count && count < query.RelayFactor; draw++)
@@ -250,8 +251,8 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
         }
     }
 
-    // Old nodes leave the name out. Then all members are searched for the address, and one packet may ask for
-    // that thousands of times. Above the limit the sender counts as a stranger.
+    // Old nodes omit the name, so all members must be searched for the address, and one packet may trigger
+    // that thousands of times. Above the limit, the sender is treated as a non-member.
     private bool IsMember(ReadOnlySpan<byte> name, in NodeAddress address, Instant now)
     {
         if (!name.IsEmpty)

@@ -4,12 +4,13 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Receives the responses to a query: at most one ack and one answer of each node, in any order.
+/// Receives the responses to a query: at most one ack and one answer from each node, in any order.
 /// </summary>
 public interface IQuerySink
 {
     /// <summary>
-    /// A node has received the query. Only if it requests acks. This must not call the local node.
+    /// A node has received the query. Called only if the query requests acks. This must not call the local
+    /// node.
     /// </summary>
     void Acked(ByteString name)
     {
@@ -20,23 +21,25 @@ public interface IQuerySink
     void Answered(ByteString name, byte[]? payload);
 
     /// <summary>A node has no answer. This must not call the local node.</summary>
-    /// <param name="detail">The reason of a failure, a line feed and the last line of the output; null for
-    /// none.</param>
+    /// <param name="detail">
+    /// The reason for a failure, a newline and the last line of the output; null for none.
+    /// </param>
     void Silent(ByteString name, QuerySilence reason, byte[]? detail)
     {
     }
 
     /// <summary>The query is about to end. This must not call the local node.</summary>
     /// <param name="askedCount">The nodes that were asked.</param>
-    /// <param name="missing">Those of them that have sent neither an answer nor the reason why they have
-    /// none.</param>
+    /// <param name="missing">
+    /// The asked nodes that sent neither an answer nor a reason for not answering.
+    /// </param>
     void Closing(int askedCount, IReadOnlyList<ByteString> missing)
     {
     }
 
     /// <summary>
-    /// All nodes have answered, or the time is up. This is the last call, and never comes from within the one
-    /// that began the query. It may call the local node.
+    /// All nodes have answered, or the time is up. This is the last call, and never comes from within the
+    /// call that began the query. It may call the local node.
     /// </summary>
     void Ended();
 }
@@ -46,7 +49,7 @@ public interface IQuerySink
 /// </summary>
 public enum QuerySilence : byte
 {
-    /// <summary>The node has said nothing.</summary>
+    /// <summary>The node has not responded.</summary>
     Unknown = 0,
 
     /// <summary>It has no handler for the query.</summary>

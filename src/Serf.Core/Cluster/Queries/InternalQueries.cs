@@ -7,7 +7,7 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Answers queries that nodes put to each other (<c>docs/protocol/cluster.md#internal-queries</c>): about a
+/// Answers queries that nodes send to each other (<c>docs/protocol/cluster.md#internal-queries</c>): about a
 /// disputed name, and about keys. The application never sees them.
 /// </summary>
 internal sealed class InternalQueries(NodeContext node, IMemberView members, AnswerDesk answers)
@@ -16,7 +16,7 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
     private const string EmptyKeyring = "Keyring is empty (encryption not enabled)";
     private const string NoKeyringFile = "No keyring file is set: the next start undoes this change";
 
-    // Bytes of the shortest key in an answer. It decides how many keys the first try holds.
+    // The size of the shortest key in an answer. It determines how many keys the first attempt includes.
     private const int ListedKeySizeMin = 25;
 
     public void Handle(QueryEvent query, Instant now)
@@ -86,7 +86,7 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
     private void ChangeKeys(QueryEvent query, Instant now)
     {
         // A node that is killed and comes back while the query is still gossiped must not carry it out again:
-        // it could remove a key that was installed anew since then.
+        // it could remove a key that was reinstalled since then.
         node.Snapshot?.Secure(now);
 
         // No node checks the type byte. A request that cannot be decoded fails with an empty message.
@@ -104,7 +104,7 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
             node.Log.Write(LogLevel.Err, $"serf: {refusal}");
         }
 
-        // A success with a message is a warning, as in a list that was cut.
+        // A success with a message is a warning, as in a list that was truncated.
         string? message = refusal ?? (node.Effects.HasKeyringFile ? null : NoKeyringFile);
         KeyResponse response = new()
         {

@@ -6,16 +6,16 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Has all nodes change or list their keys (<c>docs/protocol/cluster.md#key-operations</c>).
+/// Makes all nodes change or list their keys (<c>docs/protocol/cluster.md#key-operations</c>).
 /// </summary>
 internal sealed class KeyOperations(NodeContext node, IMemberView members, QueryDesk queries)
 {
     /// <param name="key">Empty for a list.</param>
-    /// <param name="report">Gets the answers. It is final when the call completes.</param>
+    /// <param name="report">Receives the answers. It is final when the call completes.</param>
     public void Begin(
         KeyOperation operation, ReadOnlySpan<byte> key, KeyReport report, CallEnded ended, Instant now)
     {
-        // A request for a list holds an empty key, not nil.
+        // A request for a list carries an empty key, not nil.
         KeyRequest request = new() { Key = key.IsEmpty ? new byte[1].AsSpan(0, 0) : key };
         QueryParameters parameters = new()
         {
@@ -45,7 +45,7 @@ internal sealed class KeyOperations(NodeContext node, IMemberView members, Query
     {
         public void Answered(ByteString name, byte[]? payload)
         {
-            // The report is about members, so the answer of any other node would falsify it.
+            // The report is about members, so the answer of any other node would distort it.
             if (members.Find(name.Span) is null)
             {
                 return;

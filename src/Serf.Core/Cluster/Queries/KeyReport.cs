@@ -16,7 +16,7 @@ public sealed class KeyReport
     /// <summary>The keys of each node that has listed them, the primary key first.</summary>
     public SortedDictionary<ByteString, List<string>> Holders { get; } = [];
 
-    /// <summary>The nodes that have succeeded, also with a warning.</summary>
+    /// <summary>The nodes that have succeeded, including those with a warning.</summary>
     public SortedSet<ByteString> Succeeded { get; } = [];
 
     /// <summary>Nodes that were alive when the operation began.</summary>

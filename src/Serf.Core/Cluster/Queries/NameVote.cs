@@ -7,15 +7,14 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// Decides which node keeps a name that two nodes claim (<c>docs/protocol/cluster.md#name-conflicts</c>).
-/// This node asks the other members at which address they know the name. If most of them know it at another
+/// This node asks the other members which address they have for the name. If most of them have another
 /// address, this node pings that address, and shuts down if a node of the name answers. A node that moved
-/// while it was cut off has no rival: the members know its old address for a while, but no node answers
-/// there.
+/// during a partition has no rival: the members know its old address for a while, but no node answers there.
 /// </summary>
 internal sealed class NameVote(
     NodeContext node, IMemberView members, QueryDesk queries, PeerCalls peers, Action<Instant> shutDown)
 {
-    // Pings to each rival: a lost packet must not decide.
+    // Pings to each rival, so that a lost packet does not decide the outcome.
     private const int RivalPingCount = 3;
 
     private bool _isUnderWay;
@@ -31,7 +30,7 @@ internal sealed class NameVote(
             $"serf: Node name conflicts with another node at {claimed}. Names must be unique! "
             + $"(Resolution enabled: {(resolves ? "true" : "false")})");
 
-        // A claim soon after a vote changes nothing. An honest one is repeated.
+        // Ignore a claim that arrives soon after a vote. A genuine claim will be repeated.
         if (resolves && node.IsAlive && !_isUnderWay && now >= _nextVote)
         {
             // The claim may come in a state exchange. The vote begins after the merge, when all voters are
@@ -64,8 +63,7 @@ internal sealed class NameVote(
             return;
         }
 
-        // The majority is counted among all who may vote. Otherwise a lost packet could decide between
-        // equals.
+        // The majority is counted among all eligible voters. Otherwise a lost packet could break a tie.
         string tally = $"[{supporterCount} / {voterCount}]";
         if (2 * (voterCount - supporterCount) > Math.Max(voterCount, CountElectorate()))
         {
@@ -78,7 +76,7 @@ internal sealed class NameVote(
         }
         else
         {
-            // The original shuts down here, and so does the other node of this name.
+            // The original shuts down here, and so does the other node with this name.
             node.Log.Write(LogLevel.Warn, "serf: no majority in name conflict resolution, staying " + tally);
         }
     }
@@ -135,12 +133,12 @@ internal sealed class NameVote(
         name != node.Name && members.Find(name.Span) is { Status: MemberStatus.Alive };
 
     /// <summary>
-    /// Counts the members that know a living node by this name. Silence is no evidence against this node.
-    /// Neither are answers of strangers, or answers about a node that has failed or left.
+    /// Counts the members that know a living node by this name. Silence is not evidence against this node.
+    /// Neither are answers from non-members, or answers about a node that has failed or left.
     /// </summary>
     private sealed class Tally(NodeContext node, NameVote vote) : IQuerySink
     {
-        // Other addresses of the name that are looked at. An honest vote has one or two.
+        // The maximum number of other addresses to check for the name. An honest vote has one or two.
         private const int RivalCountMax = 4;
 
         private readonly List<NodeAddress> _rivals = [];

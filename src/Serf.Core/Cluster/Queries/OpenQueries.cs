@@ -6,8 +6,9 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// The queries of this node that still take responses (<c>docs/protocol/cluster.md#collecting-responses</c>).
-/// A query ends when all members that it waits for have answered, and at its time-out at the latest.
+/// The queries of this node that still accept responses
+/// (<c>docs/protocol/cluster.md#collecting-responses</c>). A query ends when all members that it waits for
+/// have answered, or when it times out.
 /// </summary>
 internal sealed class OpenQueries(NodeContext node, IMemberView members) : NodePart(node)
 {
@@ -24,7 +25,7 @@ internal sealed class OpenQueries(NodeContext node, IMemberView members) : NodeP
         _deadlines.Set(query, query.IsComplete ? now : query.End);
     }
 
-    /// <summary>Closes the query without another call of its sink.</summary>
+    /// <summary>Closes the query without calling its sink again.</summary>
     public void Abandon(IQuerySink sink)
     {
         if (_open.Find(query => ReferenceEquals(query.Sink, sink)) is { } abandoned)
@@ -34,7 +35,7 @@ internal sealed class OpenQueries(NodeContext node, IMemberView members) : NodeP
     }
 
     /// <summary>
-    /// Takes a response of another node. A response to a query that is not open is late or forged, and is
+    /// Handles a response from another node. A response to a query that is not open is late or forged, and is
     /// dropped.
     /// </summary>
     public void Hear(in QueryResponseMessage response, Instant now)
@@ -53,7 +54,7 @@ internal sealed class OpenQueries(NodeContext node, IMemberView members) : NodeP
         Take(query, response.From, response.IsAck, PayloadOf(response), response.Report, now);
     }
 
-    /// <summary>Takes a response of this node to its own query. It needs no packet.</summary>
+    /// <summary>Handles this node's response to its own query. It needs no packet.</summary>
     public void HearOwn(in QueryResponseMessage response)
     {
         if (Find(response) is not { } query)
@@ -66,7 +67,7 @@ internal sealed class OpenQueries(NodeContext node, IMemberView members) : NodeP
         byte[]? payload = PayloadOf(response);
         Node.Later(now =>
         {
-            // A query with no time at all gets no response, not even from its own node.
+            // A query with a timeout of zero or less gets no response, not even from its own node.
             if (query.Deadline > now)
             {
                 Take(query, Node.Name.Span, isAck, payload, report, now);
@@ -139,7 +140,8 @@ internal sealed class OpenQueries(NodeContext node, IMemberView members) : NodeP
             return;
         }
 
-        // A node whose join has not arrived here may have got the query. Its response counts, and is logged.
+        // A node whose join has not arrived here may have received the query. Its response counts, and is
+        // logged.
         ClusterMember? member = members.Find(from);
         bool isNew = query.TryTake(from, isAck, member is not null);
         if (report != 0)
@@ -179,7 +181,7 @@ internal sealed class OpenQueries(NodeContext node, IMemberView members) : NodeP
         EndIfComplete(query, now);
     }
 
-    // A report comes as an ack, because nodes that do not know reports then take it for a second ack.
+    // A report is sent as an ack, so that nodes that do not support reports treat it as a duplicate ack.
     private void TakeReport(
         PendingQuery query, ByteString name, byte report, byte[]? detail, Instant now)
     {

@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// A query of this node that still takes responses (<c>docs/protocol/cluster.md#collecting-responses</c>),
+/// A query of this node that still accepts responses (<c>docs/protocol/cluster.md#collecting-responses</c>),
 /// with the nodes that have responded, and those that it waits for.
 /// </summary>
 internal sealed class PendingQuery : DeadlineEntry
@@ -20,7 +20,7 @@ internal sealed class PendingQuery : DeadlineEntry
     /// <param name="id">A number that no other node can guess.</param>
     /// <param name="wantsAcks">The sink gets acks.</param>
     /// <param name="wantsAnswers">False if only acks can come.</param>
-    /// <param name="nodeCount">The most nodes that the query waits for.</param>
+    /// <param name="nodeCount">The maximum number of nodes that the query waits for.</param>
     public PendingQuery(
         ulong time, uint id, IQuerySink sink, bool wantsAcks, bool wantsAnswers, int nodeCount)
     {
@@ -42,7 +42,7 @@ internal sealed class PendingQuery : DeadlineEntry
         Awaited = 4,
         Gone = 8,
 
-        /// <summary>The node has said that it has no answer.</summary>
+        /// <summary>The node has reported that it has no answer.</summary>
         Settled = 16,
 
         /// <summary>The node was asked, and counts.</summary>
@@ -65,7 +65,7 @@ internal sealed class PendingQuery : DeadlineEntry
 
     public bool IsEnded { get; set; }
 
-    /// <summary>The query waits for no node any more.</summary>
+    /// <summary>The query is no longer waiting for any node.</summary>
     public bool IsComplete => _awaitedCount == 0;
 
     /// <summary>Waits for a node that is alive and that the filters select.</summary>
@@ -123,7 +123,7 @@ internal sealed class PendingQuery : DeadlineEntry
     }
 
     /// <summary>Notes an ack or an answer.</summary>
-    /// <returns>False if it is repeated, or comes from a stranger above the limit.</returns>
+    /// <returns>False if it is a duplicate, or comes from a non-member above the limit.</returns>
     public bool TryTake(ReadOnlySpan<byte> name, bool isAck, bool isMember)
     {
         Marks mark = isAck ? Marks.Acked : Marks.Answered;
@@ -154,7 +154,7 @@ internal sealed class PendingQuery : DeadlineEntry
 
     /// <summary>Notes that a node has no answer.</summary>
     /// <param name="isFinal">False if an answer may still follow.</param>
-    /// <returns>False if the node has answered or said so before.</returns>
+    /// <returns>False if the node has already answered or already reported that it has no answer.</returns>
     public bool TrySettle(ReadOnlySpan<byte> name, bool isFinal)
     {
         if (!_lookup.TryGetValue(name, out Node? node)
@@ -172,8 +172,10 @@ internal sealed class PendingQuery : DeadlineEntry
         return true;
     }
 
-    /// <returns>The number of nodes that were asked, and those of them that have sent neither an answer nor
-    /// the reason why they have none.</returns>
+    /// <returns>
+    /// The number of nodes that were asked, and the nodes that sent neither an answer nor a reason for not
+    /// answering.
+    /// </returns>
     public (int Asked, List<ByteString> Missing) Count()
     {
         int asked = 0;

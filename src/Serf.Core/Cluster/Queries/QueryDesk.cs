@@ -6,7 +6,7 @@ using Serf.Wire;
 
 namespace Serf.Cluster;
 
-/// <summary>Asks the cluster (<c>docs/protocol/cluster.md#queries</c>).</summary>
+/// <summary>Sends queries to the cluster (<c>docs/protocol/cluster.md#queries</c>).</summary>
 internal sealed class QueryDesk(
     NodeContext node,
     LamportClock clock,
@@ -17,7 +17,7 @@ internal sealed class QueryDesk(
 {
     private const int ProtocolMin = 4;
 
-    /// <summary>How long a query lasts unless it says otherwise. It grows with the cluster.</summary>
+    /// <summary>How long a query lasts unless it sets its own timeout. Grows with the cluster.</summary>
     public TimeSpan DefaultTimeout => node.Swim.Options.GossipInterval
         * BroadcastQueue.RetransmitLimit(node.Options.QueryTimeoutMultiplier, node.Swim.AliveCount);
 
@@ -83,7 +83,7 @@ internal sealed class QueryDesk(
     }
 
     // In a small cluster acks are requested even if the caller does not want them. They show whether a node
-    // that is not a member here yet has got the query. Internal queries count members only.
+    // that is not a member here yet has received the query. Internal queries count members only.
     private bool WantsQuietAcks(QueryParameters parameters) =>
         members.Count <= Limits.QuietAckMemberCountMax && !IsInternal(parameters);
 
@@ -117,7 +117,7 @@ internal sealed class QueryDesk(
         };
         foreach (ClusterMember member in members.All)
         {
-            // A member that is leaving answers until it is gone, and perhaps it stays. The node whose name is
+            // A member that is leaving answers until it is gone, and may even stay. The node whose name is
             // disputed is not asked about itself.
             bool isThere = member.Status == MemberStatus.Alive
                 || (member.Status == MemberStatus.Leaving && node.IsHeard(member));

@@ -15,10 +15,10 @@ internal sealed class QueryInbox(
     private readonly ExpressionCache _expressions = new();
     private readonly Allowance _filterWeight = new(Limits.FilterWeightMax);
 
-    /// <summary>Earlier queries are not delivered: the last life of the node has answered them.</summary>
+    /// <summary>Earlier queries are not delivered: the node answered them before its restart.</summary>
     public ulong TimeMin { get; set; }
 
-    /// <returns>Whether the query is news, to be gossiped on.</returns>
+    /// <returns>Whether the query is news, and must be gossiped further.</returns>
     public bool Hear(in QueryMessage query, Instant now)
     {
         if (!IsNews(query, now))

@@ -20,7 +20,9 @@ internal sealed class DoneBook(NodeContext node, StoreWriter? writer)
     private int _itemCount;
     private bool _isWorking;
 
-    /// <summary>The disk has refused marks. They are lost as soon as their block leaves the memory.</summary>
+    /// <summary>
+    /// The disk has refused marks. They are lost as soon as their block is evicted from memory.
+    /// </summary>
     public Action? Refused { get; set; }
 
     /// <summary>The node has had an item, or has heard of one.</summary>
@@ -34,8 +36,8 @@ internal sealed class DoneBook(NodeContext node, StoreWriter? writer)
     public bool IsOverloaded => _waiting.Count >= Limits.ItemWorkCountMax;
 
     /// <summary>
-    /// Does work when the marks of some items are in memory, and after all earlier work. Only such work may
-    /// call the other methods, and only for these items.
+    /// Runs work once the marks of the given items are in memory, after all earlier work. The other methods
+    /// may be called only from this work, and only for these items.
     /// </summary>
     public void With(List<EventId> ids, Instant now, Action<Instant> work)
     {
@@ -182,7 +184,7 @@ internal sealed class DoneBook(NodeContext node, StoreWriter? writer)
         }
     }
 
-    // New marks are gathered until the present call ends.
+    // New marks are gathered until the current call ends.
     private void WriteNotes(Instant now)
     {
         if (_notes.Length > 0)

@@ -5,10 +5,10 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Equal items of several senders with one Lamport time have one ID, and all senders but one send theirs
-/// again (<see cref="EqualEvents"/>). By then each of them may have given the first ID out. Such a sender
-/// holds its new item back while any node has the first ID. If that has run once for each sender, the new
-/// item has run, too.
+/// Equal items that several senders sent with the same Lamport time share one ID, and all senders but one
+/// resend their item (<see cref="EqualEvents"/>). By then each sender may have given out the first ID. A
+/// resending node therefore holds back its new item while any node has the first ID. If the first ID has run
+/// once for each sender, the new item is considered done too.
 /// </summary>
 /// <param name="finish">Ends an item for all nodes.</param>
 internal sealed class EqualItems(
@@ -40,7 +40,9 @@ internal sealed class EqualItems(
             }
         });
 
-    /// <summary>A node still has an item. Its run may be the one that counts for a held item.</summary>
+    /// <summary>
+    /// A node still has an item. Its run may also count as the run of an item that is held back.
+    /// </summary>
     public void NoteKept(EventId id, Instant now) =>
         _twins.Find(twin => twin.First == id)?.EndAt = now + ItemGiver.LeaseTime;
 

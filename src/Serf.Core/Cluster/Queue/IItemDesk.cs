@@ -9,17 +9,19 @@ namespace Serf.Cluster;
 /// </summary>
 public interface IItemDesk
 {
-    /// <summary>The handler can run this item. If it had the item, it gives it back.</summary>
+    /// <summary>The handler can run this item. If it had the item, it releases the item.</summary>
     void Offer(IItemHandler handler, UserEvent item, Instant now);
 
-    /// <summary>The handler is free. The wish lasts until the next <see cref="IItemHandler.Give"/>.</summary>
-    /// <param name="count">How many items it wants; 0 takes the wish back.</param>
+    /// <summary>
+    /// The handler is free. The request lasts until the next <see cref="IItemHandler.Give"/>.
+    /// </summary>
+    /// <param name="count">How many items it wants; 0 cancels the request.</param>
     void Want(IItemHandler handler, int count, Instant now);
 
     /// <summary>An item has ended on this node.</summary>
     void Finish(EventId id, ItemOutcome outcome, Instant now);
 
-    /// <summary>The handler is gone, and gives all items back.</summary>
+    /// <summary>The handler is gone, and releases all its items.</summary>
     void Remove(IItemHandler handler, Instant now);
 }
 
@@ -29,7 +31,7 @@ public interface IItemDesk
 /// </summary>
 public interface IItemHandler
 {
-    /// <summary>This handler has the items now, and no other.</summary>
+    /// <summary>Assigns the items to this handler exclusively.</summary>
     void Give(List<ulong> positions);
 
     /// <summary>The items have ended.</summary>

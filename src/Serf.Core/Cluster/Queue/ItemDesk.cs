@@ -9,12 +9,13 @@ namespace Serf.Cluster;
 internal readonly record struct ItemTables(int Open, int Held, int Rounds, int Leases, int Work);
 
 /// <summary>
-/// The work queue of a node (<c>docs/protocol/queue.md</c>). It takes the calls of handlers and the messages
-/// of members, answers questions about items, and ends items. <see cref="ItemSeeker"/> asks the questions.
+/// The work queue of a node (<c>docs/protocol/queue.md</c>). It handles calls from handlers and messages from
+/// members, answers questions about items, and ends items. <see cref="ItemSeeker"/> asks the questions.
 /// </summary>
 internal sealed class ItemDesk : NodePart, IItemDesk
 {
-    // At the end of the agent: how long all members have to confirm its marks, and how long one of them.
+    // At shutdown: how long to wait for all members to confirm this node's marks, and how long for any one
+    // member.
     private static readonly TimeSpan _allPatience = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan _anyPatience = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _endInterval = TimeSpan.FromMilliseconds(10);
@@ -27,12 +28,14 @@ internal sealed class ItemDesk : NodePart, IItemDesk
     private readonly MarkSender _marks;
     private readonly NodePart[] _parts;
 
-    // At the end of the agent: the calls that wait, their limit, and since when no handler has an item.
+    // At shutdown: the waiting calls, their deadline, and the time since which no handler has had an item.
     private Action<Instant>? _ended;
     private Instant _endAt = Instant.Never;
     private Instant _idleSince = Instant.Never;
 
-    /// <param name="writer">Null without an event store. Such a node has no items, but answers.</param>
+    /// <param name="writer">
+    /// Null without an event store. The node then has no items, but still answers questions.
+    /// </param>
     public ItemDesk(NodeContext node, EventHistory history, IMemberView members, StoreWriter? writer)
         : base(node)
     {
@@ -66,7 +69,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
     public void Start(Instant now) =>
         _seeker.Start(Node.Options.ExpectsPeers || _history.HasPast, now);
 
-    /// <summary>A member has come, has gone, or has other metadata.</summary>
+    /// <summary>A member has joined, gone or changed its metadata.</summary>
     public void NoteMember(ByteString name, bool isGone, Instant now)
     {
         _peers.NoteChange(name, now);
@@ -77,7 +80,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
         }
     }
 
-    /// <summary>Other nodes get an early event of this one under another Lamport time.</summary>
+    /// <summary>Other nodes receive an early event of this node under another Lamport time.</summary>
     public void Retime(EventId stored, EventId sent, Instant now) => _book.With([stored, sent], now, at =>
     {
         _book.Add(new ItemMark(stored, ItemOutcome.Retimed, 0, (long)sent.Time), at);
@@ -212,7 +215,8 @@ internal sealed class ItemDesk : NodePart, IItemDesk
                 _book.With([], now, at => _seeker.Take(call, from, at));
                 break;
             case DoneMarks done:
-                // Also those of items before this node's arrival: their node may leave on this receipt.
+                // This includes marks of items from before this node joined: their node may leave once it has
+                // this receipt.
                 _book.With(done.Marks.ConvertAll(static mark => mark.Id), now, at =>
                 {
                     done.Marks.ForEach(mark => End(mark, at));
@@ -306,7 +310,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
         return ItemState.Free;
     }
 
-    // Before its first contact a node's events may still get other IDs.
+    // Before its first contact, a node's events may still be assigned new IDs.
     private void Announce(ItemMark mark, Instant now)
     {
         if (End(mark, now) && _history.IsContacted)

@@ -12,16 +12,16 @@ namespace Serf.Cluster;
 internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(node)
 {
     /// <summary>
-    /// How long an item counts as taken after it was given out, or after its holder has said that it still
-    /// has it. Longer than <see cref="ItemRound.Lifetime"/>, so that no claim that is under way can miss both
-    /// the sender's knowledge and the holder's.
+    /// How long an item is considered taken after it was given out, or after its holder last confirmed that
+    /// it has the item. Longer than <see cref="ItemRound.Lifetime"/>, so that a claim in progress cannot miss
+    /// both the sender's knowledge and the holder's.
     /// </summary>
     public static readonly TimeSpan LeaseTime = TimeSpan.FromSeconds(3);
 
-    // Time for a node that was called to ask. After that twice as many others are called.
+    // How long a notified node has to ask for the item. After that, twice as many other nodes are notified.
     private static readonly TimeSpan _callPatience = TimeSpan.FromMilliseconds(10);
 
-    // A lease that has been over for this time is dropped: the mark of its item may never reach this node.
+    // A lease that expired this long ago is dropped: the mark of its item may never reach this node.
     private static readonly TimeSpan _staleTime = TimeSpan.FromMinutes(1);
 
     // Items that were given out or claimed, until they are done.
@@ -53,15 +53,15 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
         }
     }
 
-    /// <summary>The events so far are not given out any more.</summary>
+    /// <summary>Stops giving out the events sent so far.</summary>
     public void Forget()
     {
         _leases.Clear();
         _firstTime = _firstTime is null ? null : _lastTime + 1;
     }
 
-    /// <summary>Answers a node that wants an item of this one. The item is not done.</summary>
-    /// <param name="isWanted">False if the node has got as many as it wants.</param>
+    /// <summary>Answers a node that wants one of this node's items. The item must not be done.</summary>
+    /// <param name="isWanted">False if the node already has as many items as it wants.</param>
     public ItemState Give(EventId id, QueuePeer asker, bool isWanted, Instant now)
     {
         QueuePeer? holder = HolderOf(id, now);
@@ -78,7 +78,7 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
         return isWanted ? ItemState.Yours : ItemState.Open;
     }
 
-    /// <returns>Null unless a living node has the item, as far as this one knows.</returns>
+    /// <returns>Null unless a live node has the item, as far as this node knows.</returns>
     public QueuePeer? HolderOf(EventId id, Instant now) =>
         _leases.GetValueOrDefault(id) is ({ IsAlive: true } holder, Instant until) && now < until
             ? holder
@@ -87,7 +87,9 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
     /// <summary>The item was given out or claimed, and is not done.</summary>
     public bool IsGiven(EventId id) => _leases.ContainsKey(id);
 
-    /// <summary>Notes that a node has an item, or without a holder, that the item is not given out.</summary>
+    /// <summary>
+    /// Records that a node has an item or, if there is no holder, that the item is not to be given out.
+    /// </summary>
     public void Lease(EventId id, QueuePeer? holder, Instant until)
     {
         if (_leases.Count >= Limits.ItemLeaseCountMax)
@@ -99,7 +101,7 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
         DueAt = Instant.Min(DueAt, until + _staleTime);
     }
 
-    /// <summary>A node claims the item from all members, and this one has agreed.</summary>
+    /// <summary>A node claims the item from all members, and this node has agreed.</summary>
     public void Withdraw(EventId id, Instant now)
     {
         if (IsFresh(id) || IsGiven(id))
@@ -116,8 +118,8 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
     }
 
     /// <summary>A node has asked for items. If there is nothing left for it, it waits for a call.</summary>
-    /// <param name="isServed">It has got an item, or can get one.</param>
-    /// <returns>The number of nodes that wait; 0 if this one does not.</returns>
+    /// <param name="isServed">The node has received an item, or can receive one.</param>
+    /// <returns>The number of waiting nodes; 0 if the asking node is not waiting.</returns>
     public int NoteAsked(ItemQuestion question, QueuePeer asker, bool isServed)
     {
         Line line = LineOf(question.Name);
@@ -153,7 +155,7 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
         }
     }
 
-    // Without its lease an item would look new, so it and all before it are not given out any more.
+    // Without its lease an item would look new, so stop giving out this item and all earlier ones.
     private void DropStale(Instant now)
     {
         foreach ((EventId id, (_, Instant until)) in _leases)
@@ -170,7 +172,7 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
 
     private bool IsFresh(EventId id) => id.Time >= _firstTime && id.Time <= _lastTime && !IsGiven(id);
 
-    // Nodes that wait in a line that is forgotten ask again by themselves, as after a restart of this node.
+    // If a line is forgotten, its waiting nodes ask again by themselves, as they do after this node restarts.
     private Line LineOf(uint name)
     {
         if (!_lines.TryGetValue(name, out Line? line))
@@ -186,7 +188,7 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
         return line;
     }
 
-    // Those that have waited longest are called first, so that all nodes get work.
+    // Call the nodes that have waited longest first, so that all nodes get work.
     private void Call(Line line, int count, Instant now)
     {
         line.Waiting.RemoveAll(static peer => !peer.IsAlive);
@@ -216,7 +218,7 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
 
         public int CallCount { get; set; }
 
-        /// <summary>When more nodes are called, if nobody has taken the items.</summary>
+        /// <summary>When more nodes are called, if no node has taken the items.</summary>
         public Instant CallAt { get; set; }
     }
 }

@@ -7,10 +7,10 @@ public enum ItemOutcome : byte
 {
     Ok = 0,
 
-    /// <summary>The last try of its handler has failed.</summary>
+    /// <summary>The last attempt of its handler failed.</summary>
     Failed = 1,
 
-    /// <summary>A user has passed over it.</summary>
+    /// <summary>A user skipped it.</summary>
     Skipped = 2,
 
     /// <summary>It was too old when its turn came.</summary>
@@ -48,7 +48,7 @@ public readonly record struct ItemMark(EventId Id, ItemOutcome Outcome, uint Nod
         Varint.WriteFixed(id.Hash, sizeof(ulong), output);
     }
 
-    /// <param name="last">Later outcomes are damage.</param>
+    /// <param name="last">The highest valid outcome. Higher values indicate damage.</param>
     internal static ItemMark Read(ref VarintReader parts, ItemOutcome last = ItemOutcome.Expired) =>
         ReadEnd(ReadId(ref parts), ref parts, last);
 

@@ -48,7 +48,7 @@ public enum ItemWish : byte
     /// <summary>To the sender of the items: "give me some of these".</summary>
     Take = 0,
 
-    /// <summary>To any member: "I take the first of these, unless you know of a reason against it".</summary>
+    /// <summary>To any member: "I take the first of these, unless you object".</summary>
     Claim = 1,
 
     /// <summary>To the sender of the items: "I still have these". It gets no answer.</summary>
@@ -56,8 +56,8 @@ public enum ItemWish : byte
 }
 
 /// <summary>Asks a member about items of one name.</summary>
-/// <param name="Token">The answer repeats it.</param>
-/// <param name="Count">How many of the items the member that asks wants; 0 if it only looks.</param>
+/// <param name="Token">Echoed in the answer.</param>
+/// <param name="Count">How many of the items the asking member wants; 0 if it only wants their state.</param>
 /// <param name="Name">The hash of the items' name.</param>
 public sealed record ItemQuestion(ulong Token, ItemWish Wish, int Count, uint Name, List<EventId> Ids)
     : ItemMessage
@@ -109,10 +109,12 @@ public enum ItemState : byte
 }
 
 /// <summary>The answer to an <see cref="ItemQuestion"/>.</summary>
-/// <param name="WaitingCount">If it is not 0, the sender calls when it has a new item, and so many nodes wait
-/// for its call.</param>
-/// <param name="Items">One for each item of the question. The mark is that of a done item, without its
-/// ID.</param>
+/// <param name="WaitingCount">
+/// If not 0, the sender will call when it has a new item, and this many nodes are waiting for its call.
+/// </param>
+/// <param name="Items">
+/// One for each item of the question. For a done item it includes the mark, without the ID.
+/// </param>
 public sealed record ItemAnswer(ulong Token, int WaitingCount, List<(ItemState State, ItemMark Mark)> Items)
     : ItemMessage
 {
@@ -161,7 +163,7 @@ public sealed record ItemCall(uint Name, ulong Time) : ItemMessage
 }
 
 /// <summary>Items that have ended.</summary>
-/// <param name="Token">The receipt repeats it.</param>
+/// <param name="Token">Echoed in the receipt.</param>
 public sealed record DoneMarks(ulong Token, List<ItemMark> Marks) : ItemMessage
 {
     internal override SerfMessageType Type => SerfMessageType.DoneMarks;

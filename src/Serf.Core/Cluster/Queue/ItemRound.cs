@@ -12,7 +12,7 @@ namespace Serf.Cluster;
 internal sealed class ItemRound(
     ItemTaker taker, ItemQuestion question, List<OpenItem> items, QueuePeer? target, Instant now)
 {
-    /// <summary>Later answers do not count: what they say may have changed.</summary>
+    /// <summary>Later answers are ignored, because they may be stale.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(1);
 
     private TimeSpan _pause = TimeSpan.FromMilliseconds(20);
@@ -34,7 +34,7 @@ internal sealed class ItemRound(
 
     public Instant RepeatAt { get; private set; } = now;
 
-    /// <summary>The items that the round is still about.</summary>
+    /// <summary>The items that the round still covers.</summary>
     public List<OpenItem> Left => Items.FindAll(item => item.Round == this);
 
     public void Postpone(Instant now)

@@ -14,17 +14,17 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
     // A handler waits this long for one answer before it asks other members, too.
     private static readonly TimeSpan _patience = TimeSpan.FromMilliseconds(100);
 
-    // An item that another node has is left alone for this time at least. Not shorter than
+    // An item that another node has is left alone for at least this long. Not shorter than
     // ItemRound.Lifetime: a claim to which this node has agreed must be over before this node asks.
     private static readonly TimeSpan _takenPause = ItemRound.Lifetime;
 
-    // All nodes that wait for one sender, or look at one item, ask about once in this time together.
+    // Taken together, the nodes that wait for one sender or watch one item ask about once in this interval.
     private static readonly TimeSpan _crowdInterval = TimeSpan.FromMilliseconds(200);
 
     // The first item of a sender that returns may come before the news of its return.
     private static readonly TimeSpan _senderPatience = TimeSpan.FromSeconds(3);
 
-    // Time for the members to hear of a node that has just come, and for the node to hear of them.
+    // Time for the members to hear of a node that has just joined, and for the node to hear of them.
     private static readonly TimeSpan _meetingTime = TimeSpan.FromSeconds(2);
 
     // A node that expects a cluster and finds none works alone after this time.
@@ -38,7 +38,7 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
     private Instant _keepAt = Instant.Never;
     private bool _isAloneLogged;
 
-    /// <summary>The agent is about to end, and takes no more items.</summary>
+    /// <summary>The agent is about to exit, and takes no more items.</summary>
     public bool IsClosed { get; private set; }
 
     public int RoundCount => _rounds.Count;
@@ -55,13 +55,13 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
         new List<ItemRound>(_rounds).ForEach(End);
     }
 
-    /// <summary>Looks for items as soon as the present call has ended.</summary>
+    /// <summary>Looks for items as soon as the current call has ended.</summary>
     public void Wake(Instant now) => DueAt = Instant.Min(DueAt, now);
 
     /// <summary>Makes the record of an item that a handler has offered.</summary>
     public OpenItem NewItem(EventId id, UserEvent happened, Instant now)
     {
-        // Only an event that was read out of the store has this time.
+        // Only an event that was read from the store has this time.
         long age = happened.AcceptedAt == 0 ? 0 : Node.Effects.WallTime - happened.AcceptedAt;
         OpenItem item = new(id, happened, now + -TimeSpan.FromMilliseconds(Math.Clamp(age, 0, int.MaxValue)))
         {
@@ -90,11 +90,11 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
     /// <summary>A member has come or gone.</summary>
     public void NoteMembers(bool isGone, Instant now)
     {
-        // The answers so far may lack one that counts.
+        // The answers so far may be missing a required one.
         _rounds.FindAll(static round => round.Target is not { IsAlive: true }).ForEach(End);
         if (isGone)
         {
-            // It may have had any of them.
+            // The member may have held any of the items.
             TimeSpan spread = TimeSpan.FromMilliseconds(10 * peers.Alive.Count);
             open.Visit(item =>
                 item.AskAt = Instant.Min(item.AskAt, now + _takenPause + Node.Chance.NextDelay(spread)));
@@ -129,7 +129,7 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
             ? found
             : null;
 
-    /// <summary>Takes an answer whose done items are closed.</summary>
+    /// <summary>Handles an answer whose done items have been closed already.</summary>
     public void Take(ItemAnswer answer, QueuePeer from, Instant now)
     {
         if (RoundOf(answer, from, now) is not { } round)
@@ -189,7 +189,7 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
 
         _rounds.FindAll(round => round.EndAt <= now).ForEach(End);
 
-        // A silent member gets a moment in each claim, because the way to it may be open again.
+        // Each claim waits briefly for a silent member, because the member may be reachable again.
         List<ItemRound> slow = _rounds.FindAll(one => one.Target is null && one.BegunAt + _patience <= now);
         foreach (ItemRound round in slow)
         {
@@ -224,7 +224,7 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
         return !isAlone && !history.IsCatchingUp && peers.Self.IsAlive;
     }
 
-    /// <summary>Begins a round about the oldest item that may be asked for, and others like it.</summary>
+    /// <summary>Begins a round about the oldest item that may be asked for, and similar items.</summary>
     /// <returns>When to look again.</returns>
     private Instant Seek(ItemTaker taker, Instant now)
     {
@@ -306,7 +306,7 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
         return (null, ItemWish.Claim);
     }
 
-    // Each node waits for another moment. The first claim then keeps most others from claiming, too.
+    // Each node waits for a different time. The first claim then stops most other nodes from claiming too.
     private void Contest(OpenItem item, Instant now, bool needsClaim)
     {
         item.NeedsClaim = needsClaim;
@@ -321,7 +321,8 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
             Node.Chance.NextUInt64(), wish, count, items[0].Name, items.ConvertAll(static item => item.Id));
         ItemRound round = new(taker, question, items, target, now);
 
-        // A claim names more items than it is for: a node that was away finds those that are done sooner.
+        // A claim lists more items than it claims, so that a node that was away learns sooner which items are
+        // done.
         items[..(target is null ? count : items.Count)].ForEach(item => item.Round = round);
         round.Awaited.UnionWith(target is null ? peers.Alive : [target]);
         _rounds.Add(round);
@@ -350,7 +351,7 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
     {
         if (count == 0)
         {
-            // The sender has more items, and does not call for them.
+            // The sender has more items, and will not call about them.
             Take(new ItemCall(question.Name, question.Ids[0].Time), sender, now);
             return;
         }

@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// How far one member has got the done marks of this node. Marks are counted from the start.
+/// How far one member has received the done marks of this node. Marks are counted from the start.
 /// </summary>
 internal sealed class MarkCursor(long next)
 {
@@ -24,18 +24,19 @@ internal sealed class MarkCursor(long next)
 
 /// <summary>
 /// Sends the done marks of this node to all members, until each has confirmed them
-/// (<c>docs/protocol/queue.md#done-marks</c>). A member that was away or cut off gets them at its return.
+/// (<c>docs/protocol/queue.md#done-marks</c>). A member that was down or partitioned receives them when it
+/// returns.
 /// </summary>
 internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(node)
 {
-    // Marks that a new member gets of those before it came.
+    // How many earlier marks a new member receives.
     private const int PastCount = 1024;
 
-    // Marks are gathered for this time, and for a millisecond for each member of a large cluster. The first
-    // one after a pause is sent at once.
+    // Marks are batched for this long, plus a millisecond per member in a large cluster. The first mark after
+    // a pause is sent at once.
     private static readonly TimeSpan _gatherTime = TimeSpan.FromMilliseconds(50);
 
-    // Time for a receipt. It doubles up to five times.
+    // The timeout for a receipt. It doubles up to five times.
     private static readonly TimeSpan _patience = TimeSpan.FromMilliseconds(100);
 
     private readonly List<ItemMark> _marks = [];
@@ -44,7 +45,7 @@ internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(
     private long _first;
     private long _sentEnd;
 
-    // Added to a number to get a token. Receipts for an earlier life of this node do not fit.
+    // Added to a number to get a token. Receipts from before this node's restart do not match.
     private ulong? _salt;
     private Instant _nextAt;
 
@@ -69,7 +70,7 @@ internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(
         Schedule(now);
     }
 
-    /// <summary>Looks soon whether a member lacks marks.</summary>
+    /// <summary>Schedules a check for members that lack marks.</summary>
     public void Schedule(Instant now) =>
         DueAt = _marks.Count == 0 ? DueAt : Instant.Min(DueAt, Instant.Max(now, _nextAt));
 
@@ -124,7 +125,7 @@ internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(
 
     private void Send(QueuePeer peer, MarkCursor cursor, Instant now)
     {
-        // A repeat has the same marks, so that a late receipt for the first message counts.
+        // A retransmission has the same marks, so that a late receipt for the first message is still valid.
         long from = Math.Max(cursor.Next, _first);
         if (cursor.SendCount == 0 || cursor.SentEnd <= from)
         {

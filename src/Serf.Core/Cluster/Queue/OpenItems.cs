@@ -24,7 +24,7 @@ internal sealed class OpenItem(EventId id, UserEvent happened, Instant cameAt)
     public ItemTaker? Holder { get; set; }
 
     /// <summary>
-    /// The round in which this node tries to get it. Only an answer in that round gives it.
+    /// The round in which this node tries to get it. Only an answer in that round can grant it.
     /// </summary>
     public ItemRound? Round { get; set; }
 
@@ -37,7 +37,7 @@ internal sealed class OpenItem(EventId id, UserEvent happened, Instant cameAt)
     /// <summary>No question is asked about it before this time.</summary>
     public Instant AskAt { get; set; }
 
-    /// <summary>It is put off only because this node waits for a call of its sender.</summary>
+    /// <summary>It is postponed only because this node waits for a call from its sender.</summary>
     public bool AwaitsCall { get; set; }
 }
 
@@ -52,7 +52,7 @@ internal sealed class ItemTaker(IItemHandler handler)
     /// <summary>How many items the handler wants now.</summary>
     public int WantedCount { get; set; }
 
-    /// <summary>Items that have ended, of which the handler does not know yet.</summary>
+    /// <summary>Items that have ended but have not been reported to the handler yet.</summary>
     public List<ulong> Closed { get; set; } = [];
 }
 
@@ -147,7 +147,9 @@ internal sealed class OpenItems(NodeContext node)
         }
     }
 
-    /// <summary>Reports a done item to a handler, together with all others of the present call.</summary>
+    /// <summary>
+    /// Reports a done item to a handler, together with all other items closed in the current call.
+    /// </summary>
     public void Close(ItemTaker taker, ulong position)
     {
         taker.Closed.Add(position);
@@ -161,7 +163,7 @@ internal sealed class OpenItems(NodeContext node)
         }
     }
 
-    /// <summary>Other nodes get an event of this one under another Lamport time.</summary>
+    /// <summary>Other nodes receive an event of this node under another Lamport time.</summary>
     public void Retime(EventId stored, EventId sent)
     {
         if (_items.Remove(stored, out OpenItem? item))

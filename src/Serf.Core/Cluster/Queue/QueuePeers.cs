@@ -7,11 +7,11 @@ namespace Serf.Cluster;
 /// <summary>A member that knows the messages of the work queue. It may be this node.</summary>
 internal sealed class QueuePeer(NodeContext node, ClusterMember member)
 {
-    // A living member that leaves questions unanswered for this time is hardly waited for: a firewall may
-    // drop the packets between two nodes that reach each other through a third.
+    // A live member that leaves questions unanswered for this long is waited for only briefly: a firewall may
+    // drop the packets between two nodes that can reach each other through a third node.
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
 
-    // After a longer pause between two questions the time of silence begins anew.
+    // After a longer pause between two questions, the silence timer restarts.
     private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(5);
 
     private Instant _silentSince = Instant.Never;
@@ -32,7 +32,9 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member)
         Status: MemberStatus.Alive or MemberStatus.Leaving, IsErased: false, Release.SharesWork: true,
     };
 
-    /// <summary>How far the member has got the done marks of this node; null before the first ones.</summary>
+    /// <summary>
+    /// How far the member has received the done marks of this node; null before the first ones.
+    /// </summary>
     public MarkCursor? Marks { get; set; }
 
     private uint Incarnation => node.Swim.Find(Member.Name.Span)?.Incarnation ?? 0;
@@ -58,27 +60,27 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member)
     public void EndSilence() => (_silentSince, _awaited) = (Instant.Never, default);
 
     // A member that was silent while it was down must be waited for when it is back. It returns with another
-    // incarnation, also if it was only suspected.
+    // incarnation, even if it was only suspected.
     private bool IsSameSilence(Instant now) =>
         now <= _askedAt + _pauseMax && Incarnation == _askedIncarnation;
 }
 
-/// <summary>The members that take part in the work queue, and the way to them.</summary>
+/// <summary>The members that take part in the work queue, and how to send to them.</summary>
 internal sealed class QueuePeers(NodeContext node, IMemberView members)
 {
     private readonly Dictionary<uint, QueuePeer> _byHash = [];
     private List<QueuePeer>? _all;
     private List<QueuePeer>? _alive;
 
-    /// <summary>Takes the messages that this node sends to itself.</summary>
+    /// <summary>Handles the messages that this node sends to itself.</summary>
     public Action<ItemMessage, QueuePeer, Instant>? Loopback { get; set; }
 
     public QueuePeer Self => Of(members.Find(node.Name.Span)!);
 
-    /// <summary>When this node has first heard of another living one.</summary>
+    /// <summary>When this node first heard of another live node.</summary>
     public Instant MetAt { get; private set; } = Instant.Never;
 
-    /// <summary>Those that are alive, this node included, in the order of their names.</summary>
+    /// <summary>The live peers, including this node, ordered by name.</summary>
     public List<QueuePeer> Alive => _alive ??= All.FindAll(static peer => peer.IsAlive);
 
     private List<QueuePeer> All
@@ -102,8 +104,10 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members)
         MetAt = name == node.Name ? MetAt : Instant.Min(MetAt, now);
     }
 
-    /// <returns>Null for a stranger, and for a member that is gone. They get no answer: a node that others do
-    /// not ask must take no item.</returns>
+    /// <returns>
+    /// Null for a non-member and for a member that is gone. Neither gets an answer, because a node that is
+    /// not asked in claims must not take an item.
+    /// </returns>
     public QueuePeer? FindAlive(ReadOnlySpan<byte> name) =>
         members.Find(name) is { } member && Of(member) is { IsAlive: true } peer ? peer : null;
 
@@ -121,7 +125,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members)
         node.Scratch.Clear();
         message.Write(node.Name.Span, node.Scratch);
 
-        // With a checksum, because one wrong bit could end an item that nobody has run.
+        // With a checksum, because one wrong bit could end an item that no node has run.
         node.Swim.SendUserMessage(peer.Member.Address, node.Scratch.Written, checksum: true);
     }
 

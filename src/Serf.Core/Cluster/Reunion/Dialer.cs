@@ -16,8 +16,9 @@ internal sealed class Dialer(NodeContext node, PeerCalls peers, MemberBook membe
 
     /// <param name="mayBeMember">The node at the address may be a member already. This node announces itself
     /// only if the join brings a new one.</param>
-    /// <param name="ended">Gets the error, or null, and whether a member has joined since the attempt
-    /// began.</param>
+    /// <param name="ended">
+    /// Called with the error, or null, and whether a member has joined since the attempt began.
+    /// </param>
     public void Dial(
         DialKind kind, in NodeAddress address, Instant now, Action<string?, bool, Instant>? ended = null,
         bool mayBeMember = false)
@@ -51,7 +52,7 @@ internal enum DialKind : byte
     /// <summary>A failed member or a lost peer.</summary>
     Gone,
 
-    /// <summary>A peer out of the snapshot.</summary>
+    /// <summary>A peer from the snapshot.</summary>
     Rejoin,
 
     /// <summary>A configured join address.</summary>

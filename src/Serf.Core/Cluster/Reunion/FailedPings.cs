@@ -4,16 +4,16 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Pings failed members between the rounds of <see cref="PeerSearch"/>. A packet is so cheap that it can be
-/// sent every second, and a member that answers is joined at once. A member is therefore missing for hardly
-/// longer than it was out of reach. Lost peers are not pinged here: their addresses may belong to strangers
-/// by now, and the original logs every ping for another name.
+/// Pings failed members between the rounds of <see cref="PeerSearch"/>. A packet is cheap enough to send
+/// every second, and a member that answers is joined at once. A member therefore returns almost as soon as it
+/// is reachable again. Lost peers are not pinged here: their addresses may belong to unrelated nodes by now,
+/// and the original logs every ping for another name.
 /// </summary>
 internal sealed class FailedPings(
     NodeContext node, IMemberView members, PeerSearch search, Dialer dialer, PeerCalls peers)
     : NodePart(node)
 {
-    // The pause between two pings to a member is 1/30 of the time for which it is gone ...
+    // The pause between two pings to a member is 1/30 of the time for which it has been gone ...
     private const double GoneForEachPause = 30;
 
     // ... but at most this many intervals.
@@ -33,7 +33,7 @@ internal sealed class FailedPings(
         int start = Node.Chance.Next(failed);
         for (int step = 0; step < failed && _openCount < Limits.ReconnectCountMax; step++)
         {
-            // All nodes together ping each failed member about once in its pause.
+            // All nodes together ping each failed member about once per pause.
             ClusterMember member = members.Failed[(start + step) % failed];
             double pause = Math.Clamp(
                 (now - member.LeaveTime) / (interval * GoneForEachPause), 1, PauseMax);

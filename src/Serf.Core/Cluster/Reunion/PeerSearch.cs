@@ -7,13 +7,13 @@ namespace Serf.Cluster;
 /// <summary>
 /// Looks for failed members and lost peers, so that the parts of a cluster find each other after a partition
 /// (<c>docs/protocol/extensions.md#finding-lost-members</c>). In each round a node tries only a few of them:
-/// the cluster as a whole then looks for each about once a round.
+/// the cluster as a whole then tries each of them about once per round.
 /// </summary>
 internal sealed class PeerSearch(
     NodeContext node, IMemberView members, LostPeers lost, Dialer dialer, PeerCalls peers)
     : NodePart(node)
 {
-    // Those that are most due come first.
+    // The most overdue peers come first.
     private readonly List<ClusterMember> _due = [];
     private double _credit;
 
@@ -51,7 +51,7 @@ internal sealed class PeerSearch(
         dialer.Dial(DialKind.Gone, peer.Address, now);
     }
 
-    /// <summary>Puts the peers that are most due into <see cref="_due"/>.</summary>
+    /// <summary>Puts the peers that are most overdue into <see cref="_due"/>.</summary>
     /// <returns>How many attempts the whole cluster should make in this round.</returns>
     private double FindDue(int gone, Instant now)
     {
@@ -60,7 +60,7 @@ internal sealed class PeerSearch(
         double share = 0;
         _due.Clear();
 
-        // Peers that are equally due are taken in order, from another start in each round.
+        // Peers that are equally due are taken in order, from a different starting point in each round.
         int start = Node.Chance.Next(gone);
         for (int step = 0; step < gone; step++)
         {
@@ -83,7 +83,8 @@ internal sealed class PeerSearch(
 
         double DuenessOf(ClusterMember peer) => (now - peer.TriedAt).TotalSeconds / PauseOf(peer);
 
-        // The cluster looks for a peer once in so many rounds: more of them the longer it is gone.
+        // The cluster looks for a peer once in this many rounds. The number grows the longer the peer is
+        // gone.
         double PauseOf(ClusterMember peer) => isAlone ? 1 : Math.Clamp(
             (now - peer.LeaveTime) / (SearchTiming.RoundOf(Node.Options) * SearchTiming.PauseGrowth),
             1,

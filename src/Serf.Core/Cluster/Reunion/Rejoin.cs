@@ -5,8 +5,8 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Joins the peers of the node's last run again (<c>docs/protocol/cluster.md#snapshot-replay</c>). The first
-/// one that answers is enough. The node tries for ever, unless other members turn up meanwhile.
+/// Rejoins the peers from the node's last run (<c>docs/protocol/cluster.md#snapshot-replay</c>). The first
+/// one that answers is enough. The node retries forever, unless other members turn up meanwhile.
 /// </summary>
 internal sealed class Rejoin(NodeContext node, IMemberView members, LostPeers lost, Dialer dialer)
     : NodePart(node)
@@ -24,8 +24,8 @@ internal sealed class Rejoin(NodeContext node, IMemberView members, LostPeers lo
     /// <summary>Begins after the gossip layer has started.</summary>
     public void Begin(IReadOnlyList<KnownPeer> peers, Instant now)
     {
-        // All peers count as lost until they are members again, because the one that answers may not know the
-        // others.
+        // All peers are considered lost until they are members again, because the peer that answers may not
+        // know the remaining peers.
         List<KnownPeer> others = [];
         foreach (KnownPeer peer in peers)
         {
@@ -62,8 +62,8 @@ internal sealed class Rejoin(NodeContext node, IMemberView members, LostPeers lo
             return;
         }
 
-        // In the first round the peers are tried one after the other. The original does the same, and then
-        // gives up.
+        // In the first round the peers are tried one at a time. The original does the same, and then gives
+        // up.
         int free = (_isRepeated ? Limits.ReconnectCountMax : 1) - dialer.CountOf(DialKind.Rejoin);
         for (; free > 0 && _next < _peers.Length; free--)
         {

@@ -3,9 +3,7 @@ using Serf.Primitives;
 
 namespace Serf.Cluster;
 
-/// <summary>
-/// How often a node looks for others that are gone (<c>docs/operations.md#healing</c>).
-/// </summary>
+/// <summary>How often a node looks for nodes that are gone (<c>docs/operations.md#healing</c>).</summary>
 internal static class SearchTiming
 {
     /// <summary>
@@ -19,7 +17,7 @@ internal static class SearchTiming
     /// </summary>
     public const double PauseGrowth = 32;
 
-    /// <summary>Reconnect intervals after which the configured join addresses are tried again.</summary>
+    /// <summary>Reconnect intervals after which the configured join addresses are retried.</summary>
     public const int SeedRounds = 10;
 
     /// <summary>Jitter of an interval: 25 % either way, so that nodes do not act at the same time.</summary>
@@ -31,7 +29,7 @@ internal static class SearchTiming
     /// <summary>Time from one round to the next.</summary>
     public static TimeSpan RoundOf(SerfOptions options) => AtLeast(IntervalMin, options.ReconnectInterval);
 
-    /// <summary>When a search that has its turn now has the next one.</summary>
+    /// <summary>The time of the next round for a search that runs now.</summary>
     public static Instant NextRound(NodeContext node, Instant now) =>
         now + Jittered(node, RoundOf(node.Options));
 
@@ -39,7 +37,7 @@ internal static class SearchTiming
     public static TimeSpan PingIntervalOf(NodeContext node) =>
         AtLeast(IntervalMin, node.Swim.Options.ProbeInterval);
 
-    /// <summary>Makes a pause up to a quarter shorter or longer, so that nodes do not keep step.</summary>
+    /// <summary>Makes a pause up to a quarter shorter or longer, so that nodes do not synchronise.</summary>
     public static TimeSpan Jittered(NodeContext node, TimeSpan pause) =>
         (pause * (1 - RoundJitter))
             + node.Chance.NextDelay(pause * (2 * RoundJitter));

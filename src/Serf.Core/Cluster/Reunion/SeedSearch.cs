@@ -5,8 +5,8 @@ using Serf.Swim;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Tries the configured join addresses again where no member is: in every round while the node is alone, and
-/// from time to time otherwise.
+/// Retries the configured join addresses that do not belong to a member: in every round while the node is
+/// alone, and occasionally otherwise.
 /// </summary>
 internal sealed class SeedSearch(NodeContext node, IMemberView members, Dialer dialer) : NodePart(node)
 {
@@ -14,7 +14,7 @@ internal sealed class SeedSearch(NodeContext node, IMemberView members, Dialer d
     private int _roundsLeft;
     private int _next;
 
-    // The present fault has been logged. Repetitions are logged as debug lines.
+    // The current fault has been logged. Repetitions are logged as debug lines.
     private bool _isFaultLogged;
 
     public void Start(Instant now)
@@ -39,8 +39,8 @@ internal sealed class SeedSearch(NodeContext node, IMemberView members, Dialer d
         Node.Effects.SeedsWanted();
     }
 
-    /// <summary>Joins those of the addresses where no member is.</summary>
-    /// <param name="targets">All configured addresses, resolved anew.</param>
+    /// <summary>Joins the addresses that do not belong to a member.</summary>
+    /// <param name="targets">All configured addresses, freshly resolved.</param>
     public void Try(IReadOnlyList<JoinTarget> targets, Instant now)
     {
         if (!Node.IsAlive)

@@ -3,16 +3,16 @@ using System.Collections.Generic;
 
 namespace Serf.Cluster;
 
-/// <summary>How far one node is with the handlers of one event.</summary>
+/// <summary>The progress of one node's handlers on one event.</summary>
 public enum RunState : byte
 {
-    /// <summary>The node does not know the event, or not any more.</summary>
+    /// <summary>The node does not know the event, or has forgotten it.</summary>
     Unknown = 0,
 
-    /// <summary>No handler of the node is for it.</summary>
+    /// <summary>No handler on the node matches the event.</summary>
     NoHandler = 1,
 
-    /// <summary>A newer event of its name has taken its place.</summary>
+    /// <summary>A newer event with the same name has replaced it.</summary>
     Merged = 2,
 
     /// <summary>A handler runs, or will run.</summary>
@@ -21,8 +21,9 @@ public enum RunState : byte
     /// <summary>All handlers have ended.</summary>
     Ended = 4,
 
-    /// <summary>There are handlers for it, but none has run: they were configured later, or it was passed
-    /// over.</summary>
+    /// <summary>
+    /// Handlers match the event, but none has run: they were configured later, or the event was skipped.
+    /// </summary>
     NotRun = 5,
 
     /// <summary>The event is an item that this node could run. No node has finished it.</summary>
@@ -50,7 +51,7 @@ public enum RunState : byte
 public sealed record EventReport(
     RunState State, IReadOnlyList<HandlerResult> Results, bool KeepsEvents = false)
 {
-    /// <summary>Only <c>one:</c> handlers of the node are for the event.</summary>
+    /// <summary>Only <c>one:</c> handlers of the node match the event.</summary>
     public bool IsItem { get; init; }
 
     /// <summary>Nothing more will happen by itself.</summary>
@@ -62,13 +63,17 @@ public sealed record EventReport(
     public bool IsCounted => State is not
         (RunState.NoHandler or RunState.Merged or RunState.Foreign or RunState.Queued or RunState.Elsewhere);
 
-    /// <summary>The node has no handler for the event, but one for this similar name. Mostly empty.</summary>
+    /// <summary>
+    /// The node has no handler for the event, but one for this similar name. Usually empty.
+    /// </summary>
     public string Nearest { get; init; } = "";
 
     /// <summary>The signer of the event, by this node's setting; empty for none.</summary>
     public string Signer { get; init; } = "";
 
-    /// <summary>The nodes that the event is for; null for all. Other nodes do not get this.</summary>
+    /// <summary>
+    /// The nodes that the event is for; null for all. Other nodes do not receive this field.
+    /// </summary>
     public EventTarget? Target { get; init; }
 
     /// <summary>The report for a member of a release before 1.11.</summary>
@@ -101,8 +106,8 @@ public sealed record EventReport(
         State == RunState.Ended && LastResults.TrueForAll(static result => result.IsSuccess);
 }
 
-/// <summary>A request to run the handlers again whose last run has failed.</summary>
-/// <param name="Number">0 for no request. The same number has no effect twice.</param>
+/// <summary>A request to rerun the handlers whose last run failed.</summary>
+/// <param name="Number">0 for no request. Repeating a number has no effect.</param>
 /// <param name="Signature">Null for none.</param>
 public readonly record struct RetryOrder(ulong Number, Signature? Signature = null);
 
@@ -113,7 +118,7 @@ public interface IRunBook
     void Find(EventId id, RetryOrder retry, Action<EventReport> found);
 }
 
-/// <summary>Receives what the nodes say of one event. It must not call the node.</summary>
+/// <summary>Receives the nodes' reports on one event. It must not call the node.</summary>
 public interface IRunSink
 {
     /// <summary>A node has news.</summary>

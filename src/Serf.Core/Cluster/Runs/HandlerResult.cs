@@ -3,12 +3,12 @@ using Serf.Primitives;
 
 namespace Serf.Cluster;
 
-/// <summary>How a handler has run for one event.</summary>
+/// <summary>The result of one handler run for one event.</summary>
 /// <param name="Attempt">The number of the run: 1 for the first.</param>
 /// <param name="Failure">Why it failed; empty for success.</param>
 /// <param name="EndedAt">Milliseconds since 1970.</param>
 /// <param name="Output">The end of the output.</param>
-/// <param name="IsOver">The handler does not run for this event again by itself.</param>
+/// <param name="IsOver">The handler will not be retried automatically for this event.</param>
 public sealed record HandlerResult(
     string Command, int Attempt, string Failure, TimeSpan Duration, long EndedAt, byte[] Output, bool IsOver)
 {

@@ -8,13 +8,16 @@ namespace Serf.Cluster;
 /// <param name="At">Milliseconds since 1970.</param>
 /// <param name="Kind"><c>event</c>, <c>run</c>, <c>query</c>, <c>query-run</c>, <c>done</c>, <c>gap</c>, or
 /// the type of a member event, such as <c>member-failed</c>.</param>
-/// <param name="Name">The name of the event or the member; empty for a run out of the event store.</param>
+/// <param name="Name">The name of the event or the member; empty for a run from the event store.</param>
 /// <param name="Id">The ID of the event; the default for a member.</param>
 /// <param name="Payload">Null for none.</param>
-/// <param name="Sender">The hash of the sender's name (<see cref="EventOrigin.HashOf"/>), or 0. For
-/// <c>done</c>, that of the node that has ended the item.</param>
-/// <param name="Detail">The reason of a change, or of a failed run; empty for success. For <c>done</c>, the
-/// outcome.</param>
+/// <param name="Sender">
+/// The hash of the sender's name (<see cref="EventOrigin.HashOf"/>), or 0. For <c>done</c>, the hash of the
+/// node that finished the item.
+/// </param>
+/// <param name="Detail">
+/// The reason for a change or for a failed run; empty for success. For <c>done</c>, the outcome.
+/// </param>
 /// <param name="Command">The handler of a run.</param>
 public sealed record HistoryEntry(
     long At, string Kind, string Name, EventId Id = default, byte[]? Payload = null, uint Sender = 0,

@@ -7,17 +7,17 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Answers the question how this node's handlers have run for an event
-/// (<c>docs/protocol/extensions.md#results</c>). If they have not ended, the last member that has asked gets
-/// another answer when they have. That is only a shortcut: members ask again, so nothing needs to survive.
+/// Reports the results of this node's handlers for an event (<c>docs/protocol/extensions.md#results</c>). If
+/// they have not ended, the last member that asked receives another answer when they end. That is only a
+/// shortcut: members ask again, so this state need not survive a restart.
 /// </summary>
-/// <param name="loopback">Takes the answers for this node itself, with their tokens.</param>
+/// <param name="loopback">Receives the answers for this node itself, with their tokens.</param>
 internal sealed class RunAnswers(
     NodeContext node, IMemberView members, PeerCalls peers, Action<EventReport, ulong, Instant> loopback)
     : NodePart(node)
 {
     // In a large cluster all handlers may end at one moment. Their answers are spread over this time for each
-    // member, so that the receive buffer of the node that asks can take them.
+    // member, so that they do not overflow the receive buffer of the asking node.
     private static readonly TimeSpan _spread = TimeSpan.FromMicroseconds(100);
 
     private readonly Dictionary<EventId, Asker> _askers = [];
@@ -41,7 +41,7 @@ internal sealed class RunAnswers(
         Look(asker, retry, isAsked: true);
     }
 
-    /// <summary>The handlers have got the event, or one of them has ended.</summary>
+    /// <summary>The handlers have received the event, or one of them has ended.</summary>
     public void NoteNews(EventId id, Instant now)
     {
         if (_askers.TryGetValue(id, out Asker? asker) && !_due.Contains(asker))

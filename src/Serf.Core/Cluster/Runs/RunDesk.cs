@@ -6,7 +6,7 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Asks all members how their handlers have run for one event, again and again until all have ended
+/// Polls all members for the results of their handlers for one event, until all handlers have ended
 /// (<c>docs/protocol/extensions.md#results</c>).
 /// </summary>
 internal sealed class RunDesk(
@@ -14,7 +14,7 @@ internal sealed class RunDesk(
     : NodePart(node)
 {
     /// <summary>
-    /// For this time a node that others name may be about to join. Later it counts as failed.
+    /// For this long, a node that peers mention may be about to join. After that it is treated as failed.
     /// </summary>
     public static readonly TimeSpan JoinTime = TimeSpan.FromSeconds(3);
 
@@ -28,7 +28,9 @@ internal sealed class RunDesk(
             Answers.Deadline, Earliest(_watches, static watch => Instant.Min(watch.NextAt, watch.End)));
 
     /// <param name="id">The event.</param>
-    /// <param name="follows">Asks until all handlers have ended; else until every node has answered.</param>
+    /// <param name="follows">
+    /// If true, asks until all handlers have ended; otherwise until every node has answered.
+    /// </param>
     /// <param name="only">The one member to ask; empty for all.</param>
     /// <returns>Null, or the reason why the event is not watched. The sink is not called then.</returns>
     public string? Watch(
@@ -67,7 +69,8 @@ internal sealed class RunDesk(
             }
         }
 
-        // A node that has just started hears of members that are alive only. The others failed before.
+        // A node that has just started hears only of alive members. The remaining members failed before it
+        // started.
         foreach (ByteString name in early.Strangers(Instant.Never))
         {
             // Some peers still name a member when others have just reaped it.
@@ -88,7 +91,7 @@ internal sealed class RunDesk(
         return null;
     }
 
-    /// <summary>An event of this node was sent again. Those who wait for it wait for the new one.</summary>
+    /// <summary>An event of this node was resent. Its watchers now wait for the new event.</summary>
     public void Rename(EventId sent, EventId again, Instant now)
     {
         if (_renamed.Count >= Limits.RenamedEventCountMax)
@@ -148,8 +151,8 @@ internal sealed class RunDesk(
         }
     }
 
-    // This node is asked first, because it knows the event's target. The others follow in small groups, so
-    // that their answers do not arrive all at once.
+    // This node is asked first, because it knows the event's target. The other nodes follow in small groups,
+    // so that their answers do not arrive all at once.
     private void Ask(RunWatch watch, Instant now)
     {
         if (watch.Unasked.Count == 0)
@@ -222,7 +225,7 @@ internal sealed class RunDesk(
 
     private void EndIfComplete(RunWatch watch, Instant now)
     {
-        // A member that is down may stay so for days. It can be asked for its results when it is back.
+        // A member that is down may stay down for days. It can be asked for its results when it is back.
         foreach (ByteString name in watch.Open())
         {
             ClusterMember? member = members.Find(name.Span);
@@ -264,7 +267,7 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
     private static readonly TimeSpan _pauseMin = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(1);
 
-    // Between two groups of nodes.
+    // The pause between two groups of nodes.
     private static readonly TimeSpan _burstPause = TimeSpan.FromMilliseconds(5);
 
     private readonly Dictionary<ByteString, EventReport?> _reports = new(ByteString.Comparer);
@@ -288,7 +291,7 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
     /// <summary>When the nodes are asked next.</summary>
     public required Instant NextAt { get; set; }
 
-    /// <summary>Until then, a node that is no member may become one.</summary>
+    /// <summary>Until then, a node that is not a member may become one.</summary>
     public Instant JoinsUntil { get; init; }
 
     /// <summary>Some node has reported the event as an item.</summary>
@@ -299,7 +302,7 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
 
     public bool HasOwnReport { get; set; }
 
-    /// <summary>Nodes that are still to be asked in the present round.</summary>
+    /// <summary>Nodes that are still to be asked in the current round.</summary>
     public Queue<ByteString> Unasked { get; } = new();
 
     public void Add(ByteString name) => _reports.Add(name, null);
@@ -309,7 +312,7 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
         .ForEach(name => _reports.Remove(name));
 
     /// <summary>Follows another event from now on.</summary>
-    /// <param name="token">Answers about the first event do not have it.</param>
+    /// <param name="token">A new token, which answers about the first event do not carry.</param>
     public void Restart(EventId id, ulong token, Instant now)
     {
         (Id, Token) = (id, token);
@@ -351,12 +354,12 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
         return true;
     }
 
-    // A node that has as many results as it keeps drops an old one for each new one.
+    // A node that has reached its limit of results drops an old result for each new one.
     private static bool AreSame(IReadOnlyList<HandlerResult> last, IReadOnlyList<HandlerResult> now) =>
         last.Count == now.Count && (now.Count == 0 || last[^1].EndedAt == now[^1].EndedAt);
 
-    // An event whose handlers run again was sent long ago. A node that does not know it will not get it any
-    // more.
+    // An event whose handlers run again was sent long ago. A node that does not know it will never receive
+    // it.
     private bool IsLast(EventReport report) =>
         report.IsFinal || (Retry.Number != 0 && report.State == RunState.Unknown);
 

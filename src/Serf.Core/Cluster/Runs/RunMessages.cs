@@ -5,18 +5,18 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Asks a node how its handlers have run for an event (<c>docs/protocol/extensions.md#results</c>).
+/// Asks a node for the results of its handlers for an event (<c>docs/protocol/extensions.md#results</c>).
 /// </summary>
 public readonly ref struct RunsRequest
 {
-    /// <summary>Chosen by the sender. The answer repeats it.</summary>
+    /// <summary>Chosen by the sender. Echoed in the answer.</summary>
     public ulong Token { get; init; }
 
     public EventId Id { get; init; }
 
     public RetryOrder Retry { get; init; }
 
-    /// <summary>Most bytes of each output that the sender wants.</summary>
+    /// <summary>The maximum number of bytes of each output that the sender wants.</summary>
     public int OutputSizeMax { get; init; }
 
     /// <summary>The member that asks.</summary>
@@ -76,7 +76,7 @@ public static class RunsAnswer
             Varint.WriteText(ByteText.ToBytes(report.Signer), output);
         }
 
-        // The reader refuses an answer with more results. The newest ones count.
+        // The reader refuses an answer with more results. Keep the newest results.
         int start = Math.Max(report.Results.Count - Limits.RunResultCountMax, 0);
         for (int index = start; index < report.Results.Count; index++)
         {

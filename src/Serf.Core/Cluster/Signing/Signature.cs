@@ -18,7 +18,7 @@ public readonly record struct SignedContent(
     SignedKind Kind, ByteString Name, ByteString Target = default, byte[]? Payload = null);
 
 /// <summary>
-/// An Ed25519 signature with its time and time limit (<c>docs/protocol/signatures.md</c>). It travels behind
+/// An Ed25519 signature with its time and time limit (<c>docs/protocol/signatures.md</c>). It is appended to
 /// the name, because state exchanges carry only the name and payload of an event.
 /// </summary>
 public sealed class Signature
@@ -66,14 +66,16 @@ public sealed class Signature
     /// <summary>The Ed25519 signature of <see cref="Message"/>.</summary>
     public ReadOnlySpan<byte> Proof => _bytes.AsSpan(HeaderSize);
 
-    // No text has these bytes.
+    // These bytes never occur in valid text.
     private static ReadOnlySpan<byte> Separator => [0x00, 0xC2];
 
     /// <returns>Null if the size is wrong.</returns>
     public static Signature? Read(ReadOnlySpan<byte> bytes) =>
         bytes.Length == Size ? new(bytes.ToArray()) : null;
 
-    /// <param name="microseconds">Since 1970. They also keep equal events of one signer apart.</param>
+    /// <param name="microseconds">
+    /// Since 1970. The microseconds also distinguish equal events from one signer.
+    /// </param>
     /// <param name="limit">At most <see cref="LimitMax"/>.</param>
     /// <param name="sign">Returns the Ed25519 signature of a message.</param>
     public static Signature Make(
@@ -88,7 +90,7 @@ public sealed class Signature
         return new(output.Written.ToArray());
     }
 
-    /// <summary>Finds the signature in a name as it travels. Only a target may follow it.</summary>
+    /// <summary>Finds the signature in a name in wire format. Only a target may follow it.</summary>
     /// <returns>The length of the name before it; -1 if there is none.</returns>
     public static int IndexIn(ReadOnlySpan<byte> wireName)
     {
@@ -100,7 +102,7 @@ public sealed class Signature
             : -1;
     }
 
-    /// <summary>Takes the signature out of a name as it travels.</summary>
+    /// <summary>Strips the signature from a name in wire format.</summary>
     /// <returns>The name with its target, if it has one.</returns>
     public static ByteString TakeFrom(ByteString wireName, out Signature? signature)
     {
@@ -110,7 +112,7 @@ public sealed class Signature
         return start < 0 ? wireName : new([.. bytes[..start], .. bytes[(start + SizeInName)..]]);
     }
 
-    /// <returns>The name as it travels, before a target is added.</returns>
+    /// <returns>The name in wire format, before a target is added.</returns>
     public ByteString AddTo(ByteString name) => new([.. name.Span, .. Separator, .. _bytes]);
 
     /// <summary>The bytes that were signed, if the signature is for this content.</summary>

@@ -10,21 +10,21 @@ public delegate bool ProofCheck(
 
 /// <summary>This node's decision about an event, a query or a retry whose name needs a signature.</summary>
 /// <param name="Signer">Null if there is no valid signature. A replay has one.</param>
-/// <param name="Refusal">Null, or why no handler may run.</param>
+/// <param name="Refusal">Null, or the reason why no handler may run.</param>
 /// <param name="ExpiresAt">No run begins after this time, in milliseconds since 1970.</param>
 /// <param name="Number">Handlers wait until <see cref="ISignatureFile.SavedCount"/> has reached it.</param>
 public sealed record Admission(Signer? Signer, string? Refusal, long ExpiresAt = 0, long Number = 0);
 
 /// <summary>
 /// Decides whether handlers may run for a name in <see cref="Signers"/> (<c>docs/signing.md</c>). Each event
-/// is checked when it arrives, also if no handler runs for it then: a node must refuse the replay of an
-/// event that was merged, or of an item that another node has taken. The node's thread calls the methods,
-/// unless their comment names another one.
+/// is checked when it arrives, even if no handler runs for it then: a node must refuse the replay of an event
+/// that was merged, or of an item that another node has taken. The node's thread calls the methods, unless
+/// their comment names another thread.
 /// </summary>
-/// <param name="file">That of <paramref name="used"/>.</param>
+/// <param name="file">The file of <paramref name="used"/>.</param>
 public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignatureFile? file)
 {
-    /// <summary>The beginning of the failure of a run that was refused.</summary>
+    /// <summary>The prefix of the failure message of a refused run.</summary>
     public const string Refused = "refused: ";
 
     private const long LeadMillisecondsMax = 10 * 60 * 1000;
@@ -33,14 +33,14 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
 
     private volatile Signers _signers = Signers.None;
 
-    /// <summary>Any thread.</summary>
+    /// <summary>May be used from any thread.</summary>
     public Signers Signers
     {
         get => _signers;
         set => _signers = value;
     }
 
-    /// <summary>Decides about a live event, or about one that is read from the store for a handler.</summary>
+    /// <summary>Checks a live event, or an event that is read from the store for a handler.</summary>
     /// <returns>Null if the name needs no signature.</returns>
     public Admission? Admit(UserEvent happened, long wallTime) => _signers.Of(happened.Name) is { } signers
         ? Admit(signers, happened.Signature, happened.Content, happened.Position, wallTime)
@@ -55,7 +55,7 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
                 EventStore.NoPosition, wallTime)
             : null;
 
-    /// <summary>Decides about the request to run the failed handlers of an event again.</summary>
+    /// <summary>Checks a request to rerun the failed handlers of an event.</summary>
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
     public Admission? AdmitRetry(UserEvent happened, Signature? signature, long wallTime) =>
         _signers.Of(happened.Name) is not { } signers ? null
@@ -82,8 +82,10 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
             : found with { Refusal = Replayed };
     }
 
-    /// <summary>The last check before a run, because time has passed and a key may have been removed. The
-    /// thread of the handlers.</summary>
+    /// <summary>
+    /// The last check before a run, because time has passed and a key may have been removed. Called on the
+    /// handlers' thread.
+    /// </summary>
     /// <returns>Null if the handler may run.</returns>
     public string? RefusalOf(HandlerInvocation invocation, long wallTime)
     {
@@ -97,8 +99,10 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
             ?? (invocation.IsRepeat ? RefusalOf(invocation.Retry, signers, wallTime) : null);
     }
 
-    /// <summary>A signature of the run is not on the disk yet. After a crash, a replay would run again. Any
-    /// thread.</summary>
+    /// <summary>
+    /// A signature of the run is not on the disk yet. After a crash, a replay would run again. May be called
+    /// from any thread.
+    /// </summary>
     public bool IsUnsaved(HandlerInvocation invocation) =>
         (invocation.Retry ?? invocation.Event.Admission) is { } admission
         && admission.Number > file?.SavedCount;
@@ -122,7 +126,7 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
             return found;
         }
 
-        // Only the store brings one event twice: each handler reads it from there after a restart.
+        // Only the store delivers the same event twice: each handler reads it from the store after a restart.
         ulong? first = used.Find(signature!);
         string? refusal = first is null ? TimeFault(signature!, wallTime)
             : first == position && position != EventStore.NoPosition ? null

@@ -10,7 +10,7 @@ public sealed record Signer(string Name, ByteString Key)
     private const int KeySize = 32;
     private const int NameSizeMax = 64;
 
-    // An OpenSSH public key has its type and two lengths in front.
+    // An OpenSSH public key is prefixed with its type and two lengths.
     private static ReadOnlySpan<byte> SshPrefix => "\0\0\0\vssh-ed25519\0\0\0 "u8;
 
     /// <summary>Parses <c>NAME:BASE64</c> or <c>NAME:ssh-ed25519 BASE64 [COMMENT]</c>.</summary>
@@ -47,7 +47,7 @@ public sealed class Signers
     private readonly List<ByteString> _prefixes = [];
     private readonly Dictionary<ByteString, List<Signer>> _byPrefix = new(ByteString.Comparer);
 
-    /// <param name="entries">Names, each with texts for <see cref="Signer.Parse"/>.</param>
+    /// <param name="entries">Names, each with strings for <see cref="Signer.Parse"/>.</param>
     public Signers(IEnumerable<KeyValuePair<string, List<string>>> entries)
     {
         foreach ((string name, List<string> texts) in entries)
@@ -75,7 +75,7 @@ public sealed class Signers
     /// <summary>There is an entry <c>*</c>.</summary>
     public bool CoversAll => _prefixes is [.., { IsEmpty: true }];
 
-    /// <summary>Finds the entry of the name itself, or else that of its longest prefix.</summary>
+    /// <summary>Finds the entry for the exact name, or else the entry for its longest prefix.</summary>
     /// <returns>Null if the name needs no signature.</returns>
     public List<Signer>? Of(ByteString name)
     {
@@ -84,7 +84,7 @@ public sealed class Signers
             return signers;
         }
 
-        // A shell drops this byte, so a worker could take the name for one that needs a signature.
+        // A shell drops this byte, so a worker could mistake the name for one that needs a signature.
         if (!IsEmpty && name.Span.Contains((byte)0))
         {
             return [];

@@ -4,7 +4,7 @@ using Serf.Primitives;
 
 namespace Serf.Cluster;
 
-/// <summary>The file of <see cref="UsedSignatures"/>. Any thread.</summary>
+/// <summary>The file of <see cref="UsedSignatures"/>. May be called from any thread.</summary>
 public interface ISignatureFile
 {
     /// <summary>The number of the last <see cref="Add"/> that has reached the disk.</summary>
@@ -16,7 +16,7 @@ public interface ISignatureFile
     long Add(ReadOnlySpan<byte> bytes, bool replaces);
 
     /// <summary>Writes and syncs what is queued.</summary>
-    /// <returns>Null, or why that has failed. The bytes then stay queued.</returns>
+    /// <returns>Null, or the reason for the failure. The bytes then stay queued.</returns>
     string? Save();
 }
 
@@ -36,7 +36,7 @@ public sealed class UsedSignatures
     private readonly ISignatureFile? _file;
     private readonly int _countMax;
 
-    // The first new signature rewrites the file, which removes a record that a crash has cut.
+    // The first new signature rewrites the file, which removes a record that a crash has truncated.
     private int _tidyCount;
 
     /// <param name="content">The file; empty if there is none yet.</param>
@@ -77,11 +77,13 @@ public sealed class UsedSignatures
 
     private static ReadOnlySpan<byte> Magic => "serf-signatures 1\n"u8;
 
-    /// <returns>The position of the event that has brought the signature first; null if it is new.</returns>
+    /// <returns>
+    /// The position of the event that first carried the signature; null if the signature is new.
+    /// </returns>
     public ulong? Find(Signature signature) =>
         _uses.TryGetValue(signature.Fingerprint, out Use? use) ? use.Position : null;
 
-    /// <param name="position">That of the event, or <see cref="EventStore.NoPosition"/>.</param>
+    /// <param name="position">The position of the event, or <see cref="EventStore.NoPosition"/>.</param>
     public void Add(Signature signature, ulong position, long wallTime)
     {
         Use use = new(signature.Fingerprint, position, signature.SignedAt, signature.ExpiresAt);

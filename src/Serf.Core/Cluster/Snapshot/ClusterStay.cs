@@ -17,7 +17,9 @@ internal sealed record ClusterStay(List<SnapshotPeer> Peers, ulong EventTime)
     /// <summary>The same stay, after the node has received events up to this time.</summary>
     internal ClusterStay Until(ulong time) => this with { EventTime = ulong.Max(EventTime, time) };
 
-    /// <summary>One of the other members of that time is a member now, or they are not known.</summary>
+    /// <summary>
+    /// At least one other member from that stay is a member now, or the members of that stay are not known.
+    /// </summary>
     internal bool Shares(IMemberView members, ByteString self) =>
         !HasPeers || Peers.Exists(peer => peer.Name != self && members.Find(peer.Name.Span) is not null);
 

@@ -8,7 +8,7 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// The line of a snapshot with the node's own coordinate: one JSON object, as older versions of the original
-/// wrote it. The original of today ignores it.
+/// wrote it. Current versions of the original ignore it.
 /// </summary>
 internal static class SnapshotCoordinate
 {
@@ -53,7 +53,8 @@ internal static class SnapshotCoordinate
     {
         value = 0;
 
-        // The parser also takes words, a plus sign and a point in front, which are no numbers in JSON.
+        // The parser also accepts words, a leading plus sign and a leading point, which are not valid in JSON
+        // numbers.
         int first = json.StartsWith("-"u8) ? 1 : 0;
         int end = 0;
         while (end < json.Length && "+-.0123456789Ee"u8.Contains(json[end]))

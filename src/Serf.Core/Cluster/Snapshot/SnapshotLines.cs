@@ -17,7 +17,7 @@ internal static class SnapshotLines
     public static ReadOnlySpan<byte> NotAlive => "not-alive: "u8;
 
     /// <summary>
-    /// A failed member, for which the node looks after its next start. To the original, the line is a comment
+    /// A failed member, which the node looks for after its next start. To the original, the line is a comment
     /// (<c>docs/protocol/extensions.md#snapshot-comments</c>).
     /// </summary>
     public static ReadOnlySpan<byte> Failed => "# failed: "u8;
@@ -36,7 +36,7 @@ internal static class SnapshotLines
 
     public static ReadOnlySpan<byte> Leave => "leave\n"u8;
 
-    /// <summary>Removes a text from the start of a line, if it is there.</summary>
+    /// <summary>Removes a prefix from a line, if it is there.</summary>
     public static bool TryTake(this ref ReadOnlySpan<byte> line, ReadOnlySpan<byte> start)
     {
         bool isThere = line.StartsWith(start);

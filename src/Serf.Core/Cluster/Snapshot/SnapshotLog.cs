@@ -16,7 +16,7 @@ public sealed class SnapshotLog
 {
     private const int BytesPerPeer = 2 * 128;
 
-    // Lines are written after this time at the latest. The original keeps the last ones until more come.
+    // Lines are written after this time at the latest. The original buffers the last lines until more arrive.
     private static readonly TimeSpan FlushInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ClockInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan CoordinateInterval = TimeSpan.FromMinutes(1);
@@ -46,9 +46,9 @@ public sealed class SnapshotLog
     private bool _hasLeft;
     private bool _isClosed;
 
-    /// <param name="store">Holds the content from which <paramref name="state"/> was read.</param>
+    /// <param name="store">Contains the content from which <paramref name="state"/> was read.</param>
     /// <param name="state">The log owns it from here on.</param>
-    /// <param name="log">Gets a line about everything that cannot be recorded.</param>
+    /// <param name="log">Receives a line about everything that cannot be recorded.</param>
     /// <param name="compactionSizeMin">Bytes to which the file may always grow.</param>
     /// <param name="keepsFailed">Remembers failed nodes, unlike the original.</param>
     public SnapshotLog(
@@ -84,8 +84,8 @@ public sealed class SnapshotLog
     }
 
     /// <summary>
-    /// When <see cref="Advance"/> next has work. A clock that has not moved is no work, so that an idle node
-    /// can sleep.
+    /// When <see cref="Advance"/> next has work. An unchanged clock does not count as work, so that an idle
+    /// node can sleep.
     /// </summary>
     /// <param name="memberClock">The time of the member clock.</param>
     public Instant NextDeadlineAt(ulong memberClock)
@@ -100,16 +100,16 @@ public sealed class SnapshotLog
         return _batch.Length > 0 ? Instant.Min(next, _flushFrom) : next;
     }
 
-    /// <summary>The nodes that the snapshot held at the start.</summary>
+    /// <summary>The nodes that were in the snapshot at startup.</summary>
     public IReadOnlyList<KnownPeer> KnownPeers { get; }
 
     /// <summary>
-    /// The node's own coordinate at its last end, with unchecked numbers and any number of dimensions; null
-    /// for none.
+    /// The node's own coordinate at its last shutdown, with unchecked numbers and any number of dimensions;
+    /// null for none.
     /// </summary>
     public Coordinate? Coordinate { get; }
 
-    /// <summary>The node had met others or had events at its last end, and has not left.</summary>
+    /// <summary>At its last shutdown the node had met peers or had events, and it has not left.</summary>
     internal bool HasPast { get; }
 
     /// <summary>The stay in a cluster before this start; null for none.</summary>
@@ -119,7 +119,7 @@ public sealed class SnapshotLog
     public (ulong Member, ulong Event, ulong Query) Times =>
         (_state.MemberTime, _state.EventTime, _state.QueryTime);
 
-    /// <summary>Lines that were lost and are in no file yet.</summary>
+    /// <summary>Lines that were lost and have not been written to a file yet.</summary>
     public long MissedLineCount { get; private set; }
 
     /// <summary>From here on the node's coordinate is recorded too.</summary>
@@ -147,7 +147,7 @@ public sealed class SnapshotLog
             }
             else if (_refusals.Allows(now))
             {
-                // A reader would take the name for several lines.
+                // A reader would parse the name as several lines.
                 ReadOnlySpan<byte> name = member.Name.Span;
                 string shown = GoText.Quote(name[..Math.Min(name.Length, Limits.NameShownSizeMax)]);
                 _refusals.Write(
@@ -165,12 +165,12 @@ public sealed class SnapshotLog
             _state.EventTime = time;
             _state.HasEventTime = true;
 
-            // After a leave, the original would take an event clock for that of the node's next stay.
+            // After a leave, the original would mistake an event clock for that of the node's next stay.
             RecordTime(_hasLeft ? SnapshotLines.HeardTime : SnapshotLines.EventTime, time, now);
         }
     }
 
-    /// <summary>The node has come to a cluster and needs no user events up to this time.</summary>
+    /// <summary>The node has joined a cluster and needs no user events up to this time.</summary>
     /// <param name="time">0 if the cluster has had none.</param>
     public void RecordArrival(ulong time, Instant now)
     {
@@ -206,7 +206,7 @@ public sealed class SnapshotLog
     }
 
     /// <summary>
-    /// Removes a node that has left while it was no member, so that it is not joined after the next start.
+    /// Removes a node that left while it was not a member, so that it is not joined after the next start.
     /// </summary>
     public void Forget(ByteString name)
     {
@@ -266,7 +266,7 @@ public sealed class SnapshotLog
         }
     }
 
-    /// <summary>Writes what is left; nothing is recorded any more.</summary>
+    /// <summary>Writes the remaining lines and stops recording.</summary>
     public void Close(ulong memberClock)
     {
         if (_isClosed)
@@ -290,7 +290,9 @@ public sealed class SnapshotLog
         _isClosed = true;
     }
 
-    /// <summary>The store has lost lines, and takes no more until the whole content is replaced.</summary>
+    /// <summary>
+    /// The store has lost lines, and refuses further lines until the whole content is replaced.
+    /// </summary>
     /// <param name="lineCount">Lines lost since the last report.</param>
     public void AppendFailed(string reason, long lineCount, Instant now)
     {
@@ -332,10 +334,10 @@ public sealed class SnapshotLog
         }
     }
 
-    /// <summary>Another program has removed, replaced or cut the file of the store.</summary>
+    /// <summary>Another program has removed, replaced or truncated the file of the store.</summary>
     public void WentMissing(Instant now)
     {
-        // If the file is removed again and again, it is written again only once in each recovery interval.
+        // If the file is removed repeatedly, rewrite it only once per recovery interval.
         bool isAtOnce = now >= _retryFrom;
         _log.Write(
             LogLevel.Warn, "serf: Snapshot was removed, replaced or truncated, rewriting it"
@@ -343,8 +345,8 @@ public sealed class SnapshotLog
         _compactAt = Instant.Min(_compactAt, isAtOnce ? now : _retryFrom);
     }
 
-    // Refuses a time that no node can have reached, and has the file written again without it. As the largest
-    // time it would otherwise count for ever.
+    // Refuses a time that no node can have reached, and rewrites the file without it. As the largest time, it
+    // would otherwise stay in effect forever.
     private ulong Plausible(ulong time)
     {
         if (time < Limits.LamportTimeMax)
@@ -378,8 +380,8 @@ public sealed class SnapshotLog
                 RecordFailure(member);
                 break;
             default:
-                // An update changes nothing that is kept. A reaped member is still looked for, and a pruned
-                // one has left before.
+                // An update does not change anything that the snapshot records. A reaped member is still
+                // looked for, and a pruned member has already left.
                 break;
         }
 
@@ -439,7 +441,7 @@ public sealed class SnapshotLog
     {
         if (_hasFailed && !_isReplacing)
         {
-            // The store would refuse the lines. The next whole content has the same facts from memory.
+            // The store would refuse the lines. The next full rewrite restores the same facts from memory.
             MissedLineCount += _batch.Written.Count((byte)'\n');
             _batch.Clear();
         }
@@ -489,7 +491,7 @@ public sealed class SnapshotLog
         Invariant.Holds(_content.Length == 0);
         if (!_state.HasEventTime || _state.Peers.Count <= 1)
         {
-            // The present stay has not begun yet, so the last one still counts.
+            // The current stay has not begun yet, so the last one still counts.
             _state.LeftStay?.WriteTo(_content);
         }
 
@@ -523,9 +525,9 @@ public sealed class SnapshotLog
 }
 
 /// <summary>
-/// Keeps the content of a <see cref="SnapshotLog"/>. The store carries out its calls in order. They never
-/// wait for a disk, and the log gets their results later. A store that failed to append refuses further lines
-/// until it has replaced the whole content, because a reader would not notice a gap in the middle.
+/// Keeps the content of a <see cref="SnapshotLog"/>. The store executes calls in order. Calls never wait for
+/// a disk, and the log gets their results later. A store that failed to append refuses further lines until it
+/// has replaced the whole content, because a reader would not notice a gap in the middle.
 /// </summary>
 public interface ISnapshotStore
 {
@@ -537,7 +539,7 @@ public interface ISnapshotStore
     /// <summary>
     /// Replaces the whole content in one step, so that a reader finds either the old or the new one.
     /// </summary>
-    /// <param name="content">The store takes the bytes, and leaves the buffer empty.</param>
+    /// <param name="content">The store takes ownership of the bytes, and leaves the buffer empty.</param>
     void Replace(ByteBuffer content);
 
     /// <summary>Makes everything stored so far survive a power failure.</summary>

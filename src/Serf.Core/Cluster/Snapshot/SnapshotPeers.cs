@@ -6,7 +6,7 @@ using Serf.Primitives;
 
 namespace Serf.Cluster;
 
-/// <summary>The nodes that a snapshot holds: the alive ones, and the last that failed.</summary>
+/// <summary>The nodes in a snapshot: the alive nodes, and the most recently failed nodes.</summary>
 internal sealed class SnapshotPeers
 {
     private readonly Dictionary<ByteString, SnapshotPeer> _byName = new(ByteString.Comparer);
@@ -59,7 +59,7 @@ internal sealed class SnapshotPeers
         return true;
     }
 
-    /// <summary>Records a node that has failed, and for which this node still looks.</summary>
+    /// <summary>Records a failed node that this node is still looking for.</summary>
     public void SetFailed(ByteString name, ByteString address)
     {
         if (IsCutShort(name, address))
@@ -70,7 +70,7 @@ internal sealed class SnapshotPeers
         Remove(name.Span);
         if (_failed.Count == Limits.SnapshotFailedCountMax)
         {
-            // The oldest makes room.
+            // Evict the oldest.
             Remove(_failed[0].Name.Span);
         }
 
@@ -103,7 +103,7 @@ internal sealed class SnapshotPeers
         return peer;
     }
 
-    // The new address cannot be read, because a crash has cut off its line. The known address stays.
+    // The new address cannot be read, because a crash has truncated its line. The known address stays.
     private bool IsCutShort(ByteString name, ByteString address) =>
         _byName.TryGetValue(name, out SnapshotPeer? peer) && peer.Address != address
             && peer.TryGetAddress(out _) && !new SnapshotPeer(name, address).TryGetAddress(out _);
@@ -123,7 +123,7 @@ internal sealed class SnapshotPeers
 
 /// <summary>A node named in a snapshot.</summary>
 /// <param name="name">As written, spaces included.</param>
-/// <param name="address">As written; not every text is an address.</param>
+/// <param name="address">As written; may not be a valid address.</param>
 internal sealed class SnapshotPeer(ByteString name, ByteString address)
 {
     private const int AddressTextSizeMax = 64;
@@ -134,14 +134,14 @@ internal sealed class SnapshotPeer(ByteString name, ByteString address)
 
     public bool HasFailed { get; set; }
 
-    /// <summary>Place in the list of the alive ones.</summary>
+    /// <summary>The index in the list of alive nodes.</summary>
     public int Index { get; set; }
 
     /// <summary>About how many bytes it takes in a file.</summary>
     public int Size => Name.Length + Address.Length + 16;
 
     /// <summary>
-    /// <c>a.b.c.d:port</c> or <c>[ipv6]:port</c>; false for anything else, as for the lone port of a node
+    /// <c>a.b.c.d:port</c> or <c>[ipv6]:port</c>; false for anything else, such as the lone port of a node
     /// without an address.
     /// </summary>
     public bool TryGetAddress(out NodeAddress address)
@@ -151,7 +151,7 @@ internal sealed class SnapshotPeer(ByteString name, ByteString address)
         int colon = text.LastIndexOf((byte)':');
         if (colon <= 0 || text.Length > AddressTextSizeMax || text.Contains((byte)0))
         {
-            // A power failure can leave zero bytes in place of the end. The parser would take the digits
+            // A power failure can leave zero bytes in place of the end. The parser would mistake the digits
             // before them for the whole port.
             return false;
         }

@@ -8,8 +8,9 @@ namespace Serf.Cluster;
 /// Reads a snapshot (<c>docs/protocol/cluster.md#snapshot-replay</c>), piece by piece, in bounded memory.
 /// </summary>
 /// <param name="rejoinAfterLeave">Ignores recorded leaves, so that the node joins its peers again.</param>
-/// <param name="log">Gets a warning for each of the first lines that cannot be used, and the number of
-/// all.</param>
+/// <param name="log">
+/// Receives a warning for each of the first few unusable lines, and then their total number.
+/// </param>
 public sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
 {
     private readonly SnapshotState _state = new();
@@ -49,15 +50,14 @@ public sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
         Split(_decoder.Decode([], isLast: true));
         if (_line.Length > 0 || _isTooLong)
         {
-            // An unfinished line is ignored, as in the original, because half a line may mean something else
+            // An unfinished line is ignored, as in the original, because half a line may mean something other
             // than the whole one.
             _state.HasTornTail = true;
             ReadOnlySpan<byte> line = _line.Written.TrimEnd((byte)'\r');
             _state.MustRewrite = !_isTooLong && KindOf(line, out _) is not LineKind.Unknown;
         }
 
-        // New lines are appended in plain UTF-8 with line feeds. The lines before them must have the same
-        // form.
+        // New lines are appended in plain UTF-8 with newlines. The lines before them must have the same form.
         _state.MustRewrite |= _decoder.HasConverted || _hasReturns;
         if (_state.WarningCount > Limits.SnapshotWarningCountMax)
         {
@@ -118,7 +118,7 @@ public sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
         return space >= 0;
     }
 
-    /// <returns>Null, or the fault in the words of Go.</returns>
+    /// <returns>Null, or Go's error message.</returns>
     private static string? ParseTime(ReadOnlySpan<byte> text, out ulong time)
     {
         int end = text.IndexOfAnyExceptInRange((byte)'0', (byte)'9');
@@ -225,8 +225,8 @@ public sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
         }
     }
 
-    // A node that left without the wish to rejoin begins again with small times. Between two leaves a clock
-    // only rises. A smaller time is therefore a number that was cut short, and the larger one counts.
+    // A node that left and is not set to rejoin starts again with small times. Between two leaves a clock
+    // only rises. A smaller time is therefore a truncated number, and the larger time wins.
     private ulong ReadTime(ReadOnlySpan<byte> text, ulong known, ref bool isFresh, string clock)
     {
         if (ParseTime(text, out ulong time) is { } fault)

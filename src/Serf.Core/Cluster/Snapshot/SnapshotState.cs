@@ -25,19 +25,21 @@ public sealed class SnapshotState
     /// <summary>Lines that could not be used.</summary>
     public long WarningCount { get; internal set; }
 
-    /// <summary>The last line has no line feed, so appended text would continue it.</summary>
+    /// <summary>The last line has no newline, so appended text would continue it.</summary>
     public bool HasTornTail { get; internal set; }
 
     /// <summary>
-    /// The file must be written again before lines are appended. A line feed would turn the torn line into a
-    /// valid one that may be wrong. Or an editor has changed the encoding or the line ends, and new lines
-    /// would not match.
+    /// The file must be written again before lines are appended. A newline would turn the torn line into a
+    /// valid one that may be wrong. Alternatively, an editor has changed the encoding or the line endings,
+    /// and new lines would not match.
     /// </summary>
     public bool MustRewrite { get; internal set; }
 
     internal SnapshotPeers Peers { get; private set; } = new();
 
-    /// <summary>All user events up to <see cref="EventTime"/> were heard, or were to be left out.</summary>
+    /// <summary>
+    /// All user events up to <see cref="EventTime"/> were received or deliberately skipped.
+    /// </summary>
     internal bool HasEventTime { get; set; }
 
     /// <summary>The last stay that ended with a recorded leave; null for none.</summary>
@@ -49,7 +51,7 @@ public sealed class SnapshotState
         : LeftStay;
 
     /// <summary>
-    /// The nodes to join again: first those that were alive, then the last that had failed.
+    /// The nodes to join again: first those that were alive, then the most recently failed.
     /// </summary>
     public IReadOnlyList<KnownPeer> KnownPeers()
     {
@@ -76,7 +78,7 @@ public sealed class SnapshotState
         HasEventTime = false;
     }
 
-    /// <summary>Takes a time up to which the node needs no user events.</summary>
+    /// <summary>Records a time up to which the node needs no user events.</summary>
     internal void Hear(ulong time)
     {
         if (Peers.Count == 0)

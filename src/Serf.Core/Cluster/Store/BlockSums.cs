@@ -3,8 +3,8 @@ using System.Collections.Generic;
 namespace Serf.Cluster;
 
 /// <summary>
-/// For each block of Lamport times, one sum over its events. Two stores with equal sums hold the same events,
-/// so a few bytes show in which blocks they differ.
+/// For each block of Lamport times, one sum over its events. Two stores with equal sums contain the same
+/// events, so a few bytes show in which blocks they differ.
 /// </summary>
 public sealed class BlockSums
 {
@@ -16,7 +16,7 @@ public sealed class BlockSums
 
     public int Count => _sums.Count;
 
-    /// <summary>Gets all that is added here; null if nobody wants to know.</summary>
+    /// <summary>Receives everything that is added here; may be null.</summary>
     internal BlockSums? Changes { get; set; }
 
     public static ulong BlockOf(ulong time) => time / BlockSize;

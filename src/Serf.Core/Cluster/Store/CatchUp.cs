@@ -6,9 +6,9 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Fetches the events that this node has missed from the stores of others
-/// (<c>docs/protocol/extensions.md#event-stores</c>). Each state exchange tells which blocks of Lamport times
-/// differ. While the node is far behind, live events wait, so that handlers get everything in order.
+/// Fetches the events that this node has missed from the stores of other members
+/// (<c>docs/protocol/extensions.md#event-stores</c>). Each state exchange reveals which blocks of Lamport
+/// times differ. While the node is far behind, live events wait, so that handlers get everything in order.
 /// </summary>
 internal sealed class CatchUp(
     NodeContext node,
@@ -22,32 +22,32 @@ internal sealed class CatchUp(
     PeerCalls peers)
     : NodePart(node)
 {
-    // How long a node that is behind waits for a state exchange. After that it goes on without the events
+    // How long a node that is behind waits for a state exchange. After that it continues without the events
     // that it may have missed.
     private static readonly TimeSpan ContactPatience = TimeSpan.FromSeconds(5);
 
     // How long a peer may take to send requested events. After that another member is asked.
     private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(10);
 
-    // If events wait for an earlier one of their sender, a silent peer is given up after this time. The next
-    // peer that exchanges states takes its place.
+    // If events wait for an earlier one of their sender, the node gives up on a silent peer after this time.
+    // The next peer that exchanges states takes its place.
     private static readonly TimeSpan ShortAnswerPatience = TimeSpan.FromSeconds(3);
 
     // How often the log shows the progress of a catch-up.
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(2);
 
-    // If the last event came less than this ago, the newest blocks are mostly not compared: gossip may still
-    // bring the events in which they differ.
+    // If the last event arrived more recently than this, the newest blocks are usually not compared: gossip
+    // may still deliver the events in which they differ.
     private static readonly TimeSpan GossipTime = TimeSpan.FromSeconds(2);
 
-    // How often the newest blocks are compared while events come all the time. They always differ then.
+    // How often the newest blocks are compared while events keep arriving. They always differ then.
     private static readonly TimeSpan BusyInterval = TimeSpan.FromMinutes(5);
 
-    // If this many events wait for earlier ones, a whole stretch is missing. The newest blocks are then
+    // If this many events wait for earlier ones, a whole range is missing. The newest blocks are then
     // compared at once.
     private const int StretchCountMin = 32;
 
-    // Other members that are asked if a peer is silent, or has no events as old as needed.
+    // How many other members are asked if a peer is silent, or its events do not reach back far enough.
     private const int TryCountMax = 3;
 
     private readonly WaitingEvents _held = new();
@@ -62,16 +62,18 @@ internal sealed class CatchUp(
     private int _answerCount;
     private ulong _fetchedBefore;
 
-    /// <summary>Live events wait until the node has got what it missed.</summary>
+    /// <summary>Live events wait until the node has received what it missed.</summary>
     public bool IsBehind => history.IsCatchingUp;
 
     /// <summary>A peer was asked for events, and has not sent them all yet.</summary>
     public bool IsFetching => _transfer is not null;
 
-    /// <summary>The node takes the recent events in a peer's state. Unlike live ones they go on.</summary>
+    /// <summary>
+    /// The node is accepting the recent events in a peer's state. Unlike live events, they are not held back.
+    /// </summary>
     public bool IsReplaying { get; private set; }
 
-    /// <summary>Lamport times whose events were missed, because no peer has them any more.</summary>
+    /// <summary>Lamport times whose events were missed, because no peer still has them.</summary>
     public ulong LostCount { get; private set; }
 
     public override Instant Deadline => _giveUpAt;
@@ -105,14 +107,14 @@ internal sealed class CatchUp(
         return true;
     }
 
-    /// <summary>Takes a live event while the node is behind.</summary>
+    /// <summary>Holds back a live event while the node is behind.</summary>
     public void Hold(UserEvent happened)
     {
         _held.Add((happened, default));
         if (_held.Count > Limits.StoreHeldCountMax)
         {
-            // The oldest event has long been in the stores of the peers. It comes from there with the missed
-            // ones.
+            // The oldest event has long been in the peers' stores, and will be fetched from there with the
+            // missed events.
             _held.Remove(_held.Min);
         }
     }
@@ -124,9 +126,9 @@ internal sealed class CatchUp(
             && WireCodec.TryReadState(Node.Swim.AnsweredState, out SerfPushPullView view)
             && StoreDigest.Read(view.Store) is not { Histories.Count: > 0 })
         {
-            // Neither this store nor that of the peer that contacts it has a history. This node therefore
-            // begins one, from the earliest event that it accepts. Without a past it comes to the cluster of
-            // the peer.
+            // Neither this store nor the store of the peer that contacts it has a history. This node
+            // therefore begins one, from the earliest event that it accepts. If it has no past, it adopts the
+            // peer's cluster.
             ulong since = history.IsContacted || history.HasPast
                 ? history.TimeMin
                 : EventHistory.ArrivalTime(LamportClock.Believed(view.EventTime), Node.Options.ReplaysOnJoin);
@@ -160,7 +162,8 @@ internal sealed class CatchUp(
         ulong? common = Histories.SharedSince(writer.Histories, peer.Histories);
         ulong since = common ?? history.MissedFrom ?? (isNew ? history.TimeMin : present);
 
-        // The past of another cluster stays apart. On arrival a node has only events that it has sent itself.
+        // The past of another cluster is kept separate. On arrival a node has only events that it has sent
+        // itself.
         ulong joinedSince = common is null && !isArrival && writer.TimeMax > 0 ? present : since;
         if (Histories.Join(writer.Histories, peer.Histories, joinedSince) is { } joined)
         {
@@ -188,7 +191,7 @@ internal sealed class CatchUp(
         ulong floor = Math.Max(history.TimeMin, Math.Max(peer.Floor, writer.Floor));
         ulong from = Math.Max(since, floor);
 
-        // A peer that came to the cluster later lacks events that others have.
+        // A peer that joined the cluster later lacks events that other members have.
         ulong wantedFrom = Histories.OwnSince(writer.Histories, peer.Histories) ?? since;
         ulong missingFrom = Math.Max(history.MissedFrom ?? (writer.TimeMax + 1), wantedFrom);
         if (IsBehind && writer.HasPast && from > missingFrom && AskAnother(now))
@@ -216,7 +219,7 @@ internal sealed class CatchUp(
     }
 
     /// <summary>A peer has sent events in its state that its store lacks, or has no store.</summary>
-    /// <param name="isWhole">The state has all that this node has missed.</param>
+    /// <param name="isWhole">The state has everything that this node missed.</param>
     /// <returns>False if these events must wait, because another peer may have older ones.</returns>
     public bool BeginReplay(bool isWhole, Instant now)
     {
@@ -224,12 +227,14 @@ internal sealed class CatchUp(
         return IsReplaying;
     }
 
-    /// <summary>Live events that have waited go on before a later one in the state that is taken.</summary>
+    /// <summary>
+    /// Releases the waiting live events that precede a later event in the state being replayed.
+    /// </summary>
     public void ReleaseUntil(ulong time, Instant now)
     {
         while (_held.Count > 0 && _held.First is { } first && first.LamportTime <= time)
         {
-            // Gossip may bring events from before the arrival of a new node while it has met nobody yet.
+            // Gossip may bring events from before the arrival of a new node while it has not met a peer yet.
             _held.Remove(_held.Min);
             if (first.LamportTime >= history.TimeMin)
             {
@@ -238,8 +243,9 @@ internal sealed class CatchUp(
         }
     }
 
-    /// <param name="isCaughtUp">The node need not ask for more. If it was behind, the live events go on
-    /// now.</param>
+    /// <param name="isCaughtUp">
+    /// The node need not ask for more. If it was behind, the live events are released now.
+    /// </param>
     public void EndReplay(bool isCaughtUp, Instant now)
     {
         IsReplaying = false;
@@ -277,7 +283,7 @@ internal sealed class CatchUp(
         });
     }
 
-    /// <summary>Takes a piece that this node asked for.</summary>
+    /// <summary>Accepts a piece that this node asked for.</summary>
     public void Take(in StorePiece piece, Instant now)
     {
         if (search.Take(piece, now) || _transfer is not { IsAsked: true } transfer
@@ -372,7 +378,7 @@ internal sealed class CatchUp(
 
         if (fault is not null)
         {
-            // The disk is full, perhaps. The next state exchange begins anew.
+            // The disk may be full. The next state exchange starts over.
             Node.Refusals.Write(now, LogLevel.Err, $"serf: Event store: missed events not written: {fault}");
             _transfer = null;
             Finish(now);
@@ -414,8 +420,7 @@ internal sealed class CatchUp(
 
         foreach ((ulong block, ulong sum) in transfer.Blocks)
         {
-            // Where too many events wait for earlier ones, they are dropped, and the peer must be asked
-            // again.
+            // If too many events wait for earlier ones, they are dropped, and the peer must be asked again.
             if (sum != writer.Sums.SumOf(block) && order.Count == 0
                 && _settled.Count < Limits.StoreSettledCountMax)
             {
@@ -427,7 +432,7 @@ internal sealed class CatchUp(
         Finish(now);
     }
 
-    // Ends a catch-up, also one that found no peer. The live events that were held go on now.
+    // Ends a catch-up, even one that found no peer, and releases the live events that were held back.
     private void Finish(Instant now)
     {
         _tryCount = 0;
@@ -462,7 +467,8 @@ internal sealed class CatchUp(
     }
 
     /// <summary>
-    /// Exchanges states with another member, because a peer was silent or has no events as old as needed.
+    /// Exchanges states with another member, because a peer was silent or its events do not reach back far
+    /// enough.
     /// </summary>
     /// <returns>False if there is no other member, or enough were asked.</returns>
     private bool AskAnother(Instant now)

@@ -5,10 +5,10 @@ using Serf.Wire;
 
 namespace Serf.Cluster;
 
-/// <summary>Reads chunks of segments, and keeps the last one, which is often wanted again.</summary>
+/// <summary>Reads chunks of segments, and caches the last chunk, which is often needed again.</summary>
 internal sealed class ChunkReader(IStoreFolder folder, List<StoreSegment> segments, ILog log)
 {
-    /// <param name="position">That of the event in the record, or of the next one.</param>
+    /// <param name="position">The position of the event in the record, or of the next event.</param>
     public delegate void Visitor(in StoreRecord record, ulong position);
 
     private readonly ByteBuffer _packed = new();
@@ -60,7 +60,9 @@ internal sealed class ChunkReader(IStoreFolder folder, List<StoreSegment> segmen
         segments.ForEach(segment => segment.Damage?.VisitNotes(visit));
     }
 
-    /// <summary>Visits all records of the chunks that have some about events of a range of blocks.</summary>
+    /// <summary>
+    /// Visits all records of every chunk that has records about events in a range of blocks.
+    /// </summary>
     /// <param name="first">See <see cref="BlockSums.BlockOf"/>.</param>
     public void Visit(ulong first, ulong last, Visitor visit)
     {

@@ -13,10 +13,11 @@ internal sealed class DamagedSegment
     private readonly Dictionary<EventId, int> _indexes = [];
     private readonly ByteBuffer _records = new();
 
-    // The place of each event among the records. An event that nobody had any more is there without a record.
+    // The offset of each event among the records. An event that no member still had is listed without a
+    // record.
     private readonly (bool IsThere, int Start, int Size)[] _events;
 
-    // Records that are no events, and the number of events before each.
+    // Records that are not events, and the number of events before each.
     private readonly List<(int Index, int Start, int Size)> _notes = [];
 
     /// <param name="file">The rest of the file; null for a missing file.</param>
@@ -76,7 +77,7 @@ internal sealed class DamagedSegment
         }
     }
 
-    /// <summary>Visits the records that are no events.</summary>
+    /// <summary>Visits the records that are not events.</summary>
     public void VisitNotes(ChunkReader.Visitor visit)
     {
         foreach ((_, int start, int size) in _notes)
@@ -89,7 +90,7 @@ internal sealed class DamagedSegment
         }
     }
 
-    /// <summary>Takes an event if it belongs to the file.</summary>
+    /// <summary>Accepts an event if it belongs to the file.</summary>
     public bool TryTake(EventId id, ReadOnlySpan<byte> record)
     {
         bool isOurs = _indexes.TryGetValue(id, out int index);
@@ -102,8 +103,9 @@ internal sealed class DamagedSegment
     }
 
     /// <summary>Writes the records of the file in their order.</summary>
-    /// <param name="segment">Gets their places. An event that is still missing leaves its position
-    /// free.</param>
+    /// <param name="segment">
+    /// Receives their offsets. An event that is still missing leaves its position empty.
+    /// </param>
     public void Write(StoreSegment segment, ByteBuffer output)
     {
         using ByteBuffer mark = new();

@@ -7,20 +7,20 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Gets events out of the stores of other members (<c>docs/protocol/extensions.md#event-stores</c>). They
-/// go on like live ones: each waits for the one before it of its sender, and the store keeps those that it
-/// lacks.
+/// Fetches events from the stores of other members (<c>docs/protocol/extensions.md#event-stores</c>). They
+/// are handled like live events: each waits for its sender's previous event, and the store keeps the events
+/// that it lacks.
 /// </summary>
 internal sealed class EventFetcher(
     NodeContext node, EventHistory history, StoreWriter writer, SenderOrder order, PeerCalls peers,
     Outbox outbox)
 {
-    // Most events of one piece that are gossiped to members that may lack them too. If there are more, none
-    // is: they were not lost by chance, and the other stores fetch them.
+    // The maximum number of events of one piece that are gossiped to members that may lack them too. If there
+    // are more, none is gossiped: they were not lost by chance, and the other stores will fetch them.
     private const int SpreadCountMax = 64;
 
     /// <summary>Asks a member for the events of a range of Lamport times.</summary>
-    /// <param name="token">The answer repeats it.</param>
+    /// <param name="token">Echoed in the answer.</param>
     /// <param name="failed">Runs if the request does not reach the member.</param>
     public void Ask(
         ClusterMember member, ulong token, ulong from, ulong to, Instant now, Action<Instant> failed)
@@ -41,8 +41,8 @@ internal sealed class EventFetcher(
         }
     }
 
-    /// <summary>Takes the answer of a member.</summary>
-    /// <param name="from">Only damaged files take events of earlier Lamport times.</param>
+    /// <summary>Handles a member's answer.</summary>
+    /// <param name="from">Events of earlier Lamport times are used only to repair damaged files.</param>
     /// <param name="taken">Runs when the events wait for the disk, or for earlier ones.</param>
     /// <returns>False if the answer is damaged.</returns>
     public bool TryTake(
@@ -96,7 +96,7 @@ internal sealed class EventFetcher(
             order.Add(happened, now);
         }
 
-        // This node was not behind, and still lacked these. Others may lack them too.
+        // This node was not behind, but still lacked these events. Other members may lack them too.
         if (!history.IsCatchingUp && news.Count <= SpreadCountMax)
         {
             news.ForEach(outbox.AddEvent);

@@ -23,7 +23,7 @@ public readonly record struct EventId(ulong Time, ulong Hash)
         }
     }
 
-    /// <param name="payload">An empty payload counts as none.</param>
+    /// <param name="payload">An empty payload is the same as no payload.</param>
     public static EventId Of(ulong time, ReadOnlySpan<byte> name, ReadOnlySpan<byte> payload) =>
         new(time, Public.Of(name, payload));
 

@@ -4,14 +4,14 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Where a user event comes from, as far as its sender says so. Originals say nothing, and their state
-/// exchange drops it (<c>docs/protocol/extensions.md#event-origin</c>).
+/// Where a user event comes from, as reported by its sender. The original does not send an origin, and its
+/// state exchange drops it (<c>docs/protocol/extensions.md#event-origin</c>).
 /// </summary>
 /// <param name="Sender">The hash of the sender's name, see <see cref="HashOf"/>; 0 if it is not
 /// known.</param>
 /// <param name="SentAt">Milliseconds since 1970.</param>
 /// <param name="PreviousTime">Lamport time of the sender's previous event; 0 for none.</param>
-/// <param name="Lifetime">Seconds after which no handler runs for the event any more; 0 for no limit.</param>
+/// <param name="Lifetime">Seconds after which handlers no longer run for the event; 0 for no limit.</param>
 public readonly record struct EventOrigin(uint Sender, long SentAt, ulong PreviousTime, uint Lifetime)
 {
     private static readonly SipHash Public = new(0, 0);

@@ -33,7 +33,7 @@ internal readonly ref struct EventRecord
 
     /// <summary>
     /// The name of the sender; empty if it is not known. It has a record of its own, which earlier releases
-    /// skip: they take all of an event's record behind the name for the payload.
+    /// skip: they treat everything after the name in an event's record as the payload.
     /// </summary>
     public ReadOnlySpan<byte> Sender
     {
@@ -116,8 +116,10 @@ internal readonly ref struct EventRecord
     }
 
     /// <summary>A copy that outlives the record.</summary>
-    /// <param name="position">The event's place in the store.</param>
-    /// <param name="before">Its name and its sender are used if they are the same, to save memory.</param>
+    /// <param name="position">The event's position in the store.</param>
+    /// <param name="before">
+    /// The previous event. Its name and sender are reused if they are equal, to save memory.
+    /// </param>
     public UserEvent ToEvent(ulong position, UserEvent? before = null)
     {
         ByteString name = Shared(Name, before?.WireName ?? default);

@@ -7,16 +7,16 @@ namespace Serf.Cluster;
 // Syncing, packing, and the repair of damaged files.
 public sealed partial class EventStore
 {
-    // The records since the last sync. If one fails, the disk may have lost them, and the next one succeeds
-    // nevertheless.
+    // The records since the last sync. If a sync fails, the disk may have lost them, even though the next
+    // sync succeeds.
     private readonly ByteBuffer _unsynced = new();
     private bool _mayLackRecords;
     private string? _syncFault;
 
-    // If nothing changes, the next news are equal to these.
+    // If nothing changes, the next news is equal to this news.
     private StoreNews? _lastNews;
 
-    /// <summary>Called on the thread of the store after damage was found or mended.</summary>
+    /// <summary>Called on the thread of the store after damage was found or repaired.</summary>
     public Action? Repaired
     {
         set => _repair.Changed = value;
@@ -29,11 +29,12 @@ public sealed partial class EventStore
     public int MissingCount => _repair.MissingCount;
 
     /// <summary>
-    /// Nobody has the events that are still missing in damaged files. Handlers pass over them.
+    /// Gives up on the events that are still missing in damaged files, because no member has them. Handlers
+    /// skip them.
     /// </summary>
     public void GiveUpMissing() => EndRepair(givesUp: true);
 
-    /// <summary>Takes those events that belong to damaged files.</summary>
+    /// <summary>Accepts the events that belong to damaged files.</summary>
     public void Mend(IReadOnlyList<UserEvent> events)
     {
         foreach (UserEvent happened in events)
@@ -46,7 +47,7 @@ public sealed partial class EventStore
         EndRepair();
     }
 
-    /// <summary>Somebody has deleted files of the store.</summary>
+    /// <summary>Called when files of the store have been deleted.</summary>
     public void RestoreHead() => _ = WriteHead();
 
     /// <returns>Null if nothing has changed since the last call.</returns>
@@ -69,8 +70,8 @@ public sealed partial class EventStore
     internal void NoteLastTimes(Dictionary<uint, ulong> times) =>
         _segments.ForEach(segment => segment.Damage?.NoteLastTimes(times));
 
-    /// <summary>Calls back when the file with the event at a position is whole.</summary>
-    /// <returns>False if it is, or if its missing events are lost.</returns>
+    /// <summary>Calls back when the file with the event at a position has been repaired.</summary>
+    /// <returns>False if the file is intact, or if its missing events are lost.</returns>
     public bool WaitFor(ulong position, Action whole) =>
         position < End && _repair.WaitFor(SegmentOf(position), whole);
 
@@ -111,7 +112,7 @@ public sealed partial class EventStore
         return fault;
     }
 
-    // Puts a new file in place of the last one: its synced part, and the records since then from memory.
+    // Replaces the last file with a new one, made of its synced part and the later records from memory.
     private string? WriteAgain()
     {
         StoreSegment last = _segments[^1];
@@ -175,7 +176,7 @@ public sealed partial class EventStore
             return;
         }
 
-        // The identities come first: they serve for both forms.
+        // The identities come first: they are valid for both forms.
         string? fault = StoreIndex.Replace(_folder, open.First, ids, packed)
             ?? _folder.Replace(packed.File, _output.Written);
         _output.Dispose();
@@ -190,7 +191,7 @@ public sealed partial class EventStore
         _folder.Remove(open.File);
     }
 
-    // Files of earlier versions have no identities beside them.
+    // Files of earlier versions have no accompanying file of identities.
     private void IndexNext()
     {
         if (_segments.Find(segment => segment is { IsPacked: true, HasIndex: false }) is { } next)

@@ -13,12 +13,13 @@ public sealed partial class EventStore
     public bool IsTidyDue => _hasFinished || IsOverfull;
 
     /// <summary>
-    /// Packs finished segments, and drops the oldest ones while the store exceeds its limits. Call this now
-    /// and then, also while no events come.
+    /// Packs finished segments, and drops the oldest ones while the store exceeds its limits. Call this
+    /// periodically, even while no events arrive.
     /// </summary>
     /// <param name="wallTime">Milliseconds since 1970.</param>
-    /// <param name="now">By a clock that nobody sets. Only after some time of it a file counts as too
-    /// old.</param>
+    /// <param name="now">
+    /// From a monotonic clock. A file is considered too old only after some time has passed on this clock.
+    /// </param>
     public void Tidy(long wallTime, Instant now = default)
     {
         if (_ages.Look(_segments, wallTime, now) && _segments[^1].Size < _options.FileSize)
@@ -36,7 +37,7 @@ public sealed partial class EventStore
 
         while (HasFiles && (IsOverfull || _ages.IsTooOld(_segments[0], now)))
         {
-            // Packed files are much smaller, so that perhaps none must go.
+            // Packed files are much smaller, so there may be no need to drop any.
             if (!(IsOverfull && PackNext()) && !TryDropOldest())
             {
                 break;
@@ -50,8 +51,8 @@ public sealed partial class EventStore
     public Func<ulong>? FirstNeeded { get; set; }
 
     /// <summary>Packs a file if the disk has no room for events, or drops the oldest one.</summary>
-    /// <param name="dropsNeeded">Also one with events that a handler still needs.</param>
-    /// <returns>False if the disk has room, the store takes hardly any, or it needs its files.</returns>
+    /// <param name="dropsNeeded">Allows dropping a file with events that a handler still needs.</param>
+    /// <returns>False if the disk has room, the store uses hardly any space, or it needs its files.</returns>
     public bool MakeRoom(bool dropsNeeded)
     {
         if (!_folder.IsFull || !HasFiles || (_segments.Count == 1 && Size < _options.FileSize / 4))

@@ -7,8 +7,8 @@ namespace Serf.Cluster;
 // Single events, and the history.
 public sealed partial class EventStore
 {
-    /// <param name="results">Gets the runs of handlers for the event, in their order.</param>
-    /// <returns>Null if the store does not hold the event.</returns>
+    /// <param name="results">Receives the runs of handlers for the event, in their order.</param>
+    /// <returns>Null if the store does not contain the event.</returns>
     public UserEvent? Find(EventId id, List<HandlerResult> results)
     {
         UserEvent? found = null;
@@ -42,7 +42,7 @@ public sealed partial class EventStore
             }
         });
 
-    /// <summary>The store holds the event that the sender of another one has sent before it.</summary>
+    /// <summary>The store contains the previous event of the given event's sender.</summary>
     public bool HoldsPrevious(EventOrigin origin)
     {
         bool isFound = false;
@@ -74,15 +74,15 @@ public sealed partial class EventStore
     }
 
     /// <summary>Reads the history piece by piece, so that other work can come in between.</summary>
-    /// <param name="place">The default to begin with; moved behind the piece.</param>
+    /// <param name="place">Pass the default to start. Advanced past the piece that was read.</param>
     /// <param name="since">Milliseconds since 1970. Earlier entries are left out.</param>
     /// <returns>False if there was no piece left.</returns>
     public bool ReadNext(ref HistoryCursor place, long since, List<HistoryEntry> entries)
     {
         foreach (StoreSegment segment in _segments)
         {
-            // No file can be passed over for the age of its events, or of later ones. Fetched events are old,
-            // and recent results of handlers and changes of members may be beside and before them.
+            // No file can be skipped based on the age of its events or of later events. Fetched events are
+            // old, but recent handler results and member changes may be stored next to them and before them.
             int chunk = segment.First == place.Segment ? place.Chunk : 0;
             if (segment.First < place.Segment || chunk >= segment.Chunks.Length)
             {

@@ -8,7 +8,7 @@ public sealed partial class EventStore
     /// <inheritdoc cref="StoreHead.Unsent"/>
     internal UnsentPlace? Unsent => _head.Unsent;
 
-    /// <summary>The node starts, and has met nobody yet.</summary>
+    /// <summary>The node starts, and has not met a peer yet.</summary>
     internal void Isolate()
     {
         // Events at the end may have been lost with a damaged file.
@@ -20,9 +20,9 @@ public sealed partial class EventStore
         }
     }
 
-    /// <summary>Notes how far the node has sent its events to others.</summary>
+    /// <summary>Notes how far the node has sent its events to other nodes.</summary>
     /// <param name="unsent">Null for all.</param>
-    /// <returns>Null, or why that was not written.</returns>
+    /// <returns>Null, or the reason why that was not written.</returns>
     internal string? SetUnsent(UnsentPlace? unsent)
     {
         if (_head.Unsent == unsent)
@@ -39,7 +39,7 @@ public sealed partial class EventStore
 
     /// <summary>Reads events of this node, about as many as fit into one chunk.</summary>
     /// <param name="sender">The node, as in <see cref="EventOrigin.Sender"/>.</param>
-    /// <param name="position">Moved behind the last event that was read.</param>
+    /// <param name="position">Advanced past the last event that was read.</param>
     internal void ReadFrom(uint sender, ref ulong position, List<UserEvent> events)
     {
         uint former = _head.Unsent is { Former: > 0 } unsent ? unsent.Former : sender;
@@ -53,12 +53,14 @@ public sealed partial class EventStore
     }
 
     /// <summary>
-    /// Notes that others get events under other Lamport times. They must not fetch them under the old ones,
-    /// nor this node under the new ones.
+    /// Records that other nodes receive events under different Lamport times. Those nodes must not fetch the
+    /// events under the old times, and this node must not fetch them under the new times.
     /// </summary>
-    /// <param name="renamed">Each event as it is in the store, and as others get it. Those that were not
-    /// noted before are left in it.</param>
-    /// <returns>Null, or why that was not written.</returns>
+    /// <param name="renamed">
+    /// Each event as it is in the store, and as other nodes receive it. On return, only the entries that were
+    /// not already recorded remain.
+    /// </param>
+    /// <returns>Null, or the reason why that was not written.</returns>
     internal string? Rename(List<(UserEvent Stored, UserEvent Sent)> renamed)
     {
         _output.Clear();

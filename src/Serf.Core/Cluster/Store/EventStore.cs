@@ -6,12 +6,12 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// The user events that this node has accepted, on disk, each once and in the order of acceptance. An event's
-/// position is its number in that order, and never changes. One thread at a time uses the object, and its
-/// calls may wait for the disk.
+/// position is its number in that order, and never changes. Only one thread may use the object at a time, and
+/// calls may block on the disk.
 /// </summary>
 public sealed partial class EventStore
 {
-    /// <summary>For an event that is in no store.</summary>
+    /// <summary>The position of an event that is not in any store.</summary>
     public const ulong NoPosition = ulong.MaxValue;
 
     private readonly IStoreFolder _folder;
@@ -56,7 +56,7 @@ public sealed partial class EventStore
         Sums.DropBefore(BlockSums.BlockOf(head.Floor));
         _ages = new StoreAges(options.AgeMax, End);
 
-        // An agent that was killed may have left events that only the kernel has.
+        // An agent that was killed may have left events that are not synced yet.
         _isSynced = segments[^1].Size == 0;
         if (segments[^1] is { IsPacked: false, HasIndex: false, Count: > 0 } last)
         {
@@ -74,8 +74,8 @@ public sealed partial class EventStore
     public ulong End => _segments[^1].End;
 
     /// <summary>
-    /// The node has been in a cluster. A store that is empty, or has only events that were sent to nobody,
-    /// does not show that.
+    /// The node has been in a cluster. A store that is empty, or contains only unsent events, does not prove
+    /// that.
     /// </summary>
     public bool HasPast =>
         _head.Since > 0 || Histories.Count > 0 || (End > 0 && _head.Unsent?.From != 0);
@@ -83,7 +83,7 @@ public sealed partial class EventStore
     /// <inheritdoc cref="StoreHead.Since"/>
     public ulong Since => _head.Since;
 
-    /// <summary>The highest Lamport time of all events, also of those that were dropped.</summary>
+    /// <summary>The highest Lamport time of all events, including dropped events.</summary>
     public ulong TimeMax { get; private set; }
 
     /// <summary>Earlier events are not accepted: they may have been dropped already.</summary>
@@ -91,7 +91,7 @@ public sealed partial class EventStore
 
     public IReadOnlyList<History> Histories => _head.Histories;
 
-    /// <summary>Sums of all events, for the comparison with others.</summary>
+    /// <summary>Sums of all events, for comparison with other stores.</summary>
     public BlockSums Sums { get; } = new() { Changes = new BlockSums() };
 
     /// <summary>Bytes of all segments, and of the files with their identities.</summary>
@@ -110,12 +110,12 @@ public sealed partial class EventStore
     }
 
     /// <summary>
-    /// Adds events, and gives them their positions. An event that the store holds already, or that is older
-    /// than <see cref="Floor"/>, gets none.
+    /// Adds events and assigns their positions. An event that is already in the store, or is older than
+    /// <see cref="Floor"/>, is not assigned a position.
     /// </summary>
     /// <param name="now">Milliseconds since 1970.</param>
     /// <param name="areNew">The events are from <see cref="SelectNew"/>.</param>
-    /// <returns>Null, or why they were not written. None of them has a position then.</returns>
+    /// <returns>Null, or the reason why they were not written. None of them has a position then.</returns>
     public string? Append(ReadOnlySpan<UserEvent> events, long now, bool areNew = false)
     {
         _output.Clear();
@@ -152,8 +152,8 @@ public sealed partial class EventStore
     }
 
     /// <summary>
-    /// Finds the events that <see cref="Append"/> would take now. After events were dropped to make room, it
-    /// could not tell any more whether one of these was among them.
+    /// Finds the events that <see cref="Append"/> would accept now. After dropping events to make room,
+    /// <see cref="Append"/> could no longer detect whether one of these events was among the dropped ones.
     /// </summary>
     public UserEvent[] SelectNew(UserEvent[] events)
     {
@@ -164,18 +164,18 @@ public sealed partial class EventStore
     }
 
     /// <summary>
-    /// False if queries would take the room that <see cref="AddNotes"/> has for other records.
+    /// False if queries would use up the room that <see cref="AddNotes"/> reserves for other records.
     /// </summary>
     public bool HasRoomForQueries =>
         _segments[^1].Count > 0 || _segments[^1].Size < _options.FileSize * 3 / 4;
 
     /// <summary>Adds what <see cref="StoreNotes"/> has written.</summary>
-    /// <returns>Null, or why it was not written.</returns>
+    /// <returns>Null, or the reason why it was not written.</returns>
     /// <param name="areMarks">They are done marks: without them, items could run again.</param>
     public string? AddNotes(ReadOnlySpan<byte> records, bool areMarks = false)
     {
         // A segment without an event is never finished. Notes beyond its size are dropped, so that it does
-        // not grow for ever. Marks get more room: a long queue is worked off without any new event.
+        // not grow forever. Marks get more room: a long queue can be drained without any new event arriving.
         long sizeMax = areMarks ? Limits.StoreFileSizeMax / 2 : _options.FileSize;
         if (_segments[^1].Count == 0 && _segments[^1].Size >= sizeMax)
         {
@@ -188,8 +188,7 @@ public sealed partial class EventStore
     }
 
     /// <summary>Reads events in their order, as many as fit into about one chunk.</summary>
-    /// <param name="position">Moved behind the last event that was read, or that cannot be read any
-    /// more.</param>
+    /// <param name="position">Advanced past the last event that was read or found unreadable.</param>
     public void Read(ref ulong position, List<UserEvent> events)
     {
         events.Clear();
@@ -199,7 +198,7 @@ public sealed partial class EventStore
             return;
         }
 
-        // After a damaged file there may be one without events.
+        // A damaged file may be followed by a file without events.
         StoreSegment segment = SegmentOf(position);
         position = Math.Max(position, segment.First);
         if (position >= segment.End)
@@ -249,10 +248,12 @@ public sealed partial class EventStore
 
     /// <summary>Copies the events of a range of Lamport times, in the order of their times.</summary>
     /// <param name="from">The first time.</param>
-    /// <param name="to">The first time behind the range.</param>
+    /// <param name="to">The end of the range, exclusive.</param>
     /// <param name="sizeMax">Bytes after which the copy ends early, but never within one time.</param>
-    /// <param name="hiddenFrom">Events that peers get under another time are copied under that one. Others
-    /// are left out from this time on.</param>
+    /// <param name="hiddenFrom">
+    /// Events that peers receive under another time are copied under that time. All other events from this
+    /// time on are omitted.
+    /// </param>
     /// <returns>The first time whose events were not copied.</returns>
     public ulong CopyTimes(
         ulong from, ulong to, int sizeMax, ByteBuffer output, ulong hiddenFrom = ulong.MaxValue)
@@ -289,9 +290,9 @@ public sealed partial class EventStore
         return to;
     }
 
-    /// <summary>The node has come to a cluster.</summary>
+    /// <summary>The node has joined a cluster.</summary>
     /// <param name="since">See <see cref="Since"/>.</param>
-    /// <returns>Null, or why that was not written.</returns>
+    /// <returns>Null, or the reason why that was not written.</returns>
     public string? Arrive(ulong since)
     {
         _head.Since = since;
@@ -299,7 +300,7 @@ public sealed partial class EventStore
     }
 
     /// <summary>Replaces the histories that the store belongs to.</summary>
-    /// <returns>Null, or why they were not written.</returns>
+    /// <returns>Null, or the reason why they were not written.</returns>
     public string? SetHistories(IReadOnlyList<History> histories)
     {
         _head.Histories.Clear();
@@ -307,8 +308,8 @@ public sealed partial class EventStore
         return WriteHead();
     }
 
-    // The first segment that ends behind a position. If the event there was lost, the segment also begins
-    // behind it.
+    // The first segment that ends after a position. If the event at that position was lost, the segment also
+    // begins after it.
     private StoreSegment SegmentOf(ulong position) =>
         _segments.Find(segment => segment.End > position) ?? _segments[^1];
 
@@ -355,13 +356,13 @@ public sealed partial class EventStore
             return null;
         }
 
-        // A file is named after the position of its first event. After one without events, the next would get
-        // the same name.
+        // A file is named after the position of its first event. After a file without events, the next file
+        // would have the same name.
         if (_segments[^1].IsPacked || (_segments[^1].Size >= _options.FileSize && _segments[^1].Count > 0))
         {
             if (Sync() is { } reason)
             {
-                // Events are taken nevertheless. Only a power failure could lose those of this file.
+                // Accept events anyway. Only a power failure could lose the events of this file.
                 _log.Write(LogLevel.Err, $"serf: Event store: {reason}");
             }
 

@@ -7,17 +7,23 @@ namespace Serf.Cluster;
 /// <summary>Decides which part of the past two stores share (<see cref="History"/>).</summary>
 internal static class Histories
 {
-    /// <returns>The first Lamport time from which on both have the same events; null for strangers.</returns>
+    /// <returns>
+    /// The first Lamport time from which both stores have the same events; null if they share no history.
+    /// </returns>
     public static ulong? SharedSince(IReadOnlyList<History> own, IReadOnlyList<History> other) =>
         FirstOfCommon(own, other, static (mine, theirs) => Math.Max(mine.Since, theirs.Since));
 
-    /// <returns>The first Lamport time from which on this store has a common history; null for strangers. The
-    /// peer may have less of that history, and other members as much as this store.</returns>
+    /// <returns>
+    /// The first Lamport time from which this store has a common history; null if there is no common history.
+    /// The peer may have less of that history, while other members have as much as this store.
+    /// </returns>
     public static ulong? OwnSince(IReadOnlyList<History> own, IReadOnlyList<History> other) =>
         FirstOfCommon(own, other, static (mine, _) => mine.Since);
 
-    /// <summary>Takes over the histories of a peer, from the time on that both share.</summary>
-    /// <param name="shared">For strangers the present time: they have a common past from now on.</param>
+    /// <summary>Adopts a peer's histories, starting at the time from which both stores share them.</summary>
+    /// <param name="shared">
+    /// The current time if the stores share no history: they have a common past from now on.
+    /// </param>
     /// <returns>The store's histories; null if there is nothing new.</returns>
     public static List<History>? Join(
         IReadOnlyList<History> own, IReadOnlyList<History> other, ulong shared)

@@ -16,14 +16,15 @@ public interface IStoreFolder
     IReadOnlyList<StoreFile> List();
 
     /// <summary>
-    /// Adds the bytes to a file, which is created if need be. If that fails, nothing of them stays.
+    /// Appends the bytes to a file, creating it if necessary. On failure, none of the bytes remain in the
+    /// file.
     /// </summary>
     string? Append(string file, ReadOnlySpan<byte> bytes);
 
     /// <summary>Reads up to <paramref name="size"/> bytes, and fewer at the end of the file.</summary>
     string? Read(string file, long offset, int size, ByteBuffer output);
 
-    /// <summary>Puts the content in place of the file in one step, and syncs it.</summary>
+    /// <summary>Atomically replaces the file with the content, and syncs it.</summary>
     string? Replace(string file, ReadOnlySpan<byte> content);
 
     string? Truncate(string file, long size);

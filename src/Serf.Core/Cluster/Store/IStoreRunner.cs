@@ -11,15 +11,17 @@ namespace Serf.Cluster;
 /// <returns>Runs on the node's thread afterwards; null for nothing.</returns>
 public delegate Action<Instant>? StoreWork(EventStore store, long wallTime);
 
-/// <summary>Does a node's work on its event store, one item after the other.</summary>
+/// <summary>Runs a node's work on its event store, one piece of work at a time.</summary>
 public interface IStoreRunner
 {
     /// <summary>Returns at once. Work that is not finished when the process is killed is lost.</summary>
     void Run(StoreWork work);
 
     /// <summary>Reads the next events from a position on.</summary>
-    /// <param name="read">Runs on the node's thread, with the events, the position behind them, and the
-    /// number of events that the store had dropped before.</param>
+    /// <param name="read">
+    /// Runs on the node's thread, with the events, the position after them, and the number of events that the
+    /// store had dropped before.
+    /// </param>
     void ReadFrom(ulong position, Action<IReadOnlyList<UserEvent>, ulong, ulong> read) => Run((store, _) =>
     {
         List<UserEvent> events = [];

@@ -3,8 +3,8 @@ using System.Collections.Generic;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Tells which events a store holds, so that it keeps each of them once. Memory has the identities of the
-/// events in a few blocks of Lamport times. Other blocks are read from the files.
+/// Tracks which events a store contains, so that each event is stored once. The IDs of the events in a few
+/// blocks of Lamport times are cached in memory. Other blocks are read from the files.
 /// </summary>
 internal sealed class KnownEvents(ChunkReader chunks)
 {
@@ -37,7 +37,9 @@ internal sealed class KnownEvents(ChunkReader chunks)
         }
     }
 
-    /// <summary>Call this when events that were added are not in the store, or not any more.</summary>
+    /// <summary>
+    /// Call this when events that were added are not in the store, or have been removed from it.
+    /// </summary>
     public void Forget() => _blocks.Clear();
 
     private HashSet<ulong> Read(ulong block)

@@ -8,7 +8,7 @@ namespace Serf.Cluster;
 /// <summary>
 /// Looks for the events that damaged files of the store lack. Each state exchange shows the difference, and
 /// <see cref="CatchUp"/> fetches them. If the other members do not have them, they are lost, and the handlers
-/// that wait for them go on.
+/// that wait for them continue.
 /// </summary>
 internal sealed class MissingEvents(
     NodeContext node, StoreWriter writer, CatchUp catchUp, IMemberView members, PeerCalls peers)
@@ -22,7 +22,7 @@ internal sealed class MissingEvents(
     /// </summary>
     internal static readonly TimeSpan ContactPatience = TimeSpan.FromMinutes(5);
 
-    // Exchanges that have succeeded and brought nothing. A member may hide its newest events for a moment.
+    // Exchanges that succeeded but yielded nothing. A member may hide its newest events for a moment.
     private const int ExchangeCountMin = 6;
 
     // In a large cluster this many members are enough.
@@ -57,7 +57,8 @@ internal sealed class MissingEvents(
             return;
         }
 
-        // Others may have the events, also some that have failed. Those that were not asked yet come first.
+        // Other members may have the events, including failed members. Members that have not been asked yet
+        // come first.
         List<ClusterMember> others = members.FindOthers(static member =>
             member.Status is MemberStatus.Alive or MemberStatus.Failed && member.MayKeepEvents);
         List<ClusterMember> unasked = others.FindAll(member => !_asked.Contains(member.Name));

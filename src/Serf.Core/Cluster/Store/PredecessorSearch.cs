@@ -6,9 +6,9 @@ using Serf.Swim;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Looks for the events that later ones of their sender wait for (<see cref="SenderOrder"/>). It asks one
-/// member after the other, the sender first, and does not wait for those that are silent. An event counts as
-/// lost when the members that can be reached have said that they lack it.
+/// Looks for missing events that later events from the same sender are waiting for
+/// (<see cref="SenderOrder"/>). It asks the members in turn, the sender first, and does not wait for silent
+/// members. An event is considered lost when all reachable members have reported that they lack it.
 /// </summary>
 internal sealed class PredecessorSearch(
     NodeContext node,
@@ -26,15 +26,15 @@ internal sealed class PredecessorSearch(
     // Time between two questions.
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(100);
 
-    // Time between two questions after a few quick ones. Where gossip is slow, some event is always missing,
-    // and each question asks for all of them.
+    // The interval between questions after the first few quick ones. When gossip is slow, some event is
+    // always missing, and each question asks for all of them.
     private static readonly TimeSpan SteadyInterval = TimeSpan.FromSeconds(1);
 
     // A member that has not answered is asked again after this time.
     private static readonly TimeSpan RepeatInterval = TimeSpan.FromSeconds(2);
 
-    // How long an event is missing before it may count as lost. Until then it may still be on its way to the
-    // members that have been asked.
+    // How long an event must be missing before it can be considered lost. Until then it may still be in
+    // flight to the members that were asked.
     private static readonly TimeSpan ShortPatience = TimeSpan.FromSeconds(1);
 
     // How long the search waits for silent members, and for a sender that has failed. A short network failure
@@ -45,13 +45,13 @@ internal sealed class PredecessorSearch(
     // it.
     private const int AnswerCountMax = 16;
 
-    // Lamport times that are asked for together, because one missing event is seldom alone.
+    // Lamport times that are asked for together, because events usually go missing in groups.
     private const int GroupSize = 64;
 
     // Groups that one member is asked for in a row. Longer gaps are left to CatchUp.
     private const int FetchCountMax = 16;
 
-    // Members that are alive, and by the hash of their names those that have sent missing events.
+    // The alive members, and the senders of missing events by the hash of their names.
     private List<ClusterMember> _reachable = [];
     private readonly Dictionary<uint, ClusterMember> _senders = [];
     private Instant _dueAt = new(long.MinValue);
@@ -77,7 +77,7 @@ internal sealed class PredecessorSearch(
 
         if (now - _lastAt > ShortPatience)
         {
-            // The node stood still or caught up in the meantime, and has asked nobody.
+            // The node was paused or catching up in the meantime, and has not asked any member.
             _searchingSince = now;
         }
 
@@ -103,11 +103,12 @@ internal sealed class PredecessorSearch(
     }
 
     /// <summary>
-    /// The disk has refused an event. It may have been one that was found, so earlier answers do not count.
+    /// The disk has refused an event. That may have been an event that the search found, so discard earlier
+    /// answers.
     /// </summary>
     public void Restart() => _lastAt = Member.LongAgo;
 
-    /// <summary>Takes a piece that a peer has sent.</summary>
+    /// <summary>Accepts a piece that a peer has sent.</summary>
     /// <returns>False if this part has not asked for it.</returns>
     public bool Take(in StorePiece piece, Instant now)
     {
@@ -158,7 +159,8 @@ internal sealed class PredecessorSearch(
     /// events that were missing then.</returns>
     private Instant AnsweredAt()
     {
-        // A node that reaches no other member is cut off, and cannot tell yet whether an event is lost.
+        // A node that cannot reach any other member is partitioned, and cannot know yet whether an event is
+        // lost.
         List<Instant> answers = _reachable.ConvertAll(
             static member => member.Questions?.AnsweredAt ?? Member.LongAgo);
         answers.Sort();
@@ -167,7 +169,7 @@ internal sealed class PredecessorSearch(
             : answers[Math.Max(0, answers.Count - AnswerCountMax)];
     }
 
-    /// <summary>Lets the events go on if the one that they wait for is lost.</summary>
+    /// <summary>Releases the waiting events if the event that they wait for is lost.</summary>
     private bool TryGiveUp(WaitingEvents waiting, Instant answered, Instant now)
     {
         Instant since = WantedSince(waiting, now);
@@ -209,8 +211,8 @@ internal sealed class PredecessorSearch(
                 if (sender.SharedSince is null && sender.Questions?.Token is null
                     && one.MissingTime >= OwnSince())
                 {
-                    // The sender has a store, or its event would not name the one before. No state exchange
-                    // is needed to find that out.
+                    // The sender has a store, or its event would not name the previous event. No state
+                    // exchange is needed to find that out.
                     sender.SharedSince = OwnSince();
                 }
 
@@ -219,8 +221,8 @@ internal sealed class PredecessorSearch(
             }
         }
 
-        // Members that are known to run this program come first. Others may run it without showing it, and
-        // have a store too.
+        // Members that are known to run this program come first. Other members may run it without showing it,
+        // and have a store too.
         ClusterMember? next = null;
         int start = _reachable.Count > 0 ? Node.Chance.Next(_reachable.Count) : 0;
         for (int step = 0; step < _reachable.Count && answered < latest; step++)
@@ -252,7 +254,8 @@ internal sealed class PredecessorSearch(
             return;
         }
 
-        // A state exchange tells whether the member has a store, and what part of its past counts here.
+        // A state exchange reveals whether the member has a store, and what part of its past is shared with
+        // this node.
         member.SharedSince = null;
         peers.Exchange(member.Address, now, (outcome, at) =>
         {
@@ -285,7 +288,7 @@ internal sealed class PredecessorSearch(
         AskForNext(member, questions, now);
     }
 
-    // One after the other: an event that was found may lack an earlier one in turn.
+    // Ask one at a time: an event that is found may itself lack a predecessor.
     private void AskForNext(ClusterMember member, EventQuestions questions, Instant now)
     {
         foreach (WaitingEvents one in order.Waiting)
@@ -308,8 +311,8 @@ internal sealed class PredecessorSearch(
         }
         else
         {
-            // A long stretch is missing. The exchange makes CatchUp compare both stores, and fetch it from
-            // its beginning on.
+            // A long range is missing. The exchange makes CatchUp compare both stores and fetch the range
+            // from its start.
             peers.Exchange(member.Address, now, static (_, _) => { });
         }
     }
@@ -318,7 +321,7 @@ internal sealed class PredecessorSearch(
         member, questions.Token!.Value, questions.Next, questions.End, now, static _ => { });
 }
 
-/// <summary>The questions of <see cref="PredecessorSearch"/> to one member, one after the other.</summary>
+/// <summary>The questions of <see cref="PredecessorSearch"/> to one member, asked one at a time.</summary>
 internal sealed class EventQuestions
 {
     public Instant AskedAt { get; set; } = Member.LongAgo;
@@ -326,7 +329,7 @@ internal sealed class EventQuestions
     /// <summary>The member lacks all events that were missing at this time.</summary>
     public Instant AnsweredAt { get; set; } = Member.LongAgo;
 
-    /// <summary>Belongs to the present questions. Null if the member has answered all.</summary>
+    /// <summary>Belongs to the current questions. Null if the member has answered all of them.</summary>
     public ulong? Token { get; set; }
 
     public Instant BegunAt { get; private set; }
@@ -337,7 +340,7 @@ internal sealed class EventQuestions
     /// <summary>The first Lamport time of the last question.</summary>
     public ulong Next { get; set; }
 
-    /// <summary>The first one behind its group.</summary>
+    /// <summary>The first Lamport time after that question's group.</summary>
     public ulong End { get; set; }
 
     /// <summary>All groups of Lamport times that were asked for.</summary>

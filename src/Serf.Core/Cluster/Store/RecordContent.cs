@@ -6,10 +6,11 @@ namespace Serf.Cluster;
 /// <summary>The entry of a record in the tables of a store.</summary>
 /// <param name="Id">The event that it is about.</param>
 /// <param name="IsEvent">False if the event itself is not in the record.</param>
-/// <param name="IsKnown">The store counts as having the event.</param>
-/// <param name="IsWithdrawn">The store does not count as having the event any more.</param>
-/// <param name="IsTime">It is about no event: <paramref name="AcceptedAt"/> is when the newest one
-/// came.</param>
+/// <param name="IsKnown">The store is considered to have the event.</param>
+/// <param name="IsWithdrawn">The store is no longer considered to have the event.</param>
+/// <param name="IsTime">
+/// The record is not about an event: <paramref name="AcceptedAt"/> is when the newest event arrived.
+/// </param>
 internal readonly record struct RecordContent(
     EventId Id,
     long AcceptedAt,
@@ -18,7 +19,7 @@ internal readonly record struct RecordContent(
     bool IsWithdrawn = false,
     bool IsTime = false)
 {
-    /// <summary>The share of the record in the sum of its block.</summary>
+    /// <summary>The record's contribution to the sum of its block.</summary>
     public ulong Sum => IsWithdrawn ? unchecked(0 - Id.Mixed) : IsKnown ? Id.Mixed : 0;
 
     /// <returns>Null for a record that is not about an event.</returns>

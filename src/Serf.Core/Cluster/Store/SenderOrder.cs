@@ -6,8 +6,8 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// Keeps the events of each sender in the order in which they were sent. Each event names the sender's
-/// previous one. If that is missing, the event and all later ones of the sender wait here, until
-/// <see cref="PredecessorSearch"/> has found it or takes it for lost. Other senders do not wait.
+/// previous event. If that event is missing, this event and all later events from the sender wait here until
+/// <see cref="PredecessorSearch"/> finds the missing event or declares it lost. Other senders do not wait.
 /// </summary>
 internal sealed class SenderOrder(EventHistory history, StoreWriter writer)
 {
@@ -28,7 +28,7 @@ internal sealed class SenderOrder(EventHistory history, StoreWriter writer)
     /// <summary>The events that wait, for each sender that has some.</summary>
     public List<WaitingEvents> Waiting => [.. _waiting.Values];
 
-    /// <summary>Events out of the stores of others do not wait for those of earlier Lamport times.</summary>
+    /// <summary>Events fetched from other stores do not wait for events before this Lamport time.</summary>
     public ulong FetchedFrom { get; set; }
 
     /// <summary>The Lamport time of the newest event of a sender that was kept; 0 for none.</summary>
@@ -37,7 +37,9 @@ internal sealed class SenderOrder(EventHistory history, StoreWriter writer)
     /// <summary>
     /// Looks in the store for the previous events of senders about which nothing is remembered.
     /// </summary>
-    /// <param name="events">In the order of their Lamport times. The first one of each sender counts.</param>
+    /// <param name="events">
+    /// In the order of their Lamport times. Only the first event of each sender is used.
+    /// </param>
     public void Recall(List<UserEvent> events, Instant now, Action<Instant> recalled)
     {
         HashSet<uint> senders = [];
@@ -96,15 +98,15 @@ internal sealed class SenderOrder(EventHistory history, StoreWriter writer)
 
         if (Count > Limits.StoreHeldCountMax)
         {
-            // The sender's store has the event, and soon others too. It is fetched again after those before
-            // it.
+            // The sender's store has the event, and other stores soon will. It is fetched again after its
+            // predecessors.
             Remove(events.Max.Event);
         }
     }
 
     /// <summary>
-    /// An event was kept. Later ones of its sender that have waited for it go on. Call this for events that
-    /// do not pass through <see cref="Add"/>.
+    /// An event was kept. Releases the sender's later events that were waiting for it. Call this for events
+    /// that do not pass through <see cref="Add"/>.
     /// </summary>
     public void Note(UserEvent happened)
     {
@@ -143,14 +145,14 @@ internal sealed class SenderOrder(EventHistory history, StoreWriter writer)
         }
     }
 
-    /// <summary>Lets those events go on whose missing predecessor is now too old for the store.</summary>
+    /// <summary>Releases the events whose missing predecessor is now too old for the store.</summary>
     public void ReleaseReady()
     {
         uint[] senders = [.. _waiting.Keys];
         Array.ForEach(senders, Release);
     }
 
-    /// <summary>The events of a sender go on without the one that they have waited for.</summary>
+    /// <summary>Releases a sender's events without the event that they were waiting for.</summary>
     public void GiveUp(uint sender)
     {
         if (_waiting.TryGetValue(sender, out WaitingEvents? events))
@@ -209,8 +211,8 @@ internal sealed class SenderOrder(EventHistory history, StoreWriter writer)
 }
 
 /// <summary>
-/// Events that wait for earlier ones, in the order of their times. Those of one sender also have the time
-/// since when each waits.
+/// Events that wait for earlier events, in the order of their times. A list for a single sender also records
+/// when each event started waiting.
 /// </summary>
 internal sealed class WaitingEvents() : SortedSet<(UserEvent Event, Instant Since)>(_byTime)
 {
@@ -220,7 +222,7 @@ internal sealed class WaitingEvents() : SortedSet<(UserEvent Event, Instant Sinc
                 ? one.Event.LamportTime.CompareTo(other.Event.LamportTime)
                 : one.Event.Id.Hash.CompareTo(other.Event.Id.Hash));
 
-    // The event that is searched for, and since when.
+    // The event being searched for, and when the search began.
     private (ulong Time, Instant Since) _wanted;
 
     public UserEvent First => Min.Event;
@@ -232,11 +234,12 @@ internal sealed class WaitingEvents() : SortedSet<(UserEvent Event, Instant Sinc
     public ulong MissingTime => First.Origin.PreviousTime;
 
     /// <summary>
-    /// Since when they wait. An earlier event that comes, and must wait too, does not change it.
+    /// When the events started waiting. An earlier event that arrives and must also wait does not change
+    /// this.
     /// </summary>
     public Instant Since { get; set; }
 
-    /// <summary>Since when this event is searched for. Only answers to later questions count.</summary>
+    /// <summary>When the search for this event began. Only answers to later questions count.</summary>
     public Instant WantedSince(Instant now)
     {
         _wanted = _wanted.Time == MissingTime ? _wanted : (MissingTime, now);

@@ -5,13 +5,14 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Decides which files of an event store are too old. The age of a file is the time that this node has had
-/// its newest event. The wall clock may be wrong for a while, here or on the node that had an event first. It
-/// only counts for files of earlier runs, and only after a time in which it has said the same.
+/// Decides which files of an event store are too old. The age of a file is the time since this node received
+/// the file's newest event. The wall clock may be wrong for a while, here or on the node that had an event
+/// first. The wall clock is therefore used only for files from earlier runs, and only after it has given the
+/// same verdict for a while.
 /// </summary>
 internal sealed class StoreAges(TimeSpan ageMax, ulong end)
 {
-    // Long enough for a clock that is set over the network after the start of the machine.
+    // Long enough for a clock that is set over the network after boot.
     private static readonly TimeSpan PatienceMax = TimeSpan.FromHours(1);
 
     // A difference that is worth a record in the file.
@@ -20,9 +21,9 @@ internal sealed class StoreAges(TimeSpan ageMax, ulong end)
     private readonly TimeSpan _patience = ageMax < PatienceMax ? ageMax : PatienceMax;
     private ulong _end = end;
 
-    /// <summary>Looks at all files. Call this now and then, and soon after events were added.</summary>
+    /// <summary>Checks all files. Call this periodically, and soon after events were added.</summary>
     /// <param name="wallTime">Milliseconds since 1970.</param>
-    /// <param name="now">By a clock that nobody sets.</param>
+    /// <param name="now">From a monotonic clock.</param>
     /// <returns>The last file must note that its newest event came at
     /// <see cref="StoreSegment.NewestAt"/>.</returns>
     public bool Look(List<StoreSegment> segments, long wallTime, Instant now)

@@ -5,8 +5,8 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Summary that a node gives of its event store in a state exchange
-/// (<c>docs/protocol/extensions.md#event-stores</c>). Originals pass over it.
+/// The summary of its event store that a node sends in a state exchange
+/// (<c>docs/protocol/extensions.md#event-stores</c>). The original ignores it.
 /// </summary>
 internal sealed class StoreDigest
 {
@@ -79,7 +79,8 @@ internal sealed class StoreDigest
             digest.Histories.Add(new History(parts.Fixed(sizeof(ulong)), parts.Number()));
         }
 
-        // Each sum takes nine bytes at least, so that the count cannot cost more memory than the message.
+        // Each sum takes at least nine bytes, so the count cannot make this allocate more memory than the
+        // message's size.
         ulong sumCount = parts.Number();
         ulong block = 0;
         for (ulong index = 0; index < sumCount && !parts.IsDamaged; index++)

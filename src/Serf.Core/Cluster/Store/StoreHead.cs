@@ -31,23 +31,23 @@ internal sealed class StoreHead
     public ulong Start { get; set; }
 
     /// <summary>
-    /// The first Lamport time above those of all events in finished files. It serves as the floor if the last
-    /// of these files are damaged.
+    /// The first Lamport time after all events in finished files. It serves as the floor if the last of these
+    /// files are damaged.
     /// </summary>
     public ulong FinishedEnd { get; set; }
 
     /// <summary>
-    /// The node came to its cluster at this Lamport time, and takes no earlier event from others. 0 if it has
-    /// met nobody, or if an older program has written the file.
+    /// The node joined its cluster at this Lamport time, and does not accept earlier events from other nodes.
+    /// 0 if it has not met a peer, or if an older version wrote the file.
     /// </summary>
     public ulong Since { get; set; }
 
-    /// <summary>The events that were sent to nobody yet. Null for none.</summary>
+    /// <summary>The events that have not been sent to any node yet. Null for none.</summary>
     public UnsentPlace? Unsent { get; set; }
 
     public List<History> Histories { get; } = [];
 
-    /// <summary>The file has an older content: the disk did not take the last one.</summary>
+    /// <summary>The file is out of date because the last write failed.</summary>
     public bool IsUnwritten { get; private set; }
 
     /// <summary>Reads the file, or its copy if it is damaged or missing.</summary>
@@ -77,7 +77,7 @@ internal sealed class StoreHead
         return head;
     }
 
-    /// <returns>Null, or why the file was not written.</returns>
+    /// <returns>Null, or the reason why the file was not written.</returns>
     public string? Write(IStoreFolder folder)
     {
         byte[] content = ToBytes();
@@ -100,7 +100,7 @@ internal sealed class StoreHead
 
         if (lines[0] != FirstLine)
         {
-            // A damaged version is no number.
+            // A damaged version is not a number.
             bool isLater = lines[0].StartsWith(AnyFirstLine, StringComparison.Ordinal)
                 && uint.TryParse(lines[0].AsSpan(AnyFirstLine.Length), out _);
             return isLater
@@ -108,7 +108,7 @@ internal sealed class StoreHead
                 : null;
         }
 
-        // The file of an earlier version has no check. If it was cut off, it lacks its last lines.
+        // The file of an earlier version has no checksum. If it was truncated, it lacks its last lines.
         StoreHead head = new();
         bool isWhole = end >= 0
             || Array.Exists(lines, line => line.StartsWith("start ", StringComparison.Ordinal));
@@ -154,12 +154,12 @@ internal sealed class StoreHead
     private static ulong Number(string text) =>
         ulong.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
 
-    // A Lamport time that no clock can reach came from an event that a peer has made up. It counts as none.
+    // A Lamport time that no clock can reach came from an event that a peer forged. Treat it as absent.
     private static ulong Time(string text) =>
         Number(text) is < Limits.LamportTimeMax and ulong time ? time : 0;
 
     /// <exception cref="FormatException">The line is damaged.</exception>
-    /// <exception cref="OverflowException">The same.</exception>
+    /// <exception cref="OverflowException">The line is damaged.</exception>
     private void Take(string[] words)
     {
         switch (words)

@@ -6,20 +6,20 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// The identities of a segment's events in a file beside it
-/// (<c>docs/protocol/event-store.md#identities-of-a-file</c>). If the segment is damaged, they show which events are
-/// missing, and which positions they have.
+/// The identities of a segment's events in a companion file
+/// (<c>docs/protocol/event-store.md#identities-of-a-file</c>). If the segment is damaged, they show which
+/// events are missing, and which positions they have.
 /// </summary>
 internal sealed class StoreIndex(IStoreFolder folder)
 {
     private const string Suffix = ".ids";
 
-    // Time, hash, and a check: a power failure can leave half an entry.
+    // Time, hash, and a checksum: a power failure can leave half an entry.
     private const int EntrySize = (2 * sizeof(ulong)) + sizeof(uint);
 
     private readonly ByteBuffer _unwritten = new();
 
-    // The file of the last segment is written anew, with all its events.
+    // The file of the last segment is rewritten, with all its events.
     private bool _isAnew;
 
     public static string FileOf(ulong first) =>
@@ -28,7 +28,7 @@ internal sealed class StoreIndex(IStoreFolder folder)
     public static bool TryParseName(string file, out ulong first) =>
         StoreSegment.TryParseName(file, Suffix, out first);
 
-    /// <summary>Bytes of the identities of so many events.</summary>
+    /// <summary>The size of the identities of this many events.</summary>
     public static long SizeOf(int eventCount) => (long)eventCount * EntrySize;
 
     /// <summary>Everything that was noted is in the file.</summary>
@@ -45,7 +45,7 @@ internal sealed class StoreIndex(IStoreFolder folder)
         ids.ForEach(Add);
     }
 
-    /// <summary>Writes what was noted. If the disk refuses it, the next call tries again.</summary>
+    /// <summary>Writes what was noted. If the write fails, the next call tries again.</summary>
     /// <param name="first">The position of the last segment.</param>
     public void Write(ulong first)
     {
@@ -84,8 +84,8 @@ internal sealed class StoreIndex(IStoreFolder folder)
         return folder.Replace(FileOf(first), output.Written);
     }
 
-    /// <param name="table">Gets the table of the packed segment, if there is one.</param>
-    /// <returns>Nothing if the file cannot be read.</returns>
+    /// <param name="table">Receives the table of the packed segment, if there is one.</param>
+    /// <returns>Empty if the file cannot be read.</returns>
     public static List<EventId> Read(IStoreFolder folder, StoreFile file, StoreSegment? table)
     {
         using ByteBuffer content = new();

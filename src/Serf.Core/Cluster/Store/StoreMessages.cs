@@ -10,12 +10,12 @@ namespace Serf.Cluster;
 /// </summary>
 public readonly ref struct StoreRequest
 {
-    /// <summary>Chosen by the sender. The answer repeats it.</summary>
+    /// <summary>Chosen by the sender. Echoed in the answer.</summary>
     public ulong Token { get; init; }
 
     public ulong From { get; init; }
 
-    /// <summary>The first time behind the range.</summary>
+    /// <summary>The end of the range, exclusive.</summary>
     public ulong To { get; init; }
 
     /// <summary>The member that asks.</summary>

@@ -4,5 +4,5 @@ namespace Serf.Cluster;
 /// <param name="Changes">The sums that the blocks have gained since the last news.</param>
 /// <param name="Floor">The store accepts no event of an earlier Lamport time.</param>
 /// <param name="HasDamage">Files of the store lack events that other members may have.</param>
-/// <param name="MissingCount">Their number.</param>
+/// <param name="MissingCount">The number of missing events.</param>
 internal sealed record StoreNews(BlockSums Changes, ulong Floor, bool HasDamage, int MissingCount);

@@ -4,8 +4,8 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Records beside the events of a store: queries, and how handlers have run, items have ended and members
-/// have changed (<c>docs/protocol/event-store.md#records</c>).
+/// The records of a store that are not events: queries, handler results, finished items and member changes
+/// (<c>docs/protocol/event-store.md#records</c>).
 /// </summary>
 public static class StoreNotes
 {
@@ -61,7 +61,7 @@ public static class StoreNotes
     }
 
     /// <param name="id">The event that the run was for.</param>
-    /// <param name="result">Has what <see cref="HandlerResult.Read"/> takes.</param>
+    /// <param name="result">The input for <see cref="HandlerResult.Read"/>.</param>
     internal static bool TryRead(in StoreRecord record, out EventId id, out VarintReader result)
     {
         result = new VarintReader(record.Body);

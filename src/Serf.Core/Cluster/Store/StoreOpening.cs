@@ -5,7 +5,7 @@ using Serf.Primitives;
 
 namespace Serf.Cluster;
 
-/// <summary>Opens the files of an event store, also after a crash or a power failure.</summary>
+/// <summary>Opens the files of an event store, even after a crash or a power failure.</summary>
 public static class StoreOpening
 {
     private const string DamagedPrefix = "damaged-";
@@ -43,15 +43,15 @@ public static class StoreOpening
 
         if (isGap)
         {
-            // No event follows the damaged file. The floor is written, because the next start may not see the
-            // gap any more. A full disk must not prevent the start.
+            // No event follows the damaged file. The floor is written, because the next start may no longer
+            // see the gap. A full disk must not prevent the start.
             head.Floor = Math.Max(head.Floor, head.FinishedEnd);
             _ = head.Write(folder);
         }
 
         if (segments.Count == 0 || segments[^1].Damage is not null)
         {
-            // New events go to a whole file.
+            // New events go to an intact file.
             ulong end = segments.Count == 0 ? head.Start : segments[^1].End;
             segments.Add(new StoreSegment(end, isPacked: false));
         }
@@ -70,8 +70,8 @@ public static class StoreOpening
                 return head;
             }
 
-            // The machine or the container has another name now, and its handlers go on. A full disk must not
-            // prevent the start.
+            // The machine or the container has another name now, and its handlers continue where they were. A
+            // full disk must not prevent the start.
             log.Write(
                 LogLevel.Warn,
                 $"serf: The event store belonged to node {head.Node}. Node {options.Node} takes it over");
@@ -90,7 +90,7 @@ public static class StoreOpening
         string? fault = fresh.Write(folder);
         if (folder.IsFull)
         {
-            // The head is written as soon as there is room. Events come only then, too.
+            // The head is written as soon as there is room. No events can be written before then either.
             log.Write(LogLevel.Err, $"serf: Event store: {fault}");
             return fresh;
         }
@@ -111,7 +111,7 @@ public static class StoreOpening
                 continue;
             }
 
-            // A crash may have left an open file beside its packed form, or a file that was already dropped.
+            // A crash may have left an open file next to its packed form, or a file that was already dropped.
             SegmentFiles files = found.GetValueOrDefault(first, new SegmentFiles(first, null, false, null));
             StoreFile? replaced = isPacked ? files.Content : files.IsPacked ? file : null;
             if (first < head.Start || (!isIndex && replaced is not null))
@@ -155,7 +155,8 @@ public static class StoreOpening
         {
             DamagedSegment damage = new(folder, files.Content, files.IsPacked ? table : null, ids);
 
-            // Nothing else knows these events. They must survive a power failure before the file is whole.
+            // These events are not recorded anywhere else. They must survive a power failure until the file
+            // is repaired.
             _ = files.IsPacked || files.Content is null
                 ? folder.Sync(StoreIndex.FileOf(files.First))
                 : StoreIndex.Replace(folder, files.First, ids, packed: null);
@@ -171,8 +172,8 @@ public static class StoreOpening
         return null;
     }
 
-    // Events of a damaged file are not fetched from others: handlers have run for most of them. This is the
-    // first Lamport time that is certainly not among them.
+    // Events of a damaged file are not fetched from other members: handlers have run for most of them. This
+    // is the first Lamport time that is certainly not among them.
     private static ulong EndOfGap(StoreSegment next)
     {
         ulong block = ulong.MaxValue;
@@ -208,8 +209,10 @@ public static class StoreOpening
     }
 
     /// <summary>Reads a file that is not packed.</summary>
-    /// <param name="ids">The identities of its events, as far as they are known. If the file is damaged, the
-    /// others that were found are added.</param>
+    /// <param name="ids">
+    /// The identities of its events, as far as they are known. If the file is damaged, any other identities
+    /// that were found are added.
+    /// </param>
     /// <param name="indexSize">Bytes of the file with the identities.</param>
     /// <returns>False if it is damaged.</returns>
     private static bool TryScan(
@@ -258,7 +261,7 @@ public static class StoreOpening
 
         if (!records.IsEmpty)
         {
-            // Otherwise the next record would follow the cut one, and could not be read.
+            // Otherwise the next record would follow the truncated record, and could not be read.
             log.Write(
                 LogLevel.Warn,
                 $"serf: Event store: {file.Name} ended in an unfinished write of {records.Length} bytes");

@@ -9,7 +9,7 @@ public sealed record StoreOptions
     /// <summary>The node that uses the store. It may have had another name before.</summary>
     public required ByteString Node { get; init; }
 
-    /// <summary>Bytes on disk. Beyond them the oldest events are dropped.</summary>
+    /// <summary>The size limit on disk. Beyond it, the oldest events are dropped.</summary>
     public long SizeMax { get; init; } = 64 * 1024 * 1024;
 
     /// <summary>Older events are dropped.</summary>
@@ -18,7 +18,9 @@ public sealed record StoreOptions
     /// <summary>Bytes of records after which a new file is begun.</summary>
     public int SegmentSize { get; init; } = 4 * 1024 * 1024;
 
-    /// <summary>The same for this store. A small one has smaller files, or it would drop all events at
-    /// once.</summary>
+    /// <summary>
+    /// The segment size for this store. A small store has smaller files, because otherwise it would drop all
+    /// events at once.
+    /// </summary>
     internal long FileSize => Math.Min(SegmentSize, Math.Max(SizeMax / 4, 64 * 1024));
 }

@@ -6,13 +6,13 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// The form of finished segments (<c>docs/protocol/event-store.md#packed-segments</c>): their chunks, each
+/// The format of finished segments (<c>docs/protocol/event-store.md#packed-segments</c>): their chunks, each
 /// compressed with LZ4, then a table of them, so that a start need not read the events.
 /// </summary>
 internal static class StorePacker
 {
     /// <summary>
-    /// Bytes at the end of a file: size and CRC-32 of the table, and a mark with the version of the form.
+    /// Bytes at the end of a file: size and CRC-32 of the table, and a mark with the version of the format.
     /// </summary>
     public const int TrailerSize = 16;
 
@@ -148,8 +148,8 @@ internal static class StorePacker
             }
         }
 
-        // An event that no clock can reach does not count. The others may be as late as the end of their last
-        // block.
+        // Ignore an event time that no clock can reach. The remaining events may be as late as the end of
+        // their last block.
         segment.TimeMax = timeMax < Limits.LamportTimeMax
             ? timeMax
             : (blockMax * BlockSums.BlockSize) + BlockSums.BlockSize - 1;

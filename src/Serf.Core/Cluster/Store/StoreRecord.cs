@@ -15,37 +15,39 @@ internal readonly ref struct StoreRecord
 
     public const byte EventKind = 1;
 
-    /// <summary>The identity of an event that the store does not hold, and must not fetch.</summary>
+    /// <summary>The identity of an event that the store does not contain, and must not fetch.</summary>
     public const byte ExcludedKind = 2;
 
-    /// <summary>How a handler has run for an event.</summary>
+    /// <summary>The result of a handler's run for an event.</summary>
     public const byte ResultKind = 3;
 
-    /// <summary>How a member has changed.</summary>
+    /// <summary>A change of a member.</summary>
     public const byte MemberKind = 4;
 
     /// <summary>The identity of an event in the store that peers must not get: it was sent to them under
     /// another time.</summary>
     public const byte WithdrawnKind = 5;
 
-    /// <summary>When this node got the newest of the events before, if that differs from what they
-    /// say.</summary>
+    /// <summary>
+    /// When this node received the newest of the preceding events, if that differs from the time recorded in
+    /// them.
+    /// </summary>
     public const byte TimeKind = 6;
 
-    /// <summary>An event of the store as peers get it: under another time.</summary>
+    /// <summary>An event of the store as peers receive it, under another time.</summary>
     public const byte SentKind = 7;
 
     /// <summary>An item of the work queue has ended on some node.</summary>
     public const byte DoneKind = 8;
 
-    /// <summary>The name of the node that has sent the event in the record before.</summary>
+    /// <summary>The name of the node that has sent the event in the previous record.</summary>
     public const byte SenderKind = 9;
 
-    /// <summary>A query that the node has got, or the run of a handler for one.</summary>
+    /// <summary>A query that the node has received, or the run of a handler for one.</summary>
     public const byte QueryKind = 10;
 
     /// <summary>
-    /// Most bytes of kind and body together. The limit bounds what a damaged size can cost.
+    /// The maximum size of kind and body together. It limits the harm that a damaged size field can do.
     /// </summary>
     public const int BodySizeMax = 64 * 1024;
 
@@ -56,11 +58,11 @@ internal readonly ref struct StoreRecord
     /// <summary>The record with its header.</summary>
     public ReadOnlySpan<byte> Whole { get; private init; }
 
-    /// <summary>The bytes behind the record.</summary>
+    /// <summary>The bytes after the record.</summary>
     public ReadOnlySpan<byte> Rest { get; private init; }
 
-    /// <summary>Takes a record from the start of <paramref name="source"/>.</summary>
-    /// <returns>False if it is cut off or damaged.</returns>
+    /// <summary>Reads a record from the start of <paramref name="source"/>.</summary>
+    /// <returns>False if it is truncated or damaged.</returns>
     public static bool TryRead(scoped ref ReadOnlySpan<byte> source, out StoreRecord record)
     {
         record = default;
@@ -106,10 +108,8 @@ internal readonly ref struct StoreRecord
         End(start, output);
     }
 
-    /// <summary>
-    /// Steps over the header of a record that is to be written to <paramref name="output"/>.
-    /// </summary>
-    /// <returns>The place for <see cref="End"/>.</returns>
+    /// <summary>Reserves room in <paramref name="output"/> for the header of a new record.</summary>
+    /// <returns>The offset to pass to <see cref="End"/>.</returns>
     public static int Begin(byte kind, ByteBuffer output)
     {
         int start = output.Length;

@@ -5,9 +5,9 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Makes damaged files of an event store whole again, with events that other members still have. Each event
-/// gets the position that it had, so that a handler runs for it only if it had not passed it. Until then the
-/// damaged file stays, and after a crash everything begins anew.
+/// Repairs damaged files of an event store with events that other members still have. Each event returns to
+/// its old position, so a handler runs for it only if the handler had not passed that position. The damaged
+/// file stays until the repair is complete, and after a crash the repair starts over.
 /// </summary>
 internal sealed class StoreRepair(
     IStoreFolder folder, List<StoreSegment> segments, BlockSums sums, ILog log)
@@ -21,7 +21,7 @@ internal sealed class StoreRepair(
     private readonly List<Action> _waiting = [];
     private bool _mayHaveDamage = true;
 
-    /// <summary>Called when damage was found or mended.</summary>
+    /// <summary>Called when damage was found or repaired.</summary>
     public Action? Changed { get; set; }
 
     public bool HasDamage => _mayHaveDamage && segments.Exists(segment => segment.Damage is not null);
@@ -36,7 +36,7 @@ internal sealed class StoreRepair(
         }
     }
 
-    /// <summary>Ends a repair that a crash has cut short after the whole file was written.</summary>
+    /// <summary>Finishes a repair that a crash interrupted after the repaired file was written.</summary>
     public static void Resume(IStoreFolder folder)
     {
         foreach (StoreFile file in folder.List())
@@ -49,8 +49,7 @@ internal sealed class StoreRepair(
         }
     }
 
-    /// <summary>Reports the damage, and makes a segment without content for the place of the damaged
-    /// one.</summary>
+    /// <summary>Reports the damage, and creates an empty placeholder for the damaged segment.</summary>
     public static StoreSegment Place(ulong first, DamagedSegment damage, ILog log)
     {
         string file = damage.File?.Name ?? "a file";
@@ -70,8 +69,8 @@ internal sealed class StoreRepair(
         return segment;
     }
 
-    /// <summary>Calls back when the file with a position is whole.</summary>
-    /// <returns>False if it is.</returns>
+    /// <summary>Calls back when the file with a position has been repaired.</summary>
+    /// <returns>False if the file is intact.</returns>
     public bool WaitFor(StoreSegment segment, Action whole)
     {
         if (segment.Damage is not null)
@@ -82,7 +81,7 @@ internal sealed class StoreRepair(
         return segment.Damage is not null;
     }
 
-    /// <summary>Takes an event that belongs to a damaged file.</summary>
+    /// <summary>Accepts an event that belongs to a damaged file.</summary>
     public bool TryTake(EventId id, ReadOnlySpan<byte> record)
     {
         if (!_mayHaveDamage)
@@ -102,7 +101,7 @@ internal sealed class StoreRepair(
     }
 
     /// <summary>A part of a finished segment cannot be read.</summary>
-    /// <returns>False if its missing events are unknown, or nobody has them.</returns>
+    /// <returns>False if its missing events are unknown, or no member has them.</returns>
     public bool TryBegin(int index)
     {
         StoreSegment segment = segments[index];
@@ -128,8 +127,8 @@ internal sealed class StoreRepair(
         return true;
     }
 
-    /// <summary>Writes the files that are whole again.</summary>
-    /// <param name="givesUp">Nobody has the events that are still missing.</param>
+    /// <summary>Writes the files that are complete again.</summary>
+    /// <param name="givesUp">No member has the events that are still missing.</param>
     /// <returns>Whether a file was written.</returns>
     public bool Finish(bool givesUp)
     {
@@ -187,7 +186,7 @@ internal sealed class StoreRepair(
             records.Written.Slice((int)whole.Chunks[chunk].Offset, whole.Chunks[chunk].Size);
     }
 
-    // Puts the whole file in the place of the damaged one, which is kept.
+    // Replaces the damaged file with the repaired file, and keeps a copy of the damaged file.
     private static string? Exchange(IStoreFolder folder, ulong first)
     {
         string packed = StoreSegment.NameOf(first, isPacked: true);

@@ -9,7 +9,7 @@ internal static class StoreSalvage
 {
     private const int PageSize = 4096;
 
-    /// <summary>Takes one record of a damaged file.</summary>
+    /// <summary>Receives one record of a damaged file.</summary>
     public delegate void Visitor(in StoreRecord record);
 
     /// <returns>Null if there is no such file.</returns>
@@ -48,8 +48,8 @@ internal static class StoreSalvage
         }
     }
 
-    /// <summary>Takes the next whole record, and passes over damaged bytes.</summary>
-    /// <returns>False if no further one follows.</returns>
+    /// <summary>Reads the next intact record, skipping damaged bytes.</summary>
+    /// <returns>False if there are no more records.</returns>
     public static bool TryFind(ref ReadOnlySpan<byte> source, out StoreRecord record)
     {
         while (!StoreRecord.TryRead(ref source, out record))

@@ -40,15 +40,15 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     /// <summary>When this node got the newest event, in milliseconds since 1970.</summary>
     public long NewestAt { get; set; }
 
-    /// <summary>The same by a clock that nobody sets; null for a segment of an earlier run.</summary>
+    /// <summary>The same time on a monotonic clock; null for a segment from an earlier run.</summary>
     public Instant? GotAt { get; set; }
 
-    /// <summary>Since when the segment counts as too old.</summary>
+    /// <summary>Since when the segment has been considered too old.</summary>
     public Instant OldSince { get; set; } = Instant.Never;
 
     public ulong TimeMax { get; set; }
 
-    /// <summary>Set while events of the file are missing. Nothing of it is read then.</summary>
+    /// <summary>Set while events of the file are missing. The file is not read during that time.</summary>
     public DamagedSegment? Damage { get; set; }
 
     /// <summary>The identities of the events are in a file of their own.</summary>
@@ -84,7 +84,7 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
 
     /// <summary>Notes a record that was written at the end of an open segment.</summary>
     /// <param name="content">Null for a record of an unknown kind.</param>
-    /// <param name="kind">That of the record.</param>
+    /// <param name="kind">The kind of the record.</param>
     public void Add(int size, RecordContent? content, byte kind = 0)
     {
         // An event and its sender are read together.
@@ -112,7 +112,7 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
         }
     }
 
-    /// <summary>Leaves positions free whose events are missing.</summary>
+    /// <summary>Skips the positions of missing events.</summary>
     public void Pass(int count)
     {
         if (_chunks.Count == 0)
@@ -154,7 +154,7 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
         _parts.Add(new BlockPart { Chunk = chunk, Block = block, Sum = amount });
     }
 
-    /// <summary>The chunk that holds the event at a position of this segment.</summary>
+    /// <summary>The chunk that contains the event at a position of this segment.</summary>
     public int ChunkOf(ulong position) =>
         Math.Max(_chunks.FindLastIndex(chunk => First + (ulong)chunk.FirstIndex <= position), 0);
 

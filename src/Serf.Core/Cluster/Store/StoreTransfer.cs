@@ -10,7 +10,7 @@ internal sealed class StoreTransfer(StoreDigest peer, ulong token)
 
     public ulong Token { get; } = token;
 
-    /// <summary>Only damaged files take earlier events.</summary>
+    /// <summary>Earlier events are used only to repair damaged files.</summary>
     public required ulong TakenFrom { get; init; }
 
     /// <summary>Ranges of Lamport times whose events are still wanted.</summary>

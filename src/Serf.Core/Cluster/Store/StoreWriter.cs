@@ -7,26 +7,27 @@ namespace Serf.Cluster;
 /// <summary>
 /// Writes the user events that this node accepts to the event store, and delivers them afterwards. An event
 /// that was delivered, or whose sending was confirmed, therefore survives the end of the process. While one
-/// batch is written the next one gathers, so that a burst takes few writes.
+/// batch is written the next batch accumulates, so that a burst needs few writes.
 /// </summary>
 internal sealed class StoreWriter : NodePart
 {
     // How often the files are synced and tidied while events come.
     private static readonly TimeSpan TidyInterval = TimeSpan.FromSeconds(1);
 
-    // The same while the store grows beyond its size, or has a file to pack.
+    // The same interval while the store exceeds its size limit or has a file to pack.
     private static readonly TimeSpan BusyTidyInterval = TimeSpan.FromMilliseconds(100);
 
-    // How often the files are tidied while none come: old ones are dropped.
+    // How often the files are tidied while no events arrive, so that old files are dropped.
     private static readonly TimeSpan IdleInterval = TimeSpan.FromMinutes(1);
 
-    // How long a disk is full before the oldest events make room. Until then somebody else may make some.
+    // How long a disk must be full before the oldest events are dropped to make room. Until then, something
+    // else may free up space.
     private static readonly TimeSpan RoomPatience = TimeSpan.FromSeconds(10);
 
-    // The same for events that a handler still needs. Other members keep the new events until then.
+    // The same delay for events that a handler still needs. Other members keep the new events until then.
     private static readonly TimeSpan LongRoomPatience = TimeSpan.FromMinutes(10);
 
-    // Events of others that could not be written are tried again after this time. Later ones wait behind
+    // Events from other nodes that could not be written are retried after this time. Later events wait for
     // them.
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
 
@@ -34,7 +35,7 @@ internal sealed class StoreWriter : NodePart
     private readonly EventHistory _history;
     private readonly EventOutlet _outlet;
 
-    // Calls that wait for the first events, as many as were kept before each.
+    // Waiting calls, each with the number of events that were kept before it and must be written first.
     private readonly Queue<(ulong Count, Action<string?, Instant> Written)> _followers = new();
     private List<Kept> _waiting = [];
     private ulong _keptCount;
@@ -44,10 +45,10 @@ internal sealed class StoreWriter : NodePart
     private bool _isSyncFailing;
     private Instant _retryAt = Instant.Never;
 
-    // Since when the disk refuses events.
+    // Since when writes have been failing.
     private Instant _faultSince = Instant.Never;
 
-    // The disk was full for long. From now on old events make room at once.
+    // The disk has been full for a long time. From now on, drop old events at once to make room.
     private bool _makesRoom;
     private bool _dropsNeeded;
 
@@ -67,7 +68,7 @@ internal sealed class StoreWriter : NodePart
         Recall(store);
         store.NoteLastTimes(LastTimes);
 
-        // Reading the events may have shown damage.
+        // Reading the events may have revealed damage.
         Take(store.TakeNews());
         store.Repaired = () => Run(static _ => { });
     }
@@ -81,16 +82,16 @@ internal sealed class StoreWriter : NodePart
     /// <summary>Files of the store lack events that other members may have.</summary>
     public bool HasDamage { get; private set; }
 
-    /// <summary>Their number.</summary>
+    /// <summary>The number of missing events.</summary>
     public int MissingCount { get; private set; }
 
     /// <summary>The highest Lamport time of an event in the store.</summary>
     public ulong TimeMax { get; private set; }
 
-    /// <summary>The disk refuses events, which wait until it takes them.</summary>
+    /// <summary>Writes are failing. The events wait until a write succeeds.</summary>
     public bool IsRefused => _faultSince != Instant.Never;
 
-    /// <summary>Events out of the stores of others.</summary>
+    /// <summary>The number of events fetched from other stores.</summary>
     public ulong FetchedCount { get; private set; }
 
     /// <summary>The node has been in a cluster before.</summary>
@@ -98,7 +99,7 @@ internal sealed class StoreWriter : NodePart
 
     public List<History> Histories { get; private set; }
 
-    /// <summary>The store takes no event of an earlier Lamport time from others.</summary>
+    /// <summary>The store does not accept events with an earlier Lamport time from other nodes.</summary>
     public ulong Since => Histories.Count == 0 ? 0 : History.FirstOf(Histories);
 
     /// <summary>
@@ -107,7 +108,9 @@ internal sealed class StoreWriter : NodePart
     /// </summary>
     public Dictionary<uint, ulong> LastTimes { get; } = [];
 
-    /// <summary>False if <see cref="LastTimes"/> may lack senders that have sent nothing for long.</summary>
+    /// <summary>
+    /// False if <see cref="LastTimes"/> may lack senders that have sent nothing for a long time.
+    /// </summary>
     public bool KnowsAllSenders { get; }
 
     /// <summary>Called with an event of another node that could not be written.</summary>
@@ -146,7 +149,9 @@ internal sealed class StoreWriter : NodePart
     }
 
     /// <summary>Calls back when the events so far are written, or were refused.</summary>
-    /// <param name="written">Gets null, or why some events cannot be written now.</param>
+    /// <param name="written">
+    /// Called with null, or with the reason why some events cannot be written now.
+    /// </param>
     public void Follow(Action<string?, Instant> written)
     {
         if (_endedCount == _keptCount)
@@ -160,7 +165,7 @@ internal sealed class StoreWriter : NodePart
     }
 
     /// <summary>
-    /// Works on the store. The answer runs on the node's thread, which then knows what has changed.
+    /// Works on the store. The continuation runs on the node's thread, which then knows what has changed.
     /// </summary>
     public void Run(StoreWork work) => _runner.Run((store, wallTime) =>
     {
@@ -173,7 +178,7 @@ internal sealed class StoreWriter : NodePart
         };
     });
 
-    /// <summary>Works on the store. Nothing follows on the node's thread.</summary>
+    /// <summary>Works on the store. There is no continuation on the node's thread.</summary>
     public void Run(Action<EventStore> work) => Run((store, _) =>
     {
         work(store);
@@ -181,7 +186,8 @@ internal sealed class StoreWriter : NodePart
     });
 
     /// <summary>
-    /// The node has come to a cluster for the first time, and takes no event of an earlier Lamport time.
+    /// The node has joined a cluster for the first time, and does not accept events with an earlier Lamport
+    /// time.
     /// </summary>
     public void Arrive(ulong since) =>
         Run((store, _) => store.Arrive(since) is { } fault ? _ => Report(fault) : null);
@@ -263,8 +269,8 @@ internal sealed class StoreWriter : NodePart
         });
     }
 
-    // A file ends after a batch, and the next start reads it whole. On a full disk, old events make room for
-    // few at a time.
+    // A file can end only after a batch, and the next start reads the whole file. On a full disk, dropping
+    // old events makes room for only a few new events at a time.
     private List<Kept> TakeBatch()
     {
         int count = 0;
@@ -378,8 +384,8 @@ internal sealed class StoreWriter : NodePart
         _history.TimeMin = Math.Max(_history.TimeMin, Math.Max(store.Floor, ArrivalOf(store, first)));
     }
 
-    // Events from before the node came to its cluster are not delivered after a restart either. Stores of the
-    // first release do not name that time: it lies before their histories, or before their first event.
+    // Events from before the node joined its cluster are not delivered after a restart either. Stores of the
+    // first release do not record that time: it is before their histories, or before their first event.
     private ulong ArrivalOf(EventStore store, ulong firstEvent) =>
         store.Since > 0 ? store.Since
         : Histories.Count > 0 ? Since

@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// The way of user events through the event store: an accepted event waits for the earlier ones, is written,
+/// The path of user events through the event store: an accepted event waits for earlier events, is written,
 /// and is then delivered.
 /// </summary>
 internal sealed class StoredDelivery
@@ -87,7 +87,7 @@ internal sealed class StoredDelivery
         Unsent.Begin(before, clusterTime, sharesPast, now);
     }
 
-    /// <summary>Takes an event of another node.</summary>
+    /// <summary>Accepts an event from another node.</summary>
     public void Accept(UserEvent happened, Instant now)
     {
         if (CatchUp.IsReplaying)
@@ -106,9 +106,10 @@ internal sealed class StoredDelivery
     }
 
     /// <summary>Sends an event of this node once it is written.</summary>
-    /// <param name="lifetime">Seconds after which no handler runs for the event any more; 0 for no
-    /// limit.</param>
-    /// <param name="written">Gets the event, or the reason why it was not written.</param>
+    /// <param name="lifetime">
+    /// Seconds after which handlers no longer run for the event; 0 for no limit.
+    /// </param>
+    /// <param name="written">Called with the event, or the reason why it was not written.</param>
     /// <param name="timeMin">The lowest Lamport time that the event may get.</param>
     public void Send(
         ByteString name,
@@ -155,7 +156,7 @@ internal sealed class StoredDelivery
         }
     }
 
-    /// <summary>Sends an event of the store as another one.</summary>
+    /// <summary>Resends an event of the store under a new ID.</summary>
     /// <inheritdoc cref="Send"/>
     public void SendAgain(
         EventId id, ulong timeMin, Action<UserEvent?, string?> written, Instant now)
@@ -185,8 +186,9 @@ internal sealed class StoredDelivery
     // After a power failure this node may have fetched events of its own from others.
     private ulong LastWrittenTime() => Math.Max(_lastTime, Math.Max(Unsent.LastTime, _order.LastOf(_sender)));
 
-    // An event that was sent while the one before it was being written names that one. If the disk has
-    // refused it, others would wait for it, and get the event with the last written one instead.
+    // An event that was sent while its predecessor was being written names that predecessor. If the
+    // predecessor's write failed, other nodes would wait for it in vain, so they receive the event with the
+    // last written event as its predecessor instead.
     private UserEvent WithWrittenPrevious(UserEvent sent)
     {
         ulong last = LastWrittenTime();

@@ -5,10 +5,10 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Sends the events that wait in the store since a time when this node had met nobody
-/// (<c>docs/protocol/extensions.md#early-events</c>). Until it has sent them all, later ones wait behind
-/// them. A cluster whose event clock is ahead gets them under new Lamport times, since it would refuse the
-/// old ones. The store notes these times first, so that a restart does not make other events of them.
+/// Sends the events that were stored before this node had met any peer
+/// (<c>docs/protocol/extensions.md#early-events</c>). Until it has sent them all, later events wait. A
+/// cluster whose event clock is ahead gets them under new Lamport times, since it would refuse the old ones.
+/// The store notes these times first, so that a restart does not turn them into different events.
 /// </summary>
 /// <param name="store">Read here for the last time, before it is handed over.</param>
 /// <param name="sender">This node, as in <see cref="EventOrigin.Sender"/>.</param>
@@ -25,14 +25,14 @@ internal sealed class UnsentEvents(
     SortedSet<ulong> unwritten)
     : NodePart(node)
 {
-    // 5,000 events a second, of which gossip still repeats each a few times.
+    // 5,000 events a second, a rate at which gossip still repeats each event a few times.
     private const int CountMax = 50;
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
 
     // How long the node waits for the disk or for a member. Gossip has also sent an event by then.
     private static readonly TimeSpan LongPause = TimeSpan.FromSeconds(1);
 
-    // Events of one chunk, as they are in the store and as others get them.
+    // Events of one chunk, as they are in the store and as other nodes receive them.
     private readonly Queue<(UserEvent Stored, UserEvent Sent)> _read = new();
     private UnsentPlace _place = store.Unsent ?? new UnsentPlace(store.End);
     private ulong _position = store.Unsent?.From ?? store.End;
@@ -41,7 +41,7 @@ internal sealed class UnsentEvents(
     private ulong? _next = FirstTime(store, sender);
 
     /// <summary>
-    /// A new node joins this one, and begins with the next event. The earlier ones are not sent.
+    /// A new node joins this node, and begins with the next event. Earlier events are not sent.
     /// </summary>
     public bool ArePast { get; set; }
 
@@ -61,14 +61,15 @@ internal sealed class UnsentEvents(
     public ulong ClockWithout => First is { } next ? _place.SentTime(next) : history.Clock.Time;
 
     /// <summary>
-    /// Peers must not fetch events from this Lamport time on: they may get them under another one.
+    /// Peers must not fetch events from this Lamport time on: they may receive the events under another time.
     /// </summary>
     public ulong HiddenFrom => First ?? ulong.MaxValue;
 
-    // Other nodes may know some events under new times from before a restart. All get these times then.
+    // Other nodes may know some events under new times from before a restart. In that case all nodes receive
+    // these times.
     private ulong? First => ArePast && _place.Shift == 0 ? null : _next;
 
-    /// <summary>An event of this node has got its Lamport time, and is being written.</summary>
+    /// <summary>An event of this node has been assigned its Lamport time, and is being written.</summary>
     public void Note(ulong time)
     {
         if (IsHolding)
@@ -83,13 +84,15 @@ internal sealed class UnsentEvents(
     /// <summary>The node has met a peer for the first time since its start.</summary>
     /// <param name="before">The event clock before that.</param>
     /// <param name="clusterTime">The peer's event clock.</param>
-    /// <param name="keepsTimes">The peer takes events of any time since both were in one cluster.</param>
+    /// <param name="keepsTimes">
+    /// The peer accepts events of any time since both nodes were in the same cluster.
+    /// </param>
     public void Begin(ulong before, ulong clusterTime, bool keepsTimes, Instant now)
     {
         if (First is not { } next)
         {
             // Later events are sent when they are written, which fixes their times. If the agent is killed
-            // soon, the next one must know that. The store does this work before it writes any of them.
+            // soon, the next agent must know that. The store does this work before it writes any of them.
             UnsentPlace met = _place.Until > 0 ? _place : _place with { Until = Math.Max(before, 1) };
             writer.Run(store => _ = store.SetUnsent(met with { From = store.End }));
             End(now);
@@ -157,8 +160,8 @@ internal sealed class UnsentEvents(
 
                 List<(UserEvent Stored, UserEvent Sent)> renamed = events.FindAll(IsRenamed);
 
-                // Others get these events in a moment. After a power failure this node must not take them
-                // for new.
+                // Other nodes will receive these events in a moment. After a power failure, this node must
+                // not mistake them for new events.
                 fault = store.Rename(renamed) ?? (renamed.Count > 0 ? store.Sync() : null);
             }
 
@@ -227,7 +230,7 @@ internal sealed class UnsentEvents(
         };
     }
 
-    // The store forgets the place a little later, when gossip has sent the last events.
+    // The store forgets the position a little later, when gossip has sent the last events.
     private void End(Instant now)
     {
         IsHolding = false;

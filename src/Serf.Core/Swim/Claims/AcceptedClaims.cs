@@ -4,8 +4,10 @@ using Serf.Wire;
 
 namespace Serf.Swim;
 
-/// <summary>Puts accepted claims into effect: the member changes, gossip passes the claim on, and the layer
-/// above gets a report.</summary>
+/// <summary>
+/// Applies accepted claims: the member changes, gossip passes the claim on, and the layer above gets a
+/// report.
+/// </summary>
 internal sealed class AcceptedClaims(SwimContext node, GossipQueue queue)
 {
     /// <param name="ended">As for <see cref="GossipQueue.Add"/>.</param>

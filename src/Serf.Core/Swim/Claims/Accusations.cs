@@ -4,8 +4,10 @@ using Serf.Wire;
 
 namespace Serf.Swim;
 
-/// <summary>Decides about claims that a member has failed or left, and declares a suspect dead when its time
-/// is over (<c>docs/protocol/membership.md#suspicion-timer</c>).</summary>
+/// <summary>
+/// Handles claims that a member has failed or left, and declares a suspect dead when its timer expires
+/// (<c>docs/protocol/membership.md#suspicion-timer</c>).
+/// </summary>
 internal sealed class Accusations(
     SwimContext node, AcceptedClaims accepted, OwnClaims own, Doubts doubts, ExchangeTimer exchanges,
     OutgoingPacket packet, Verdicts verdicts)
@@ -40,8 +42,10 @@ internal sealed class Accusations(
         }
     }
 
-    /// <summary>This node accuses a member. If it has done so before, the first accusation may not have
-    /// reached those who wait for it: many of the members that were told may be dead.</summary>
+    /// <summary>
+    /// This node accuses a member. If it has done so before, the first accusation may not have reached the
+    /// members that are waiting for it: many of its recipients may be dead.
+    /// </summary>
     public void Suspect(ByteString name, uint incarnation, Instant now)
     {
         Suspect suspect = Node.Accuse(name.Span, incarnation);
@@ -54,8 +58,10 @@ internal sealed class Accusations(
         Handle(suspect, now);
     }
 
-    /// <summary>Suspects a member that was silent at its known address, while a node of its name answers at
-    /// another one. It has the shortest time to refute. After that the other node gets the name.</summary>
+    /// <summary>
+    /// Suspects a member that was silent at its known address, while a node with its name answers at another
+    /// address. The member has the minimum time to refute. After that, the other node takes over the name.
+    /// </summary>
     public void SuspectMoved(ByteString name, in NodeAddress known, in NodeAddress claimed, Instant now)
     {
         if (Node.Options.DeadNodeReclaimTime <= TimeSpan.Zero
@@ -81,8 +87,10 @@ internal sealed class Accusations(
         }
     }
 
-    /// <summary>A suspect has answered through another member. That one can bring it the suspicion to refute,
-    /// which this node perhaps cannot.</summary>
+    /// <summary>
+    /// A suspect has answered through another member. That member can deliver the suspicion for the suspect
+    /// to refute, which this node may be unable to do.
+    /// </summary>
     public void Forward(Member suspect, in NodeAddress relay) => doubts.ProvokeRefutation(suspect, relay);
 
     /// <summary>Declares a member dead because its host refuses packets.</summary>
@@ -143,7 +151,7 @@ internal sealed class Accusations(
 
     private void Handle(in Suspect suspect, Instant now)
     {
-        // A suspicion keeps the names of its accusers, so they must not be longer than those of nodes.
+        // A suspicion keeps the names of its accusers, so the names must not exceed the limit for node names.
         Member? member = Node.Members.Find(suspect.Node);
         if (member is null || suspect.Incarnation < member.Incarnation
             || suspect.From.Length > Limits.NameSizeMax)
@@ -156,7 +164,8 @@ internal sealed class Accusations(
                 && Node.Members.FindAt(Node.Packet.Source) is { } accuser
                 && accuser.Name.Equals(suspect.From))
             {
-                // The member has refuted this. Few members may be able to bring that to the accuser.
+                // The member has refuted this. Only a few members may be able to deliver the refutation to
+                // the accuser.
                 packet.Send(accuser, Node.EncodeAlive(member));
             }
 
@@ -182,7 +191,7 @@ internal sealed class Accusations(
                 member, suspect.From, Node.Members.Count, Node.Options, Node.Lag, now);
             _suspicions.Set(member.Suspicion, member.Suspicion.Due);
 
-            // The accuser may not reach the member, and gossip is slow to find somebody who does.
+            // The accuser may not reach the member, and gossip is slow to find a member that does.
             if (!suspect.From.SequenceEqual(Node.Self.Name.Span)
                 && Node.Chance.Next(Node.Members.Count) < Limits.SuspicionTellerCount)
             {

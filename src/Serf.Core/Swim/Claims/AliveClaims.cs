@@ -4,8 +4,7 @@ using Serf.Wire;
 
 namespace Serf.Swim;
 
-/// <summary>Decides about claims that a node is alive
-/// (<c>docs/protocol/membership.md#alive-claims</c>).</summary>
+/// <summary>Handles claims that a node is alive (<c>docs/protocol/membership.md#alive-claims</c>).</summary>
 internal sealed class AliveClaims(
     SwimContext node,
     AcceptedClaims accepted,
@@ -14,8 +13,9 @@ internal sealed class AliveClaims(
     Accusations accusations,
     Doubts doubts)
 {
-    /// <param name="speaker">The peer that this node has asked for its state, if the claim is from
-    /// there.</param>
+    /// <param name="speaker">
+    /// The peer that this node has asked for its state, if the claim came from that state.
+    /// </param>
     public void Hear(in Alive alive, Instant now, in NodeAddress speaker = default)
     {
         bool isSelf = node.IsSelf(alive.Node);
@@ -140,9 +140,8 @@ internal sealed class AliveClaims(
     private bool HasRoom(int growth) =>
         growth <= 0 || node.Members.RecordSize + growth <= Limits.MemberTableSizeMax;
 
-    // A dead member gets another address only by a newer claim. An old claim with an earlier address would
-    // bring it back for a moment. If a node has the name now, it hears of the death, and its refutation is
-    // newer.
+    // Only a newer claim can change a dead member's address. An old claim with an earlier address would bring
+    // it back for a moment. If a node has the name now, it hears of the death, and its refutation is newer.
     private bool MayReplace(Member member, uint incarnation, Instant now) =>
         member.State == MemberState.Left
         || (member.State == MemberState.Dead && incarnation > member.Incarnation

@@ -10,7 +10,9 @@ internal sealed class BaseMembers
 {
     private readonly Dictionary<ByteString, Member> _names = new(ByteString.Comparer);
 
-    /// <param name="members">Alive, and with different names. Nobody changes the array any more.</param>
+    /// <param name="members">
+    /// Alive, and with different names. The array must not be modified afterwards.
+    /// </param>
     public BaseMembers(Member[] members)
     {
         List = members;

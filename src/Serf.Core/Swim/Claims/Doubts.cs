@@ -4,15 +4,19 @@ using Serf.Wire;
 
 namespace Serf.Swim;
 
-/// <summary>Asks a member itself about claims that nobody else can judge
-/// (<c>docs/protocol/extensions.md#doubtful-claims</c>).</summary>
+/// <summary>
+/// Asks a member itself about claims that no other node can verify
+/// (<c>docs/protocol/extensions.md#doubtful-claims</c>).
+/// </summary>
 internal sealed class Doubts(SwimContext node, OwnClaims own, OutgoingPacket packet, ExchangeTimer exchanges)
 {
     private readonly OncePerWindow _asked = new(Limits.DoubtCountMax);
     private readonly OncePerWindow _synced = new(Limits.DoubtCountMax);
 
-    /// <summary>Sends a member two different claims with the same incarnation, as after a restart. It refutes
-    /// the wrong one. Otherwise peers that have the older one would ignore the newer for good.</summary>
+    /// <summary>
+    /// Sends a member two different claims with the same incarnation, as after a restart. It refutes the
+    /// wrong one. Otherwise peers that have the older claim would ignore the newer claim forever.
+    /// </summary>
     public void AskOwner(Member member, in Alive claim, NodeVersions versions, Instant now)
     {
         bool differs = versions != member.Versions || !claim.Meta.SequenceEqual(member.Meta);
@@ -26,8 +30,9 @@ internal sealed class Doubts(SwimContext node, OwnClaims own, OutgoingPacket pac
     }
 
     /// <summary>
-    /// Tells whether an old claim is about a member that was just forgotten. The peer may not have heard of
-    /// its end, but the member may also have restarted. It is accused, and refutes that if it is alive.
+    /// Returns whether an old claim is about a member that was just forgotten. The peer may not have heard of
+    /// its end, but the member may also have restarted. The member is accused, and refutes the accusation if
+    /// it is alive.
     /// </summary>
     public bool IsForgotten(in Alive claim, in NodeAddress address, Instant now)
     {
@@ -45,11 +50,13 @@ internal sealed class Doubts(SwimContext node, OwnClaims own, OutgoingPacket pac
         return true;
     }
 
-    /// <summary>Makes the node at the address announce itself with an incarnation that all believe.</summary>
+    /// <summary>
+    /// Makes the node at the address announce itself with an incarnation that all members accept.
+    /// </summary>
     public void ProvokeRefutation(Member member, in NodeAddress address) => ProvokeRefutation(
         member.Name.Span, Math.Max(member.Incarnation, member.RivalIncarnation), address);
 
-    /// <summary>Tells whether the member can refute a peer's claim that it has failed.</summary>
+    /// <summary>Returns whether the member can refute a peer's claim that it has failed.</summary>
     public bool IsRefutable(ReadOnlySpan<byte> name, uint incarnation, Instant now)
     {
         bool isRefutable = incarnation < Limits.IncarnationMax
@@ -63,8 +70,8 @@ internal sealed class Doubts(SwimContext node, OwnClaims own, OutgoingPacket pac
     }
 
     /// <summary>
-    /// Tells whether an alive claim may be compared with the known record. If an incarnation is too high for
-    /// that, the node itself is asked for its record
+    /// Returns whether an alive claim may be compared with the known record. If an incarnation is too high
+    /// for that, the node itself is asked for its record
     /// (<c>docs/protocol/extensions.md#refused-incarnations</c>).
     /// </summary>
     /// <param name="speaker">As for <see cref="AliveClaims.Hear"/>.</param>

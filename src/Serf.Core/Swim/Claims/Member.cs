@@ -6,7 +6,7 @@ namespace Serf.Swim;
 /// <summary>One node as the gossip layer knows it. Only <see cref="SwimNode"/> changes it.</summary>
 public sealed class Member(ByteString name)
 {
-    // Longer ago than any interval, and far enough from the lowest instant to be subtracted from.
+    // Further in the past than any interval, but far enough from the lowest instant that subtraction is safe.
     internal static readonly Instant LongAgo = new(long.MinValue / 2);
 
     private static readonly SipHash Public = new(0, 0);
@@ -38,26 +38,29 @@ public sealed class Member(ByteString name)
     public string GoneReason { get; internal set; } = "";
 
     /// <summary>
-    /// The member takes new messages at once, as nodes of this program do, and this node may send them so.
+    /// The member accepts new messages at once, as nodes of this program do, and this node may send them that
+    /// way.
     /// </summary>
     public bool IsEager { get; internal set; }
 
     /// <summary>The metadata for a message: nil if there is none.</summary>
     internal ReadOnlySpan<byte> WireMeta => Meta.Length == 0 ? default : Meta;
 
-    /// <summary>The bit that stands for this member in the record of the members that were sent a message. In
-    /// a cluster of up to 64 nodes each has a bit of its own.</summary>
+    /// <summary>
+    /// The bit that represents this member in the mask of members that were sent a message. In a cluster of
+    /// up to 64 nodes, each member has its own bit.
+    /// </summary>
     internal ulong SentBit => 1UL << SentBitNumber;
 
     internal byte SentBitNumber { get; set; }
 
-    /// <summary>The place of the member in <see cref="HashSums"/>.</summary>
+    /// <summary>The member's bucket in <see cref="HashSums"/>.</summary>
     internal byte Bucket { get; } = (byte)HashSums.BucketOf(name.Span);
 
     /// <summary>The <see cref="MemberHash"/> that its table has counted.</summary>
     internal ulong CountedHash { get; set; }
 
-    /// <summary>The place among all members in a random order that all nodes share. Never 0.</summary>
+    /// <summary>The position among all members in a random order that all nodes share. Never 0.</summary>
     internal ulong RingPosition { get; } = Math.Max(Public.Of(name.Span), 1);
 
     /// <summary>The member has not yet answered a ping to its address.</summary>
@@ -73,13 +76,13 @@ public sealed class Member(ByteString name)
     /// was noticed in another way.</summary>
     internal ByteString Witness { get; set; }
 
-    /// <summary>This node has told all members of that death, or is about to.</summary>
+    /// <summary>This node has notified all members of that death, or is about to.</summary>
     internal bool IsAnnounced { get; set; }
 
     /// <summary>When the host of the member has last refused a packet of this node.</summary>
     internal Instant RefusedAt { get; set; } = LongAgo;
 
-    /// <summary>The incarnation of the last claim that was refused because it gave another address.</summary>
+    /// <summary>The incarnation of the last claim that was refused because it had another address.</summary>
     internal uint RivalIncarnation { get; set; }
 
     /// <summary>Null unless the member is suspect.</summary>

@@ -24,7 +24,7 @@ internal enum PickRule : byte
 /// <summary>Draws members at random. This node is never among them.</summary>
 internal sealed class MemberDraws(SwimContext node)
 {
-    // A member whose host refuses packets gets no more for this time.
+    // A member whose host refuses packets is not sent any more packets for this long.
     private static readonly TimeSpan RefusalTime = TimeSpan.FromSeconds(2);
 
     private readonly List<Member> _picked = [];
@@ -82,8 +82,9 @@ internal sealed class MemberDraws(SwimContext node)
 
     /// <summary>Adds eager members that are not in <paramref name="sentTo"/>, until there are <paramref
     /// name="count"/>.</summary>
-    /// <returns>The <see cref="Member.SentBit"/>s of all members that pass the rule; all bits in a
-    /// crowd.</returns>
+    /// <returns>
+    /// The <see cref="Member.SentBit"/>s of all members that pass the rule; all bits in a large cluster.
+    /// </returns>
     public ulong PickEager(int count, ulong sentTo, PickRule rule, Instant now, List<Member> picked)
     {
         if (node.Members.IsEagerCrowd)

@@ -19,8 +19,10 @@ internal static class MemberHash
     private const int SuspectPlace = VersionsPlace + NodeVersions.Size;
     private const int Size = SuspectPlace + 1;
 
-    /// <returns>0 for a member that is gone. Its record is no news for a peer that does not know it. A peer
-    /// that counts it as alive has another hash, and notices the difference.</returns>
+    /// <returns>
+    /// 0 for a member that is gone. Its record is not news to a peer that does not know the member. A peer
+    /// that considers the member alive has a different hash, and notices the difference.
+    /// </returns>
     public static ulong Of(Member member)
     {
         if (member.IsGone)

@@ -14,7 +14,7 @@ internal sealed class MemberTable
 
     private readonly List<Member> _list = [];
 
-    // Null stands for a shared member that was forgotten here.
+    // Null marks a shared member that was forgotten here.
     private readonly Dictionary<ByteString, Member?> _names = new(ByteString.Comparer);
     private readonly Dictionary<ByteString, Member?>.AlternateLookup<ReadOnlySpan<byte>> _spans;
     private readonly int[] _sentBitUses = new int[SentBitCount];
@@ -22,7 +22,7 @@ internal sealed class MemberTable
     private readonly bool _knowsEager;
     private BaseMembers? _base;
 
-    /// <param name="knowsEager">Members with the <see cref="EagerMark"/> count as eager.</param>
+    /// <param name="knowsEager">Members with the <see cref="EagerMark"/> are considered eager.</param>
     public MemberTable(bool knowsEager)
     {
         _knowsEager = knowsEager;
@@ -53,7 +53,7 @@ internal sealed class MemberTable
 
     public Instant OtherDeath { get; private set; } = Member.LongAgo;
 
-    /// <summary>Equal on two nodes that have nothing to tell each other about members.</summary>
+    /// <summary>Equal on two nodes that have the same knowledge of members.</summary>
     public HashSums Sums { get; } = new();
 
     /// <summary>Changes whenever the eager or the living members may have changed.</summary>
@@ -122,7 +122,7 @@ internal sealed class MemberTable
         return own;
     }
 
-    /// <summary>Puts a new member at a random place of the list.</summary>
+    /// <summary>Inserts a new member at a random position in the list.</summary>
     public void Add(Member member, ref Prng prng)
     {
         Invariant.Holds(member.IsGone);
@@ -172,7 +172,7 @@ internal sealed class MemberTable
         CountIn(member, 1);
     }
 
-    /// <summary>Call this when anything has changed that peers learn about a member.</summary>
+    /// <summary>Call this after any change to what peers learn about a member.</summary>
     public void CountChange(Member member)
     {
         ulong hash = MemberHash.Of(member);
@@ -236,8 +236,9 @@ internal sealed class MemberTable
         }
     }
 
-    /// <param name="change">1 for a member that comes, -1 for one that goes. Both for one that
-    /// changes.</param>
+    /// <param name="change">
+    /// 1 for an added member, -1 for a removed member. A changed member is counted with both.
+    /// </param>
     private void CountIn(Member member, int change)
     {
         _sentBitUses[member.SentBitNumber] += change;

@@ -6,10 +6,10 @@ using Serf.Wire;
 namespace Serf.Swim;
 
 /// <summary>
-/// Gives this node another address while it runs (<c>docs/protocol/extensions.md#moved-members</c>). Members
-/// accept a new address only after a leave. The node therefore announces itself at the old one, leaves there,
-/// and returns at the new one. Each step goes to every member directly, because in the queues the last claim
-/// would replace the others.
+/// Changes this node's address while it runs (<c>docs/protocol/extensions.md#moved-members</c>). Members
+/// accept a new address only after a leave. The node therefore announces itself at the old address, leaves
+/// there, and returns at the new address. Each step goes to every member directly, because in the queues the
+/// last claim would replace the earlier claims.
 /// </summary>
 internal sealed class Moves(SwimContext node, OwnClaims own, OutgoingPacket packet) : SwimPart(node)
 {
@@ -18,7 +18,7 @@ internal sealed class Moves(SwimContext node, OwnClaims own, OutgoingPacket pack
 
     private const int FormerAddressCountMax = 16;
 
-    // Time between two steps, because the original handles alive claims before all others that wait.
+    // Time between two steps, because the original handles alive claims before all other waiting messages.
     private static readonly TimeSpan StepPause = TimeSpan.FromMilliseconds(250);
 
     // Time until the last two steps are repeated, in case packets were lost.
@@ -74,8 +74,10 @@ internal sealed class Moves(SwimContext node, OwnClaims own, OutgoingPacket pack
         return true;
     }
 
-    /// <summary>This node was at the address before. A claim with it is no rival's, but that of a peer which
-    /// has not heard of the move.</summary>
+    /// <summary>
+    /// This node was at the address before. A claim with that address does not come from a rival, but from a
+    /// peer that has not heard of the move.
+    /// </summary>
     public bool IsFormer(in NodeAddress address) => _formerAddresses.Contains(address);
 
     /// <summary>Repeats the steps for a single peer that still has an old address of this node.</summary>

@@ -13,7 +13,7 @@ public readonly record struct NodeVersions(
     /// <summary>Zeros would make every state exchange fail its version check.</summary>
     internal bool IsPossible => ProtocolMin != 0 && ProtocolMin <= ProtocolMax && DelegateMin <= DelegateMax;
 
-    /// <summary>False if there are fewer than six bytes. Some old peers crash on them.</summary>
+    /// <summary>False if there are fewer than six bytes. Some old peers crash on a shorter list.</summary>
     public static bool TryRead(ReadOnlySpan<byte> bytes, out NodeVersions versions)
     {
         bool isComplete = bytes.Length >= Size;

@@ -26,7 +26,7 @@ internal sealed class OwnClaims(
 
     private bool HasPeers => node.Members.AliveCount > (node.Self.IsGone ? 0 : 1);
 
-    /// <summary>Announces this node with the next incarnation and the present metadata.</summary>
+    /// <summary>Announces this node with the next incarnation and the current metadata.</summary>
     public void Announce(Instant now, Action<bool>? ended = null)
     {
         Incarnation++;
@@ -125,7 +125,9 @@ internal sealed class OwnClaims(
         }
     }
 
-    /// <returns>False if one of the incarnations is the highest, because then no other is higher.</returns>
+    /// <returns>
+    /// False if one of the incarnations is the highest, because then no incarnation can be higher.
+    /// </returns>
     public bool CanRefute(uint accused, Instant now)
     {
         if (accused != uint.MaxValue && Incarnation != uint.MaxValue)
@@ -138,8 +140,10 @@ internal sealed class OwnClaims(
         return false;
     }
 
-    /// <returns>The function to call at the end of the next announcement. It reports none that another has
-    /// replaced.</returns>
+    /// <returns>
+    /// The function to call at the end of the next announcement. It does not report an announcement that a
+    /// later one replaced.
+    /// </returns>
     private Action<bool>? Await(bool isHeard)
     {
         int number = isHeard ? ++_lastAwaited : 0;

@@ -3,8 +3,9 @@ using Serf.Primitives;
 
 namespace Serf.Swim;
 
-/// <summary>Brings members back that were out of reach
-/// (<c>docs/protocol/extensions.md#new-and-returning-members</c>).</summary>
+/// <summary>
+/// Brings back members that were unreachable (<c>docs/protocol/extensions.md#new-and-returning-members</c>).
+/// </summary>
 internal sealed class Returns(
     SwimContext node, OwnClaims own, Doubts doubts, OutgoingPacket packet, ExchangeTimer exchanges)
 {
@@ -39,8 +40,8 @@ internal sealed class Returns(
     }
 
     /// <summary>
-    /// A dead member pings this node, and does not know that others take it for dead. A node at another
-    /// address may be a forger's victim, and gets no more than a packet as small as the ping.
+    /// A dead member pings this node, and does not know that the cluster considers it dead. A node at another
+    /// address may be a forger's victim, and is sent only a packet no larger than the ping.
     /// </summary>
     public void TakeBack(Member member, in NodeAddress address, Instant now)
     {
@@ -61,8 +62,10 @@ internal sealed class Returns(
         }
     }
 
-    /// <summary>A peer pings this node, which knows no others: it has restarted so quickly that nobody missed
-    /// it.</summary>
+    /// <summary>
+    /// A peer pings this node, which knows no other members: this node restarted so quickly that nobody
+    /// missed it.
+    /// </summary>
     public void SyncWithUnknownPinger(ReadOnlySpan<byte> name, in NodeAddress address, Instant now)
     {
         if (!own.IsLeaving && !name.IsEmpty && !node.IsSelf(name) && address.HasSameIp(node.Packet.Source)

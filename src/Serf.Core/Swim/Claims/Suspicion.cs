@@ -34,8 +34,9 @@ internal sealed class Suspicion : DeadlineEntry
     /// <summary>Fewer members have confirmed the suspicion than the shortest time needs.</summary>
     public bool IsShort => ConfirmationCount < _confirmationCountMax;
 
-    /// <summary>Another address at which a node of the suspect's name answers, or none. It counts more than
-    /// any accuser.</summary>
+    /// <summary>
+    /// Another address at which a node with the suspect's name answers, or none. It outweighs any accuser.
+    /// </summary>
     public NodeAddress Rival { get; set; }
 
     /// <summary>When the suspect is to be declared dead.</summary>
@@ -43,7 +44,7 @@ internal sealed class Suspicion : DeadlineEntry
         ? _start + _min
         : _start + Remaining(ConfirmationCount, _confirmationCountMax, TimeSpan.Zero, _min, _max);
 
-    /// <summary>Called when the time is over.</summary>
+    /// <summary>Called when the timer expires.</summary>
     /// <returns>True if the suspect gets more time, because this node may have missed its
     /// refutation.</returns>
     public bool Extend()
@@ -80,7 +81,7 @@ internal sealed class Suspicion : DeadlineEntry
         return false;
     }
 
-    /// <summary>The rest of a suspicion; zero or less when it is over.</summary>
+    /// <summary>The remaining time of a suspicion; zero or less once it has expired.</summary>
     public static TimeSpan Remaining(int count, int countMax, TimeSpan elapsed, TimeSpan min, TimeSpan max)
     {
         double share = Math.Log(count + 1.0) / Math.Log(countMax + 1.0);

@@ -12,7 +12,7 @@ internal sealed class Tombstones(int countMax)
     private readonly Dictionary<ByteString, (uint Incarnation, Instant Since)> _stones =
         new(ByteString.Comparer);
 
-    // All live equally long, so the order of adding is the order of their ends.
+    // All tombstones have the same lifetime, so they expire in the order in which they were added.
     private readonly Queue<(ByteString Name, Instant Since)> _order = new();
 
     public int Count => _stones.Count;

@@ -6,17 +6,17 @@ using Serf.Primitives;
 namespace Serf.Swim;
 
 /// <summary>
-/// Tells all members which ones are dead because their hosts refuse packets
-/// (<c>docs/protocol/extensions.md#announcer</c>). Gossip tells a few members at a time, of which most may
-/// have died as well. All nodes leave it to the same member, the announcer. The deaths that many nodes have
-/// noticed then share packets.
+/// Announces to all members which members are dead because their hosts refuse packets
+/// (<c>docs/protocol/extensions.md#announcer</c>). Gossip reaches a few members at a time, and most of those
+/// may have died as well. All nodes leave the announcement to the same member, the announcer. The deaths that
+/// many nodes have noticed then share packets.
 /// </summary>
 internal sealed class Verdicts(SwimContext node, OutgoingPacket packet, GossipQueue queue) : SwimPart(node)
 {
     // Deaths that the announcer hears of in this time share packets.
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
 
-    // Only deaths of this time are announced. A packet that somebody sends again later has no effect.
+    // Only deaths this recent are announced, so a replayed packet has no effect.
     private static readonly TimeSpan NewsTime = TimeSpan.FromSeconds(2);
 
     // In a large cluster, gossip about an announced death begins after this time. Its packets would delay
@@ -60,8 +60,10 @@ internal sealed class Verdicts(SwimContext node, OutgoingPacket packet, GossipQu
     /// <summary>This node has declared the member dead.</summary>
     public void Add(ByteString dead) => _found.Add(dead);
 
-    /// <summary>This node is the announcer, or another one takes it for that. Many report the same death, and
-    /// all members are told once: gossip brings what they miss.</summary>
+    /// <summary>
+    /// This node is the announcer, or another node believes that it is. Many nodes report the same death, but
+    /// all members are notified only once: gossip delivers what they miss.
+    /// </summary>
     public void Announce(ReadOnlySpan<byte> dead, Instant now)
     {
         if (FindNews(dead, now) is { IsAnnounced: false } member)
@@ -71,8 +73,9 @@ internal sealed class Verdicts(SwimContext node, OutgoingPacket packet, GossipQu
         }
     }
 
-    /// <summary>The host at the address has refused a packet. If the announcer was there, another one
-    /// follows.</summary>
+    /// <summary>
+    /// The host at the address has refused a packet. If the announcer was there, another member takes over.
+    /// </summary>
     public void HearRefusal(in NodeAddress address)
     {
         if (address == _announcer)

@@ -5,7 +5,7 @@ namespace Serf.Swim;
 
 /// <summary>
 /// The members to gossip with, and how often each kind of them gets a message. Eager members take new
-/// messages at once, and all others wait for ticks (<c>docs/protocol/extensions.md#eager-gossip</c>).
+/// messages at once, and all other members wait for ticks (<c>docs/protocol/extensions.md#eager-gossip</c>).
 /// </summary>
 internal sealed class Audience(SwimContext node)
 {
@@ -21,10 +21,10 @@ internal sealed class Audience(SwimContext node)
         }
     }
 
-    /// <summary>Eager members are alive, or died so short a time ago that they may object.</summary>
+    /// <summary>Eager members are alive, or died so recently that they may object.</summary>
     public bool HasEager => HasLiveEager || MayObject(node.Members.EagerDeath);
 
-    /// <summary>The same for the other members.</summary>
+    /// <summary>The same for members that are not eager.</summary>
     public bool HasOthers => HasLiveOthers || MayObject(node.Members.OtherDeath);
 
     public bool HasLiveEager => node.Members.EagerCount > (IsCounted && node.Self.IsEager ? 1 : 0);
@@ -34,20 +34,25 @@ internal sealed class Audience(SwimContext node)
     /// <summary>The state that is being merged has eager members, maybe in later records.</summary>
     public bool ExpectsEager { get; set; }
 
-    /// <summary>The same for the other members.</summary>
+    /// <summary>The same for members that are not eager.</summary>
     public bool ExpectsOthers { get; set; }
 
-    /// <summary>Counts new messages and answers of members. After each, some eager member may take a message
-    /// although none could before.</summary>
+    /// <summary>
+    /// Counts new messages and answers of members. After each, some eager member may be able to accept a
+    /// message although no member could before.
+    /// </summary>
     public long ReadyVersion { get; set; }
 
-    /// <summary>How often a message is sent in all
-    /// (<c>docs/protocol/membership.md#retransmissions</c>). Ticks also count the packets that they leave out
-    /// because the member is eager.</summary>
+    /// <summary>
+    /// How often a message is sent in total (<c>docs/protocol/membership.md#retransmissions</c>). Ticks also
+    /// count the packets that they skip because the member is eager.
+    /// </summary>
     public int TransmitLimit => Math.Max(
         1, BroadcastQueue.RetransmitLimit(node.Options.RetransmitMultiplier, node.Members.Count));
 
-    /// <summary>Both kinds together get a message as often as one kind would alone.</summary>
+    /// <summary>
+    /// Eager and other members together are sent a message as often as either kind would be alone.
+    /// </summary>
     public int EagerTransmitLimit => !HasOthers ? TransmitLimit : Math.Clamp(
         TransmitLimit * node.Members.EagerCount / Math.Max(1, node.Members.AliveCount),
         1,
@@ -58,9 +63,11 @@ internal sealed class Audience(SwimContext node)
 
     private bool IsCounted => node.Self is { IsGone: false };
 
-    /// <summary>Tells whether a ping or an ack may carry gossip: only to a known member at its known address,
-    /// and only if that member waits for ticks. A forger could otherwise have gossip sent to any address, and
-    /// use up its transmissions.</summary>
+    /// <summary>
+    /// Returns whether a ping or an ack may carry gossip: only to a known member at its known address, and
+    /// only if that member waits for ticks. A forger could otherwise have gossip sent to any address, and use
+    /// up its transmissions.
+    /// </summary>
     public bool WaitsForTicks(ReadOnlySpan<byte> name, in NodeAddress address) =>
         node.Members.Find(name) is { IsEager: false } member && member.Address == address;
 
@@ -68,8 +75,8 @@ internal sealed class Audience(SwimContext node)
     /// <param name="horizon">As for <see cref="EagerRound"/>, like <paramref name="everybody"/>.</param>
     public EagerRound RoundAt(Instant now, Instant horizon, ulong everybody, int limit)
     {
-        // A quarter of the transmissions is left for the ticks: a member that stands still for a moment would
-        // miss all that come at once.
+        // A quarter of the transmissions is left for the ticks: a member that pauses for a moment would miss
+        // all transmissions that come at once.
         int eagerLimit = Math.Min(limit, Math.Max(limit - (limit / 4), Ring.FingerCount));
 
         // The ticks of all messages coincide, so that packets fill.

@@ -24,8 +24,10 @@ internal sealed class BroadcastEntry
     /// <summary>Eager gossip: the <see cref="Member.SentBit"/>s of members that have it.</summary>
     public ulong SentTo { get; set; }
 
-    /// <summary>Eager gossip: the <see cref="Member.SentBit"/>s of the members that this node tells first;
-    /// <see cref="EagerRing.Anyone"/> if they are drawn.</summary>
+    /// <summary>
+    /// Eager gossip: the <see cref="Member.SentBit"/>s of the members that this node sends to first;
+    /// <see cref="EagerRing.Anyone"/> if they are drawn.
+    /// </summary>
     public ulong Duty { get; set; }
 
     /// <summary>Eager gossip: the <see cref="Member.RingPosition"/> of the last <see cref="Neighbour"/> that

@@ -3,12 +3,13 @@ using System.Collections.Generic;
 namespace Serf.Swim;
 
 /// <summary>
-/// A list of messages in the order that its owner gives them. A full queue drops the first one for each that
-/// comes. The places at the beginning stay free for a while, so that the others need not move up each time.
+/// A list of messages in an order that its owner chooses. A full queue drops the first message for each new
+/// one. The slots at the beginning stay free for a while, so that the remaining messages need not shift each
+/// time.
 /// </summary>
 internal sealed class BroadcastLine
 {
-    // Places that an empty line keeps: a burst passes, and its memory need not stay.
+    // The capacity that an empty line keeps, so that the memory of a burst is released.
     private const int KeptCapacityMax = 256;
 
     private const int FreeCountMax = 32;
@@ -38,7 +39,7 @@ internal sealed class BroadcastLine
             return;
         }
 
-        // The free place still refers to the entry. That costs nothing, because the entry is used again.
+        // The free slot still refers to the entry. That costs nothing, because the entry is used again.
         _freeCount++;
         MoveUp();
     }
@@ -49,7 +50,7 @@ internal sealed class BroadcastLine
         MoveUp();
     }
 
-    /// <summary>Gives the memory back that an empty line does not need.</summary>
+    /// <summary>Releases the memory that an empty line does not need.</summary>
     public void Trim()
     {
         if (Count == 0 && _places.Capacity > KeptCapacityMax)

@@ -8,17 +8,21 @@ namespace Serf.Swim;
 /// sent least often goes first, among these the longest, and among equally long ones the newest.</summary>
 public sealed class BroadcastQueue
 {
-    // The first message stands last. New messages are then near the end, and little has to move for them.
+    // The first message is stored last. New messages are then near the end, so inserting them moves few
+    // entries.
     private readonly BroadcastLine _line = new();
     private readonly List<BroadcastEntry> _taken = [];
     private readonly BroadcastEntries _entries = new();
     private readonly int _sizeMax;
     private readonly int _countMax;
 
-    /// <param name="countMax">Messages that the queue holds. Above it, the last one in order is
-    /// dropped.</param>
-    /// <param name="sizeMax">A longer message would stay ahead of all others, because no packet has room. It
-    /// is dropped, unless somebody waits for its end.</param>
+    /// <param name="countMax">
+    /// The capacity of the queue. When it is exceeded, the last message in order is dropped.
+    /// </param>
+    /// <param name="sizeMax">
+    /// A longer message would stay ahead of all other messages, because no packet has room. It is dropped,
+    /// unless a caller is waiting for it to finish.
+    /// </param>
     public BroadcastQueue(int countMax, int sizeMax = int.MaxValue)
     {
         Invariant.Holds(countMax > 0);
@@ -72,7 +76,9 @@ public sealed class BroadcastQueue
 
     /// <summary>Takes messages while (length + overhead) fits into the rest of <paramref
     /// name="limit"/>.</summary>
-    /// <param name="transmitLimit">How often a message is sent in all, <see cref="RetransmitLimit"/>.</param>
+    /// <param name="transmitLimit">
+    /// How often a message is sent in total, <see cref="RetransmitLimit"/>.
+    /// </param>
     /// <returns>Bytes used, overheads included.</returns>
     public int Take(int overhead, int limit, int partCountMax, int transmitLimit, IBroadcastSink sink)
     {
@@ -84,7 +90,7 @@ public sealed class BroadcastQueue
             int free = limit - used - overhead;
             if (entry.Length > free)
             {
-                // Skips the messages that are too long, and were sent as often.
+                // Skips the messages that are too long, and have the same transmit count.
                 index = PlaceOf(entry.Transmissions, free, long.MaxValue);
                 continue;
             }

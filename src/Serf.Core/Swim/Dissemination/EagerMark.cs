@@ -4,7 +4,7 @@ using Serf.Primitives;
 namespace Serf.Swim;
 
 /// <summary>
-/// The byte behind its metadata with which a node asks for eager gossip
+/// The byte that a node appends to its metadata to ask for eager gossip
 /// (<c>docs/protocol/extensions.md#program-release</c>). The original reads metadata only as far as the tags
 /// go.
 /// </summary>

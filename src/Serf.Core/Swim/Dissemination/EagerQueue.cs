@@ -14,28 +14,29 @@ internal sealed class EagerQueue
     /// <summary>The stage of the ticks, after those of the eager rounds.</summary>
     public const int TickStage = 3;
 
-    // Times that others must repeat a message to this node before it leaves out its own repetitions. The
-    // message then spreads without them.
+    // How often other members must repeat a message to this node before this node skips its own repetitions.
+    // The message then spreads without them.
     private const int EchoCountMax = 2;
 
     private readonly BroadcastLine[] _lines = [new(), new(), new(), new()];
 
-    // Messages that this node has to tell certain members first.
+    // Messages that this node must send to certain members first.
     private readonly BroadcastLine _owed = new();
     private readonly BroadcastEntries _entries = new();
     private readonly int _countMax;
     private readonly int _sizeMax;
     private EagerRound _round = EagerRound.None;
 
-    // By stage: where the next packet for the same member goes on, and how far the packets of this round
-    // came.
+    // By stage: where the next packet for the same member continues, and how far this round's packets got.
     private readonly int[] _cursors = new int[TickStage + 1];
     private readonly int[] _reached = new int[TickStage + 1];
     private bool _isFirstRound;
 
-    /// <param name="countMax">Messages that the queue holds. One that was sent makes room first, because it
-    /// spreads by itself.</param>
-    /// <param name="sizeMax">A longer message fits no packet, and is dropped.</param>
+    /// <param name="countMax">
+    /// The capacity of the queue. A message that was already sent is evicted first, because it spreads by
+    /// itself.
+    /// </param>
+    /// <param name="sizeMax">A longer message does not fit into any packet, and is dropped.</param>
     public EagerQueue(int countMax, int sizeMax)
     {
         _countMax = countMax;
@@ -53,7 +54,7 @@ internal sealed class EagerQueue
     /// <summary>The next message would push out another that was never sent.</summary>
     public bool IsFullOfUnsent => UnsentCount >= _countMax;
 
-    /// <summary>Some messages wait for members that this node has to tell first.</summary>
+    /// <summary>Some messages wait for members that this node must send to first.</summary>
     public bool HasOwed => _owed.Count > 0;
 
     /// <summary>When another message is next due; <see cref="Instant.Never"/> for none.</summary>
@@ -79,8 +80,10 @@ internal sealed class EagerQueue
     /// <summary>Adds a message.</summary>
     /// <param name="ended">Called when the eager rounds of the message are over.</param>
     /// <param name="sentTo">The <see cref="Member.SentBit"/>s of members that have it.</param>
-    /// <param name="duty">Those of the members that this node tells first. Without any, the message waits for
-    /// its repetition.</param>
+    /// <param name="duty">
+    /// The bits of the members that this node sends to first. If there are none, the message waits for its
+    /// repetition.
+    /// </param>
     public void Add(
         ReadOnlySpan<byte> message, ByteString name, Action<bool>? ended, ulong sentTo,
         ulong duty = EagerRing.Anyone, Instant now = default)
@@ -96,7 +99,7 @@ internal sealed class EagerQueue
         {
             if (older.Stage == 0 && older.Transmissions == 0)
             {
-                // The new message keeps the place of the older one, which no member has got.
+                // The new message takes the place of the older message, which no member has received.
                 BroadcastEntries.Report(older, transmitted: false);
                 older.Set(message, name, ended, older.Id);
                 older.SentTo = sentTo;
@@ -165,7 +168,7 @@ internal sealed class EagerQueue
         }
     }
 
-    /// <summary>Leaves out the repetitions of messages that others repeat often enough.</summary>
+    /// <summary>Skips the repetitions of messages that other members repeat often enough.</summary>
     public void DropEchoed()
     {
         for (int stage = 1; stage <= TickStage; stage++)
@@ -204,8 +207,10 @@ internal sealed class EagerQueue
         return null;
     }
 
-    /// <returns>The <see cref="Member.SentBit"/>s of those members in <paramref name="ready"/> that this node
-    /// has to tell the first message that some of them lack; 0 for none.</returns>
+    /// <returns>
+    /// The <see cref="Member.SentBit"/>s of the members in <paramref name="ready"/> that this node owes a
+    /// first transmission of the earliest message that any of them lacks; 0 for none.
+    /// </returns>
     public ulong FirstOwed(ulong ready)
     {
         ulong owed = 0;
@@ -217,8 +222,10 @@ internal sealed class EagerQueue
         return owed;
     }
 
-    /// <param name="isFirst">The round is for the messages that this node has to tell certain members first,
-    /// and else for all others.</param>
+    /// <param name="isFirst">
+    /// If true, the round is for the messages that this node must send to certain members first; otherwise
+    /// for all other messages.
+    /// </param>
     public void BeginRound(in EagerRound round, bool isFirst = false)
     {
         _round = round;
@@ -278,11 +285,15 @@ internal sealed class EagerQueue
         return used;
     }
 
-    /// <summary>Moves the messages that were sent in this round to their next stage. After the first round
-    /// all go on to their repetitions, unless they wait for a member.</summary>
-    /// <param name="living">The <see cref="Member.SentBit"/>s of living members. A message that was sent to
-    /// nobody yet waits for any of them.</param>
-    /// <param name="awaited">Those of the members that every message waits for.</param>
+    /// <summary>
+    /// Moves the messages that were sent in this round to their next stage. After the first round all
+    /// messages move on to their repetitions, unless they wait for a member.
+    /// </summary>
+    /// <param name="living">
+    /// The <see cref="Member.SentBit"/>s of living members. A message that has not been sent yet waits for
+    /// any of them.
+    /// </param>
+    /// <param name="awaited">The bits of the members that every message waits for.</param>
     public void EndRound(ulong living = 0, ulong awaited = 0)
     {
         BeginTarget();
@@ -338,7 +349,7 @@ internal sealed class EagerQueue
 
     private BroadcastLine LineAt(int stage) => _isFirstRound ? _owed : _lines[stage];
 
-    // The limits fall when members go, or when others come that wait for ticks.
+    // The limits fall when members go, or when members that wait for ticks join.
     private bool MovesOn(BroadcastEntry entry) => entry.IsSent || entry.Transmissions >= _round.TransmitLimit
         || (entry.Transmissions >= _round.EagerLimit && entry.Stage < TickStage);
 

@@ -6,20 +6,21 @@ namespace Serf.Swim;
 
 /// <summary>
 /// The members of a small cluster that get new messages first. All nodes see the eager members as the same
-/// ring, ordered by name, so that nobody is left out, as happens now and then with random members.
+/// ring, ordered by name, so that no member is left out, which happens occasionally with random targets.
 /// </summary>
 /// <remarks>
-/// News goes to the member one half around the ring, a quarter, an eighth, and down to the next one. After
-/// as many steps all have it. Events and queries cost more packets under load, so each member gets them only
-/// once: from the first node, or from the first member of its stretch of the ring.
+/// News is sent to the members a half, a quarter and an eighth of the way around the ring, and so on down to
+/// the next member. After that many steps, all members have it. Events and queries cost more packets under
+/// load, so each member gets them only once: from the first node, or from the first member of its section of
+/// the ring.
 /// </remarks>
 internal sealed class EagerRing
 {
-    /// <summary>Stands for members that are drawn when a message is sent.</summary>
+    /// <summary>A placeholder for members that are drawn when a message is sent.</summary>
     public const ulong Anyone = ulong.MaxValue;
 
-    // Members of a ring in which the first node sends to all others itself. That is the quickest way for a
-    // single event. In a larger ring, many events would take too much of that node's rate.
+    // The maximum size of a ring in which the first node sends to all other members itself. That is the
+    // quickest way for a single event. In a larger ring, many events would take too much of that node's rate.
     private const int WholeStretchMax = 32;
 
     private static readonly Comparer<Member> ByName = Comparer<Member>.Create(
@@ -37,7 +38,7 @@ internal sealed class EagerRing
     public int FingerCount =>
         _ring.Count < 2 ? 0 : 32 - BitOperations.LeadingZeroCount((uint)_ring.Count - 1);
 
-    /// <summary>This node and all living eager members, or nobody in a large cluster.</summary>
+    /// <summary>This node and all living eager members, or empty in a large cluster.</summary>
     public List<Member> Members => _ring;
 
     /// <summary>The <see cref="Member.SentBit"/>s of all members but this node.</summary>
@@ -73,8 +74,9 @@ internal sealed class EagerRing
         AssignDuties();
     }
 
-    /// <summary>The <see cref="Member.SentBit"/>s of the members that this node tells first of an event or a
-    /// query.</summary>
+    /// <summary>
+    /// The <see cref="Member.SentBit"/>s of the members that this node sends an event or a query to first.
+    /// </summary>
     /// <param name="source">The bit of the member that it came from; 0 for none.</param>
     public ulong DutyAfter(ulong source) =>
         _ring.Count < 2 ? Anyone : source == 0 ? _ownDuty : _duties[BitOperations.TrailingZeroCount(source)];
@@ -104,7 +106,7 @@ internal sealed class EagerRing
         _ownDuty = near | BitsAt(stretch, stretch, count);
         Others = BitsAt(1, 1, count);
 
-        // A member outside the ring has sent the message to nobody else.
+        // A member outside the ring has not sent the message to any other member.
         Array.Fill(_duties, _ownDuty);
         for (int distance = 1; distance < count; distance++)
         {

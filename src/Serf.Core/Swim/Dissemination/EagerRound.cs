@@ -7,8 +7,8 @@ namespace Serf.Swim;
 /// <param name="Horizon">Messages that are due by then take part.</param>
 /// <param name="Everybody">The <see cref="Member.SentBit"/>s of all members that can be sent something. Once
 /// a message was sent to all of them, it may be sent to any of them again.</param>
-/// <param name="TransmitLimit">How often a message is sent in all.</param>
-/// <param name="EagerLimit">How often of these before the ticks.</param>
+/// <param name="TransmitLimit">How often a message is sent in total.</param>
+/// <param name="EagerLimit">How many of these transmissions come before the ticks.</param>
 /// <param name="TickAt">The tick for the messages that have gone through the rounds.</param>
 internal readonly record struct EagerRound(
     Instant Now, Instant Horizon, ulong Everybody, int TransmitLimit, int EagerLimit, Instant TickAt)
@@ -16,12 +16,16 @@ internal readonly record struct EagerRound(
     /// <summary>No message takes part.</summary>
     public static readonly EagerRound None = new(default, new Instant(long.MinValue), 0, 0, 0, default);
 
-    /// <summary>The time until a message is sent again, to members that this node has not told.</summary>
+    /// <summary>
+    /// The time until a message is sent again, to members that this node has not sent it to.
+    /// </summary>
     public static readonly TimeSpan SecondPause = TimeSpan.FromMilliseconds(10);
 
     private static readonly TimeSpan ThirdPause = TimeSpan.FromMilliseconds(40);
 
-    /// <summary>The members that have the message, or none if it starts anew because all have it.</summary>
+    /// <summary>
+    /// The members that have the message, or none if it starts over because all members have it.
+    /// </summary>
     public ulong SentTo(BroadcastEntry entry) => (entry.SentTo & Everybody) == Everybody ? 0 : entry.SentTo;
 
     /// <summary>When a message that enters the stage is due.</summary>

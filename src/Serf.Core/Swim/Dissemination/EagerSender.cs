@@ -23,7 +23,7 @@ internal sealed class EagerSender(
 
     private readonly List<Member> _picked = [];
 
-    // The one that is being sent packets.
+    // The member that packets are being sent to.
     private readonly List<Member> _target = [];
     private bool _isPostponed;
     private Instant _nextAt;
@@ -55,14 +55,15 @@ internal sealed class EagerSender(
 
     public override void Advance(Instant now)
     {
-        // A node that lags has too much to do, or the machine has. It gathers for as long as it was late.
+        // If the node lags, it or its machine is overloaded. The node then gathers messages for as long as it
+        // was late.
         TimeSpan lateness = now > _wakeAt ? now - _wakeAt : TimeSpan.Zero;
         lateness = lateness < Node.Options.GossipInterval ? lateness : Node.Options.GossipInterval;
         pace?.Lose(lateness);
         if (lateness > LatenessMin || pace?.IsBusy(now) == true)
         {
-            // Each packet takes time of processors that others wait for. State exchanges bring news that a
-            // member misses.
+            // Each packet costs CPU time that other processes are waiting for. State exchanges deliver any
+            // news that a member misses.
             queues.ForEach(static queue => queue.Eager.DropEchoed());
         }
 
@@ -83,7 +84,7 @@ internal sealed class EagerSender(
         Node.Metrics.Stop(Metric.GossipTime, start);
     }
 
-    /// <summary>Sends all that waits, because the node ends.</summary>
+    /// <summary>Sends all waiting messages, because the node is shutting down.</summary>
     public void Finish(Instant now) => Run(now, Instant.Never);
 
     /// <param name="horizon">Messages that are due by then take part.</param>
@@ -103,7 +104,7 @@ internal sealed class EagerSender(
             return;
         }
 
-        // All get the same number of packets, so that none takes the rate of the others.
+        // All members get the same number of packets, so that no member uses up the shared rate.
         long room = rates.RoomFor(_picked.Count, now, out Instant freeAt);
         if (room < 1)
         {
@@ -112,15 +113,15 @@ internal sealed class EagerSender(
         }
 
         // Each member gets one packet of news in a round. The rest waits for the next round, where messages
-        // that nobody has got yet go first.
+        // that no member has received yet go first.
         room = pace is null || horizon == Instant.Never ? room : 1;
         BeginRound(now, horizon, everybody);
         long before = rates.SentCount;
         int sent = SendToPicked(room, now);
         if (sent == 0)
         {
-            // The members that lack the first message can take no more for a while. Others need not wait for
-            // them.
+            // The members that lack the first message cannot accept more for a while. Other members need not
+            // wait for them.
             Instant pauseEnd = rates.FirstFree(_picked, now + Node.Options.GossipInterval, Member.LongAgo);
             ulong full = GossipRates.SentBitsOf(_picked);
             _picked.Clear();
@@ -153,7 +154,7 @@ internal sealed class EagerSender(
     }
 
     /// <summary>Picks the members that the message is sent to.</summary>
-    /// <returns>The <see cref="Member.SentBit"/>s of all that can be sent something.</returns>
+    /// <returns>The <see cref="Member.SentBit"/>s of all members that can be sent something.</returns>
     private ulong PickFor(BroadcastEntry message, Instant now)
     {
         _picked.Clear();
@@ -168,11 +169,12 @@ internal sealed class EagerSender(
             return everybody;
         }
 
-        // All have the message. Some get it once more, in case a packet was lost. Without living members,
-        // those that have just died may object.
+        // All members have the message. Some get it once more, in case a packet was lost. If no member is
+        // alive, members that have just died may object.
         everybody = PickEager(0, everybody == 0 ? EagerQueue.TickStage : message.Stage, now);
 
-        // In a crowd the picked members stand for all, or a message that all have would never be sent again.
+        // In a large cluster the picked members represent all members. Otherwise a message that all members
+        // have would never be sent again.
         return Node.Members.IsEagerCrowd ? GossipRates.SentBitsOf(_picked) : everybody;
     }
 
@@ -196,8 +198,8 @@ internal sealed class EagerSender(
         int limit = audience.EagerTransmitLimit;
         if (Node.Members.Count > MemberTable.SentBitCount && pace is not null && pace.IsBusy(now))
         {
-            // New messages need the room more than the repetitions of others. A smaller cluster has no
-            // neighbours, and a node would miss some for good.
+            // New messages need the room more than the repetitions of other messages. A smaller cluster has
+            // no neighbours, and a node would miss some messages permanently.
             limit = (limit + 1) / 2;
         }
 

@@ -5,9 +5,9 @@ using Serf.Primitives;
 namespace Serf.Swim;
 
 /// <summary>
-/// Sends new events and queries in a small cluster, each only to the members that this node has to tell first
-/// (<see cref="EagerRing.DutyAfter"/>). Members with the same duties get the same packets. Repetitions follow
-/// in <see cref="EagerSender"/>, in case a packet is lost.
+/// Sends new events and queries in a small cluster, each only to the members that this node must send to
+/// first (<see cref="EagerRing.DutyAfter"/>). Members with the same duties get the same packets. Repetitions
+/// follow in <see cref="EagerSender"/>, in case a packet is lost.
 /// </summary>
 internal sealed class FirstSender(
     SwimContext node, Audience audience, GossipRates rates, List<GossipQueue> queues)
@@ -22,7 +22,7 @@ internal sealed class FirstSender(
     private readonly List<Member> _picked = [];
     private Instant _nextAt;
 
-    // Until then the members that lack messages can take none, unless Audience.ReadyVersion has changed.
+    // Until then the members that lack messages cannot accept any, unless Audience.ReadyVersion has changed.
     private Instant _pauseEnd;
     private long _pauseVersion;
 
@@ -88,7 +88,7 @@ internal sealed class FirstSender(
         return 0;
     }
 
-    /// <param name="strangers">Gets the bit of a stranger that was sent something.</param>
+    /// <param name="strangers">Receives the bit of a stranger that was sent something.</param>
     /// <returns>False if the node has used up its rate, or nothing was sent.</returns>
     private bool TrySend(EagerRing ring, ulong owed, Instant now, ref ulong strangers)
     {

@@ -3,8 +3,10 @@ using Serf.Primitives;
 
 namespace Serf.Swim;
 
-/// <summary>Messages that wait to be gossiped: one lane is for eager members, the other for members that wait
-/// for ticks. Without peers a message waits in both lanes for the first one.</summary>
+/// <summary>
+/// Messages that wait to be gossiped: one lane is for eager members, the other for members that wait for
+/// ticks. Without peers a message waits in both lanes for the first peer.
+/// </summary>
 public sealed class GossipQueue
 {
     private readonly SwimContext _node;
@@ -36,7 +38,7 @@ public sealed class GossipQueue
 
     public long DroppedCount => Math.Max(Eager.DroppedCount, Others.DroppedCount);
 
-    /// <summary>The next message would push out another that no member has got yet.</summary>
+    /// <summary>The next message would push out another that no member has received yet.</summary>
     public bool IsFullOfUnsent => _audience.HasEager ? Eager.IsFullOfUnsent : Others.IsFullOfUnsent;
 
     internal EagerQueue Eager { get; }
@@ -45,8 +47,10 @@ public sealed class GossipQueue
 
     /// <param name="message">Copied.</param>
     /// <param name="name">A queued message of the same name is replaced; empty for none.</param>
-    /// <param name="ended">Gets true at the end if the message was sent often enough, and false if it was
-    /// replaced or dropped. It is called in the middle of work, and must not call the node.</param>
+    /// <param name="ended">
+    /// Called with true at the end if the message was sent often enough, and false if it was replaced or
+    /// dropped. It is called in the middle of work, and must not call the node.
+    /// </param>
     public void Add(ReadOnlySpan<byte> message, ByteString name = default, Action<bool>? ended = null)
     {
         _mayHold = true;
@@ -68,8 +72,11 @@ public sealed class GossipQueue
         }
     }
 
-    /// <summary>A member repeats a message that this node has had before. It counts if the message waits for
-    /// a repetition here. Only in a large cluster do so many repeat it that some need not.</summary>
+    /// <summary>
+    /// A member repeats a message that this node has had before. It counts if the message waits for a
+    /// repetition here. Only in a large cluster do so many members repeat it that some can skip their
+    /// repetition.
+    /// </summary>
     /// <param name="message">Empty if the caller knows that the waiting message of the name is the
     /// same.</param>
     /// <param name="name">The name with which the message was added.</param>

@@ -13,27 +13,29 @@ namespace Serf.Swim;
 /// </summary>
 internal sealed class GossipRates(SwimContext node, Audience audience, OutgoingPacket packet, PingCalls pings)
 {
-    /// <summary>How far packets may be sent ahead of a rate. Three times as much would fill a usual socket
-    /// buffer.</summary>
+    /// <summary>
+    /// How far packets may be sent ahead of a rate. Three times as much would fill a typical socket buffer.
+    /// </summary>
     public static readonly TimeSpan BurstLength = TimeSpan.FromMilliseconds(4);
 
-    // A missed answer to a ping halves the member's rate, this often at most. An answer doubles it.
+    // A missed answer to a ping halves the member's rate, at most this many times. An answer doubles it.
     private const byte HalvingsMax = 6;
 
     // Bytes that all strangers may be sent ahead of their rate.
     private const int StrangerBurstSize = 64 * 1024;
 
-    // Bytes ahead of the rate from which on strangers are pinged. Until then their next probe is soon enough.
+    // Strangers are pinged once they are this many bytes ahead of the rate. Until then their next probe is
+    // soon enough.
     private const int StrangerAskSize = 16 * 1024;
 
     // Gossip intervals between two pings to strangers of a large cluster that are sent less than
     // StrangerAskSize. A small one probes all of them soon.
     private const int StrangerAskPause = 2;
 
-    // Unanswered pings in a row after which strangers count as forged.
+    // Unanswered pings in a row after which strangers are considered forged.
     private const int SilentCountMax = 16;
 
-    // Packets for one stranger in a round, so that some are left for the others.
+    // Packets for one stranger in a round, so that some are left for other strangers.
     private const int StrangerPacketCountMax = 8;
 
     // By the number of the sent bit, and one more for all strangers.
@@ -52,8 +54,10 @@ internal sealed class GossipRates(SwimContext node, Audience audience, OutgoingP
     /// <summary>Packets that were really sent.</summary>
     public long SentCount { get; private set; }
 
-    /// <summary>The time of one packet at a rate in bytes a second. A small packet costs the receiver nearly
-    /// as much as a full one, and counts so.</summary>
+    /// <summary>
+    /// The time of one packet at a rate in bytes a second. A small packet costs the receiver nearly as much
+    /// as a full one, and is counted that way.
+    /// </summary>
     public TimeSpan PacketTime(int rate) =>
         TimeSpan.FromSeconds((double)node.Options.PacketBudget / Math.Max(1, rate));
 
@@ -74,7 +78,8 @@ internal sealed class GossipRates(SwimContext node, Audience audience, OutgoingP
     /// <returns>Packets sent, or left out, counted once for each member.</returns>
     public int Send(List<Member> targets, ulong neighbourPlace, long packetCountMax, Instant now)
     {
-        // Messages for forged members count as lost. Otherwise they would wait, and reach the victim later.
+        // Messages for forged members are treated as lost. Otherwise they would wait, and reach the victim
+        // later.
         bool areStrangers = targets[0].IsStranger;
         bool areLost = areStrangers && AreForged && FreeAt(targets[0]) >= now;
         packetCountMax = areLost ? StrangerPacketCountMax
@@ -105,8 +110,12 @@ internal sealed class GossipRates(SwimContext node, Audience audience, OutgoingP
         return count * targets.Count;
     }
 
-    /// <summary>Tells how many packets each of so many members may get now, at the node's rate.</summary>
-    /// <param name="freeAt">Gets the time at which there is room for one, if there is none.</param>
+    /// <summary>
+    /// Returns how many packets each of the given number of members may be sent now, at the node's rate.
+    /// </summary>
+    /// <param name="freeAt">
+    /// If there is no room, receives the time at which there is room for one packet.
+    /// </param>
     public long RoomFor(int memberCount, Instant now, out Instant freeAt)
     {
         TimeSpan busy = Instant.Max(BusyUntil, now) - now;
@@ -121,8 +130,10 @@ internal sealed class GossipRates(SwimContext node, Audience audience, OutgoingP
         Instant.Max(BusyUntil, now) + (PacketTime(node.Options.GossipRateMax) * packetCount);
 
     /// <summary>Finds the members of the ring that can be sent something now.</summary>
-    /// <param name="awaited">Gets the <see cref="Member.SentBit"/>s of members that messages should wait for.
-    /// They answer pings, and take the full rate.</param>
+    /// <param name="awaited">
+    /// Receives the <see cref="Member.SentBit"/>s of members that messages should wait for. They answer
+    /// pings, and take the full rate.
+    /// </param>
     /// <returns>Their <see cref="Member.SentBit"/>s.</returns>
     public ulong FindReady(EagerRing ring, Instant now, out ulong awaited)
     {
@@ -139,8 +150,10 @@ internal sealed class GossipRates(SwimContext node, Audience audience, OutgoingP
         return ready;
     }
 
-    /// <summary>Tells whether each of the members can be sent a packet now. Several strangers need room for
-    /// full ones.</summary>
+    /// <summary>
+    /// Returns whether each of the members can be sent a packet now. Several strangers need room for full
+    /// packets.
+    /// </summary>
     public bool AreReady(List<Member> targets, Instant now)
     {
         bool areStrangers = targets.Count > 1 && targets[0].IsStranger;

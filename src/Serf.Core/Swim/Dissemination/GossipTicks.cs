@@ -6,7 +6,8 @@ namespace Serf.Swim;
 /// <summary>
 /// Sends gossip to members that are not eager, at the pace of the original
 /// (<c>docs/protocol/membership.md#gossip-ticks</c>). After a pause the first message does not wait. Packets
-/// for eager members are left out, or the few others would get all packets of a tick from each node.
+/// for eager members are skipped. Otherwise the few remaining members would get all packets of a tick from
+/// each node.
 /// </summary>
 internal sealed class GossipTicks(
     SwimContext node, Audience audience, OutgoingPacket packet, GossipQueue claims, List<GossipQueue> queues)
@@ -19,7 +20,7 @@ internal sealed class GossipTicks(
     {
         get
         {
-            // A tick also drops the messages that were left when the last eager member went.
+            // A tick also drops the messages that were left when the last eager member was gone.
             foreach (GossipQueue queue in queues)
             {
                 if (!queue.IsEmpty && (queue.Others.Count > 0 || (audience.HasOthers && !audience.HasEager)))

@@ -6,9 +6,9 @@ using Serf.Wire;
 namespace Serf.Swim;
 
 /// <summary>
-/// The one member of a large cluster that this node leaves nothing out for. All nodes see the eager members
-/// as one ring, ordered by a hash of their names, and each tells the next one everything. Members drawn at
-/// random would leave somebody out now and then. Changes of members go in packets that the neighbour has to
+/// The one member of a large cluster to which this node sends every message. All nodes see the eager members
+/// as one ring, ordered by a hash of their names, and each node sends everything to the next member. Random
+/// targets would occasionally leave a member out. Changes of members go in packets that the neighbour has to
 /// acknowledge. A new neighbour also gets the latest changes, because it may have joined while they spread.
 /// </summary>
 internal sealed class Neighbour(
@@ -21,23 +21,23 @@ internal sealed class Neighbour(
     NewsPace pace)
     : SwimPart(node)
 {
-    // In gossip intervals: the time in which all members hear of a change, also under load.
+    // In gossip intervals: the time in which all members hear of a change, even under load.
     private const int SpreadTime = 20;
 
     // In gossip intervals: the time for which news is gathered, so that it shares packets. Gossip has brought
     // most of it to the neighbour by then.
     private const int GatherTime = 5;
 
-    // Packets in a gossip interval, if there is enough for them.
+    // Packets in a gossip interval, if there is enough news to fill them.
     private const int PacketRate = 4;
 
-    // Packets in a row without an answer. By then others suspect the neighbour.
+    // Packets in a row without an answer. By then other members suspect the neighbour.
     private const int SilenceMax = 10;
 
     private static readonly Comparer<Member> ByTime =
         Comparer<Member>.Create(static (left, right) => left.ClaimedAt.CompareTo(right.ClaimedAt));
 
-    // The newest stand last and go first.
+    // The newest are stored last and sent first.
     private readonly List<Member> _changed = [];
     private readonly List<Member> _underway = [];
     private long _claimCount = -1;
@@ -45,7 +45,7 @@ internal sealed class Neighbour(
     private uint _ping;
     private int _silence;
 
-    /// <summary>Null in a small cluster, where <see cref="EagerRing"/> leaves nobody out.</summary>
+    /// <summary>Null in a small cluster, where <see cref="EagerRing"/> already covers every member.</summary>
     public Member? Member { get; private set; }
 
     public override Instant Deadline
@@ -62,7 +62,7 @@ internal sealed class Neighbour(
 
     public override void Advance(Instant now)
     {
-        // Each look at all members takes time, so later news waits until the neighbour has the earlier.
+        // Each scan of all members takes time, so later news waits until the neighbour has the earlier news.
         if (_claimCount != Node.Members.ClaimCount)
         {
             Update(now);
@@ -84,7 +84,7 @@ internal sealed class Neighbour(
         _claimCount = Node.Members.ClaimCount;
         if (Member is null && HasJustJoined())
         {
-            // The cluster knows itself, and only the neighbour may have missed something.
+            // The cluster has converged, and only the neighbour may have missed something.
             foreach (Member member in Node.Members.List)
             {
                 if (!ReferenceEquals(member, Node.Self))
@@ -112,7 +112,7 @@ internal sealed class Neighbour(
         Collect(seenCount, since);
     }
 
-    /// <returns>True if all others became known at one instant: with the state of one peer.</returns>
+    /// <returns>True if all other members became known at one instant, from the state of one peer.</returns>
     private bool HasJustJoined()
     {
         Instant? joined = null;
@@ -127,8 +127,8 @@ internal sealed class Neighbour(
         return true;
     }
 
-    /// <param name="seenCount">Takes the members of claims that came after so many.</param>
-    /// <param name="since">Takes the members of claims that came at this time or later, too.</param>
+    /// <param name="seenCount">Selects the members whose claim was accepted after this many claims.</param>
+    /// <param name="since">Also selects the members whose claim arrived at this time or later.</param>
     private void Collect(long seenCount, Instant since)
     {
         int known = _changed.Count;
@@ -163,7 +163,7 @@ internal sealed class Neighbour(
             End(ping, isAnswered);
         });
 
-        // A forger could have more than the ping sent to any address.
+        // Otherwise a forger could make this node send more than the ping to any address.
         while (!neighbour.IsStranger && _changed.Count > 0 && packet.TryAdd(Encode(_changed[^1])))
         {
             _underway.Add(_changed[^1]);

@@ -4,18 +4,18 @@ using Serf.Primitives;
 namespace Serf.Swim;
 
 /// <summary>
-/// How long news about members is gathered before the next packets. A lone piece goes out at once. The more
-/// packets the node has sent lately, the longer it waits, and the fuller the packets are: when a whole
-/// cluster starts, each node would otherwise send hundreds of packets a second with one piece each.
+/// How long news about members is gathered before the next packets. A single piece of news is sent at once.
+/// The more packets the node has sent lately, the longer it waits, and the fuller the packets are: when a
+/// whole cluster starts, each node would otherwise send hundreds of packets a second with one piece each.
 /// </summary>
 internal sealed class NewsPace(SwimContext node)
 {
-    // In the long run, packets for each one that the original sends. A small cluster may send more, and forms
-    // a quarter faster for it.
+    // The long-term number of packets for each packet that the original sends. A small cluster may send more,
+    // and forms a quarter faster as a result.
     private const double CrowdRateFactor = 2.5;
     private const double SmallRateFactor = 20;
 
-    // Packets ahead of that rate at which the pauses hold it.
+    // The number of packets ahead of that rate at which the pauses are long enough to maintain the rate.
     private const double AheadMax = 12;
 
     // The packets sent so far fill that rate until then.
@@ -34,7 +34,7 @@ internal sealed class NewsPace(SwimContext node)
         TimeSpan packetTime = PacketTime;
         _evenAt = Instant.Max(_evenAt, now) + (packetTime * packetCount);
 
-        // By the square, so that the repetitions of a lone piece keep their times.
+        // The pause grows quadratically, so that the repetitions of a single piece of news stay on schedule.
         double ahead = (_evenAt - now) / packetTime / AheadMax;
         TimeSpan pause = packetTime * node.Options.GossipNodes * (ahead * ahead);
 
@@ -42,6 +42,6 @@ internal sealed class NewsPace(SwimContext node)
         return node.Members.Count > MemberTable.SentBitCount ? pause + node.Lag.Pause(now) : pause;
     }
 
-    /// <summary>The node stood still for so long. It does not make up for that time.</summary>
+    /// <summary>The node was paused for this long. It does not make up for that time.</summary>
     public void Lose(TimeSpan time) => _evenAt += time;
 }

@@ -12,10 +12,10 @@ internal sealed class ExchangeTimer(SwimContext node, Streams streams) : SwimPar
     // By then other nodes know that this one is alive after all, and send it gossip again.
     private static readonly TimeSpan CatchUpPause = TimeSpan.FromSeconds(1);
 
-    // Exchanges in one interval, however often the node is suspected.
+    // The maximum number of exchanges in one interval, however often the node is suspected.
     private const int CatchUpCountMax = 8;
 
-    // After a join, gossip brings the other nodes that have joined at the same time within this time.
+    // After a join, gossip needs this long to deliver the other nodes that joined at the same time.
     private static readonly TimeSpan JoinPause = TimeSpan.FromSeconds(1);
 
     private Instant _nextAt = Instant.Never;
@@ -43,9 +43,9 @@ internal sealed class ExchangeTimer(SwimContext node, Streams streams) : SwimPar
     }
 
     /// <summary>
-    /// Brings the next exchange forward, because this node was out of reach and has missed gossip: it was
-    /// suspected, or has suspected another without cause. Half of a large cluster may come back at once, so
-    /// its exchanges are spread.
+    /// Brings the next exchange forward, because this node was unreachable and has missed gossip: it was
+    /// suspected, or has suspected another member without cause. Half of a large cluster may come back at
+    /// once, so its exchanges are spread.
     /// </summary>
     public void CatchUp(Instant now)
     {
@@ -89,7 +89,7 @@ internal sealed class ExchangeTimer(SwimContext node, Streams streams) : SwimPar
     {
         _nextAt = now + Interval;
 
-        // A node that was cut off suspects all others, and has missed the most.
+        // A partitioned node suspects all other members, and has missed the most.
         List<Member> drawn = Node.Draws.Pick(1, PickRule.Alive, now);
         drawn = drawn.Count > 0 ? drawn : Node.Draws.Pick(1, PickRule.Gossip, now);
         if (drawn is [{ IsGone: false } member] && CanBegin)

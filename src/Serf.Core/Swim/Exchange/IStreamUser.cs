@@ -16,6 +16,6 @@ internal interface IStreamUser
     }
 
     /// <summary>The stream is closed.</summary>
-    /// <param name="error">Null, or the reason in the words of the original.</param>
+    /// <param name="error">Null, or the original's error message.</param>
     void Ended(SwimStream stream, string? error, Instant now);
 }

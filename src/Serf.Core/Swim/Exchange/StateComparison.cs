@@ -8,7 +8,7 @@ namespace Serf.Swim;
 
 /// <summary>
 /// Regular state exchanges between nodes of this program: a digest goes first, and then only what differs
-/// (<c>docs/protocol/extensions.md#exchange-by-difference</c>). If anything stands against it, the dialling
+/// (<c>docs/protocol/extensions.md#exchange-by-difference</c>). If a comparison is not possible, the dialling
 /// side exchanges whole states.
 /// </summary>
 internal sealed class StateComparison(
@@ -23,7 +23,7 @@ internal sealed class StateComparison(
     /// <summary>The node is answering a state exchange that a peer began.</summary>
     public bool IsServing { get; private set; }
 
-    /// <summary>Takes the digest of a peer, and answers with what differs.</summary>
+    /// <summary>Receives the digest of a peer, and answers with what differs.</summary>
     /// <returns>True if the peer has to send its part.</returns>
     public bool Serve(SwimStream stream, Instant now)
     {
@@ -61,8 +61,8 @@ internal sealed class StateComparison(
         return isWanting;
     }
 
-    /// <summary>Takes the part that the peer was asked for.</summary>
-    /// <returns>Null, or why the message was refused.</returns>
+    /// <summary>Receives the part that the peer was asked for.</summary>
+    /// <returns>Null, or the reason why the message was refused.</returns>
     public string? ServeRest(SwimStream stream, Instant now)
     {
         string? error = StateMerge.Undecodable;
@@ -137,8 +137,9 @@ internal sealed class StateComparison(
         node.Members.RecordSize / HashSums.Count * BitOperations.PopCount(buckets)
             <= Limits.DifferenceSizeMax;
 
-    /// <summary>Sends the records that a peer wants. This node still has its state of before the
-    /// merge.</summary>
+    /// <summary>
+    /// Sends the records that a peer wants. This node still has its state from before the merge.
+    /// </summary>
     private bool TrySendWanted(SwimStream stream, ReadOnlySpan<byte> wanted)
     {
         _userState.Clear();

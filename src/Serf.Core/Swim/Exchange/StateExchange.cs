@@ -27,7 +27,7 @@ internal sealed class StateExchange(
         _served is null ? default : _served.Reader.Body[^_servedUserSize..];
 
     /// <summary>Answers with the state that this node had before the merge.</summary>
-    /// <returns>Null, or why the message cannot be read.</returns>
+    /// <returns>Null, or the reason why the message cannot be read.</returns>
     public string? Serve(SwimStream stream, Instant now)
     {
         MsgpackReader reader = new(stream.Reader.Body);

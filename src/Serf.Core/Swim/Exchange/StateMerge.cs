@@ -11,8 +11,10 @@ internal sealed class StateMerge(
 {
     public const string Undecodable = "failed to decode the message";
 
-    /// <param name="state">All that the peer has sent behind the type, or the part that differs.</param>
-    /// <returns>Null, or why the whole state was refused.</returns>
+    /// <param name="state">
+    /// Everything that the peer sent after the type byte, or the part that differs.
+    /// </param>
+    /// <returns>Null, or the reason why the whole state was refused.</returns>
     public string? Merge(ReadOnlySpan<byte> state, SwimStream stream, bool isJoin, Instant now)
     {
         MsgpackReader reader = new(state);
@@ -83,7 +85,7 @@ internal sealed class StateMerge(
     /// Checks the whole state before any of it is merged. All living nodes must understand each other
     /// (<c>docs/protocol/membership.md#version-check</c>), and in a join the layer above must agree.
     /// </summary>
-    /// <returns>Null, or why the state is refused.</returns>
+    /// <returns>Null, or the reason why the state is refused.</returns>
     private string? FindFault(MsgpackReader records, long count, bool isJoin)
     {
         VersionRange range = VersionRange.Widest;

@@ -25,8 +25,10 @@ internal sealed class Streams(SwimContext node) : SwimPart(node)
     /// <summary>The part for each <see cref="StreamKind"/>. Set once, before any stream is opened.</summary>
     public IStreamUser[] Users { get; set; } = [];
 
-    /// <summary>This node may dial one more stream. Accepted streams have a limit of their own, so that peers
-    /// cannot use up this one.</summary>
+    /// <summary>
+    /// This node may dial one more stream. Accepted streams have a limit of their own, so that peers cannot
+    /// use up this limit.
+    /// </summary>
     public bool CanDial => _all.Count - _acceptedCount < Limits.StreamCountMax;
 
     public StreamId Accept(in NodeAddress source, Instant now)
@@ -273,8 +275,8 @@ internal sealed class Streams(SwimContext node) : SwimPart(node)
             return;
         }
 
-        // A compressed or sealed message of more than one read counts as a state exchange: nothing else is
-        // that long.
+        // A compressed or sealed message of more than one read is treated as a state exchange: nothing else
+        // is that long.
         bool isPushPull = stream.Reader.Type
             is MessageType.PushPull or MessageType.Compress or MessageType.Encrypt
             or MessageType.Digest or MessageType.Difference;
@@ -299,8 +301,9 @@ internal sealed class Streams(SwimContext node) : SwimPart(node)
         }
     }
 
-    /// <summary>Finds the largest accepted stream or just the oldest one, which also comes first among
-    /// equally large ones.</summary>
+    /// <summary>
+    /// Finds the largest accepted stream, or just the oldest. Among equally large streams, the oldest wins.
+    /// </summary>
     private SwimStream FindAccepted(bool isLargest)
     {
         SwimStream? found = null;

@@ -4,7 +4,7 @@ using Serf.Wire;
 
 namespace Serf.Swim;
 
-/// <summary>The purpose of a stream, and the place of its part in <see cref="Streams.Users"/>.</summary>
+/// <summary>The purpose of a stream, and the index of its part in <see cref="Streams.Users"/>.</summary>
 internal enum StreamKind : byte
 {
     /// <summary>A peer has dialled this node.</summary>
@@ -23,8 +23,10 @@ internal enum StreamKind : byte
     Comparison,
 }
 
-/// <summary>One TCP connection, for one message each way, or two of the dialling side in a comparison. It has
-/// time limits (<c>docs/protocol/wire.md#time-limits-of-streams</c>).</summary>
+/// <summary>
+/// One TCP connection, for one message each way, or two from the dialling side in a comparison. It has time
+/// limits (<c>docs/protocol/wire.md#time-limits-of-streams</c>).
+/// </summary>
 internal sealed class SwimStream : DeadlineEntry
 {
     public SwimStream(StreamKind kind, in NodeAddress peer, SwimOptions options)
@@ -97,8 +99,9 @@ internal sealed class SwimStream : DeadlineEntry
     }
 }
 
-/// <summary>How a stream that the layer above has asked for has ended.</summary>
-/// <param name="Error">Null on success, or such as <c>dial tcp 10.0.0.1:7946: connect: connection
-/// refused</c>.</param>
+/// <summary>The outcome of a stream that the layer above asked for.</summary>
+/// <param name="Error">
+/// Null on success, or an error such as <c>dial tcp 10.0.0.1:7946: connect: connection refused</c>.
+/// </param>
 /// <param name="IsItself">The address led back to this node.</param>
 public readonly record struct PeerOutcome(string? Error, bool IsItself = false);

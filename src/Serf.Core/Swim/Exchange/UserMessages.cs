@@ -7,7 +7,9 @@ namespace Serf.Swim;
 /// <summary>Sends messages of the layer above to one node each, in a packet or over a stream.</summary>
 internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Streams streams) : IStreamUser
 {
-    /// <returns>False if the system refused the packet, or if no packet can hold the message.</returns>
+    /// <returns>
+    /// False if the system refused the packet, or if the message does not fit into a packet.
+    /// </returns>
     public bool SendPacket(in NodeAddress target, ReadOnlySpan<byte> message, bool hasChecksum)
     {
         if (message.Length >= ushort.MaxValue)
@@ -39,8 +41,8 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
 
     void IStreamUser.Connected(SwimStream stream, Instant now)
     {
-        // No answer comes back. The message counts as sent when the host has its bytes, and the host limits
-        // the time for writing them.
+        // No answer comes back. The message is considered sent when the host has its bytes, and the host
+        // limits the time for writing them.
         using ByteBuffer output = new();
         GossipStreamWriter writer = streams.BeginMessage(stream, output, stream.Message.Length);
         writer.Write([(byte)MessageType.User]);

@@ -21,7 +21,7 @@ internal struct VersionRange
         _delegateMax = Math.Min(_delegateMax, versions.DelegateMax);
     }
 
-    /// <returns>Null if the node speaks a version that all understand.</returns>
+    /// <returns>Null if the node speaks a version that all nodes understand.</returns>
     public readonly string? Violation(ReadOnlySpan<byte> name, NodeVersions versions) =>
         Violation(name, "protocol", versions.ProtocolCur, _protocolMin, _protocolMax)
         ?? Violation(name, "delegate protocol", versions.DelegateCur, _delegateMin, _delegateMax);

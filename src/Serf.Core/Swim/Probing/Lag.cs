@@ -4,16 +4,16 @@ using Serf.Primitives;
 namespace Serf.Swim;
 
 /// <summary>
-/// The time that this node has lost, because the node or its machine had too much to do. It could not hear
-/// answers then, and does not hold that time against other members.
+/// The time that this node has lost, because the node or its machine was overloaded. The node could not hear
+/// answers during that time, and does not blame other members for it.
 /// </summary>
 internal sealed class Lag
 {
-    // Lost time counts less the older it is: about a third after this time.
+    // Lost time decays with age, to about a third after this time.
     private static readonly TimeSpan Memory = TimeSpan.FromSeconds(2);
 
-    // The pause is this many times the lost time. A node that gets no processor for an eighth of its time
-    // waits the longest.
+    // The pause is this many times the lost time. A node that gets no CPU for an eighth of its time waits the
+    // longest.
     private const int PauseFactor = 8;
     private static readonly TimeSpan PauseMax = TimeSpan.FromSeconds(2);
 
@@ -45,15 +45,15 @@ internal sealed class Lag
 /// <param name="max">Longest extension, because a node that always lags must notice failures, too.</param>
 internal struct LagAllowance(Lag lag, TimeSpan max)
 {
-    // The member may run on the same machine, and wait longer than this node: one that has just started needs
-    // much more time than the others.
+    // The member may run on the same machine, and wait longer than this node: a process that has just started
+    // needs much more time than the rest.
     private const int Patience = 8;
 
     private TimeSpan _seen = lag.Total;
     private TimeSpan _left = max;
 
     /// <summary>Called when the limit has passed.</summary>
-    /// <returns>The time to add to the limit; zero if the node was in time.</returns>
+    /// <returns>The time to add to the limit; zero if the node was on time.</returns>
     public TimeSpan Take()
     {
         TimeSpan extension = Patience * (lag.Total - _seen);

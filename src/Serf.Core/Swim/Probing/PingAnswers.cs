@@ -10,8 +10,8 @@ internal sealed class PingAnswers(
 {
     public void Hear(in Ping ping, Instant now)
     {
-        // This node pings other nodes that claim its name. If such an address leads back here, the node must
-        // not answer itself.
+        // This node pings other nodes that claim its name. If one of their addresses leads back here, the
+        // node must not answer itself.
         if (!IsForThisNode(ping, node.Packet.Source, now) || !node.Packet.MayReply(now)
             || (node.IsSelf(ping.SourceNode) && calls.IsOpen(ping.SequenceNumber)))
         {

@@ -4,7 +4,7 @@ using Serf.Primitives;
 
 namespace Serf.Swim;
 
-/// <summary>Pings beside the probes. They do not decide whether a member is alive.</summary>
+/// <summary>Pings other than probes. They do not decide whether a member is alive.</summary>
 internal sealed class PingCalls(SwimContext node, PingSender sender) : SwimPart(node)
 {
     private readonly Dictionary<uint, Call> _calls = [];
@@ -14,9 +14,11 @@ internal sealed class PingCalls(SwimContext node, PingSender sender) : SwimPart(
 
     public int Count => _calls.Count;
 
-    /// <param name="name">Only a node of this name answers.</param>
-    /// <param name="ended">Gets the round trip, or null without an answer.</param>
-    /// <returns>The number of the ping. After 0 nothing follows: the system refused the packet.</returns>
+    /// <param name="name">Only a node with this name answers.</param>
+    /// <param name="ended">Called with the round trip, or null without an answer.</param>
+    /// <returns>
+    /// The number of the ping. 0 means that the system refused the packet, and no callback follows.
+    /// </returns>
     public uint Begin(
         ReadOnlySpan<byte> name, in NodeAddress address, Instant now, Action<TimeSpan?> ended)
     {

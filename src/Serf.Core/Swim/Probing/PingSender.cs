@@ -8,8 +8,10 @@ namespace Serf.Swim;
 /// allowed.</summary>
 internal sealed class PingSender(SwimContext node, Audience audience, OutgoingPacket packet)
 {
-    /// <summary>The number of the next ping: random, because nobody must know it in advance, and never 0. If
-    /// two open pings have the same, which is very rare, one counts as lost.</summary>
+    /// <summary>
+    /// The number of the next ping: random, so that nobody can predict it, and never 0. If two open pings
+    /// have the same number, which is very rare, one is treated as lost.
+    /// </summary>
     public uint NextNumber() => Math.Max(1, (uint)node.Chance.NextUInt64());
 
     /// <returns>The bytes of a ping, valid until the next message is encoded.</returns>
@@ -40,7 +42,7 @@ internal sealed class PingSender(SwimContext node, Audience audience, OutgoingPa
     }
 
     /// <summary>Asks another member to ping the target for this node.</summary>
-    /// <param name="wantsNack">The relay is to say when the target does not answer.</param>
+    /// <param name="wantsNack">The relay should send a nack if the target does not answer.</param>
     public void SendIndirectPing(
         Member relay, ReadOnlySpan<byte> name, in NodeAddress target, uint number, bool wantsNack)
     {

@@ -33,7 +33,7 @@ internal sealed class Probe : DeadlineEntry
         /// <summary>The ping was sent.</summary>
         Direct,
 
-        /// <summary>Others were asked to ping the member, too.</summary>
+        /// <summary>Other members were asked to ping the member, too.</summary>
         Indirect,
 
         /// <summary>The host refuses. The member has a moment to refute that, or to answer a relay.</summary>
@@ -56,7 +56,7 @@ internal sealed class Probe : DeadlineEntry
 
     public Instant BegunAt { get; private set; }
 
-    /// <summary>All ways are tried at once, because the host has refused a packet before.</summary>
+    /// <summary>All paths are tried at once, because the host has refused a packet before.</summary>
     public bool IsSecondLook { get; private set; }
 
     public Step Phase { get; set; }
@@ -78,7 +78,9 @@ internal sealed class Probe : DeadlineEntry
     /// <summary>All relays so far.</summary>
     public List<NodeAddress> Asked { get; } = [];
 
-    /// <summary>Those that can say whether the host refuses, and have not said anything yet.</summary>
+    /// <summary>
+    /// The relays that can report whether the host refuses packets, and have not answered yet.
+    /// </summary>
     public List<NodeAddress> Witnesses { get; } = [];
 
     public StreamId Stream { get; set; }
@@ -88,7 +90,7 @@ internal sealed class Probe : DeadlineEntry
     /// <summary>The host has refused a packet or a connection of this node.</summary>
     public bool IsRefused { get; set; }
 
-    /// <summary>The relay to which the host has refused a packet, too; empty for none.</summary>
+    /// <summary>The relay whose packet the host refused too; empty for none.</summary>
     public ByteString Witness { get; set; }
 
     /// <summary>A suspicion was gossiped before the verdict.</summary>

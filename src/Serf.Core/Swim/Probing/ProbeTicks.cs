@@ -2,8 +2,10 @@ using Serf.Primitives;
 
 namespace Serf.Swim;
 
-/// <summary>Begins to probe a member every <c>ProbeInterval</c>, or when the last such probe has ended, if
-/// that takes longer (<c>docs/protocol/membership.md#probing</c>).</summary>
+/// <summary>
+/// Begins to probe a member every <c>ProbeInterval</c>, or when the previous probe has ended, if that takes
+/// longer (<c>docs/protocol/membership.md#probing</c>).
+/// </summary>
 internal sealed class ProbeTicks(SwimContext node, Probes probes, Watch watch) : SwimPart(node), IProbeUser
 {
     private Instant _nextAt = Instant.Never;

@@ -17,12 +17,12 @@ internal sealed class Probes(
     Streams streams)
     : SwimPart(node), IStreamUser
 {
-    // Protocol versions that brought pings over streams, and nacks.
+    // Protocol versions that introduced pings over streams, and nacks.
     private const byte ProtocolStreamPing = 3;
     private const byte ProtocolNack = 4;
 
-    // Relays that ping a member before the verdict: as many as gossip would bring a suspicion to it. Fewer
-    // are asked when many members die at once, because a firewall is then an unlikely cause.
+    // Relays that ping a member before the verdict: as many as would deliver a suspicion to it by gossip.
+    // Fewer are asked when many members die at once, because a firewall is then an unlikely cause.
     private const int LastRelayCount = 48;
     private const int OutageRelayCount = 4;
     private const int OutageDeathCount = 3;
@@ -83,8 +83,10 @@ internal sealed class Probes(
         _deadlines.Set(probe, probe.PhaseEnd);
     }
 
-    /// <returns>True if the ack answers a probe. The number decides, because a node with several addresses
-    /// may answer from another one.</returns>
+    /// <returns>
+    /// True if the ack answers a probe. The number decides, because a node with several addresses may answer
+    /// from another address.
+    /// </returns>
     public bool Hear(in Ack ack, Instant now)
     {
         if (Find(ack.SequenceNumber) is not { } probe)
@@ -128,7 +130,9 @@ internal sealed class Probes(
     }
 
     /// <summary>The host at the address has refused a packet or a connection of this node.</summary>
-    /// <param name="isLookedAt">Its member gets a second look, so that the first one can end.</param>
+    /// <param name="isLookedAt">
+    /// The member at the address gets a second look, so the first probe can end.
+    /// </param>
     public void HearRefusal(in NodeAddress address, bool isLookedAt, Instant now)
     {
         for (int index = _all.Count - 1; index >= 0; index--)
@@ -273,7 +277,8 @@ internal sealed class Probes(
         sender.SendIndirectPing(relay, probe.Name.Span, probe.Address, probe.Number, wantsNack);
     }
 
-    // Others may have died together with the member. Their hosts refuse too, until one is found that lives.
+    // Other members may have died together with this member. Their hosts refuse packets too, so keep asking
+    // until a live relay is found.
     private void AskAnother(Probe probe, Instant now)
     {
         if (probe.Asked.Count >= Limits.ProbeRelayCountMax)
@@ -327,7 +332,7 @@ internal sealed class Probes(
         }
     }
 
-    // Two looks were refused, and if there is a member that can tell, one look of that member.
+    // Two checks by this node were refused, and so was one check by a witness, if there is a witness.
     private void Judge(Probe probe, Instant now)
     {
         if (probe.Phase == Probe.Step.Indirect && probe.IsRefused
@@ -337,7 +342,7 @@ internal sealed class Probes(
         }
     }
 
-    // Members that reach the accused one pass the suspicion on to it. It can refute until the end.
+    // Members that reach the suspect pass the suspicion on to it. The suspect can refute until the end.
     private void BeginVerdict(Probe probe, Instant now)
     {
         probe.Phase = Probe.Step.Verdict;

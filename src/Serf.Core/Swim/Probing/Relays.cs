@@ -64,8 +64,10 @@ internal sealed class Relays(SwimContext node, Audience audience, PingSender sen
         }
     }
 
-    /// <summary>The host at the address has refused a packet. Those that asked for pings to it are told at
-    /// once.</summary>
+    /// <summary>
+    /// The host at the address has refused a packet. The members that asked for pings to it are notified at
+    /// once.
+    /// </summary>
     public void HearRefusal(in NodeAddress address)
     {
         foreach (RelayedPing ping in _pings.Values)

@@ -5,16 +5,17 @@ using Serf.Primitives;
 namespace Serf.Swim;
 
 /// <summary>
-/// A host whose agent is gone refuses packets and connections. Silence can be a pause, but this is a fact.
-/// The agent may only restart, or a firewall may have refused. The member therefore gets a second look after
-/// a second (<c>docs/protocol/extensions.md#refused-packets</c>).
+/// A host whose agent is gone refuses packets and connections. Silence may just be a pause, whereas a refusal
+/// is firm evidence. However, the agent may only be restarting, or a firewall may have refused the packet.
+/// The member therefore gets a second look (another probe) one second later
+/// (<c>docs/protocol/extensions.md#refused-packets</c>).
 /// </summary>
 internal sealed class SecondLooks(SwimContext node, Probes probes) : SwimPart(node), IProbeUser
 {
-    // Another agent starts within this time, and nobody notices.
+    // A restart that takes less than this time goes unnoticed.
     private static readonly TimeSpan RestartTime = TimeSpan.FromSeconds(1);
 
-    // Probe intervals for which refusals say nothing about a member that others can reach.
+    // Probe intervals for which refusals are ignored for a member that other members can reach.
     private const int WallTime = 10;
 
     private readonly Dictionary<ByteString, Look> _looks = new(ByteString.Comparer);
@@ -46,7 +47,7 @@ internal sealed class SecondLooks(SwimContext node, Probes probes) : SwimPart(no
             }
             else if (member.State == MemberState.Suspect && now < DecisionEnd(member, now))
             {
-                // Somebody else has looked, and decides in a moment.
+                // Another member has already checked, and will decide in a moment.
                 _deadlines.Set(look, DecisionEnd(member, now));
             }
             else if (probes.HasRoom)
@@ -77,7 +78,7 @@ internal sealed class SecondLooks(SwimContext node, Probes probes) : SwimPart(no
         }
     }
 
-    // The verdict comes late where a machine has too much to do. More looks would only add to that.
+    // The verdict comes late when a machine is overloaded. More checks would only add to the load.
     private Instant DecisionEnd(Member suspect, Instant now) =>
         suspect.StateChange + Node.Options.ProbeTimeout + Node.Lag.Pause(now);
 
@@ -88,8 +89,8 @@ internal sealed class SecondLooks(SwimContext node, Probes probes) : SwimPart(no
             return !known.IsWall;
         }
 
-        // Many nodes send gossip to a dead member before they hear of its death. Only those that probe it
-        // look again, or all would do so at once.
+        // Many nodes send gossip to a dead member before they hear of its death. Only the nodes that probe it
+        // take a second look; otherwise all of them would do so at once.
         if (!probes.IsUnderWay(member) || _looks.Count >= Limits.SecondLookCountMax)
         {
             return false;
@@ -111,7 +112,10 @@ internal sealed class SecondLooks(SwimContext node, Probes probes) : SwimPart(no
     {
         public ByteString Name => name;
 
-        /// <summary>Others reach the member, so something between it and this node refuses.</summary>
+        /// <summary>
+        /// Other members reach the member, so the refusal comes from something between the member and this
+        /// node.
+        /// </summary>
         public bool IsWall { get; set; }
     }
 }

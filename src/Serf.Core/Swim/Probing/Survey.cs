@@ -4,9 +4,9 @@ using Serf.Primitives;
 namespace Serf.Swim;
 
 /// <summary>
-/// Probes many members at the same time. One probe after the other would take minutes when most members are
-/// silent. A survey follows a probe that has failed, if relays did not answer either: they may be dead, or
-/// this node may be deaf.
+/// Probes many members at the same time. Probing one member at a time would take minutes when most members
+/// are silent. A survey follows a probe that has failed, if relays did not answer either: they may be dead,
+/// or this node may not be receiving packets.
 /// </summary>
 internal sealed class Survey(SwimContext node, Probes probes, Health health, OutgoingPacket packet)
     : IProbeUser
@@ -18,10 +18,10 @@ internal sealed class Survey(SwimContext node, Probes probes, Health health, Out
 
     private const int SuspectCountMin = 3;
 
-    // Probe intervals between two surveys. Where many packets are lost, probes fail all the time.
+    // Probe intervals between two surveys. When many packets are lost, probes fail all the time.
     private const int Pause = 5;
 
-    // Relays that sent no nack. Whether that speaks against this node depends on their own answers.
+    // Relays that sent no nack. Whether that lowers this node's health depends on their own answers.
     private readonly List<NodeAddress> _silent = [];
     private readonly List<ByteString> _alive = [];
     private readonly List<ByteString> _failed = [];
@@ -29,7 +29,7 @@ internal sealed class Survey(SwimContext node, Probes probes, Health health, Out
     private int _openCount;
     private int _strangerCount;
 
-    /// <param name="failed">Has failed.</param>
+    /// <param name="failed">The probe that has failed.</param>
     /// <returns>True if the survey also judges this node's health.</returns>
     public bool Begin(Probe failed, Instant now)
     {
@@ -47,7 +47,8 @@ internal sealed class Survey(SwimContext node, Probes probes, Health health, Out
             }
         }
 
-        // Without silent relays a single member has failed, unless others have found more.
+        // Without silent relays, only a single member has failed, unless other members have found more
+        // failures.
         if (_silent.Count == 0 && node.Members.CountOf(MemberState.Suspect) < SuspectCountMin)
         {
             return false;
@@ -89,14 +90,14 @@ internal sealed class Survey(SwimContext node, Probes probes, Health health, Out
 
         if (_alive.Count == 0)
         {
-            // All others are silent, so this node is probably cut off.
+            // All other members are silent, so this node is probably partitioned.
             health.Apply(_silent.Count);
         }
 
         Report();
     }
 
-    // Gossip would tell the dead most of the time.
+    // Most gossip would go to dead members.
     private void Report()
     {
         foreach (ByteString name in _alive)

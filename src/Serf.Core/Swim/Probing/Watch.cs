@@ -4,13 +4,14 @@ using Serf.Primitives;
 namespace Serf.Swim;
 
 /// <summary>
-/// Probes the next member of a ring, beside those that <see cref="ProbeTicks"/> draws. All nodes see the
-/// members as the same ring, ordered by a hash of their names. Each member is therefore probed in every
-/// <c>ProbeInterval</c>.
+/// Probes the next member of a ring, in addition to the members that <see cref="ProbeTicks"/> draws. All
+/// nodes see the members as the same ring, ordered by a hash of their names. Each member is therefore probed
+/// in every <c>ProbeInterval</c>.
 /// </summary>
 internal sealed class Watch(SwimContext node, Probes probes) : IProbeUser
 {
-    // Members that run another program watch nobody. The one before them watches so many.
+    // Members that run another program do not watch anybody. The member before them in the ring watches up to
+    // this many members.
     private const int OtherCountMax = 4;
 
     private readonly Predicate<Member> _isInRing =
@@ -27,7 +28,7 @@ internal sealed class Watch(SwimContext node, Probes probes) : IProbeUser
 
     void IProbeUser.Ended(Probe probe, ProbeEnd end, Instant now)
     {
-        // The members behind a dead one have lost the one that watched them.
+        // The members after a dead member have lost their watcher.
         if (end == ProbeEnd.Refused && node.Members.Find(probe.Name.Span) is { } member)
         {
             BeginAfter(member, now);
