@@ -54,7 +54,7 @@ internal sealed class Options
 
     public int Rounds { get; } = 3;
 
-    /// <summary>Names of measurements, separated by commas. A star stands for any text.</summary>
+    /// <summary>Names of measurements, separated by commas. A star matches any text.</summary>
     public string Filter { get; } = "*";
 
     /// <summary>Agents of the first program in a crowd; 0 for no such measurement.</summary>

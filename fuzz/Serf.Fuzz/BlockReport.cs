@@ -7,8 +7,8 @@ using Serf.Fuzz.Engine;
 namespace Serf.Fuzz;
 
 /// <summary>
-/// Records which basic blocks the searches in a folder reached. Each target has a file of its own, so that
-/// searches in several processes add up.
+/// Records which basic blocks the searches in a directory reached. Each target has a file of its own, so that searches
+/// in several processes add up.
 /// </summary>
 internal sealed class BlockReport
 {

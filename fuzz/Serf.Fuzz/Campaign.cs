@@ -8,7 +8,7 @@ namespace Serf.Fuzz;
 /// <summary>Runs a search in the instrumented copy.</summary>
 public static class Campaign
 {
-    /// <param name="folder">The folder with the words, and for the findings.</param>
+    /// <param name="folder">The directory with the words, and for the findings.</param>
     /// <param name="seconds">The time for each target.</param>
     /// <param name="seed">The same seed gives the same inputs.</param>
     /// <param name="only">The only target; empty for all of them.</param>

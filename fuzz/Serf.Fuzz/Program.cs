@@ -6,9 +6,9 @@ using Serf.Fuzz.Engine;
 namespace Serf.Fuzz;
 
 /// <summary>
-/// `Serf.Fuzz FOLDER SECONDS SEED [TARGET]` searches in one target or in all, and writes its findings to the
-/// folder. `Serf.Fuzz replay TARGET FILE` runs one input. `Serf.Fuzz coverage FOLDER [NAMESPACE]` prints what
-/// all searches in the folder reached, and the blocks that they missed.
+/// `Serf.Fuzz FOLDER SECONDS SEED [TARGET]` searches in one target or in all, and writes its findings to the directory.
+/// `Serf.Fuzz replay TARGET FILE` runs one input. `Serf.Fuzz coverage FOLDER [NAMESPACE]` prints what all searches in
+/// the directory reached, and the blocks that they missed.
 /// </summary>
 internal static class Program
 {

@@ -147,7 +147,7 @@ internal static class ConfigurationCases
         "{\"retry_interval\":true,\"zz\":1}",
     ];
 
-    /// <summary>The flags of each case, separated by bars. An "@" is replaced by the folder of the test.</summary>
+    /// <summary>The flags of each case, separated by bars. An "@" is replaced by the directory of the test.</summary>
     public static readonly string[] Flags =
     [
         "-tag|foo",
@@ -277,7 +277,7 @@ internal static class ConfigurationCases
         "{\"a\":1,\"b\":true}",
     ];
 
-    /// <summary>Files in the folder <c>d</c> and beside it.</summary>
+    /// <summary>Files in the directory <c>d</c> and next to it.</summary>
     public static readonly (string Name, string Content)[][] Folders =
     [
         [

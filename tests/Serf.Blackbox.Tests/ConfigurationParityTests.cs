@@ -11,8 +11,8 @@ namespace Serf.Blackbox;
 
 /// <summary>
 /// Starts the original and this program with the same good and bad configurations and compares the output. An invalid
-/// RPC address ends each start. This tells accepted settings from refused ones, and no agent stays behind. <c>-check</c>
-/// must refuse with the same line as a start.
+/// RPC address ends each start. This distinguishes accepted settings from refused ones, and leaves no agent running.
+/// <c>-check</c> must refuse with the same line as a start.
 /// </summary>
 public sealed partial class ConfigurationParityTests : BlackboxTest
 {
@@ -249,9 +249,7 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
         }
     }
 
-    /// <summary>
-    /// Our usage stands on standard error before the mistake, that of the original on standard output.
-    /// </summary>
+    /// <summary>We print the usage to stderr, before the error; the original prints it to stdout.</summary>
     private static (string Output, string Error) Parted(CliResult ours)
     {
         string error = ours.ErrorWithoutLog;

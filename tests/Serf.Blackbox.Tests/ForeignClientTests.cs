@@ -94,7 +94,7 @@ public sealed class NodeFactAttribute : FactAttribute
             return "Node.js and npm are not installed.";
         }
 
-        // An interrupted installation leaves folders too, but not this file.
+        // An interrupted installation leaves directories too, but not this file.
         string packages = Path.Combine(Folder, "node_modules");
         string mark = Path.Combine(packages, ".whole");
         if (File.Exists(mark))

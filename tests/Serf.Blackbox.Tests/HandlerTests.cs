@@ -204,7 +204,7 @@ public sealed class HandlerTests : BlackboxTest
 
         string[] lines = File.ReadAllLines(PathOf("state"));
         Assert.Equal(["SigBlk:\t0000000000000000", "SigIgn:\t0000000000000000"], lines[..2]);
-        // The descriptors that the test process passes on, and the folder that ls itself reads.
+        // The descriptors that the test process passes on, and the directory that ls itself reads.
         Assert.Equal(CliResult.Of("/bin/ls", "/proc/self/fd").Output.TrimEnd('\n').Split('\n'), lines[2..]);
     }
 

@@ -143,7 +143,7 @@ public sealed class HostilityTests(ITestOutputHelper output) : BlackboxTest
         Assert.Equal(300, silent.Length);
     }
 
-    /// <summary>The header of an encrypted frame, with fewer bytes behind it than it announces.</summary>
+    /// <summary>The header of an encrypted frame, with fewer bytes after it than it announces.</summary>
     private Socket HalfAFrame(Agent agent, uint size)
     {
         Socket socket = Keep(new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp));

@@ -231,7 +231,7 @@ public sealed partial class PackagingTests : BlackboxTest
     private static string Components() => CliResult.Of(
         "env", "LINKER=gcc", "sh", Path.Combine(_repository, "build/components.sh"), Processor).Output;
 
-    /// <returns>A folder with the files that <c>make</c> puts into <c>out</c>.</returns>
+    /// <returns>A directory with the files that <c>make</c> puts into <c>out</c>.</returns>
     private string Made()
     {
         string made = PathOf("made");

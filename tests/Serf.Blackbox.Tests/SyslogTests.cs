@@ -39,7 +39,7 @@ public sealed class SyslogTests : BlackboxTest
         string[] ours = Live(Binaries.Ours, SocketType.Dgram, "ours");
         string[] theirs = Live(Binaries.Peer, SocketType.Dgram, "theirs");
 
-        // In the original a node name with a line feed begins a new record with any content.
+        // In the original a node name with a newline begins a new record with any content.
         theirs = string.Join('\n', theirs).Replace("two\nlines", "two\\nlines", StringComparison.Ordinal).Split('\n');
         Assert.Equal(
             theirs.Where(record => !IsChance(record)).Order(StringComparer.Ordinal),

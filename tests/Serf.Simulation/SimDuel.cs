@@ -74,7 +74,7 @@ public sealed class SimDuel
         return _names.IsDecided && !hasEnded ? "nobody gave up the name" : null;
     }
 
-    /// <summary>A node was told that its name is another's.</summary>
+    /// <summary>A node learned that another node has its name.</summary>
     public void Lost(SimHost host)
     {
         _world.Report.See(Sight.NameLost);

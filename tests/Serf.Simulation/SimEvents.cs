@@ -62,7 +62,8 @@ public sealed class SimEvents
             return;
         }
 
-        // A node that holds its event back until it has joined stamps it then; whom it tells says when.
+        // A node that holds its event back until it has joined stamps it then; the nodes that it sends the event to
+        // reveal the time.
         ulong time = sender.Serf.ClockTimes.Event;
         sender.SendUserEvent(name, payload, coalesce);
         if (sender.Serf.ClockTimes.Event > time)
@@ -153,7 +154,7 @@ public sealed class SimEvents
         host.Require(_world.Options.IsHostile ? null : complaint);
     }
 
-    /// <returns>An event that a node which runs still has to be told, or null.</returns>
+    /// <returns>An event that a node which runs has yet to receive, or null.</returns>
     public string? Missing()
     {
         List<object> running = [];

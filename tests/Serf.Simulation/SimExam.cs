@@ -126,7 +126,7 @@ public sealed class SimExam(SimWorld world)
     {
         bool all = true;
 
-        // The local profile tells everything half as often, and by far more often misses somebody.
+        // The local profile sends everything half as often, and misses a node far more often.
         bool countsMisses = world.Options.Swim.RetransmitMultiplier >= SwimOptions.Lan.RetransmitMultiplier;
         foreach (SimHost? host in world.Hosts)
         {

@@ -38,7 +38,7 @@ public sealed partial class SimHost
             (ulong memberTime, ulong eventTime, ulong queryTime) = snapshot.Times;
             (_eventFloor, _queryFloor) = (eventTime, queryTime);
 
-            // The clocks go on from here.
+            // The clocks continue from here.
             Require(_clocks.Observe(memberTime + 1, eventTime + 1, queryTime + 1));
         }
 

@@ -124,7 +124,7 @@ public sealed class SimOptions
     public double PowerFailures { get; init; }
 
     /// <summary>
-    /// Probability that a node, in one of its lives, is told by ticks only, as the original is.
+    /// Probability that a node, in one of its lives, receives gossip only in ticks, like the original.
     /// </summary>
     public double Ticking { get; init; }
 

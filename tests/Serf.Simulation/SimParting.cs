@@ -88,7 +88,7 @@ public sealed class SimParting
         return end;
     }
 
-    // Life goes on in each of the parts, and so do their clocks.
+    // Each part keeps running, and its clocks keep advancing.
     private void Use()
     {
         _world.Events.Send(_world.DrawRunning());

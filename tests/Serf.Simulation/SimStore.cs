@@ -198,7 +198,7 @@ public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreFo
             return fault;
         }
 
-        // The folder is synced with it.
+        // The directory is synced with it.
         _removed = null;
         _lostPages.RemoveAll(page => page.Name == file);
         _synced[file] = content.Length;

@@ -8,7 +8,8 @@ namespace Serf.Compare.Agents;
 
 /// <summary>
 /// Finds out when the last handler of an agent has ended, without help from the agent. The kernel adds the page faults
-/// of a child to its parent when the child ends. Every child has some, so the number stands still when no handler runs.
+/// of a child to its parent when the child ends. Every child has some, so the number stays constant when no handler
+/// runs.
 /// </summary>
 internal sealed class HandlerWatch(ChildProcess process)
 {

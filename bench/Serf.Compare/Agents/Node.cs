@@ -38,7 +38,7 @@ internal sealed class Node : IDisposable
         Process = ChildProcess.Start(words, OutputPath);
     }
 
-    /// <summary>A folder that is deleted at the end of the program.</summary>
+    /// <summary>A directory that is deleted at the end of the program.</summary>
     public static string OutputFolder => _outputFolder.FullName;
 
     public Binary Binary { get; }

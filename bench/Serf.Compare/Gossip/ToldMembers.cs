@@ -11,7 +11,7 @@ using Serf.Wire;
 namespace Serf.Compare.Gossip;
 
 /// <summary>
-/// Tells an agent about members that do not exist. One socket answers the pings for all of them, so the agent sees them
+/// Announces non-existent members to an agent. One socket answers the pings for all of them, so the agent sees them
 /// alive.
 /// </summary>
 internal sealed class ToldMembers : IPacketSink, IDisposable

@@ -67,7 +67,7 @@ internal sealed class WorkQueue : Measure
         }
     }
 
-    /// <summary>Starts the sender, and behind it the nodes with a worker.</summary>
+    /// <summary>Starts the sender, and then the nodes with a worker.</summary>
     private static AgentCluster Start(Binary binary, int workerCount, DirectoryInfo folder, string pipe)
     {
         string place = folder.CreateSubdirectory($"{workerCount}").FullName;

@@ -31,7 +31,7 @@ internal sealed class Instrumenter
     private readonly List<string> _blocks = [];
     private readonly Random _random = new(1);
 
-    /// <summary>Writes the complete folder, from which <see cref="InstrumentedContext"/> loads.</summary>
+    /// <summary>Writes the complete directory, from which <see cref="InstrumentedContext"/> loads.</summary>
     public static void Write(string folder)
     {
         Directory.CreateDirectory(folder);

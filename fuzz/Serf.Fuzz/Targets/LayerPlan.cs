@@ -53,7 +53,7 @@ internal readonly struct LayerPlan
 
     public bool VerifyIncoming => (_options & 0x10) == 0;
 
-    /// <summary>A packet has a checksum in front.</summary>
+    /// <summary>A packet starts with a checksum.</summary>
     public bool HasChecksum => (_options & 0x20) != 0;
 
     /// <summary>The reading side accepted the stream; otherwise it dialled.</summary>

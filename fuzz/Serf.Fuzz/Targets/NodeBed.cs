@@ -164,7 +164,7 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
         }
     }
 
-    /// <summary>Puts the head of such a message in front of its content.</summary>
+    /// <summary>Puts the head of such a message before its content.</summary>
     public static byte[] Wrap(MessageType type, ReadOnlySpan<byte> content)
     {
         UserStreamHeader header = new() { MessageSize = content.Length };

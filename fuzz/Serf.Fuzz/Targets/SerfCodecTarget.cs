@@ -45,9 +45,7 @@ internal sealed class SerfCodecTarget : FuzzTarget
     private static byte[]? Rewrite(ReadOnlySpan<byte> input) =>
         ItemMessage.Read((SerfMessageType)input[0], input[1..], out _) is { } message ? ItemSamples.Bytes(message) : null;
 
-    /// <summary>
-    /// Reads message bodies from two files of vectors and puts the number of the message in front.
-    /// </summary>
+    /// <summary>Reads message bodies from two files of vectors and prefixes the number of the message.</summary>
     /// <param name="messages">The names of the messages.</param>
     /// <param name="whole">A message whose vectors have no type byte.</param>
     /// <param name="encodings">The file whose vectors name the message in their input and begin with a type

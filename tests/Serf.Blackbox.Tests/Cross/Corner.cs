@@ -21,7 +21,7 @@ public sealed class Corner(bool hasOurCli, bool hasOurAgent, string folder)
 
     public string AgentBinary => hasOurAgent ? Binaries.Ours : Binaries.Peer;
 
-    /// <summary>The folder for the files of this corner.</summary>
+    /// <summary>The directory for the files of this corner.</summary>
     public string Folder => folder;
 
     /// <summary>The agents in the order of their start. Commands go to the first one by default.</summary>

@@ -61,7 +61,7 @@ public sealed class CrossHandlerTests : CrossTest
         Seen("its reaping", "member-reap", 1, corner => corner.First.Run("force-leave", "-prune", Odd)),
     ];
 
-    // The original also accepts a line feed in a name; ours refuses such nodes.
+    // The original also accepts a newline in a name; ours refuses such nodes.
     private const string Odd = "odd\tnä \\t'me";
 
     [PeerFact]

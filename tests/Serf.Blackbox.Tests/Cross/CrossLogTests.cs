@@ -20,7 +20,7 @@ public sealed class CrossLogTests : CrossTest
         "push/pull sync with: beta |Push/Pull with |Serf shutdown detected"
         + "|Failed to stream |failed to decode request header: read tcp ");
 
-    // The original writes a line and its line feed separately, so another line may come between them.
+    // The original writes a line and its newline separately, so another line may come between them.
     private static readonly Regex _seam = new(@"(?<!\n) {4}(?=TIME \[)");
 
     private static readonly AllowedDifference[] _both =

@@ -69,7 +69,7 @@ public sealed class CrossStartupTests : CrossTest
             "null", "", "[[]]"];
 
     // An agent reports its own join after a second. A failed retry join may have ended it by then, even between that
-    // line and its line feed.
+    // line and its newline.
     private static readonly Regex _race = new(
         @".* agent: (Received event: member-join|Serf shutdown detected, quitting)(\n|\z)");
 

@@ -17,7 +17,7 @@ public sealed class EnduranceNetwork : IDisposable
     private const string Nobody = "02:00:00:00:00:99";
     private const string Port = "node";
 
-    // `ip` is often in a folder that only the superuser's PATH names.
+    // `ip` is often in a directory that only the superuser's PATH names.
     private static readonly Dictionary<string, string> _environment = new()
     {
         ["PATH"] = $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin",

@@ -10,7 +10,7 @@ using Xunit;
 
 namespace Serf.Blackbox.Harness;
 
-/// <summary>A test with a folder and loopback addresses of its own. Its agents end with it.</summary>
+/// <summary>A test with a directory and loopback addresses of its own. Its agents end with it.</summary>
 public abstract class BlackboxTest : IDisposable
 {
     private const int RunCount = 240;

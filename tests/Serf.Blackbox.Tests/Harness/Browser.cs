@@ -125,7 +125,8 @@ public sealed class Browser : IDisposable
 
     public void Dispose()
     {
-        // The processes of the browser end by themselves. Killed, they would go on writing to the folder for a while.
+        // The processes of the browser end by themselves. If killed, they would keep writing to the directory for a
+        // while.
         _session = null;
         if (_socket.State == WebSocketState.Open)
         {

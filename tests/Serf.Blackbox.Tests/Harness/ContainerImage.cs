@@ -7,7 +7,7 @@ using System.Text.Json;
 namespace Serf.Blackbox.Harness;
 
 /// <summary>
-/// Builds the root file system of one stage of a Dockerfile in a folder, and gives the command that starts its
+/// Builds the root file system of one stage of a Dockerfile in a directory, and returns the command that starts its
 /// container. It knows only the instructions of stages that begin with an empty root.
 /// </summary>
 public sealed class ContainerImage
@@ -18,9 +18,9 @@ public sealed class ContainerImage
 
     /// <param name="dockerfile">The path of the Dockerfile.</param>
     /// <param name="stage">The name of the stage.</param>
-    /// <param name="context">The folder that COPY copies from.</param>
+    /// <param name="context">The directory that COPY copies from.</param>
     /// <param name="replaced">Paths to copy instead, by the source in the Dockerfile.</param>
-    /// <param name="root">The folder to create.</param>
+    /// <param name="root">The directory to create.</param>
     public ContainerImage(
         string dockerfile, string stage, string context, IReadOnlyDictionary<string, string> replaced, string root)
     {

@@ -10,7 +10,7 @@ public static class Eventually
 {
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(20);
 
-    // One turn counts at most this much, because the other process also stands still when the machine does.
+    // One turn counts at most this much, because the other process also pauses when the machine does.
     private static readonly TimeSpan _longestTurn = TimeSpan.FromSeconds(1);
 
     /// <param name="what">The expected state, for the error.</param>
@@ -86,7 +86,7 @@ public static class Eventually
     /// </summary>
     public static int Settled(TimeSpan quiet, TimeSpan limit, int enough, Func<int> value)
     {
-        // Only the pauses count, because the value cannot change while the machine stands still.
+        // Only the pauses count, because the value cannot change while the machine is paused.
         TimeSpan pause = TimeSpan.FromMilliseconds(50);
         TimeSpan unchanged = TimeSpan.Zero;
         int last = value();

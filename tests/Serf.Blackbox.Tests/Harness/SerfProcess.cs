@@ -241,7 +241,7 @@ public sealed partial class SerfProcess : IDisposable
         }
 
         // A child of the process may keep the pipe open, so this waits only for a number of looks. The reading thread
-        // also stands still when the machine does.
+        // also pauses when the machine does.
         public void WaitForEnd()
         {
             const int LookCount = 100;

@@ -20,7 +20,7 @@ public sealed class Service : IDisposable
     private volatile bool _isOver;
     private volatile SerfProcess? _process;
 
-    /// <param name="folder">A folder for the two commands.</param>
+    /// <param name="folder">A directory for the two commands.</param>
     /// <param name="binary">The path of the program. The file may be replaced between stop and start.</param>
     /// <param name="arguments">The arguments of the program.</param>
     public Service(string folder, string binary, params string[] arguments)

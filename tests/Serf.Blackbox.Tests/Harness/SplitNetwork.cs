@@ -18,7 +18,7 @@ public sealed class SplitNetwork : IDisposable
 
     private static readonly Lazy<(bool IsOwn, string? Obstacle)> _permission = new(Ask);
 
-    // `ip` is often in a folder that only the superuser's PATH names.
+    // `ip` is often in a directory that only the superuser's PATH names.
     private static readonly IReadOnlyDictionary<string, string> _environment = new Dictionary<string, string>
     {
         ["PATH"] = $"{Environment.GetEnvironmentVariable("PATH")}:/usr/sbin:/sbin",

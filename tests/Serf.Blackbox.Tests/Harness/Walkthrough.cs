@@ -7,8 +7,8 @@ using System.Text.RegularExpressions;
 namespace Serf.Blackbox.Harness;
 
 /// <summary>
-/// A page whose examples are run as they stand: blocks marked "sh" are commands, and a block marked "text"
-/// right behind them is all that they print. The order of lines does not count, nor do times and keys.
+/// A page whose examples are run as written: blocks marked "sh" are commands, and a block marked "text" right after
+/// them is all that they print. The order of lines does not count, nor do times and keys.
 /// </summary>
 public sealed partial class Walkthrough
 {

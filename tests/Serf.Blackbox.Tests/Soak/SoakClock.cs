@@ -19,7 +19,7 @@ public sealed class SoakClock(TimeSpan length) : IDisposable
     /// <summary>Ends the soak test early, such as after a failure.</summary>
     public void End() => _end.Cancel();
 
-    /// <returns>Whether the soak test goes on; false as soon as it ends.</returns>
+    /// <returns>Whether the soak test continues; false as soon as it ends.</returns>
     public bool Pause(TimeSpan time)
     {
         TimeSpan left = length - Now;

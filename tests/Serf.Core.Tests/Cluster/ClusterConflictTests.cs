@@ -350,7 +350,7 @@ public sealed class ClusterConflictTests
         Assert.Equal(MemberStatus.Left, world.Hosts[1].StatusOf("n0"));
     }
 
-    /// <summary>Makes the host ask, keeps the question from all, and tells how to answer it.</summary>
+    /// <summary>Makes the host ask, keeps the question from all, and returns how to answer it.</summary>
     private static (ulong Time, uint Id) Vote(ClusterWorld world, SerfHost host)
     {
         world.Net.PacketPasses = (_, _) => false;

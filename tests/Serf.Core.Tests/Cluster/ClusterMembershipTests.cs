@@ -511,7 +511,7 @@ public sealed class ClusterMembershipTests
     [Fact]
     public void A_leave_that_a_peer_made_up_is_refuted_once_the_node_hears_of_it()
     {
-        // Nobody is asked whether it leaves before a push/pull tells it.
+        // Nobody is asked whether it leaves before a push/pull reports it.
         SerfOptions patient = ClusterWorld.Plain with { ReapInterval = TimeSpan.FromHours(1) };
         ClusterWorld world = ClusterWorld.Joined(2, 31, patient);
         (SerfHost observer, SerfHost subject) = (world.Hosts[0], world.Hosts[1]);

@@ -11,7 +11,7 @@ using Xunit;
 namespace Serf.Core.Tests.Cluster;
 
 /// <summary>
-/// Members that left and come back at the same moment, in a cluster where some are told by ticks and do
+/// Members that left and come back at the same moment, in a cluster where some receive gossip only in ticks and do
 /// nothing for newcomers, as the original.
 /// </summary>
 public sealed class ClusterMixedReturnTests
@@ -188,7 +188,7 @@ public sealed class ClusterMixedReturnTests
         return world;
     }
 
-    // Tags in front, and no mark behind them.
+    // Tags first, and no mark after them.
     private static SwimHost AddOriginal(ClusterWorld world, int number)
     {
         NodeAddress address = NodeAddress.FromIPv4(0x0A000100 + (uint)number, 7946);

@@ -27,7 +27,7 @@ internal sealed class ClusterWorld(ulong seed)
     };
 
     /// <summary>
-    /// Everybody is told by ticks, so that a test may take messages from the queues in their place.
+    /// All nodes receive gossip only in ticks, so that a test may take messages from the queues in their place.
     /// </summary>
     public static readonly SwimOptions ByTicks = SwimOptions.Lan with { EagerGossip = false };
 
@@ -98,7 +98,7 @@ internal sealed class ClusterWorld(ulong seed)
     }
 }
 
-/// <summary>One node of the world, which keeps all it is told.</summary>
+/// <summary>One node of the world, which records everything that is reported to it.</summary>
 internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
 {
     private long _lastCall;

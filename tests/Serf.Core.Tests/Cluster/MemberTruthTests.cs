@@ -150,7 +150,7 @@ public sealed class MemberTruthTests
                 backlog.Add(told);
                 if (index >= heard)
                 {
-                    // It may be told what it knows from the list.
+                    // It may receive an event for what it already knows from the list.
                     _ = client.Observe(told);
                 }
             }

@@ -59,7 +59,7 @@ public sealed class NameListTests
             string pattern = random.Next(2) == 0 ? $"({inner})" : inner;
             Expression expression = Create(pattern, anchored: false);
 
-            // Only there a dollar sign also stands in front of a last line feed.
+            // Only there does a dollar sign also match before a final newline.
             Regex same = new(pattern.Replace("$", "\\z", StringComparison.Ordinal), RegexOptions.CultureInvariant);
             for (int length = 0; length < 5; length++)
             {

@@ -310,8 +310,8 @@ public sealed class NumericVectorTests
             int left = row[2].GetInt32();
             int alive = Math.Max(1, row[0].GetInt32() - failed - left);
 
-            // The original draws at most one member a round, whatever its chance is above one; ours goes on
-            // up to its bound, and makes certain what is left to chance there.
+            // The original draws at most one member a round, whatever its chance is above one; ours continues up to its
+            // bound, and makes certain what is left to chance there.
             double rate = row[3].GetDouble();
             double expected = ReconnectRounds * Math.Min(rate, Limits.ReconnectCountMax);
             int total = 0;

@@ -210,7 +210,7 @@ public sealed class SerfNodeCoordinatesTests
 
         Assert.Equal(0, Allocation.Least(() => Exchange(node, peer, received, sent, count: 1000)));
 
-        // A line tells of each coordinate that is rejected.
+        // Each rejected coordinate is logged.
         Assert.Equal(lines, node.Effects.Lines.Count);
         Assert.Empty(node.ValuesOf(Metric.CoordinateRejected));
     }
@@ -268,7 +268,7 @@ public sealed class SerfNodeCoordinatesTests
 
         public string? Stat(string key) => Node.Stats().FirstOrDefault(entry => entry.Key == key).Value;
 
-        /// <summary>A member the gossip layer tells of.</summary>
+        /// <summary>A member that the gossip layer reports.</summary>
         public Member Meet(string name)
         {
             Member member = new(ByteString.FromText(name))
@@ -281,7 +281,7 @@ public sealed class SerfNodeCoordinatesTests
             return member;
         }
 
-        /// <summary>A packet that tells of this node.</summary>
+        /// <summary>A packet that announces this node.</summary>
         public byte[] Announcement()
         {
             Alive alive = new()

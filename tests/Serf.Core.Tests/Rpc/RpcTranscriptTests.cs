@@ -218,7 +218,7 @@ public sealed class RpcTranscriptTests
                 agent.Refusal = null;
             }
 
-            // The first, unfiltered list stands for the cluster; the filters then do their own work.
+            // The first, unfiltered list represents the cluster; the filters then do their own work.
             if (messages[index].Command == "members" && !body.IsEmpty)
             {
                 agent.MemberList.Clear();

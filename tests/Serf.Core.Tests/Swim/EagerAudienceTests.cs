@@ -50,7 +50,7 @@ public sealed class EagerAudienceTests
         world.Run(TimeSpan.FromMilliseconds(100));
         Assert.Equal([true], _ended);
 
-        // It is told all the same: if it lives, it can say so.
+        // It is notified anyway: if it lives, it can say so.
         Assert.Contains(host.Sent, packet => packet.Target == host.Node.Find("m4"u8)!.Address);
     }
 

@@ -155,8 +155,8 @@ public sealed class EagerGossipTests
         int eagerCount = host.Sent.Count(packet => host.Node.Members.Any(
             member => member.IsEager && member.Address == packet.Target));
 
-        // This node tells all with the mark first, which is more than their half of the limit. Ticks draw the
-        // others.
+        // This node sends to all members with the mark first, which is more than their half of the limit. Ticks draw
+        // the others.
         Assert.Equal(10, eagerCount);
         Assert.InRange(host.Sent.Count - eagerCount, 1, limit - 1);
     }
@@ -212,7 +212,7 @@ public sealed class EagerGossipTests
         host.Node.Find(Encoding.UTF8.GetBytes(name))!.IsStranger = false;
     }
 
-    /// <summary>A node that knows so many members; what it had to tell about them is told.</summary>
+    /// <summary>A node that knows this many members, and has no gossip about them left to send.</summary>
     internal static SwimHost Recorder(SwimOptions options, int memberCount, int otherCount, out SwimWorld world)
     {
         world = new SwimWorld(1);

@@ -63,7 +63,7 @@ public sealed class EagerQueueTests
         Assert.Equal([(5, false)], _ended);
         Assert.Equal([2, 1], Round(queue, place: 1));
 
-        // Once it was told, the newer one begins anew.
+        // Once it was sent, the newer one starts over.
         Add(queue, 3, name: "a");
         Assert.Equal(2, queue.Count);
         Assert.Equal([3, 1], Round(queue, place: 2));

@@ -6,10 +6,12 @@ using Xunit;
 
 namespace Serf.Core.Tests.Swim;
 
-/// <summary>The members that each node tells first.</summary>
+/// <summary>The members that each node sends to first.</summary>
 public sealed class EagerRingTests
 {
-    /// <summary>Wherever an event begins, each node is told by exactly one other, over one node at most.</summary>
+    /// <summary>
+    /// Wherever an event begins, each node receives it from exactly one other node, over one node at most.
+    /// </summary>
     [Theory]
     [InlineData(2, 1)]
     [InlineData(32, 31)]

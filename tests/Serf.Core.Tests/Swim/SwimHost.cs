@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Serf.Core.Tests.Swim;
 
-/// <summary>One node of the world: its effects and its observer, which keep what they are told.</summary>
+/// <summary>One node of the world: its effects and its observer, which record what is reported to them.</summary>
 internal sealed class SwimHost : WorldHost, ISwimObserver
 {
     public SwimHost(SwimWorld world, string name, int number, SwimOptions options)

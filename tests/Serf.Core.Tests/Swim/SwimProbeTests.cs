@@ -120,7 +120,7 @@ public sealed class SwimProbeTests
         Assert.Equal(MemberState.Suspect, left.StateOf("b"));
         world.Run(TimeSpan.FromSeconds(1.3));
 
-        // It does not gossip itself, so only the ping can have told of the suspicion.
+        // It does not gossip itself, so only the ping can have carried the suspicion.
         Assert.Equal(MemberState.Alive, left.StateOf("b"));
         Assert.Equal(2u, right.Node.Self.Incarnation);
         Assert.Equal(1, right.Node.HealthScore);

@@ -174,7 +174,7 @@ public sealed class SwimVectorTests
             };
         }
 
-        // No timers run: the node is never advanced, only told of later instants.
+        // No timers run: the node is never advanced, only passed later instants.
         public void Run(JsonElement step, string where)
         {
             _host.Events.Clear();

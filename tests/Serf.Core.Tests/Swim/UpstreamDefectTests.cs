@@ -9,8 +9,8 @@ using Xunit;
 namespace Serf.Core.Tests.Swim;
 
 /// <summary>
-/// A whole node gets input that made the original crash or take all memory. It goes on, learns of no new
-/// member, and logs the reason. See the class of the same name in Wire for the layers and codecs alone.
+/// A whole node gets input that made the original crash or take all memory. It continues, learns of no new member, and
+/// logs the reason. See the class of the same name in Wire for the layers and codecs alone.
 /// </summary>
 public sealed class UpstreamDefectTests
 {

@@ -86,7 +86,7 @@ public sealed class MessageVectorTests
 
         if (name is "tags-only" or "tags-cut")
         {
-            // Peers keep what they have got, and so do we, but the status tells.
+            // Peers keep what they have read, and so do we, but the status reports the error.
             Assert.Equal(ReadStatus.NeedMore, status);
         }
         else

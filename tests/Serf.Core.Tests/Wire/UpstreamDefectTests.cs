@@ -343,7 +343,7 @@ public sealed class UpstreamDefectTests
         return [(byte)MessageType.User, .. bytes];
     }
 
-    // Zeros behind the type byte: a thousandth of them travels.
+    // Zeros after the type byte: a thousandth of them travels.
     private static byte[] Bomb(MessageType type, int size)
     {
         byte[] plain = new byte[size];

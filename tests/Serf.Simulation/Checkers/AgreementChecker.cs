@@ -7,8 +7,8 @@ using Serf.Wire;
 namespace Serf.Simulation.Checkers;
 
 /// <summary>
-/// In the end every node that runs sees every other as it is, nobody sees a ghost, those who still list a
-/// node that is gone say the same of it, and nothing is left to be told.
+/// In the end every node that runs sees every other as it is, nobody sees a ghost, those who still list a node that is
+/// gone say the same of it, and nothing is left to gossip.
 /// </summary>
 public sealed class AgreementChecker
 {

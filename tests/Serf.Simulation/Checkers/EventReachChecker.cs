@@ -4,8 +4,8 @@ using Serf.Primitives;
 namespace Serf.Simulation.Checkers;
 
 /// <summary>
-/// At least once: what one of the nodes that run has in its window, all of them are told in the end. An event
-/// that may be merged may stand back behind a newer one of its name.
+/// At least once: what one of the nodes that run has in its window, all of them receive in the end. An event that may
+/// be merged may be superseded by a newer event with the same name.
 /// </summary>
 /// <param name="window">Lamport times that a node remembers events of.</param>
 /// <param name="coalesces">Events that may be merged are.</param>
@@ -14,7 +14,7 @@ public sealed class EventReachChecker(int window, bool coalesces)
     private readonly List<Sent> _sent = [];
     private readonly Dictionary<object, Told> _told = new(ReferenceEqualityComparer.Instance);
 
-    // All before were told to everybody, or are out of every window; those that run only become fewer.
+    // All before were delivered to all nodes, or are out of every window; those that run only become fewer.
     private int _first;
 
     public int Count => _sent.Count;
@@ -27,7 +27,7 @@ public sealed class EventReachChecker(int window, bool coalesces)
     }
 
     /// <summary>
-    /// The event's Lamport time is known, from the sender's clock or from whom it was told.
+    /// The event's Lamport time is known, from the sender's clock or from a node that it was delivered to.
     /// </summary>
     public void Stamp(int number, ulong time) => _sent[number].Time = time;
 
@@ -43,7 +43,7 @@ public sealed class EventReachChecker(int window, bool coalesces)
         }
     }
 
-    /// <summary>The node was told of this time in an earlier life, and takes nothing up to it.</summary>
+    /// <summary>The node received this time in an earlier life, and takes nothing up to it.</summary>
     public void Skip(object node, ulong time) => Of(node).Floor = ulong.Max(Of(node).Floor, time);
 
     /// <param name="running">The nodes that run; from one call to the next none may be added.</param>

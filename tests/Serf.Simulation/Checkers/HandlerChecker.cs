@@ -104,7 +104,7 @@ public sealed class HandlerChecker
 
     private enum State
     {
-        /// <summary>The run goes on, or has ended without its agent.</summary>
+        /// <summary>The run continues, or has ended without its agent.</summary>
         Cut,
         Done,
         Failed,

@@ -115,7 +115,7 @@ public sealed class MemberViewChecker(bool hearsAll = true)
         _view.TryGetValue(name, out (MemberStatus Status, MemberInfo Info) told)
         && told.Status == MemberStatus.Alive;
 
-    // No event tells that a member begins to leave.
+    // No event reports that a member begins to leave.
     private static MemberStatus Heard(MemberStatus status) =>
         status == MemberStatus.Leaving ? MemberStatus.Alive : status;
 

@@ -3,8 +3,8 @@ using System.Globalization;
 namespace Serf.Simulation.Checkers;
 
 /// <summary>
-/// A node that joined without wanting the past is not told of it: no event from before the join's begin
-/// comes once the join is through.
+/// A node that joined without wanting the past does not receive it: no event from before the join's begin comes once
+/// the join is through.
 /// </summary>
 public sealed class OldEventChecker
 {

@@ -6,7 +6,7 @@ using Serf.Coordinates;
 namespace Serf.Simulation.Checkers;
 
 /// <summary>
-/// A node begins at the last place that its snapshot tells in whole, read here a second time and by another
+/// A node begins at the last coordinate that its snapshot records in full, read here a second time and by another
 /// reader of JSON.
 /// </summary>
 public static class PlaceChecker
@@ -29,7 +29,7 @@ public static class PlaceChecker
             : $"begins at {string.Join(' ', place)} instead of {string.Join(' ', expected)}";
     }
 
-    /// <returns>Vector, error, adjustment, height; null when no line tells them.</returns>
+    /// <returns>Vector, error, adjustment, height; null when no line records them.</returns>
     public static double[]? Last(ReadOnlySpan<byte> content)
     {
         string[] lines = Encoding.Latin1.GetString(content).Split('\n');

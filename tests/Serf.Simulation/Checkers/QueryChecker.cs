@@ -69,7 +69,7 @@ public sealed class QueryChecker(ulong number, bool wantsAcks, bool wantsAnswers
             : $"query {number}: {name} answers to query {answered}";
     }
 
-    /// <param name="now">When the originator was told.</param>
+    /// <param name="now">When the originator was notified.</param>
     /// <param name="mayBeLate">The originator did not run at the deadline.</param>
     /// <returns>The reason the history is illegal, or null.</returns>
     public string? Ended(Instant now, bool mayBeLate)

@@ -76,7 +76,8 @@ public static class RestChecker
             return "states that cannot be compared";
         }
 
-        // A node that leaves out old events may have some of the same times, and cannot tell whether they are all.
+        // A node that leaves out old events may have some of the same times, and cannot know whether it has all of
+        // them.
         ulong from = Math.Max(asker.Serf.EventTimeMin, host.Serf.EventTimeMin);
         return Wanted(wanted.Written, from) ?? Told(view.Events, from);
     }

@@ -8,8 +8,8 @@ using Serf.Cluster;
 namespace Serf.Simulation.Checkers;
 
 /// <summary>
-/// A snapshot replays to what was recorded: the nodes and times of its whole lines, said a second time here
-/// in the simplest way; and no time is behind what was known to be on the disk.
+/// A snapshot replays to what was recorded: the nodes and times of its whole lines, said a second time here in the
+/// simplest way; and no time is earlier than what was known to be on the disk.
 /// </summary>
 public sealed class SnapshotChecker
 {
@@ -114,13 +114,13 @@ public sealed class SnapshotChecker
         {
             string address = value[(value.LastIndexOf(' ') + 1)..];
 
-            // The parser would take a port with zero bytes behind it, which a crash can leave.
+            // The parser would accept a port followed by zero bytes, which a crash can leave.
             return address.Length < value.Length && address.Contains(':') && !address.Contains('\0')
                 && IPEndPoint.TryParse(address, out _);
         }
 
-        // Times only grow. A line that was cut off may show the first digits of one. Here, too, the parser would take
-        // zero bytes behind them.
+        // Times only grow. A line that was cut off may show the first digits of one. Here, too, the parser would accept
+        // zero bytes after them.
         private static ulong Time(string value, ulong before) =>
             !value.Contains('\0') && ulong.TryParse(value, CultureInfo.InvariantCulture, out ulong time)
                 ? Math.Max(time, before) : before;

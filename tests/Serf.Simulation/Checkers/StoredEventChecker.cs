@@ -38,7 +38,7 @@ public sealed class StoredEventChecker(bool isOrdered)
     /// <summary>A node with a store sends an event. Its later ones have higher numbers.</summary>
     public void Send(int number, object sender, Instant now) => _sent.Add(number, (sender, now));
 
-    /// <summary>The sender was told that the event is sent.</summary>
+    /// <summary>The sender received confirmation that the event is sent.</summary>
     public void Confirm(int number) => Of(_sent[number].Sender).Confirmed.Add(number);
 
     /// <summary>A life begins. Its handlers get what came to the store and was not delivered.</summary>
@@ -290,7 +290,7 @@ public sealed class StoredEventChecker(bool isOrdered)
             return null;
         }
 
-        // Only the event behind a missing one waits. Once it has gone on, all later ones may.
+        // Only the event after a missing one waits. Once it has gone on, all later ones may.
         SortedSet<int> before = log.OfSender(sent.Sender);
         before.Add(arrival.Number);
         int next = before.GetViewBetween(arrival.Number, int.MaxValue).ElementAtOrDefault(1);

@@ -21,7 +21,7 @@ public enum FailureKind
     /// <summary>Agents get a processor only now and then.</summary>
     Starved,
 
-    /// <summary>Agents stand still for four seconds.</summary>
+    /// <summary>Agents pause for four seconds.</summary>
     Pauses,
 
     /// <summary>All agents restart in less than a second, one after the other.</summary>

@@ -15,7 +15,7 @@ internal sealed class Item(int number, ItemAgent[] senders, Instant sentAt)
 
     public Instant SentAt { get; } = sentAt;
 
-    /// <summary>Gossip may not have told its two senders of each other.</summary>
+    /// <summary>Its two senders may not have heard of each other.</summary>
     public bool MayMissTwin { get; set; }
 
     public int ConfirmedCount { get; set; }

@@ -9,8 +9,8 @@ using Serf.Simulation.Handlers;
 namespace Serf.Simulation.Items;
 
 /// <summary>
-/// The thread of the <c>one:</c> handlers in one life of an agent. It stands between them and the node's work queue, and
-/// tells the checker which items they get and give back.
+/// The thread of the <c>one:</c> handlers in one life of an agent. It sits between them and the node's work queue, and
+/// reports to the checker which items they get and give back.
 /// </summary>
 internal sealed class ItemHandlers : IHandlerHost, IHandlerObserver, IItemDesk
 {

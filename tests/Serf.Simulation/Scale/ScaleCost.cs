@@ -8,7 +8,7 @@ namespace Serf.Simulation.Scale;
 /// <summary>The packets and bytes that each node of a cluster sends.</summary>
 /// <param name="Join">A second while the nodes join; null for a cluster that began converged.</param>
 /// <param name="Rest">A second while nothing happens.</param>
-/// <param name="Broadcast">One message, until nobody tells it any more.</param>
+/// <param name="Broadcast">One message, until no node gossips it any more.</param>
 public sealed record ScaleCost(
     int NodeCount, (double Packets, double Bytes)? Join, (double Packets, double Bytes) Rest,
     (double Packets, double Bytes) Broadcast)

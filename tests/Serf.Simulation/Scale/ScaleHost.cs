@@ -48,7 +48,7 @@ internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, IL
     /// <summary>The message of this run has come here.</summary>
     public bool IsInformed { get; private set; }
 
-    /// <summary>Nothing waits to be told, and no exchange is under way.</summary>
+    /// <summary>Nothing waits to be gossiped, and no exchange is under way.</summary>
     public bool IsQuiet => Node.Broadcasts.Count == 0 && _messages.Count == 0 && _streams.Count == 0;
 
     ILog ISwimEffects.Log => this;

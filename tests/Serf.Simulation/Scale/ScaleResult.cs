@@ -40,9 +40,11 @@ public sealed class ScaleResult
 
     public double VirtualSeconds { get; set; }
 
-    /// <summary>Seconds in which a message reaches all if each node tells as many random ones in each round as
-    /// it does in a gossip tick: log(n) rounds to the base of f + 1, and ln(n) / f for the last ones (Pittel,
-    /// 1987). A round lasts as long as a packet on average.</summary>
+    /// <summary>
+    /// Seconds in which a message reaches all if each node sends to as many random nodes in each round as it does in a
+    /// gossip tick: log(n) rounds to the base of f + 1, and ln(n) / f for the last ones (Pittel, 1987). A round lasts
+    /// as long as a packet on average.
+    /// </summary>
     public double EpidemicBound
     {
         get

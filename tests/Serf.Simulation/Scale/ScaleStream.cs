@@ -13,7 +13,7 @@ internal sealed class ScaleStream(int dialler, StreamId diallerId, int acceptor)
 
     public int Acceptor => acceptor;
 
-    /// <summary>None until the connection stands.</summary>
+    /// <summary>None until the connection is established.</summary>
     public StreamId AcceptorId { get; set; }
 
     /// <summary>The other end, as seen from <paramref name="host"/>.</summary>

@@ -96,7 +96,7 @@ internal sealed class ScaleWorld
         return true;
     }
 
-    /// <summary>Until all have told all they had to tell.</summary>
+    /// <summary>Until no node has gossip left to send.</summary>
     public bool RunUntilQuiet(TimeSpan limit)
     {
         Instant end = Now + limit;

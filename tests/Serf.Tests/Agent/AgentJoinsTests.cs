@@ -10,7 +10,7 @@ using Xunit;
 
 namespace Serf.Tests.Agent;
 
-/// <summary>Why a node is not ready, while its joins go on. The test ends each join.</summary>
+/// <summary>Why a node is not ready, while its joins are in progress. The test ends each join.</summary>
 public sealed class AgentJoinsTests : IDisposable
 {
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);

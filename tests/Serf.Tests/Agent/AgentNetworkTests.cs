@@ -9,7 +9,7 @@ public sealed class AgentNetworkTests
 {
     private static readonly AgentMachine _machine = new(() => "here", name => name == "lo");
 
-    // Form: the bytes of the address that peers are told.
+    // Form: the bytes of the address that is advertised to peers.
     [Theory]
     [InlineData("127.0.0.5:7000", "", 7000, "127.0.0.5:7000", 4)]
     [InlineData("127.0.0.5:0", "", 41000, "127.0.0.5:41000", 4)]

@@ -8,7 +8,7 @@ using Xunit;
 
 namespace Serf.Tests.Cli;
 
-/// <summary>Edge cases of the command line that no other test of this folder has.</summary>
+/// <summary>Edge cases of the command line that no other test of this directory has.</summary>
 public sealed class EdgeCaseTests : IDisposable
 {
     private const string ServerAddress = "SERF_RPC_ADDR";

@@ -20,7 +20,7 @@ internal static class HandlerAnswers
 
     public static long CountDropped(this HandlerRunner runner)
     {
-        // The first thread tells the others after its turn.
+        // The first thread notifies the other threads after its turn.
         long dropped = runner.Ask(runs => runs.DroppedCount);
         _ = SpinWait.SpinUntil(() => runner.DroppedCount >= dropped, _patience);
         return runner.DroppedCount;

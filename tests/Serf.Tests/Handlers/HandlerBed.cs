@@ -13,7 +13,7 @@ using Xunit;
 
 namespace Serf.Tests.Handlers;
 
-/// <summary>A runner with a folder of its own for what handlers write.</summary>
+/// <summary>A runner with a directory of its own for what handlers write.</summary>
 internal sealed class HandlerBed : IDisposable
 {
     // Runs that a test holds, or that a busy machine delays, are not slow: that line is for the tests of it.
@@ -54,7 +54,7 @@ internal sealed class HandlerBed : IDisposable
     public static HandlerInvocation Invocation(SerfEvent happened, Tags? tags = null) =>
         new(happened, ByteString.FromText("n1"), tags ?? Tags.Empty);
 
-    /// <summary>@ stands for the folder.</summary>
+    /// <summary>@ is replaced by the directory.</summary>
     public void Configure(params string[] specifications) => Runner.Configure(
         [.. specifications.SelectMany(
             text => HandlerRule.Parse(text.Replace("@", Folder)))]);
@@ -70,9 +70,7 @@ internal sealed class HandlerBed : IDisposable
         return Drain();
     }
 
-    /// <summary>
-    /// The lines after one more run, so that all that belongs to earlier runs has been told.
-    /// </summary>
+    /// <summary>The lines after one more run, so that all that belongs to earlier runs has been reported.</summary>
     public IReadOnlyList<string> Drain()
     {
         // However short the limit of the test was, this one may take its time.

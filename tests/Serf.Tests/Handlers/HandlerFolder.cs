@@ -5,14 +5,14 @@ using System.Threading;
 
 namespace Serf.Tests.Handlers;
 
-/// <summary>The end of a folder that event handlers write to.</summary>
+/// <summary>The end of a directory that event handlers write to.</summary>
 internal static class HandlerFolder
 {
     private static readonly TimeSpan _limit = TimeSpan.FromSeconds(20);
 
     /// <summary>
-    /// Deletes the folder with all that is in it. Handlers outlive their agent, so one may add a file while the
-    /// folder is emptied: it is then emptied again. Once it is gone, no handler can write there any more.
+    /// Deletes the directory with all that is in it. Handlers outlive their agent, so one may add a file while the
+    /// directory is emptied: it is then emptied again. Once it is gone, no handler can write there any more.
     /// </summary>
     /// <exception cref="IOException">Files are still being added after 20 seconds.</exception>
     public static void Delete(string folder)

@@ -12,7 +12,7 @@ using Xunit;
 
 namespace Serf.Tests.Handlers;
 
-/// <summary>One run: what the process is given, what is taken from it, what is told of its end.</summary>
+/// <summary>One run: what the process is given, what is taken from it, what is reported about its end.</summary>
 public sealed class HandlerRunnerTests
 {
     // The test host hands its own environment on, as any program does.

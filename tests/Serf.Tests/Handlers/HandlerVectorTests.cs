@@ -95,7 +95,7 @@ public sealed class HandlerVectorTests
         }
     }
 
-    // Only the event of this name was sent with the line feed that all end with when they arrive.
+    // Only the event of this name was sent with the newline that all end with when they arrive.
     private static byte[]? PayloadOf(string name, byte[] input) =>
         input.Length == 0 ? null : name == "newline" ? input : input[..^1];
 

@@ -97,7 +97,7 @@ public abstract class StoredHandlerBed : IDisposable
         _ = Runner.Ask();
     }
 
-    /// <summary>The agent ends, and another one starts. Handlers in progress go on.</summary>
+    /// <summary>The agent ends, and another one starts. Handlers in progress continue.</summary>
     private protected void Leave()
     {
         Runner.Close();

@@ -14,7 +14,7 @@ using Serf.Wire;
 
 namespace Serf.Tests.Http;
 
-/// <summary>One connection of an HTTP port without sockets, in front of an agent that writes down its calls.</summary>
+/// <summary>One connection of an HTTP port without sockets, connected to an agent that records its calls.</summary>
 internal sealed class HttpBed
 {
     public HttpBed(string token = "", bool isFile = false, bool allowsControl = false)

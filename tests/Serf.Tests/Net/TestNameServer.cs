@@ -111,7 +111,7 @@ internal sealed record TestReply(byte[][] Pieces, bool Closes = false)
 
     public static readonly TestReply Close = new([], Closes: true);
 
-    /// <summary>A message with its length in front.</summary>
+    /// <summary>A message prefixed with its length.</summary>
     public static TestReply Of(byte[] message, bool closes = false) => new([Framed(message)], closes);
 
     /// <summary>The same in pieces of one byte.</summary>

@@ -10,8 +10,8 @@ using Xunit;
 namespace Serf.Core.Tests.Cluster;
 
 /// <summary>
-/// Damage of every kind to the files of a store. The events come back from another store to the positions that they had,
-/// so that each handler goes on where it was.
+/// Damage of every kind to the files of a store. The events come back from another store to the positions that they
+/// had, so that each handler continues where it was.
 /// </summary>
 public class DamagedStoreTests
 {

@@ -265,7 +265,7 @@ public class EventStoreTests
             Assert.Null(again.Merge(all, added));
             Assert.Empty(added);
 
-            // The clock of the node goes on behind the highest time.
+            // The clock of the node continues after the highest time.
             UserEvent next = Event(again.TimeMax + 1, "next", null);
             Assert.Null(again.Append([next], Now));
             Assert.NotEqual(EventStore.NoPosition, next.Position);

@@ -13,7 +13,8 @@ using Xunit;
 namespace Serf.Core.Tests.Cluster;
 
 /// <summary>
-/// Event stores that released programs have written, one folder for each version of the format. They must open for ever.
+/// Event stores that released programs have written, one directory for each version of the format. They must open for
+/// ever.
 /// </summary>
 public class KeptStoreTests
 {
