@@ -40,7 +40,7 @@ public interface ISerfEffects
     /// <summary>
     /// Stores the keys after a peer has changed them, if the host keeps a keyring file.
     /// </summary>
-    /// <returns>Null, or the fault. The change stays in force either way.</returns>
+    /// <returns>Null, or the error. The change stays in force either way.</returns>
     string? SaveKeyring(Keyring keyring);
 
     /// <summary>
@@ -83,7 +83,7 @@ public interface ISerfEffects
 }
 
 /// <summary>A call of the host has ended. The host may call the node from here.</summary>
-/// <param name="error">Null on success, else the original's error message.</param>
+/// <param name="error">Null on success, otherwise the original's error message.</param>
 /// <param name="count">For a join, the number of addresses that answered.</param>
 public delegate void CallEnded(string? error, int count, Instant now);
 

@@ -63,7 +63,7 @@ public sealed class UserEvent : SerfEvent
     /// <param name="lamportTime">The time of the event clock.</param>
     /// <param name="wireName">See <see cref="WireName"/>.</param>
     /// <param name="payload">Null for none.</param>
-    /// <param name="coalesce">The event may be merged with others of its name.</param>
+    /// <param name="coalesce">The event may be merged with other events of the same name.</param>
     public UserEvent(ulong lamportTime, ByteString wireName, byte[]? payload, bool coalesce)
         : base(SerfEventKind.User)
     {

@@ -43,7 +43,7 @@ public static class ByteText
     }
 
     /// <summary>
-    /// Whether the text may contain bytes that are not UTF-8. It is never false for a text that does.
+    /// Whether the text may contain bytes that are not UTF-8. It is never false for a string that does.
     /// </summary>
     public static bool HoldsBytes(string text) => text.AsSpan().ContainsAnyInRange(EscapeFirst, EscapeLast);
 

@@ -14,7 +14,7 @@ namespace Serf.Primitives;
 /// </summary>
 public readonly struct NodeAddress : IEquatable<NodeAddress>
 {
-    /// <summary>The longest text that <see cref="WriteIpText"/> writes.</summary>
+    /// <summary>The longest string that <see cref="WriteIpText"/> writes.</summary>
     public const int IpTextSizeMax = 39;
 
     private const ulong MappedPrefix = 0x0000_FFFF_0000_0000;

@@ -62,8 +62,8 @@ public sealed class RefusalLog(ILog log, string subsystem)
 }
 
 /// <summary>
-/// The text of a line for <see cref="RefusalLog"/>. The compiler makes one from <c>$"..."</c>; where the log
-/// has no room, nothing in the braces is evaluated.
+/// The text of a line for <see cref="RefusalLog"/>. The compiler makes one from <c>$"..."</c>; if the log has
+/// no room, nothing in the braces is evaluated.
 /// </summary>
 [InterpolatedStringHandler]
 public ref struct RefusalText

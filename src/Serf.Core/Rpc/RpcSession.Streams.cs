@@ -22,7 +22,7 @@ public sealed partial class RpcSession
     private bool _isDroppingLogs;
     private bool _isAttached;
 
-    /// <returns>Whether a stream of the client got the event.</returns>
+    /// <returns>Whether a stream of the client received the event.</returns>
     public bool Deliver(SerfEvent happened, Instant now)
     {
         // An event in the middle of this client's own command shows that the agent has accepted the command.

@@ -132,7 +132,7 @@ public sealed class Encryption
     /// <param name="start">Where the block begins, and then the plaintext.</param>
     /// <param name="size">Bytes of the block. Later bytes in the buffer are dropped.</param>
     /// <param name="associated">The frame's head and the label; not a part of the buffer.</param>
-    /// <returns>Null, or the fault as text for the err reply.</returns>
+    /// <returns>Null, or the error message for the err reply.</returns>
     public string? OpenEnd(ByteBuffer buffer, int start, int size, ReadOnlySpan<byte> associated)
     {
         Span<byte> block = buffer.WrittenForUpdate.Slice(start, size);
@@ -149,7 +149,7 @@ public sealed class Encryption
 
     /// <param name="plain">At least as long as what is sealed. It must not overlap the block, except with one
     /// key on the ring: it may then be the ciphertext itself.</param>
-    /// <param name="plainSize">Bytes of the plaintext; 0 after a fault.</param>
+    /// <param name="plainSize">Bytes of the plaintext; 0 after an error.</param>
     /// <param name="hint">The key to try first; on return, the key that worked.</param>
     private SealFault Open(
         ReadOnlySpan<byte> block, ReadOnlySpan<byte> associated, Span<byte> plain, out int plainSize,

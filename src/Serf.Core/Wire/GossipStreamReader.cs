@@ -300,7 +300,7 @@ public sealed class GossipStreamReader : IDisposable
         return ReadStatus.Ok;
     }
 
-    /// <returns>Null, or the fault as text for the err reply.</returns>
+    /// <returns>Null, or the error message for the err reply.</returns>
     private static string? Expand(in Compressed message, ByteBuffer expanded) =>
         message.Algorithm != 0 ? $"cannot decompress unknown algorithm {message.Algorithm}"
         : new LzwDecoder().Decode(message.Content, Limits.StreamExpansionMax, expanded, out int size) switch

@@ -216,7 +216,7 @@ public interface IPacketSink
     void Accept(MessageType type, ReadOnlySpan<byte> body);
 
     /// <summary>A part, or the whole packet, was refused.</summary>
-    /// <param name="fault">Why.</param>
+    /// <param name="fault">The reason.</param>
     /// <param name="detail">The offending type byte, the number of truncated parts, the
     /// <see cref="ReadStatus"/> of a compressed part, or 0.</param>
     /// <param name="part">

@@ -59,7 +59,7 @@ internal sealed class CoordinateBook
         return 1 + WireCodec.Write(MessageOf(_client.Own), destination[1..]);
     }
 
-    /// <summary>Takes the payload of an ack.</summary>
+    /// <summary>Handles the payload of an ack.</summary>
     public void Observe(Member member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now)
     {
         // The gossip layer may still probe a member whose record is erased here.

@@ -7,7 +7,7 @@ namespace Serf.Cluster;
 /// <summary>
 /// Merges member events (<c>docs/event-handlers.md#coalescing</c>). From the delivered events, the
 /// application can reconstruct the members, addresses, tags and statuses that this node lists. <c>leaving</c>
-/// counts as alive.
+/// is treated as alive.
 /// </summary>
 internal sealed class MemberCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentPeriod, ISerfEffects effects)
     : Coalescer(coalescePeriod, quiescentPeriod, effects)

@@ -18,8 +18,8 @@ internal sealed class EarlyEvents(NodeContext node, EventHistory history, Outbox
     public int Count => _held.Count;
 
     /// <summary>
-    /// The event clock without these events. A new node that got the clock with them would refuse them as
-    /// old.
+    /// The event clock without these events. A new node that received the clock with them would refuse them
+    /// as old.
     /// </summary>
     public ulong ClockWithout => unsent is not null ? unsent.ClockWithout
         : _held.TryPeek(out UserEvent? first) ? first.LamportTime : history.Clock.Time;

@@ -18,8 +18,8 @@ internal sealed class EventHistory(EventBuffer buffer)
     public ulong TimeMin { get; set; }
 
     /// <summary>
-    /// The node's stay in a cluster before this start. Null for none, and as soon as it is clear whether the
-    /// node has come back there.
+    /// The node's stay in a cluster before this start. Null if there was none, and once it is clear whether
+    /// the node has returned to that cluster.
     /// </summary>
     public ClusterStay? LastStay { get; set; }
 

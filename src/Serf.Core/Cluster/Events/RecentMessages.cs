@@ -8,7 +8,9 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>A message of a known Lamport time.</summary>
-/// <param name="Hash">Distinguishes the message from others of its time. 0 for no message.</param>
+/// <param name="Hash">
+/// Distinguishes the message from other messages with the same time. 0 for no message.
+/// </param>
 /// <param name="Event">An event that may be replayed. Empty for all other messages.</param>
 internal readonly record struct RecentMessage(ulong Hash, EventEntry Event = default)
 {

@@ -66,7 +66,7 @@ internal sealed class ExpressionParser
         return parser._text.Error;
     }
 
-    /// <param name="source">An expression without a fault.</param>
+    /// <param name="source">A valid expression.</param>
     public static Step[] Parse(string source) => [.. new ExpressionParser(source, isCheck: false)._steps];
 
     private bool Has(Flags flag) => (_group.Flags & flag) != 0;

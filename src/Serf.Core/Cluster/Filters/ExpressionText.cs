@@ -66,7 +66,7 @@ internal sealed class ExpressionText(string source)
         return int.Max(rune, 0);
     }
 
-    /// <summary>Keeps the first fault and skips the rest of the expression.</summary>
+    /// <summary>Keeps the first error and skips the rest of the expression.</summary>
     public void Fail(string reason, ReadOnlySpan<char> fragment)
     {
         Error ??= $"error parsing regexp: {reason}: `{fragment}`";

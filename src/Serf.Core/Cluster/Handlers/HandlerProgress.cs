@@ -109,8 +109,8 @@ public sealed class HandlerProgress
     }
 
     /// <summary>
-    /// An event was taken that may be merged with others of its name. Only those with the highest Lamport
-    /// time run.
+    /// An event was taken that may be merged with other events of the same name. Only those with the highest
+    /// Lamport time run.
     /// </summary>
     public void TakeToMerge(ByteString name, ulong time, ulong position)
     {
@@ -288,7 +288,7 @@ public sealed class HandlerProgress
     {
         public ulong Time { get; } = time;
 
-        /// <summary>Those with this Lamport time.</summary>
+        /// <summary>The positions of the events with this Lamport time.</summary>
         public List<ulong> Positions { get; } = [];
     }
 }

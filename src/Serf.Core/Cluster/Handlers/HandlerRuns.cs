@@ -82,8 +82,8 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
     }
 
     /// <summary>
-    /// An event of the store is merged with others of its name before it is given to handlers. Items are
-    /// never merged, so their handlers take the event now.
+    /// An event of the store is merged with other events of the same name before it is passed to handlers.
+    /// Items are never merged, so their handlers take the event now.
     /// </summary>
     public void Merging(HandlerInvocation invocation)
     {
@@ -116,7 +116,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
 
     /// <summary>Accepts events that were read for a handler.</summary>
     /// <param name="next">The position up to which the store was read.</param>
-    /// <param name="lostCount">Events that the store had dropped before the handler got them.</param>
+    /// <param name="lostCount">Events that the store had dropped before the handler received them.</param>
     public void Fill(
         StoredQueue stored, IReadOnlyList<HandlerInvocation> invocations, ulong next, ulong lostCount)
     {

@@ -33,7 +33,7 @@ public sealed partial class StoredQueue : IItemHandler
     /// <summary>This handler runs the item at a position, or is about to.</summary>
     public bool Has(ulong position) => Progress.Open.ContainsKey(position) && !_offered.ContainsKey(position);
 
-    /// <summary>Asks for items if the handler is free, and gives back those that it cannot begin.</summary>
+    /// <summary>Asks for items if the handler is free, and releases the items that it cannot start.</summary>
     /// <param name="canStart">A run could begin now.</param>
     /// <param name="isLeaving">No more runs begin, because the agent is shutting down.</param>
     /// <returns>When to call this again at the latest.</returns>

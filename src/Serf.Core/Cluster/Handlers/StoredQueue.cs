@@ -198,7 +198,7 @@ public sealed partial class StoredQueue
     }
 
     /// <summary>
-    /// An event is in the store, and is merged with others of its name before it comes here.
+    /// An event is in the store, and is merged with other events of the same name before it comes here.
     /// </summary>
     public void Merging(UserEvent happened)
     {

@@ -8,8 +8,8 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// Join and leave intents (<c>docs/protocol/cluster.md#leave-intent</c>): the member clock, the intents of
-/// others, and those of this node. If two intents concern one member, the one with the higher Lamport time
-/// wins.
+/// other nodes, and those of this node. If two intents concern one member, the one with the higher Lamport
+/// time wins.
 /// </summary>
 internal sealed class IntentBook(
     NodeContext node, LamportClock clock, ClusterMembers members, RecentIntents early, LostPeers lost,
@@ -75,7 +75,7 @@ internal sealed class IntentBook(
     }
 
     /// <summary>
-    /// Announces again that this node is a member. A peer that counts it as left has derived a leave from the
+    /// Announces again that this node is a member. A peer that lists it as left has derived a leave from the
     /// node's last intent, one step later, and other peers may have derived more. The new intent has a higher
     /// time than all of these leaves.
     /// </summary>
@@ -291,7 +291,7 @@ internal sealed class IntentBook(
             }
         }
 
-        // This node knows all its own intents. A newer one was derived from the record of a peer that counts
+        // This node knows all its own intents. A newer one was derived from the record of a peer that lists
         // the node as left, and peers that believe that leave show the node as leaving until they hear
         // something newer.
         if (refutes)

@@ -7,7 +7,7 @@ namespace Serf.Cluster;
 /// <summary>
 /// Sums over the intents that a node knows, by which two nodes find out whether they have news for each other
 /// (<c>docs/protocol/extensions.md#exchange-by-difference</c>). Two nodes may remember different members that
-/// are gone. The difference matters only if one node counts a member as failed and the other as left.
+/// are gone. The difference matters only if one node lists a member as failed and the other as left.
 /// </summary>
 internal sealed class StatusSums
 {
@@ -49,8 +49,8 @@ internal sealed class StatusSums
             return false;
         }
 
-        // A node counts a gone member either as failed or as left. If both nodes have the same failed
-        // members, or the same left ones, none is in dispute.
+        // A node lists a gone member either as failed or as left. If both nodes have the same failed members,
+        // or the same left ones, none is in dispute.
         ulong disputed = (_failed.Used & HashSums.UsedIn(left)) | (_left.Used & HashSums.UsedIn(failed));
         differing = _present.Differing(present)
             | (disputed & _failed.Differing(failed) & _left.Differing(left));

@@ -5,8 +5,8 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>Writes to the file of votes and syncs it, on another thread.</summary>
-/// <param name="replaces">The bytes are the whole file; else they are appended.</param>
-/// <param name="ended">Runs on the node's thread afterwards, with null or the fault.</param>
+/// <param name="replaces">If true, the bytes replace the whole file; otherwise they are appended.</param>
+/// <param name="ended">Runs on the node's thread afterwards, with null or the error.</param>
 public delegate void VoteWrite(byte[] bytes, bool replaces, Action<string?> ended);
 
 /// <summary>
@@ -33,7 +33,7 @@ public sealed class VoteBook
     private bool _isWriting;
     private long _purgedAt;
 
-    // Bytes that may still be appended. There are none after a start or a fault: the end may be torn.
+    // Bytes that may still be appended. There are none after a start or a failed write: the end may be torn.
     private long _room;
 
     /// <param name="content">The file; empty if there is none.</param>

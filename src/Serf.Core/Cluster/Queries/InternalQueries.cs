@@ -114,7 +114,7 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
         Respond(query, node.Encode(response).ToArray(), now);
     }
 
-    /// <returns>Null, or the fault.</returns>
+    /// <returns>Null, or the error.</returns>
     private string? ChangeKeyring(Keyring keyring, string change, ReadOnlySpan<byte> key)
     {
         node.Log.Write(LogLevel.Info, $"serf: Received {change} query");

@@ -7,7 +7,7 @@ namespace Serf.Cluster;
 
 /// <summary>
 /// Joins nodes that were members before, or should be. After a join that brings a member back, this node
-/// announces itself again, because members on the other side may count it as left
+/// announces itself again, because members on the other side may list it as left
 /// (<c>docs/protocol/extensions.md#finding-lost-members</c>).
 /// </summary>
 internal sealed class Dialer(NodeContext node, PeerCalls peers, MemberBook members, IntentBook intents)

@@ -14,7 +14,7 @@ internal sealed class SeedSearch(NodeContext node, IMemberView members, Dialer d
     private int _roundsLeft;
     private int _next;
 
-    // The current fault has been logged. Repetitions are logged as debug lines.
+    // The current error has been logged. Repetitions are logged as debug lines.
     private bool _isFaultLogged;
 
     public void Start(Instant now)

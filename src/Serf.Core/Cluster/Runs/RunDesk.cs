@@ -73,7 +73,7 @@ internal sealed class RunDesk(
         // started.
         foreach (ByteString name in early.Strangers(Instant.Never))
         {
-            // Some peers still name a member when others have just reaped it.
+            // Some peers still name a member when other peers have just reaped it.
             bool isReaped = lost.Find(name.Span) is { } peer
                 && now - peer.LeaveTime > Node.Options.ReconnectTimeout;
             if (!isReaped && members.Find(name.Span) is null)

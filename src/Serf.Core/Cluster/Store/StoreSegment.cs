@@ -37,7 +37,7 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
     /// <summary>Bytes of the file.</summary>
     public long Size { get; set; }
 
-    /// <summary>When this node got the newest event, in milliseconds since 1970.</summary>
+    /// <summary>When this node received the newest event, in milliseconds since 1970.</summary>
     public long NewestAt { get; set; }
 
     /// <summary>The same time on a monotonic clock; null for a segment from an earlier run.</summary>

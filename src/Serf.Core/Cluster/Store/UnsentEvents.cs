@@ -55,8 +55,8 @@ internal sealed class UnsentEvents(
     public ulong LastTime { get; private set; }
 
     /// <summary>
-    /// The event clock without the unsent events. A new node that got the clock with them would refuse them
-    /// as old.
+    /// The event clock without the unsent events. A new node that received the clock with them would refuse
+    /// them as old.
     /// </summary>
     public ulong ClockWithout => First is { } next ? _place.SentTime(next) : history.Clock.Time;
 
