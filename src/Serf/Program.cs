@@ -12,48 +12,42 @@ internal static class Program
     [
         new("agent", "Run a Serf agent", static _ => new AgentCommand()),
         new(
-            "completion", "Print a script that completes commands and flags in a shell",
+            "completion", "Print a shell completion script",
             static flags => new CompletionCommand(flags, Commands!)),
+        new("decode", "Decode captured gossip packets", static flags => new DecodeCommand(flags)),
         new(
-            "decode", "Show what captured gossip packets and streams say",
-            static flags => new DecodeCommand(flags)),
-        new("event", "Send a custom event through the cluster", static flags => new EventCommand(flags)),
+            "event", "Send an event that runs handlers on all nodes",
+            static flags => new EventCommand(flags)),
         new("force-leave", "Mark a failed member as left", static flags => new ForceLeaveCommand(flags)),
+        new("handlers", "Show event handlers and their backlog", static flags => new HandlersCommand(flags)),
         new(
-            "handlers", "Show how far each event handler is, or pass over its backlog",
-            static flags => new HandlersCommand(flags)),
-        new(
-            "history", "Print past events with their results, and changes of members",
+            "history", "Show past events, their results and membership changes",
             static flags => new HistoryCommand(flags)),
-        new("info", "Print statistics of the agent, for debugging", static flags => new InfoCommand(flags)),
-        new("join", "Tell the agent to join a cluster", static flags => new JoinCommand(flags)),
-        new("keygen", "Make an encryption key or a signing key", static flags => new KeygenCommand(flags)),
+        new("info", "Show the agent's statistics", static flags => new InfoCommand(flags)),
+        new("join", "Join the agent to a cluster", static flags => new JoinCommand(flags)),
         new(
-            "keys", "Manage the encryption keys of the whole cluster",
-            static flags => new KeysCommand(flags)),
+            "keygen", "Generate an encryption key or a signing key",
+            static flags => new KeygenCommand(flags)),
+        new("keys", "Manage the cluster's encryption keys", static flags => new KeysCommand(flags)),
         new("leave", "Leave the cluster and stop the agent", static flags => new LeaveCommand(flags)),
         new("members", "List the members of the cluster", static flags => new MembersCommand(flags)),
         new(
-            "monitor", "Print the agent's log and the cluster's events as they come",
+            "monitor", "Stream the agent's log and cluster events",
             static flags => new MonitorCommand(flags)),
         new("once", "Run a command on only one node of the cluster", static flags => new OnceCommand(flags)),
+        new("query", "Send a query and collect the responses", static flags => new QueryCommand(flags)),
         new(
-            "query", "Ask the cluster a question and collect the answers",
-            static flags => new QueryCommand(flags)),
-        new(
-            "reachability", "Test whether every live member can be reached",
+            "reachability", "Test that every live member is reachable",
             static flags => new ReachabilityCommand(flags)),
-        new(
-            "rtt", "Estimate the network round trip time between two members",
-            static flags => new RttCommand(flags)),
-        new("settings", "Explain the settings of the agent", static flags => new SettingsCommand(flags)),
-        new("tags", "Change the tags of the agent's node", static flags => new TagsCommand(flags)),
-        new(
-            "top", "Show the state of the cluster at a glance, always up to date",
-            static flags => new TopCommand(flags)),
+        new("rtt", "Estimate the round-trip time between two members", static flags => new RttCommand(flags)),
+        new("settings", "Describe the agent's settings", static flags => new SettingsCommand(flags)),
+        new("tags", "Change the local node's tags", static flags => new TagsCommand(flags)),
+        new("top", "Show a live overview of the cluster", static flags => new TopCommand(flags)),
         new("version", "Print the version", static _ => new VersionCommand()),
         new("wait", "Wait until enough members are alive", static flags => new WaitCommand(flags)),
-        new("watch", "Print the members again after each change", static flags => new WatchCommand(flags)),
+        new(
+            "watch", "Print the members or run a command when they change",
+            static flags => new WatchCommand(flags)),
     ];
 
     private static int Main(string[] arguments)
@@ -68,7 +62,7 @@ internal static class Program
         Libc.FillStandardDescriptors();
         if (arguments is not ["agent", ..])
         {
-            // A command ends when the reader of its output does. The agent goes on without its terminal.
+            // A command exits when its output pipe is closed. The agent keeps running without its terminal.
             Libc.ResetSignal(Libc.SignalBrokenPipe);
         }
         else

@@ -218,8 +218,9 @@ public sealed class CliTests : BlackboxTest
     {
         string[] commands =
         [
-            "agent", "completion", "decode", "event", "force-leave", "handlers", "history", "info", "join", "keygen", "keys", "leave", "members", "monitor", "once",
-            "query", "reachability", "rtt", "settings", "tags", "top", "version", "wait", "watch",
+            "agent", "members", "event", "query", "join", "leave",
+            "completion", "decode", "force-leave", "handlers", "history", "info", "keygen", "keys", "monitor", "once",
+            "reachability", "rtt", "settings", "tags", "top", "version", "wait", "watch",
         ];
         string[] listed = text.Split('\n')
             .Where(line => line.StartsWith("    ", StringComparison.Ordinal) && char.IsAsciiLetter(line[4]))

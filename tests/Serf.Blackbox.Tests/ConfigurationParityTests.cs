@@ -172,7 +172,7 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
 
         Assert.Equal(
             Banner(theirs).Replace(theirs.Address, ours.Address, StringComparison.Ordinal), Banner(ours));
-        const string Warning = "==> Warning: \"extra\" is no flag: it is ignored, and all that follows it\n";
+        const string Warning = "==> Warning: \"extra\" is not a flag; ignoring it and all later arguments\n";
         Eventually.True(
             "the whole warning is there",
             TimeSpan.FromSeconds(15),

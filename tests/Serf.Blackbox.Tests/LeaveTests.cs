@@ -45,7 +45,7 @@ public sealed class LeaveTests : BlackboxTest
 
             Assert.Equal(1, status);
             Assert.Contains(
-                "[WARN] agent: the leave has not ended within 100ms\n",
+                "[WARN] agent: the leave did not finish within 100ms\n",
                 agent.Process.Output,
                 StringComparison.Ordinal);
         });

@@ -75,7 +75,7 @@ public sealed class SecretTests : BlackboxTest
 
         Assert.Equal(0, result.ExitCode);
         Assert.Equal(
-            "==> Warning: \"ignored\" is no flag: it is ignored, and all that follows it\n"
+            "==> Warning: \"ignored\" is not a flag; ignoring it and all later arguments\n"
             + "==> Deprecation warning: 'Role' has been replaced with 'Tags'\n"
             + "==> Warning: 'RetryInterval' is too low. Setting to 1s\n",
             result.Error);

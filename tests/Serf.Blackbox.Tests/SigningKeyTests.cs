@@ -44,7 +44,7 @@ public sealed class SigningKeyTests : BlackboxTest
         Assert.Contains(key, shown, StringComparison.Ordinal);
 
         File.Delete(PathOf("key"));
-        Assert.Contains("the passphrases differ", Type(@"sesame\n", @"sesam\n"), StringComparison.Ordinal);
+        Assert.Contains("the passphrases do not match", Type(@"sesame\n", @"sesam\n"), StringComparison.Ordinal);
         Assert.Contains("no passphrase given", Type(@"sesame\n", @"ses\003"), StringComparison.Ordinal);
         Assert.False(File.Exists(PathOf("key")));
     }

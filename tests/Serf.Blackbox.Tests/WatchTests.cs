@@ -65,7 +65,7 @@ public sealed class WatchTests : BlackboxTest
         Start("third", $"-join={second.Gossip}");
         Keep(new Agent(Binaries.Ours, "first", address, [$"-join={second.Gossip}"])).Started();
         AwaitList("first second third");
-        Assert.Contains("the agent does not answer, trying again", command.Error, StringComparison.Ordinal);
+        Assert.Contains("the agent is not responding, retrying", command.Error, StringComparison.Ordinal);
         Assert.DoesNotContain("exit status", command.Error, StringComparison.Ordinal);
     }
 
@@ -113,7 +113,7 @@ public sealed class WatchTests : BlackboxTest
         Await(() => command.Error, "members are gone at once, keeping the old list for up to 10m");
         Start("web1", arguments);
         Start("web2", arguments);
-        Await(() => command.Error, "1 of 3 members are gone, taking the new list");
+        Await(() => command.Error, "1 of 3 members are gone, switching to the new list");
         Eventually.True("web3 is dropped", _patience, () => Lists()[^1] == "web1 web2", () => command.Output);
         Assert.All(Lists(), list => Assert.StartsWith("web1 web2", list, StringComparison.Ordinal));
 
@@ -147,7 +147,7 @@ public sealed class WatchTests : BlackboxTest
         balancer.Process.Send(Signal.Kill);
         balancer.Process.WaitForExit();
         balancer = Keep(new Agent(Binaries.Ours, "balancer", address, ["-encrypt=" + Convert.ToBase64String(new byte[16])])).Started();
-        Await(() => command.Error, "it has come back alone, keeping the old list");
+        Await(() => command.Error, "it came back with no peers, keeping the old list");
 
         balancer.Process.Send(Signal.Kill);
         balancer.Process.WaitForExit();

@@ -6,15 +6,15 @@ using Serf.Primitives;
 
 namespace Serf.Cli;
 
-/// <summary>Connects to the RPC address of an agent, with the error texts of the original.</summary>
+/// <summary>Connects to an agent's RPC address. Error messages match HashiCorp Serf's.</summary>
 internal static class AgentDialer
 {
     private const int TimeoutMilliseconds = 10_000;
 
     /// <param name="address"><c>HOST:PORT</c> or <c>unix://PATH</c>. All addresses of a host are
     /// tried.</param>
-    /// <exception cref="RpcClientException">None of them has accepted. The text is about the
-    /// first.</exception>
+    /// <exception cref="RpcClientException">No address accepted the connection. The message describes the
+    /// first failure.</exception>
     public static Socket Connect(string address)
     {
         bool isFile = UnixEndPoint.HasScheme(address);
@@ -24,14 +24,15 @@ internal static class AgentDialer
             ProtocolType protocol = isFile ? ProtocolType.Unspecified : ProtocolType.Tcp;
             Socket socket = new(endPoint.AddressFamily, SocketType.Stream, protocol)
             {
-                // Also limits the connect, which waits while the queue of the agent is full.
+                // This also limits the connect call, which blocks while the agent's backlog is full.
                 SendTimeout = TimeoutMilliseconds,
             };
             try
             {
                 if (!isFile)
                 {
-                    // Some commands wait for records without a limit, and the machine of the agent may fail.
+                    // Some commands wait for records indefinitely, so they must notice if the agent's machine
+                    // dies.
                     TcpOptions.KeepAlive(socket);
                     TcpOptions.SendAtOnce(socket);
                 }
@@ -74,7 +75,7 @@ internal static class AgentDialer
             throw new RpcClientException("dial tcp: " + fault);
         }
 
-        // The original does not look up the name, and tries both families.
+        // HashiCorp Serf does not look up the name, and tries both families.
         if (host.Length == 0 || JoinAddress.IsLocalhost(host))
         {
             return [new IPEndPoint(IPAddress.Loopback, port), new IPEndPoint(IPAddress.IPv6Loopback, port)];

@@ -3,20 +3,20 @@ using System;
 namespace Serf.Cli;
 
 /// <summary>
-/// Asks an agent again and again. This works with every agent, also with one that starts or restarts in the
-/// meantime, and a change shows sooner than its event, which agents hold back for a second or more.
+/// Polls an agent. Polling works with any agent, even one that starts or restarts in the meantime. It also
+/// sees a change sooner than the event stream does, because agents delay events by a second or more.
 /// </summary>
-/// <param name="ask">Asks over the present connection.</param>
+/// <param name="ask">Sends the request over the current connection.</param>
 internal sealed class AgentPoll<TAnswer>(Func<RpcClient> connect, Func<RpcClient, TAnswer> ask) : IDisposable
     where TAnswer : class
 {
     private RpcClient? _client;
 
-    /// <summary>Why the last call had no answer; null if it had one.</summary>
+    /// <summary>Why the last poll failed; null if it succeeded.</summary>
     public string? Fault { get; private set; }
 
-    /// <returns>Null if the agent cannot be reached. The next call connects anew.</returns>
-    /// <exception cref="RpcClientException">The agent has refused.</exception>
+    /// <returns>Null if the agent is unreachable. The next call reconnects.</returns>
+    /// <exception cref="RpcClientException">The agent rejected the request.</exception>
     public TAnswer? Look()
     {
         try
@@ -33,7 +33,7 @@ internal sealed class AgentPoll<TAnswer>(Func<RpcClient> connect, Func<RpcClient
         }
     }
 
-    /// <exception cref="RpcClientException">The agent cannot be reached, or has refused.</exception>
+    /// <exception cref="RpcClientException">The agent is unreachable or rejected the request.</exception>
     public TAnswer Need() => Look() ?? throw new RpcClientException(Fault!);
 
     public void Dispose()

@@ -2,31 +2,22 @@ using System;
 
 namespace Serf.Cli;
 
-/// <summary>
-/// A command that asks a running agent; see docs/commands.md#for-all-commands.
-/// </summary>
+/// <summary>A command that talks to a running agent; see docs/commands.md#for-all-commands.</summary>
 internal abstract class ClientCommand(FlagSet flags) : Command(flags)
 {
-    /// <summary>The part of the help about the flags of this class and the environment behind them.</summary>
+    /// <summary>The help text for the connection flags and their environment variables.</summary>
     protected const string ConnectionHelp = """
-          -rpc-addr=ADDRESS         Where the agent listens: HOST:PORT, or
-                                    unix:///path/to/socket. Default: 127.0.0.1:7373.
-          -rpc-auth=TOKEN           Token to show to the agent. The process list shows
-                                    it too: a file or the environment is better.
-                                    Default: none.
-          -rpc-auth-file=PATH       File that holds the token. Default: none.
-
-        Environment:
-
-          SERF_RPC_ADDR             The address, where -rpc-addr is not given.
-          SERF_RPC_AUTH             The token, where no flag gives one.
-          SERF_RPC_AUTH_FILE        File with the token, where nothing else gives one.
+          -rpc-addr=ADDRESS         Agent address: HOST:PORT or unix:///PATH.
+                                    Default: $SERF_RPC_ADDR, or 127.0.0.1:7373.
+          -rpc-auth=TOKEN           RPC token; visible in the process list.
+                                    Default: $SERF_RPC_AUTH.
+          -rpc-auth-file=PATH       RPC token file. Default: $SERF_RPC_AUTH_FILE.
         """;
 
     /// <summary>The pause between two calls of <see cref="AgentPoll{TAnswer}.Look"/>.</summary>
     protected static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
-    /// <summary>A polled agent that has not answered within this time hangs.</summary>
+    /// <summary>A polled agent that does not respond within this time is considered hung.</summary>
     protected static readonly TimeSpan PollTimeout = TimeSpan.FromSeconds(5);
 
     private readonly Flag<string> _address = flags.AddText("rpc-addr", "127.0.0.1:7373");
@@ -47,7 +38,7 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
         return client;
     }
 
-    // A flag wins over the environment, and a token over a file.
+    // A flag overrides the environment, and a token overrides a file.
     private string Token(CliContext context)
     {
         if (_token.IsSet)

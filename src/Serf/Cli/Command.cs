@@ -5,7 +5,7 @@ using Serf.Primitives;
 
 namespace Serf.Cli;
 
-/// <summary>The surroundings of a command. Tests replace them and need no process.</summary>
+/// <summary>A command's streams and environment. Tests replace them to run commands in-process.</summary>
 internal sealed class CliContext
 {
     public Stream Input { get; init; } = Stream.Null;
@@ -14,15 +14,15 @@ internal sealed class CliContext
 
     public required TextWriter Error { get; init; }
 
-    /// <summary>Whether the output goes to a terminal, which obeys control characters.</summary>
+    /// <summary>Whether stdout is a terminal, which interprets control characters.</summary>
     public bool IsTerminal { get; init; }
 
     /// <summary>Returns the value of an environment variable, or null.</summary>
     public required Func<string, string?> Environment { get; init; }
 }
 
-/// <summary>Ends a command with exit status 1 and prints a text.</summary>
-/// <param name="isUsage">Prints the help and then the text on standard error, not on standard output.</param>
+/// <summary>Ends a command with exit code 1 and prints a message.</summary>
+/// <param name="isUsage">Prints the help and the message to stderr, instead of the message to stdout.</param>
 internal sealed class CommandException(string text, bool isUsage = false) : Exception(text)
 {
     public bool IsUsage { get; } = isUsage;
@@ -32,20 +32,22 @@ internal sealed class CommandException(string text, bool isUsage = false) : Exce
 /// <param name="flags">All flags that the command accepts. Each command adds its own.</param>
 internal abstract class Command(FlagSet flags)
 {
-    /// <summary>The help text, without a final line feed.</summary>
+    /// <summary>The help text, without a final newline.</summary>
     public abstract string Help { get; }
 
     public FlagSet Flags => flags;
 
-    /// <summary>Stands before the text of a <see cref="SerfException"/> or
-    /// <see cref="RpcClientException"/> that the command does not catch.</summary>
+    /// <summary>
+    /// The prefix for the message of an uncaught <see cref="SerfException"/> or
+    /// <see cref="RpcClientException"/>.
+    /// </summary>
     protected string Failure { get; set; } = "";
 
     /// <summary>The command line after the name of the command.</summary>
     protected string[] Words { get; private set; } = [];
 
-    /// <summary>A command that reads the arguments in another way replaces this method.</summary>
-    /// <returns>The exit status.</returns>
+    /// <summary>Override this method to parse the arguments differently.</summary>
+    /// <returns>The exit code.</returns>
     public virtual int Run(ReadOnlySpan<string> arguments, CliContext context)
     {
         Words = [.. arguments];
@@ -69,14 +71,14 @@ internal abstract class Command(FlagSet flags)
         return 1;
     }
 
-    /// <returns>The exit status.</returns>
-    /// <exception cref="CommandException">The command has failed.</exception>
+    /// <returns>The exit code.</returns>
+    /// <exception cref="CommandException">The command failed.</exception>
     protected virtual int Run(CliContext context) => 0;
 
     protected static CommandException Misuse(string text) => new(text, isUsage: true);
 
     /// <summary>Whether the flag <c>-format</c> asks for JSON, not for text.</summary>
-    /// <exception cref="CommandException">It asks for neither.</exception>
+    /// <exception cref="CommandException">The format is neither JSON nor text.</exception>
     protected static bool IsJson(Flag<string> format) => format.Value switch
     {
         "json" => true,

@@ -9,7 +9,9 @@ namespace Serf.Cli;
 /// <param name="Create">Creates the command, which adds its flags to an empty set.</param>
 internal sealed record CommandEntry(string Name, string Synopsis, Func<FlagSet, Command> Create);
 
-/// <summary>Finds and runs the command of a call; see docs/commands.md#program-calls.</summary>
+/// <summary>
+/// Finds and runs the command named on the command line; see docs/commands.md#program-calls.
+/// </summary>
 internal static class CommandTable
 {
     private const int NameWidth = 16;
@@ -19,13 +21,23 @@ internal static class CommandTable
         "Invalid flags before the subcommand. If these flags are for\n"
         + "the subcommand, please put them after the subcommand.";
 
+    private const string Introduction = """
+        Usage: serf [--version] [--help] COMMAND [ARGUMENTS]
+
+        Serf runs your commands on all your servers and shows which servers are up.
+        Every server runs an agent; there is no central server.
+
+        """;
+
+    // The general help lists these commands first, in this order.
+    private static readonly string[] _common = ["agent", "members", "event", "query", "join", "leave"];
+
     private static readonly string[] _topFlags = ["help", "version"];
 
     /// <summary>
-    /// Requested help goes to standard output. Help after a mistake goes to standard error, with the mistake
-    /// in the last line.
+    /// Requested help goes to stdout. After a usage error, the help goes to stderr, followed by the error.
     /// </summary>
-    /// <returns>The exit status: 127 if no command, or an unknown one, is called.</returns>
+    /// <returns>The exit code: 127 if no command, or an unknown one, is called.</returns>
     public static int Run(
         ReadOnlySpan<string> arguments, CliContext context, CommandEntry[] table)
     {
@@ -38,8 +50,8 @@ internal static class CommandTable
             static word => word.Length > 0 && word != "-version" && !IsHelp(word));
         CommandEntry? entry = Find(table, name);
 
-        // A version flag counts anywhere before the "--" of a command. In the original it also counts behind
-        // that, and "-v" cannot be sent as a payload.
+        // A version flag is recognized anywhere before a command's "--". HashiCorp Serf also recognizes it
+        // after "--", which makes it impossible to send "-v" as a payload.
         ReadOnlySpan<string> flags = entry is null ? arguments : words;
         if (flags.Contains("-v") || flags.Contains("--version"))
         {
@@ -69,17 +81,26 @@ internal static class CommandTable
             : FlagSet.Refuse(MisplacedFlags, command.Help, context);
     }
 
-    /// <summary>The list of commands with their synopses. It ends with a line feed.</summary>
+    /// <summary>The list of commands with their synopses. It ends with a newline.</summary>
     public static string GeneralHelp(CommandEntry[] table)
     {
-        StringBuilder help = new("Usage: serf [--version] [--help] COMMAND [ARGUMENTS]\n\nCommands:\n");
-        foreach (CommandEntry entry in table)
+        StringBuilder help = new(Introduction + "\nCommon commands:\n");
+        foreach (string name in _common)
         {
-            help.Append("    ").Append(entry.Name.PadRight(NameWidth)).Append(entry.Synopsis).Append('\n');
+            help.Append(Find(table, name) is { } entry ? Row(entry) : "");
         }
 
-        return help.ToString();
+        help.Append("\nOther commands:\n");
+        foreach (CommandEntry entry in table)
+        {
+            help.Append(Array.IndexOf(_common, entry.Name) < 0 ? Row(entry) : "");
+        }
+
+        return help.Append("\nFor a command's options and examples, run \"serf COMMAND -h\".\n").ToString();
     }
+
+    private static string Row(CommandEntry entry) =>
+        $"    {entry.Name.PadRight(NameWidth)}{entry.Synopsis}\n";
 
     private static string Mistake(string name, string? unknownFlag, CommandEntry[] table)
     {

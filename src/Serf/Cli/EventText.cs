@@ -11,12 +11,12 @@ using Fields = System.Collections.Generic.List<System.Collections.Generic.KeyVal
 namespace Serf.Cli;
 
 /// <summary>
-/// Prints the records of <c>serf monitor</c>; see docs/protocol/rpc.md#event-records. The text form is that
-/// of the original, with the fields in order.
+/// Formats the records of <c>serf monitor</c>; see docs/protocol/rpc.md#event-records. The text format
+/// matches HashiCorp Serf's, with the fields sorted.
 /// </summary>
 internal static class EventText
 {
-    /// <returns>The heading and one line for each field, with line feeds.</returns>
+    /// <returns>The heading and one line for each field, with newlines.</returns>
     public static string Format(ReadOnlySpan<byte> record)
     {
         MsgpackReader reader = new(record);
@@ -38,8 +38,8 @@ internal static class EventText
     }
 
     /// <summary>
-    /// The record as a JSON object with a line feed. Addresses and bytes become text. Bytes that are not
-    /// UTF-8 have a second field in base64, whose name ends with <c>Base64</c>.
+    /// The record as a JSON object with a newline. Addresses and bytes become text. Bytes that are not UTF-8
+    /// have a second field in base64, whose name ends with <c>Base64</c>.
     /// </summary>
     public static string FormatJson(ReadOnlySpan<byte> record)
     {
@@ -54,14 +54,14 @@ internal static class EventText
         return json.Take() + "\n";
     }
 
-    /// <returns><c>{"log":"LINE"}</c> with a line feed.</returns>
+    /// <returns><c>{"log":"LINE"}</c> with a newline.</returns>
     public static string LogJson(string line) =>
         new JsonBytes().BeginObject().Text("log"u8, ByteText.ToBytes(line)).EndObject() + "\n";
 
     private static ReadOnlySpan<byte> BytesOf(object? value) =>
         value is ByteString text ? text.Span : value as byte[];
 
-    // The format %#v of Go. Bytes and nil have other names inside lists and maps.
+    // Go's %#v format. Bytes and nil have different names inside lists and maps.
     private static string Text(
         object? value, string bytesName = "[]uint8", string nilName = "interface {}(nil)") => value switch
     {

@@ -2,9 +2,7 @@ using System.Globalization;
 
 namespace Serf.Cli;
 
-/// <summary>
-/// The value of a flag <c>-expect</c>: how many nodes must succeed, or which share of them.
-/// </summary>
+/// <summary>The value of <c>-expect</c>: the number or percentage of nodes that must succeed.</summary>
 internal readonly record struct Expectation(int Number, bool IsShare)
 {
     /// <summary>All nodes must succeed.</summary>
@@ -42,7 +40,7 @@ internal readonly record struct Expectation(int Number, bool IsShare)
     {
         if (IsShare && counted is null)
         {
-            return "the agent does not tell how many nodes were asked, so that -expect needs a number";
+            return "the agent does not report how many nodes were queried; use a number with -expect";
         }
 
         // Rounded up: 90% of 5 nodes are all 5.

@@ -13,15 +13,15 @@ internal sealed class FlagSet
     /// <summary>Names in the order in which they were added.</summary>
     public IReadOnlyCollection<string> Names => _flags.Keys;
 
-    /// <summary>The arguments behind the flags.</summary>
+    /// <summary>The arguments after the flags.</summary>
     public ReadOnlySpan<string> Arguments => _arguments;
 
     /// <summary>
-    /// Prints the help and then the mistake on standard error. The mistake comes last, because the help may
-    /// be longer than the screen.
+    /// Prints the help and then the error to stderr. The error comes last because the help may be longer than
+    /// the screen.
     /// </summary>
     /// <param name="error">From <see cref="Parse"/>, or about the arguments; may be empty.</param>
-    /// <returns>The exit status, 1.</returns>
+    /// <returns>The exit code, 1.</returns>
     public static int Refuse(string error, string help, CliContext context)
     {
         string mistake = error.Length == 0 ? "" : $"\n{VisibleText.Of(error, hasLines: true)}\n";
@@ -29,13 +29,13 @@ internal sealed class FlagSet
         return 1;
     }
 
-    /// <summary>Whether there is such a flag, and its value may be the next argument.</summary>
+    /// <summary>Whether the flag exists and can take its value from the next argument.</summary>
     public bool TakesNext(string name) => _flags.TryGetValue(name, out Syntax? flag) && !flag.IsBool;
 
     public Flag<string> AddText(string name, string value = "") =>
         Add(name, value, static (_, text) => text);
 
-    /// <summary>A flag that has a value only behind <c>=</c>, or none.</summary>
+    /// <summary>A flag with an optional value, which must follow <c>=</c>.</summary>
     public Flag<string> AddOptionalText(string name) =>
         Add(name, "", static (_, text) => text == "true" ? "" : text, isBool: true);
 
@@ -70,17 +70,15 @@ internal sealed class FlagSet
         throw Invalid(name, text, "parse error" + question);
     });
 
-    /// <summary>A flag that may be repeated. Its value holds all texts in order.</summary>
+    /// <summary>A repeatable flag. Its value lists all arguments in order.</summary>
     public Flag<List<string>> AddList(string name) =>
         Add<List<string>>(name, [], static (texts, text) => [.. texts, text]);
 
     /// <summary>Gives a flag a second name.</summary>
     public void AddAlias(string alias, string name) => _flags.Add(alias, _flags[name]);
 
-    /// <returns>
-    /// Null, or the error: <c>flag provided but not defined: -x</c>. It is empty for <c>-h=x</c> and
-    /// <c>-help=x</c>: for the original they are errors without a line.
-    /// </returns>
+    /// <returns>Null, or an error such as <c>flag provided but not defined: -x</c>. The error is empty for
+    /// <c>-h=x</c> and <c>-help=x</c>, which HashiCorp Serf rejects without a message.</returns>
     public string? Parse(ReadOnlySpan<string> arguments)
     {
         int index = 0;
@@ -103,8 +101,8 @@ internal sealed class FlagSet
     private static FormatException Invalid(string name, string text, string reason) =>
         new($"invalid value {GoText.Quote(text)} for flag -{name}: {reason}");
 
-    /// <param name="read">Makes the next value from the one before and an argument. It throws a
-    /// <see cref="FormatException"/> whose message is the syntax error.</param>
+    /// <param name="read">Computes the new value from the previous value and an argument. Reports a syntax
+    /// error by throwing a <see cref="FormatException"/>.</param>
     private Flag<T> Add<T>(string name, T value, Func<T, string, T> read, bool isBool = false)
     {
         Flag<T> flag = new() { Value = value };
@@ -149,7 +147,7 @@ internal sealed class FlagSet
         }
     }
 
-    /// <param name="IsBool">Whether the flag takes a value only behind <c>=</c>.</param>
+    /// <param name="IsBool">Whether the flag takes a value only after <c>=</c>.</param>
     private sealed record Syntax(bool IsBool, Action<string> Set);
 }
 
@@ -158,6 +156,6 @@ internal sealed class Flag<T>
 {
     public required T Value { get; set; }
 
-    /// <summary>Whether it was given.</summary>
+    /// <summary>Whether the flag was on the command line.</summary>
     public bool IsSet { get; set; }
 }

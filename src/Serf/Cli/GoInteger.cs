@@ -2,14 +2,14 @@ using System;
 
 namespace Serf.Cli;
 
-/// <summary>Reads whole numbers as flags accept them; see docs/commands.md#flag-values.</summary>
+/// <summary>Parses integer flag values; see docs/commands.md#flag-values.</summary>
 internal static class GoInteger
 {
     private const string ParseError = "parse error";
 
-    /// <returns>Null, or the words of the original for the fault.</returns>
-    // number = [ sign ] ( decimal | "0" ( "x" | "o" | "b" | "" ) digits ) ; an underscore stands between two
-    // digits or between prefix and digit
+    /// <returns>Null, or the error as HashiCorp Serf words it.</returns>
+    // number = [ sign ] ( decimal | "0" ( "x" | "o" | "b" | "" ) digits ) ; an underscore may appear between
+    // two digits or between prefix and digit
     public static string? TryParse(ReadOnlySpan<char> text, out long value)
     {
         value = 0;

@@ -5,8 +5,7 @@ using Serf.Primitives;
 
 namespace Serf.Cli;
 
-/// <summary>Hints that the original does not have. They go to standard error, apart from the
-/// results.</summary>
+/// <summary>Hints that HashiCorp Serf does not print. They go to stderr, separate from the results.</summary>
 internal static class Hint
 {
     public static void Write(CliContext context, string text) =>
@@ -20,7 +19,7 @@ internal static class Hint
         return meant is null ? "" : $"; did you mean \"{prefix}{meant}\"?";
     }
 
-    /// <summary>Suggests a flag. The other names of a setting count, too.</summary>
+    /// <summary>Suggests a flag. Also recognizes the other names of a setting.</summary>
     public static string MeantFlag(string given, IReadOnlyCollection<string> known)
     {
         string? other = given switch
@@ -32,7 +31,8 @@ internal static class Hint
         return Meant(other is not null && Array.IndexOf([.. known], other) >= 0 ? other : given, known, "-");
     }
 
-    /// <summary>Reports arguments of a command that has only flags. The original ignores them silently.
+    /// <summary>
+    /// Reports arguments of a command that has only flags. HashiCorp Serf ignores them silently.
     /// </summary>
     public static void IgnoredArguments(CliContext context, ReadOnlySpan<string> arguments)
     {

@@ -6,12 +6,12 @@ using Serf.Posix;
 namespace Serf.Cli;
 
 /// <summary>
-/// Runs an action, on another thread, at the first SIGINT. A later one ends the program.
+/// Runs an action on another thread at the first SIGINT. A second SIGINT terminates the program.
 /// </summary>
 internal sealed class Interrupt : IDisposable
 {
-    // The terminal and a parent process may both pass on the same key press. Within this time two signals are
-    // one.
+    // The terminal and a parent process may both forward the same key press. Two signals within this time are
+    // treated as one.
     private const int LaterMilliseconds = 500;
 
     private readonly PosixSignalRegistration _registration;
@@ -27,8 +27,10 @@ internal sealed class Interrupt : IDisposable
         _registration = PosixSignalRegistration.Create(PosixSignal.SIGINT, Handle);
     }
 
-    /// <summary>Restores the default effect, unless the program is ending after a signal: the second signal
-    /// for the same key press must not kill it.</summary>
+    /// <summary>
+    /// Restores the default action, unless the program is already exiting after a signal: a second signal
+    /// from the same key press must not kill it.
+    /// </summary>
     public void Dispose()
     {
         if (Interlocked.Read(ref _first) == 0)

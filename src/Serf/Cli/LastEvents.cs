@@ -9,15 +9,15 @@ namespace Serf.Cli;
 /// <summary>Finds the last user events in the history of an agent.</summary>
 internal static class LastEvents
 {
-    /// <summary>Looks a day back at most.</summary>
-    /// <param name="floor">Earlier events are not wanted. Milliseconds since 1970.</param>
+    /// <summary>Searches at most one day back.</summary>
+    /// <param name="floor">Events before this time are ignored. Milliseconds since 1970.</param>
     /// <returns>The newest first.</returns>
     public static List<HistoryEntry> Read(RpcClient client, int count, long floor = 0)
     {
         long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         List<HistoryEntry> events = [];
 
-        // The history is read forwards, and may be long. The search goes back only as far as it must.
+        // The history can only be read forwards and may be long, so go back only as far as needed.
         foreach (long span in (ReadOnlySpan<long>)[2000, 60_000, 3_600_000, 86_400_000])
         {
             events.Clear();

@@ -3,11 +3,11 @@ using System;
 namespace Serf.Cli;
 
 /// <summary>
-/// Gives each new list to its user once, and again and again if the user has failed. Only the newest list
-/// counts.
+/// Delivers each new list to a consumer once, and retries if the consumer fails. Only the newest list is
+/// kept.
 /// </summary>
-/// <param name="give">Returns whether the user has taken the list. It may take long.</param>
-/// <param name="clock">Gives the time in milliseconds.</param>
+/// <param name="give">Delivers the list and returns whether that succeeded. May be slow.</param>
+/// <param name="clock">Returns the time in milliseconds.</param>
 internal sealed class ListOutlet(Func<string, bool> give, Func<long> clock)
 {
     private const long PauseMin = 1000;
@@ -17,7 +17,7 @@ internal sealed class ListOutlet(Func<string, bool> give, Func<long> clock)
     private long _pause = PauseMin;
     private long _dueAt = long.MaxValue;
 
-    /// <summary>Takes the present list.</summary>
+    /// <summary>Sets the current list.</summary>
     public void Offer(string list)
     {
         if (list != _list)
@@ -27,7 +27,7 @@ internal sealed class ListOutlet(Func<string, bool> give, Func<long> clock)
         }
     }
 
-    /// <summary>Gives the list if it is new, or if it is time to try again.</summary>
+    /// <summary>Delivers the list if it is new or a retry is due.</summary>
     public void Advance()
     {
         if (_list is null || clock() < _dueAt)

@@ -4,12 +4,12 @@ using Serf.Rpc;
 
 namespace Serf.Cli;
 
-/// <summary>Tells how the list of a watch changes; see docs/commands.md#watch.</summary>
+/// <summary>Describes changes to the list of <c>serf watch</c>; see docs/commands.md#watch.</summary>
 internal sealed class MemberChanges
 {
     private const string Alive = "alive";
 
-    // All members at the last update. Those of the list are there as the list had them.
+    // All members at the last update. Listed members are stored as the list showed them.
     private Dictionary<ByteString, Entry>? _before;
 
     /// <param name="list">The list of the watch.</param>
@@ -33,7 +33,7 @@ internal sealed class MemberChanges
             Entry? old = before.GetValueOrDefault(entry.Member.Name);
             bool wasShown = old is { IsShown: true };
 
-            // One that was leaving is followed until it has left.
+            // Keep tracking a leaving member until it has left.
             entry.IsFollowed = wasShown && entry.Member.Status != Alive;
             if (entry.IsListed || wasShown)
             {

@@ -9,17 +9,17 @@ namespace Serf.Cli;
 /// <summary>The flags <c>-name</c> and <c>-tag</c> of a command that follows members.</summary>
 internal sealed class MemberFilterFlags(FlagSet flags)
 {
-    /// <summary>The part of the help about these flags.</summary>
+    /// <summary>The help text for these flags.</summary>
     public const string Help = """
-          -name=EXPRESSION          Only members whose name matches. Default: all.
-          -tag=KEY=EXPRESSION       Only members whose tag matches. May be repeated: all
-                                    must match. Default: all.
+          -name=EXPRESSION          Filter by name. Default: all.
+          -tag=KEY=EXPRESSION       Filter by tag. May be repeated; all must match.
+                                    Default: all.
         """;
 
     private readonly Flag<string> _name = flags.AddText("name");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
 
-    /// <exception cref="CommandException">An expression is wrong, or matches no status.</exception>
+    /// <exception cref="CommandException">An expression is invalid or matches no status.</exception>
     public MembersFilteredRequest Request(string status)
     {
         List<KeyValuePair<ByteString, ByteString>> tags = Command.ReadPairs(_tags);
@@ -28,7 +28,7 @@ internal sealed class MemberFilterFlags(FlagSet flags)
         List<ByteString> expressions = [name, wanted, .. tags.ConvertAll(tag => tag.Value)];
         foreach (ByteString expression in expressions)
         {
-            // An agent of the original ends the connection when it gets a wrong expression.
+            // A HashiCorp Serf agent closes the connection when it receives an invalid expression.
             if (!Expression.TryCreate(expression.Span, anchored: false, out _, out string? fault))
             {
                 throw new CommandException("Error: " + fault);

@@ -52,7 +52,7 @@ internal static class MemberHints
             if (status != Alive)
             {
                 hints.Add(status is null
-                    ? $"the agent knows no member named {Quoted(node)}"
+                    ? $"there is no member named {Quoted(node)}"
                     : $"{Quoted(node)} is {status}, and may not answer");
             }
         }
@@ -65,8 +65,10 @@ internal static class MemberHints
     public static string? StatusOf(List<RpcMember> members, ByteString node) =>
         members.Find(member => member.Name.Equals(node)).Status;
 
-    /// <summary>Returns the members for a hint before another call. If the agent does not answer, there is no
-    /// hint: the call fails for the same reason, and its error is printed.</summary>
+    /// <summary>
+    /// Fetches the members for a hint before the main call. If the agent does not respond, there is no hint:
+    /// the main call then fails for the same reason and prints its error.
+    /// </summary>
     public static List<RpcMember>? TryMembers(RpcClient client)
     {
         try

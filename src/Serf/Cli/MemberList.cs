@@ -11,9 +11,9 @@ namespace Serf.Cli;
 /// <summary>Lists of members as commands print them, ordered by name.</summary>
 internal static class MemberList
 {
-    /// <summary>A line for each member, or a JSON object; with a line feed at the end.</summary>
-    /// <param name="members">Is sorted here.</param>
-    /// <param name="isDetailed">Adds versions, and since when and why a member is gone.</param>
+    /// <summary>One line per member, or a JSON object. Ends with a newline.</summary>
+    /// <param name="members">Sorted in place.</param>
+    /// <param name="isDetailed">Adds versions, and when and why a member failed or left.</param>
     public static string Format(List<RpcMember> members, bool isJson, bool isDetailed = false)
     {
         members.Sort(static (left, right) => left.Name.CompareTo(right.Name));
@@ -29,7 +29,7 @@ internal static class MemberList
     }
 
     /// <summary>All tags of a member: <c>dc=eu,role=web</c>.</summary>
-    /// <param name="show">Makes the text of a key or value; null to leave them as they are.</param>
+    /// <param name="show">Formats a key or value; null to leave them unchanged.</param>
     public static string TextOf(Tags tags, Converter<ByteString, string>? show = null)
     {
         show ??= static text => text.ToString();
@@ -68,7 +68,7 @@ internal static class MemberList
                 $"Available Protocol Range: [{member.Versions.DelegateMin}, {member.Versions.DelegateMax}]");
         }
 
-        // Agents of the original do not know the release.
+        // HashiCorp Serf agents do not report the release.
         if (member.Release.Length > 0)
         {
             row.Add("Serf.Native: " + member.Release);

@@ -9,10 +9,10 @@ namespace Serf.Cli;
 internal static class Output
 {
     /// <summary>
-    /// Aligns fields in columns. A field may contain anything: the original begins a new column at every
-    /// <c>|</c> of a value, and a new row at every line feed.
+    /// Aligns fields in columns. A field may contain any character, unlike in HashiCorp Serf, which starts a
+    /// new column at every <c>|</c> and a new row at every newline.
     /// </summary>
-    /// <returns>The lines, without a final line feed.</returns>
+    /// <returns>The lines, without a final newline.</returns>
     public static string Columns(List<string[]> rows)
     {
         List<int> widths = [];
@@ -46,7 +46,7 @@ internal static class Output
         return text.ToString();
     }
 
-    /// <summary>Removes white space at both ends and adds one line feed.</summary>
+    /// <summary>Removes whitespace at both ends and adds one newline.</summary>
     public static string Trimmed(string text) => text.Trim() + "\n";
 
     private static int Width(string text)

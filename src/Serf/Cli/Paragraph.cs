@@ -2,7 +2,7 @@ using System.Text;
 
 namespace Serf.Cli;
 
-/// <summary>Breaks texts into lines that fit a terminal.</summary>
+/// <summary>Wraps text to fit a terminal.</summary>
 internal static class Paragraph
 {
     private const int WidthMax = 80;

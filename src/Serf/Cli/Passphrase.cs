@@ -9,12 +9,12 @@ internal static class Passphrase
 {
     public const string Variable = "SERF_SIGN_PASSPHRASE";
 
-    /// <exception cref="SerfException">There is none.</exception>
+    /// <exception cref="SerfException">No passphrase is available.</exception>
     public static byte[] Ask(string source, CliContext context) =>
         FromEnvironment(context) ?? FromTerminal($"Passphrase for {source}: ");
 
-    /// <summary>Asks twice, because a typing error would make the key useless.</summary>
-    /// <exception cref="SerfException">There is none, or the two differ.</exception>
+    /// <summary>Prompts twice, because a typo would make the key unusable.</summary>
+    /// <exception cref="SerfException">No passphrase is available, or the entries differ.</exception>
     public static byte[] AskNew(string path, CliContext context)
     {
         if (FromEnvironment(context) is { } given)
@@ -23,9 +23,9 @@ internal static class Passphrase
         }
 
         byte[] first = FromTerminal($"New passphrase for {path}: ");
-        return first.AsSpan().SequenceEqual(FromTerminal("The same again: "))
+        return first.AsSpan().SequenceEqual(FromTerminal("Repeat passphrase: "))
             ? first
-            : throw new SerfException("the passphrases differ");
+            : throw new SerfException("the passphrases do not match");
     }
 
     private static byte[]? FromEnvironment(CliContext context) =>
@@ -38,8 +38,8 @@ internal static class Passphrase
         byte[] answer => Checked(answer),
     };
 
-    // The runtime replaces bytes of the environment that are not UTF-8. Such a passphrase would be weaker
-    // than it looks, and would differ from the same one on the terminal.
+    // The runtime replaces invalid UTF-8 in environment variables. That would weaken the passphrase and make
+    // it differ from the same passphrase typed at the terminal.
     private static byte[] Checked(byte[] passphrase) =>
         System.Text.Unicode.Utf8.IsValid(passphrase) && passphrase.AsSpan().IndexOf("\uFFFD"u8) < 0
             ? passphrase

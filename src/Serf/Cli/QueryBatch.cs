@@ -12,7 +12,7 @@ internal static class QueryBatch
     public static BatchResult Run(
         CliContext context, RpcClient client, QueryRequest request, SignFlag sign, bool isJson)
     {
-        // A node that fails while it works gets no record.
+        // The agent sends no record for a node that fails while its handler is running.
         SortedDictionary<string, (string Kind, string Text)> ends = new(StringComparer.Ordinal);
         foreach (ByteString node in request.FilterNodes)
         {
@@ -48,7 +48,7 @@ internal static class QueryBatch
         return new BatchResult(succeededCount, failed, end != QueryEnd.Done, noHandler);
     }
 
-    // The handler has ended with the exit code 0.
+    // The handler exited with 0.
     private static bool IsSuccess(string kind) =>
         kind is RpcNames.Response or RpcNames.NoOutput or RpcNames.TooLong;
 

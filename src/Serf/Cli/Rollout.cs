@@ -7,32 +7,30 @@ using Serf.Rpc;
 
 namespace Serf.Cli;
 
-/// <summary>How the nodes of one batch have ended.</summary>
-/// <param name="Failed">Nodes that have failed or have not answered. Those without a handler have
-/// not.</param>
+/// <summary>The results of one batch.</summary>
+/// <param name="Failed">Nodes that failed or did not respond. Excludes nodes without a handler.</param>
 /// <param name="NoHandler">Null, or the error if no node of the batch has a handler.</param>
 internal sealed record BatchResult(
     int SucceededCount, List<string> Failed, bool IsInterrupted, string? NoHandler);
 
 /// <summary>
-/// The flags <c>-batch</c>, <c>-failures</c>, <c>-after</c> and <c>-also</c>: an event or a query goes to a
-/// few nodes at a time, in the order of their names, and stops when too many fail.
+/// The flags <c>-batch</c>, <c>-failures</c>, <c>-after</c> and <c>-also</c>. Sends an event or query to a
+/// few nodes at a time, in name order, and stops when too many fail.
 /// </summary>
 internal sealed class Rollout(FlagSet flags)
 {
-    /// <summary>The part of the help about these flags.</summary>
+    /// <summary>The help text for these flags.</summary>
     public const string Help = """
-          -batch=NUMBER             Run on so many nodes at a time, or on such a share:
-                                    3 or 10%. Default: all at once.
-          -failures=NUMBER          With -batch: stop when more nodes than this have
+          -batch=NUMBER             Run on this many nodes at a time: a number or a
+                                    percentage, such as 3 or 10%. Default: all at once.
+          -failures=NUMBER          Stop -batch when more than this many nodes have
                                     failed. Default: 0.
-          -after=NODE               With -batch: begin after this name, to continue
-                                    a run that has stopped. Default: none.
-          -also=NODE                With -after: this earlier node, too. May be
-                                    repeated. Default: none.
+          -after=NODE               Resume -batch after this node name. Default: none.
+          -also=NODE                Include this earlier node when resuming with -after.
+                                    May be repeated. Default: none.
         """;
 
-    // Bytes that a name takes in a message beside its letters.
+    // Encoding overhead per name in a message, in bytes.
     private const int NameOverhead = 3;
 
     private readonly Flag<string> _batch = flags.AddText("batch");
@@ -41,7 +39,7 @@ internal sealed class Rollout(FlagSet flags)
     private readonly Flag<List<string>> _also = flags.AddList("also");
 
     /// <summary>Whether the command works in batches.</summary>
-    /// <exception cref="CommandException">The flags do not fit together.</exception>
+    /// <exception cref="CommandException">The flags conflict.</exception>
     public bool IsWanted()
     {
         bool needsBatch = _failures.IsSet || _after.IsSet || _also.IsSet;
@@ -53,9 +51,9 @@ internal sealed class Rollout(FlagSet flags)
         return fault is null ? _batch.IsSet : throw new CommandException(fault, isUsage: true);
     }
 
-    /// <param name="command">The words of the command line, from the name of the command on.</param>
+    /// <param name="command">The command line, starting with the command name.</param>
     /// <param name="members">The members that the filters select, alive or failed.</param>
-    /// <param name="nameRoom">Bytes that one message has for names.</param>
+    /// <param name="nameRoom">Bytes available for names in one message.</param>
     /// <param name="run">Runs one batch. Failed members in it do not count.</param>
     /// <returns>The exit code.</returns>
     public int Run(
@@ -79,7 +77,7 @@ internal sealed class Rollout(FlagSet flags)
             _after.IsSet && member.Name <= after && !_also.Value.Contains(member.Name.ToString()));
         if (members.Count == 0)
         {
-            throw new CommandException("Error: no living member matches the filters");
+            throw new CommandException("Error: no live member matches the filters");
         }
 
         int succeededCount = 0;
@@ -112,8 +110,8 @@ internal sealed class Rollout(FlagSet flags)
         return succeededCount > 0 ? 0 : 1;
     }
 
-    /// <summary>The members that a command with these filters is for.</summary>
-    /// <exception cref="CommandException">A filter is wrong.</exception>
+    /// <summary>The members that these filters select.</summary>
+    /// <exception cref="CommandException">A filter is invalid.</exception>
     public static List<RpcMember> Select(List<RpcMember> members, EventTarget target)
     {
         members.RemoveAll(static member => !IsAlive(member) && member.Status != "failed");
@@ -135,7 +133,7 @@ internal sealed class Rollout(FlagSet flags)
 
     public static bool IsAlive(RpcMember member) => member.Status == "alive";
 
-    // Members that are down take no place in a batch.
+    // Members that are down do not count toward the batch size.
     private static List<List<RpcMember>> Divide(
         List<RpcMember> members, int size, int nameRoom, CliContext context)
     {
@@ -164,7 +162,7 @@ internal sealed class Rollout(FlagSet flags)
         return batches;
     }
 
-    /// <returns>0 if the flag is wrong.</returns>
+    /// <returns>0 if the flag is invalid.</returns>
     private int SizeOf(int nodeCount)
     {
         bool isShare = _batch.Value.EndsWith('%');
@@ -175,8 +173,8 @@ internal sealed class Rollout(FlagSet flags)
             : Math.Max(nodeCount * number / 100, 1);
     }
 
-    /// <param name="rest">The members that have not begun.</param>
-    /// <param name="last">The last name, in their order, of those that have.</param>
+    /// <param name="rest">The members that have not started.</param>
+    /// <param name="last">The last name, in sort order, of the members that have started.</param>
     private void Report(
         CliContext context, string[] command, int succeededCount, List<string> failed, List<RpcMember> rest,
         ByteString last)
@@ -191,13 +189,13 @@ internal sealed class Rollout(FlagSet flags)
                 rest.FindAll(one => one.Name <= last).ConvertAll(static one => one.Name.ToString()));
             string line =
                 Line(command, [$"-after={last}", .. also.ConvertAll(static name => "-also=" + name)]);
-            text += $"To finish it{(failed.Count > 0 ? ", also where it has failed" : "")}:\n  {line}\n";
+            text += $"To resume{(failed.Count > 0 ? " and retry the failed nodes" : "")}:\n  {line}\n";
         }
 
         context.Error.Write(VisibleText.Of(text, hasLines: true));
     }
 
-    // The command line with other flags. A token is not printed: it would end up in logs.
+    // Rebuilds the command line with different flags. Omits the token, which would end up in logs.
     private string Line(string[] command, List<string> added)
     {
         List<string> words = ["serf", command[0]];

@@ -11,34 +11,35 @@ using Serf.Wire;
 
 namespace Serf.Cli;
 
-/// <summary>The agent has refused, or the connection to it has failed.</summary>
-/// <param name="text">Printed after the words of the command. It may contain names and errors of other
+/// <summary>The agent rejected a request, or the connection failed.</summary>
+/// <param name="text">Printed after the command's error prefix. May contain names and errors from other
 /// nodes.</param>
-/// <param name="isAway">The agent cannot be reached, or has ended the connection.</param>
+/// <param name="isAway">The agent is unreachable or closed the connection.</param>
 internal sealed class RpcClientException(string text, bool isAway = false)
     : Exception(VisibleText.Of(text, hasLines: true))
 {
     public bool IsAway { get; } = isAway;
 }
 
-/// <summary>How the records of a query have ended.</summary>
+/// <summary>How a query's record stream ended.</summary>
 internal enum QueryEnd
 {
-    /// <summary>The agent has reported the end of the query.</summary>
+    /// <summary>The agent reported the end of the query.</summary>
     Done,
 
-    /// <summary>The user has interrupted the command.</summary>
+    /// <summary>The user interrupted the command.</summary>
     Interrupted,
 
-    /// <summary>The connection has ended before the query. Answers may be missing.</summary>
+    /// <summary>The connection closed before the query ended. Responses may be missing.</summary>
     Lost,
 }
 
 /// <summary>A blocking connection to an agent, for one command of the program.</summary>
 internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDisposable
 {
-    /// <summary>The text for <see cref="QueryEnd.Lost"/>. The original takes this for the normal
-    /// end.</summary>
+    /// <summary>
+    /// The message for <see cref="QueryEnd.Lost"/>. HashiCorp Serf treats this case as a normal end.
+    /// </summary>
     public const string QueryLost =
         "Error: the agent ended the connection before the query was over. Answers may be missing.\n";
 
@@ -46,7 +47,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
 
     private static readonly TimeSpan AnswerTimeoutDefault = TimeSpan.FromSeconds(30);
 
-    // For commands that wait for other nodes. The agent has shorter limits for them.
+    // For commands that wait for other nodes. The agent's own timeouts for them are shorter.
     private static readonly TimeSpan LongAnswerTimeout = TimeSpan.FromMinutes(10);
     private static readonly HashSet<RpcCommand> _longCommands =
     [
@@ -62,10 +63,10 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
 
     private delegate ReadStatus BodyReader<T>(ReadOnlySpan<byte> body, out T value);
 
-    /// <summary>Whether <see cref="Interrupt"/> has ended the connection.</summary>
+    /// <summary>Whether <see cref="Interrupt"/> closed the connection.</summary>
     public bool IsInterrupted => _isInterrupted;
 
-    /// <summary>Connects, shakes hands, and authenticates if there is a token.</summary>
+    /// <summary>Connects, performs the handshake, and authenticates if there is a token.</summary>
     /// <exception cref="RpcClientException">Also thrown by the other calls of this class.</exception>
     public static RpcClient Connect(string address, string token, TimeSpan? answerTimeout = null)
     {
@@ -93,7 +94,9 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         _calls.Dispose();
     }
 
-    /// <summary>Ends the connection, also while <see cref="TryTakeRecord"/> waits. Any thread.</summary>
+    /// <summary>
+    /// Closes the connection, even while <see cref="TryTakeRecord"/> is waiting. Safe on any thread.
+    /// </summary>
     public void Interrupt()
     {
         _isInterrupted = true;
@@ -107,8 +110,10 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         }
     }
 
-    /// <summary>Sends a command and waits for the reply. <see cref="TryTakeRecord"/> gives the records that
-    /// may follow.</summary>
+    /// <summary>
+    /// Sends a command and waits for the reply. Use <see cref="TryTakeRecord"/> to read any records that
+    /// follow.
+    /// </summary>
     public RpcAnswer Call(RpcCommand command) => Accepted(AnswerTo(command, _calls.Send(command)));
 
     /// <inheritdoc cref="Call(RpcCommand)"/>
@@ -132,7 +137,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     public List<KeyValuePair<string, Tags>> Stats() =>
         Read<List<KeyValuePair<string, Tags>>>(Call(RpcCommands.Stats), RpcCodec.TryReadStats);
 
-    /// <returns>The name of the agent's node; null if the agent does not tell it.</returns>
+    /// <returns>The agent's node name; null if the agent does not report it.</returns>
     public string? OwnName() =>
         Stats().Find(static section => section.Key == "agent").Value?["name"u8] is { Length: > 0 } name
             ? name.ToString()
@@ -167,7 +172,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
 
     public HandlerList Handlers() => Read<HandlerList>(Call(RpcCommands.Handlers));
 
-    /// <returns>The number of events that were passed over.</returns>
+    /// <returns>The number of skipped events.</returns>
     public long SkipHandler(string command) =>
         Read<SkipHandlerReply>(Call(RpcCommands.SkipHandler, new(command))).Count;
 
@@ -176,7 +181,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         Read<Coordinate?>(
             Call(RpcCommands.GetCoordinate, new(ByteString.FromText(node))), RpcCodec.TryReadCoordinate);
 
-    /// <param name="report">The answers of the nodes, also if some of them have failed.</param>
+    /// <param name="report">The responses of the nodes, even if some failed.</param>
     /// <returns>Null, or the error.</returns>
     public string? ChangeKeys(KeyOperation operation, string key, out KeyReport report)
     {
@@ -195,7 +200,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     }
 
     /// <summary>Waits for the next record of any stream, without a time limit.</summary>
-    /// <returns>False if <see cref="Interrupt"/> has ended the connection.</returns>
+    /// <returns>False if <see cref="Interrupt"/> closed the connection.</returns>
     public bool TryTakeRecord([NotNullWhen(true)] out RpcAnswer? record)
     {
         try
@@ -212,7 +217,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
 
     /// <summary>Reads the records of the only stream until the last one.</summary>
     /// <param name="take">Returns false for the last record.</param>
-    /// <returns>False if <see cref="Interrupt"/> has ended the connection before.</returns>
+    /// <returns>False if <see cref="Interrupt"/> closed the connection before.</returns>
     public bool Follow<TRecord>(Func<TRecord, bool> take)
         where TRecord : struct, IRecord
     {
@@ -242,7 +247,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
 
         bool Take(QueryRecord record)
         {
-            // The original sends some records without a sender before the end.
+            // HashiCorp Serf sends some records without a sender before the end.
             if (record.Kind == RpcNames.Asked || !record.From.IsEmpty)
             {
                 take(record);
@@ -274,7 +279,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
             RpcAnswer answer = Take(deadline);
             if (answer.IsRecord)
             {
-                // The agent may send records without end.
+                // The agent may send records indefinitely.
                 if (Environment.TickCount64 > deadline)
                 {
                     throw Timeout("read");
@@ -337,7 +342,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         return answer!;
     }
 
-    // Like the original, only a time limit has its own text.
+    // As in HashiCorp Serf, only a timeout has its own message.
     private RpcClientException Explain(string operation, Exception refusal) =>
         refusal is SocketException { SocketErrorCode: SocketError.TimedOut or SocketError.WouldBlock }
             ? Timeout(operation)

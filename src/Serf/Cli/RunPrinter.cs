@@ -9,23 +9,23 @@ using Serf.Rpc;
 
 namespace Serf.Cli;
 
-/// <summary>Prints how the handlers of one event end on each node.</summary>
-/// <param name="isRetry">Text leaves out the nodes where nothing had to run again.</param>
+/// <summary>Prints each node's handler results for one event.</summary>
+/// <param name="isRetry">If true, text output omits the nodes that had nothing to retry.</param>
 internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, string id)
 {
-    /// <summary>Bytes of output that are asked for: enough for the last line.</summary>
+    /// <summary>Bytes of handler output to request: enough for the last line.</summary>
     public const int OutputSizeMax = 1024;
 
-    // A terminal shows no more nodes one by one, if all is well with them.
+    // With more nodes than this, a terminal summarizes the successful ones.
     private const int UnfoldedCountMax = 20;
 
-    // Erases the line with the live count, which only a terminal shows.
+    // Erases the progress line, which is shown only in a terminal.
     private readonly string _erase = context.IsTerminal ? "\r\x1b[K" : "";
 
     private readonly SortedDictionary<string, EventReport> _reports = new(StringComparer.Ordinal);
     private readonly HashSet<string> _printed = [];
 
-    // Nodes that were down before they had got the event.
+    // Nodes that went down before they received the event.
     private readonly HashSet<string> _absent = [];
 
     // Nodes that share one line at the end.
@@ -35,11 +35,11 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
     /// <summary>The name of the event; null if it is not known.</summary>
     public string? Name { get; init; }
 
-    /// <summary>Nodes that should answer, for the line of progress.</summary>
+    /// <summary>Nodes that should respond, for the progress line.</summary>
     public List<string> Expected { get; init; } = [];
 
     /// <summary>Reads records until the end.</summary>
-    /// <returns>The exit status.</returns>
+    /// <returns>The exit code.</returns>
     public int Follow(RpcClient client, Expectation expectation)
     {
         context.Output.Write(isJson ? "" : $"Event {id}\n");
@@ -226,7 +226,7 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         }
     }
 
-    /// <returns>Null, or the error if every living node has answered that it has no handler.</returns>
+    /// <returns>Null, or the error if every live node has answered that it has no handler.</returns>
     private string? NoHandler()
     {
         List<EventReport> living = new List<EventReport>(_reports.Values).FindAll(
@@ -261,8 +261,8 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         {
             bool isQueued = Count(static report => report.State == RunState.Queued) > 0;
             context.Error.Write(isQueued
-                ? "Error: the item still waits for a free node\n"
-                : "Error: no living node has a result of the item; see 'serf history'\n");
+                ? "Error: the item is still waiting for a free node\n"
+                : "Error: no live node has a result for the item; see 'serf history'\n");
             return 1;
         }
 

@@ -27,7 +27,7 @@ internal static class ScreenText
     public static string Paint(string text, Colour colour) =>
         colour == Colour.None ? text : $"\x1b[{(int)colour}m{text}\x1b[m";
 
-    /// <summary>Shortens a text to so many columns, with an ellipsis in the last one.</summary>
+    /// <summary>Truncates a string to a number of columns, with an ellipsis in the last one.</summary>
     public static string Cut(string text, int columnCount)
     {
         int width = 0;

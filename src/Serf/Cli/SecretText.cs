@@ -6,17 +6,15 @@ using Serf.Primitives;
 
 namespace Serf.Cli;
 
-/// <summary>
-/// Reads keys and tokens from files and standard input. The process list would show them on a command line.
-/// </summary>
+/// <summary>Reads keys and tokens from files or stdin, which keeps them out of the process list.</summary>
 internal static class SecretText
 {
     private const string StandardInput = "-";
     private const char FileMark = '@';
 
     /// <summary>
-    /// Reads standard input for <c>-</c>, and a file for <c>@PATH</c>. Any other value is the key itself:
-    /// base64 has neither character. White space around the key is dropped.
+    /// Reads stdin for <c>-</c>, and a file for <c>@PATH</c>. Any other value is the key itself: base64 has
+    /// neither character. Whitespace around the key is dropped.
     /// </summary>
     /// <exception cref="SerfException">The key cannot be read.</exception>
     public static string Resolve(string value, Stream input) => value switch

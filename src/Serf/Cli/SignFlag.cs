@@ -8,10 +8,10 @@ namespace Serf.Cli;
 /// <summary>The flag <c>-sign</c>. Without it, requests stay as they are.</summary>
 internal sealed class SignFlag(FlagSet flags)
 {
-    /// <summary>The part of the help about the flag.</summary>
+    /// <summary>The help text for the flag.</summary>
     public const string Help = """
-          -sign=KEY                 Sign with this key, for nodes that have "signers":
-                                    a file from "serf keygen -sign", fd:NUMBER or
+          -sign=KEY                 Sign with this key, for nodes that set "signers": a
+                                    file from "serf keygen -sign", fd:NUMBER or
                                     ssh-agent. Default: none.
         """;
 
@@ -23,7 +23,7 @@ internal sealed class SignFlag(FlagSet flags)
     private readonly Flag<string> _source = flags.AddText("sign");
     private SigningKey? _key;
 
-    /// <summary>Bytes that the signature takes in a message, with those for the length of the name.</summary>
+    /// <summary>The signature's size in a message, including the bytes for the name's length.</summary>
     public int Size => _source.IsSet ? Signature.SizeInName + 2 : 0;
 
     /// <summary>Reads the key, and asks for its passphrase.</summary>
@@ -32,7 +32,9 @@ internal sealed class SignFlag(FlagSet flags)
         : _source.Value.Length > 0 ? SigningKey.Open(_source.Value, context)
         : throw new CommandException("-sign needs a key.", isUsage: true);
 
-    /// <summary>The signature takes over the time limit, so that the agent needs no event store.</summary>
+    /// <summary>
+    /// The expiry time moves into the signature, so the agent does not need an event store.
+    /// </summary>
     public EventRequest Sign(EventRequest request)
     {
         TimeSpan limit = request.Lifetime > 0 ? TimeSpan.FromSeconds(request.Lifetime) : _eventLimit;
@@ -59,7 +61,8 @@ internal sealed class SignFlag(FlagSet flags)
 
     private Signature? Sign(in SignedContent content, TimeSpan limit) => _key is null ? null
         : limit > Signature.LimitMax
-            ? throw new CommandException("With -sign, -expires is at most 4660h (194 days).", isUsage: true)
+            ? throw new CommandException(
+                "With -sign, -expires must be at most 4660h (194 days).", isUsage: true)
         : Signature.Make(
             content,
             (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond,

@@ -11,7 +11,7 @@ internal sealed class SigningKey : IDisposable
     private const string AgentSource = "ssh-agent";
     private const string DescriptorPrefix = "fd:";
 
-    // An OpenSSH private key of any kind fits, so that it gets its own error.
+    // Large enough for any OpenSSH private key, so that one can be recognized and reported.
     private const int FileSizeMax = 16 * 1024;
     private const uint ReadableByOthers = 0b000_100_100;
 
@@ -57,7 +57,7 @@ internal sealed class SigningKey : IDisposable
     }
 
     /// <returns>A plain Ed25519 signature of 64 bytes.</returns>
-    /// <exception cref="CommandException">The ssh agent has not signed.</exception>
+    /// <exception cref="CommandException">The ssh agent did not sign.</exception>
     public byte[] Sign(ReadOnlySpan<byte> message)
     {
         Invariant.Holds(!_isDisposed);

@@ -13,7 +13,7 @@ internal static class SigningKeyFile
     private const string Plain = "plain";
     private const string Encrypted = "argon2id";
 
-    // The cost of Argon2id for new files: passes and memory of the second recommendation of RFC 9106.
+    // Argon2id cost for new files: the passes and memory of RFC 9106's second recommended option.
     private const int Passes = 3;
     private const int Kibibytes = 64 * 1024;
 
@@ -45,7 +45,7 @@ internal static class SigningKeyFile
         return $"{Mark} {Version} {Encrypted} {Passes} {Kibibytes} {Convert.ToBase64String(data)}\n";
     }
 
-    /// <param name="text">Without white space around it.</param>
+    /// <param name="text">Without whitespace around it.</param>
     /// <param name="passphrase">Called only for a well-formed file that needs one.</param>
     /// <returns>The private key.</returns>
     /// <exception cref="SerfException">The reason. It never quotes the file.</exception>
@@ -59,7 +59,7 @@ internal static class SigningKeyFile
             "the file has an unknown format version; it may need a newer serf"),
         [Mark, ..] => throw Damaged(),
         [""] => throw new SerfException("it is empty"),
-        _ => throw new SerfException("not a signing key; 'serf keygen -sign FILE' makes one"),
+        _ => throw new SerfException("not a signing key; create one with 'serf keygen -sign FILE'"),
     };
 
     // The public half is computed again, so that a damaged file does not pass as another key.

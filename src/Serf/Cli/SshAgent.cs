@@ -18,7 +18,7 @@ internal sealed class SshAgent(CliContext context)
     private const byte SignRequest = 13;
     private const byte SignReply = 14;
 
-    // The limit of OpenSSH.
+    // OpenSSH's limit.
     private const int ReplySizeMax = 256 * 1024;
 
     // Before it signs, an agent may ask its user for confirmation.
@@ -61,12 +61,12 @@ internal sealed class SshAgent(CliContext context)
         ReadOnlySpan<byte> reply = Ask(request, SignReply, SignMilliseconds);
         ReadOnlySpan<byte> blob = ReadString(ref reply);
 
-        // The name of the type needs no check: only an Ed25519 signature passes.
+        // No need to check the type name: only an Ed25519 signature will verify.
         _ = ReadString(ref blob);
         ReadOnlySpan<byte> signature = ReadString(ref blob);
         return Sodium.Verify(publicKey, message, signature)
             ? signature.ToArray()
-            : throw new SerfException("the ssh agent has returned an invalid signature");
+            : throw new SerfException("the ssh agent returned an invalid signature");
     }
 
     private static byte[] Counted(ReadOnlySpan<byte> bytes)
@@ -101,7 +101,7 @@ internal sealed class SshAgent(CliContext context)
             socket.ReceiveTimeout =
                 left > 0 ? (int)left : throw new SocketException((int)SocketError.TimedOut);
             int count = socket.Receive(bytes.AsSpan(done));
-            done += count > 0 ? count : throw new SerfException("the ssh agent has closed the connection");
+            done += count > 0 ? count : throw new SerfException("the ssh agent closed the connection");
         }
 
         return bytes;
@@ -125,7 +125,7 @@ internal sealed class SshAgent(CliContext context)
                 size is > 0 and <= ReplySizeMax ? Receive(socket, size, deadline) : throw Malformed();
             return reply[0] == replyType
                 ? reply.AsSpan(1)
-                : throw new SerfException("the ssh agent has refused the request");
+                : throw new SerfException("the ssh agent refused the request");
         }
         catch (RpcClientException refusal)
         {
@@ -135,7 +135,7 @@ internal sealed class SshAgent(CliContext context)
         {
             throw new SerfException(
                 fault.SocketErrorCode is SocketError.TimedOut or SocketError.WouldBlock
-                    ? $"the ssh agent has not answered within {milliseconds / 1000} seconds"
+                    ? $"the ssh agent did not respond within {milliseconds / 1000} seconds"
                     : "ssh agent: " + SocketText.Reason(fault.SocketErrorCode));
         }
     }

@@ -12,8 +12,8 @@ internal static class SshKeyFile
     /// <summary>The bytes before an Ed25519 public key in the encoding of RFC 8709.</summary>
     public static ReadOnlySpan<byte> KeyPrefix => "\0\0\0\vssh-ed25519\0\0\0\u0020"u8;
 
-    /// <returns>Null if the text is no key file of OpenSSH.</returns>
-    /// <exception cref="SerfException">It is one, but not an Ed25519 public key.</exception>
+    /// <returns>Null if the text is not an OpenSSH key file.</returns>
+    /// <exception cref="SerfException">It is an OpenSSH key file, but not an Ed25519 public key.</exception>
     public static byte[]? PublicKeyOf(string text)
     {
         if (text.StartsWith("-----BEGIN OPENSSH PRIVATE KEY-----", StringComparison.Ordinal))

@@ -6,19 +6,20 @@ using Serf.Rpc;
 namespace Serf.Cli;
 
 /// <summary>
-/// Decides when a member that the agent no longer lists leaves the list of a watch; see
-/// docs/commands.md#watch. All times are in milliseconds.
+/// Decides when <c>serf watch</c> drops a member that the agent no longer lists; see docs/commands.md#watch.
+/// All times are in milliseconds.
 /// </summary>
 /// <param name="settle">How long a member must be gone.</param>
-/// <param name="keepPercent">The list is held if more than this share of it would go at once.</param>
-/// <param name="keepTime">How long it is held at most.</param>
-/// <param name="tell">Gets a sentence when a hold begins or ends.</param>
+/// <param name="keepPercent">The old list is kept if more than this percentage disappears at once.</param>
+/// <param name="keepTime">The longest time to keep the old list.</param>
+/// <param name="tell">Receives a message when keeping the old list starts or stops.</param>
 internal sealed class SteadyList(long settle, int keepPercent, long keepTime, Action<string> tell)
 {
-    // Members that go or return within this time do so at once: their news does not arrive together.
+    // Members that disappear or return within this window are treated as simultaneous, because gossip about
+    // them arrives at different times.
     private const long Spread = 2000;
 
-    // An agent that has just joined may know only a part of its cluster for so long.
+    // For this long after joining, an agent may know only part of its cluster.
     private const long RejoinTime = 5000;
 
     private const long Never = long.MaxValue;
@@ -29,7 +30,7 @@ internal sealed class SteadyList(long settle, int keepPercent, long keepTime, Ac
     private long _holdEnd = Never;
     private long _lastTooManyAt;
 
-    /// <summary>Whether <see cref="IsCutOff"/> is to be asked before the next update.</summary>
+    /// <summary>Whether to call <see cref="IsCutOff"/> before the next update.</summary>
     public bool MayBeCutOff => _isAfterGap && keepPercent < 100;
 
     private bool IsHeld => _holdEnd != Never;
@@ -38,8 +39,8 @@ internal sealed class SteadyList(long settle, int keepPercent, long keepTime, Ac
     public void NoteGap() => _isAfterGap = true;
 
     /// <summary>
-    /// Whether the agent has come back alone, and so knows nothing about the members of the list. It may be
-    /// ready all the same, as the first node of a cluster is.
+    /// Whether the agent came back with no peers and therefore knows nothing about the listed members. It may
+    /// still be ready, like the first node of a cluster.
     /// </summary>
     /// <param name="known">All members that the agent knows, without filters.</param>
     public bool IsCutOff(List<RpcMember> known)
@@ -49,7 +50,7 @@ internal sealed class SteadyList(long settle, int keepPercent, long keepTime, Ac
     }
 
     /// <param name="present">The members that the agent lists now.</param>
-    /// <returns>These, and the missing ones that stay, as they were last seen. In no order.</returns>
+    /// <returns>The present members, plus the missing ones that are kept, as last seen. Unordered.</returns>
     public List<RpcMember> Update(List<RpcMember> present, long now)
     {
         if (!IsHeld)
@@ -113,7 +114,7 @@ internal sealed class SteadyList(long settle, int keepPercent, long keepTime, Ac
         {
             _holdEnd = Never;
             Forget(entry => entry.DropAt <= now);
-            tell(goneCount == 0 ? "all members are back" : $"{gone}, taking the new list");
+            tell(goneCount == 0 ? "all members are back" : $"{gone}, switching to the new list");
         }
     }
 

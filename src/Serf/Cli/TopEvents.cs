@@ -7,13 +7,13 @@ using Serf.Rpc;
 
 namespace Serf.Cli;
 
-/// <summary>A user event, and how the handlers of all nodes have run for it.</summary>
+/// <summary>A user event and its handler results on all nodes.</summary>
 internal sealed record TopEvent(HistoryEntry Entry, string Result = "-", Colour Colour = Colour.None)
 {
-    /// <summary>When the nodes are asked again, in milliseconds of the steady clock.</summary>
+    /// <summary>When to poll the nodes next, in milliseconds of the monotonic clock.</summary>
     public long DueAt { get; init; }
 
-    /// <summary>The time between the last two questions.</summary>
+    /// <summary>The interval between the last two polls.</summary>
     public long Pause { get; init; }
 }
 
@@ -22,10 +22,10 @@ internal sealed class TopEvents(RpcClient client)
 {
     private const int CountMax = 5;
 
-    // To read more events than this in a second would be a load on the agent.
+    // Reading more events per second than this would put too much load on the agent.
     private const int RateMax = 1000;
 
-    // Members that one look asks, if it asks for more than one event.
+    // The most members that one refresh polls, when it polls for several events.
     private const int AnswerCountMax = 200;
 
     private const long Second = 1000;
@@ -35,8 +35,8 @@ internal sealed class TopEvents(RpcClient client)
     private long _readCount = -1;
     private long _floor;
 
-    /// <param name="count">The events that the agent has got since its start.</param>
-    /// <param name="rate">Those in the last second.</param>
+    /// <param name="count">The number of events that the agent has received since it started.</param>
+    /// <param name="rate">The number of events in the last second.</param>
     /// <returns>The newest first.</returns>
     public List<TopEvent> Look(long count, double rate, int memberCount)
     {
@@ -70,7 +70,7 @@ internal sealed class TopEvents(RpcClient client)
         return [.. _events];
     }
 
-    /// <summary>Counts the nodes by outcome, and gives the first failure.</summary>
+    /// <summary>Counts the nodes by outcome and reports the first failure.</summary>
     public static TopEvent Judge(HistoryEntry entry, SortedDictionary<string, EventReport> reports)
     {
         string[] words = ["failed", "ok", "running", "down", "silent"];
@@ -130,7 +130,7 @@ internal sealed class TopEvents(RpcClient client)
         }
     }
 
-    // Each question goes to all members, so they become rare. A failed run may be repeated at any time.
+    // Each poll goes to all members, so back off. Never stop: a failed run may be retried at any time.
     private TopEvent Ask(TopEvent known)
     {
         TopEvent next = known;
@@ -154,7 +154,7 @@ internal sealed class TopEvents(RpcClient client)
         }
         catch (RpcClientException refusal) when (!refusal.IsAway)
         {
-            // The agent is asked too much at the moment.
+            // The agent is handling too many requests right now.
         }
 
         long pause = Math.Clamp(known.Pause * 3 / 2, Second / 2, PauseMax);

@@ -11,7 +11,7 @@ namespace Serf.Cli;
 /// <param name="Node">The agent's name.</param>
 /// <param name="Members">Ordered by name.</param>
 /// <param name="Handlers">Null if the agent does not report them, like HashiCorp Serf.</param>
-/// <param name="EventRate">User events a second since the state before; null if that is not known.</param>
+/// <param name="EventRate">User events per second since the previous state; null if unknown.</param>
 internal sealed record TopState(
     string Node, List<RpcMember> Members, IReadOnlyList<HandlerState>? Handlers, double? EventRate)
 {
@@ -32,7 +32,7 @@ internal sealed record TopState(
         }
     }
 
-    /// <summary>The numbers of members by status; those with none are left out, except the living.</summary>
+    /// <summary>Member counts by status. Zero counts are omitted, except for alive.</summary>
     public SortedDictionary<string, int> Counts
     {
         get
@@ -65,8 +65,8 @@ internal sealed record TopState(
 internal static class TopPicture
 {
     /// <param name="now">Milliseconds since 1970.</param>
-    /// <param name="filter">The tables have only rows with this text, in upper or lower case.</param>
-    /// <param name="fieldWidth">Longer fields are cut, except for the last one of a row.</param>
+    /// <param name="filter">Only rows that contain this string are shown (case-insensitive).</param>
+    /// <param name="fieldWidth">Longer fields are truncated, except for the last one in a row.</param>
     /// <returns>The summary, then each table after an empty row.</returns>
     public static List<ScreenRow> Draw(
         TopState state, long now, string filter = "", int fieldWidth = int.MaxValue)

@@ -5,23 +5,22 @@ using Serf.Primitives;
 
 namespace Serf.Cli;
 
-/// <summary>The part of a <see cref="TopPicture"/> that a terminal shows, and the keys that choose
-/// it.</summary>
+/// <summary>The visible part of a <see cref="TopPicture"/>, and the keys that scroll and filter it.</summary>
 internal sealed class TopScreen(bool hasColours)
 {
     private const string Escape = "\x1b";
 
-    // An address with its port fits into it.
+    // Wide enough for an address and port.
     private const int FieldWidthMin = 21;
 
     private string _filter = "";
     private bool _isTyping;
 
-    // The first row that is shown below the summary, and the number of them.
+    // The first visible row below the summary, and the number of visible rows.
     private int _top;
     private int _height = 1;
 
-    /// <param name="keys">As the terminal has sent them.</param>
+    /// <param name="keys">Raw input from the terminal.</param>
     /// <returns>False if the user wants to quit.</returns>
     public bool Press(string keys)
     {
@@ -43,13 +42,13 @@ internal sealed class TopScreen(bool hasColours)
         return true;
     }
 
-    /// <param name="fault">Why the state is old; null if it is not.</param>
+    /// <param name="fault">Why the state is stale; null if it is current.</param>
     /// <param name="now">Milliseconds since 1970.</param>
     /// <returns>As many rows as the terminal has, with their colours.</returns>
     public List<string> Draw(TopState state, string? fault, long now, int rowCount, int columnCount)
     {
         List<ScreenRow> all = TopPicture.Draw(state, now, _filter, Math.Max(columnCount / 3, FieldWidthMin));
-        List<ScreenRow> body = all.Count > 1 ? all[2..] : [new("No row has this text.")];
+        List<ScreenRow> body = all.Count > 1 ? all[2..] : [new("No matching rows.")];
         _height = Math.Max(rowCount - 3, 1);
         _top = Math.Clamp(_top, 0, Math.Max(body.Count - _height, 0));
         int end = Math.Min(_top + _height, body.Count);
@@ -58,7 +57,7 @@ internal sealed class TopScreen(bool hasColours)
             all[0],
             fault is null
                 ? new("")
-                : new("The agent does not answer, trying again: " + VisibleText.Of(fault), Colour.Bad),
+                : new("The agent is not responding, retrying: " + VisibleText.Of(fault), Colour.Bad),
             .. body[_top..end],
         ];
         while (rows.Count < rowCount - 1)
@@ -68,8 +67,8 @@ internal sealed class TopScreen(bool hasColours)
 
         string place = body.Count > _height ? $"rows {_top + 1}-{end} of {body.Count}  ↑↓ scroll  " : "";
         string filter = VisibleText.Of(_filter);
-        rows.Add(_isTyping ? new($"/{filter}_  Enter keeps it  Esc clears it", Colour.Heading)
-            : filter.Length > 0 ? new($"{place}/{filter}  Esc clears it  q quit", Colour.Heading)
+        rows.Add(_isTyping ? new($"/{filter}_  Enter apply  Esc clear", Colour.Heading)
+            : filter.Length > 0 ? new($"{place}/{filter}  Esc clear  q quit", Colour.Heading)
             : new($"{place}/ filter  q quit", Colour.Faint));
 
         // The last column stays free: the code that erases the rest of a row would erase it, too.

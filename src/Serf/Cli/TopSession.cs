@@ -8,8 +8,8 @@ using Serf.Primitives;
 namespace Serf.Cli;
 
 /// <summary>
-/// <c>serf top</c> on a terminal. Another thread asks the agent, so that keys and signals work while it
-/// hangs.
+/// <c>serf top</c> in a terminal. A second thread polls the agent, so that keys and signals still work if the
+/// agent hangs.
 /// </summary>
 /// <param name="connect">Makes a connection to the agent.</param>
 /// <param name="look">Asks for the state.</param>
@@ -31,8 +31,9 @@ internal sealed class TopSession(CliContext context, Func<RpcClient> connect, Fu
     private volatile bool _isOver;
     private volatile bool _isContinued;
 
-    /// <summary>Ends with a key or a signal.</summary>
-    /// <exception cref="RpcClientException">There is no agent at the start, or it refuses.</exception>
+    /// <summary>Runs until the user quits or a signal arrives.</summary>
+    /// <exception cref="RpcClientException">The agent is unreachable at startup, or rejects a
+    /// request.</exception>
     public void Run()
     {
         // The other thread may use the connection until the program ends.
@@ -90,7 +91,7 @@ internal sealed class TopSession(CliContext context, Func<RpcClient> connect, Fu
             {
                 Thread.Sleep(pause);
 
-                // Without an answer the last picture stays.
+                // If there is no response, keep showing the last state.
                 _state = poll.Look() ?? _state;
                 _fault = poll.Fault;
             }
@@ -126,7 +127,7 @@ internal sealed class TopSession(CliContext context, Func<RpcClient> connect, Fu
             if (isNew || keys.Length > 0 || size != Terminal.Size || now - drawnAt >= LookMilliseconds)
             {
                 (shown, size, drawnAt) = (state, Terminal.Size, now);
-                string? fault = _fault ?? (now - newsAt > SilenceMilliseconds ? "it is silent" : null);
+                string? fault = _fault ?? (now - newsAt > SilenceMilliseconds ? "timeout" : null);
                 List<string> rows = screen.Draw(
                     state, fault, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), size.Rows, size.Columns);
                 context.Output.Write(Home + string.Join(EndOfRow + "\r\n", rows) + EndOfRow);

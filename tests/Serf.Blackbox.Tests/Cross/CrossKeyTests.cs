@@ -50,7 +50,7 @@ public sealed class CrossKeyTests : CrossTest
                 "words of 0.10.2-dev"),
             new("(install|use|remove).*", Side.Cli,
                 @"\A\n(?=[\s\S]*Hint: members have changed)"
-                + @"|Hint: members have changed their keys with a warning:\n(\w+: No keyring file is set: .*\n)+",
+                + @"|Hint: the keys were changed, but some members reported a warning:\n(\w+: No keyring file is set: .*\n)+",
                 string.Empty, "the next start of these members would lock them out"),
             AllowedDifference.Hint("install what is there", "arguments too many are named"),
         ]));

@@ -139,16 +139,18 @@ public sealed class CommandTableTests : IDisposable
     }
 
     [Fact]
-    public void The_general_help_lists_the_commands_in_order()
+    public void The_general_help_lists_the_common_commands_first()
     {
         Run(["-h"]);
 
         string[] lines = _output.ToString().Split('\n');
         Assert.StartsWith("Usage: serf ", lines[0], StringComparison.Ordinal);
         Assert.Equal(
-            ["    event           does event", "    members         does members",
-                "    version         does version", ""],
-            lines[^4..]);
+            [
+                "Common commands:", "    members         does members", "    event           does event", "",
+                "Other commands:", "    version         does version", "",
+            ],
+            lines[^9..^2]);
     }
 
     private int Run(string[] arguments) => CommandTable.Run(arguments, Context(), _table);

@@ -57,16 +57,16 @@ public sealed class CompletionCommandTests
     [InlineData("bash", "'force-leave ') kind=list list=nodes ;;")]
     [InlineData("bash", "'completion ') kind=words words='bash zsh fish' ;;")]
     [InlineData("zsh", "'members:List the members of the cluster'")]
-    [InlineData("zsh", "'monitor:Print the agent'\\''s log and the cluster'\\''s events as they come'")]
-    [InlineData("zsh", "'-format=[How to print it]:value:(text json)'")]
-    [InlineData("zsh", "'-coalesce=-[Receivers may merge this event with others of the same name that arrive close together]:value:(true false)'")]
-    [InlineData("zsh", "'*-node=[Ask only this node]:node: _serf_list nodes'")]
+    [InlineData("zsh", "'monitor:Stream the agent'\\''s log and cluster events'")]
+    [InlineData("zsh", "'-format=[Output format]:value:(text json)'")]
+    [InlineData("zsh", "'-coalesce=-[Let nodes skip all but the last of several events with this name]:value:(true false)'")]
+    [InlineData("zsh", "'*-node=[Query only this node]:node: _serf_list nodes'")]
     [InlineData("zsh", "'*:node: _serf_list nodes'")]
     [InlineData("zsh", "'-node=[Unique name of this node]:name:'")]
-    [InlineData("fish", "complete -c serf -n '__fish_seen_subcommand_from members' -o format -l format -x -a 'text json' -d 'How to print it'")]
-    [InlineData("fish", "-l config-file -r -F -d 'JSON file with settings'")]
+    [InlineData("fish", "complete -c serf -n '__fish_seen_subcommand_from members' -o format -l format -x -a 'text json' -d 'Output format'")]
+    [InlineData("fish", "-l config-file -r -F -d 'JSON configuration file'")]
     [InlineData("fish", "complete -c serf -n '__fish_seen_subcommand_from rtt' -a '(__serf_list nodes)'")]
-    [InlineData("fish", "-d 'Print the agent\\'s log and the cluster\\'s events as they come'")]
+    [InlineData("fish", "-d 'Stream the agent\\'s log and cluster events'")]
     public void Values_are_offered_in_the_words_of_the_shell(string shell, string line) =>
         Assert.Contains(line, CliRun.Of(null, "completion", shell).Output, StringComparison.Ordinal);
 

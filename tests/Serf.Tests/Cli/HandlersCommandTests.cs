@@ -66,7 +66,7 @@ public sealed class HandlersCommandTests : IDisposable
     {
         Assert.Equal((0, "Events passed over: 12\n"), Run("-skip=./deploy.sh"));
         Assert.Equal(["skip-handler ./deploy.sh"], _server.Calls);
-        Assert.Equal((1, "Error passing over events: no handler has this command\n"), Run("-skip=./deploy"));
+        Assert.Equal((1, "Error skipping events: no handler has this command\n"), Run("-skip=./deploy"));
     }
 
     private (int Status, string Output) Run(params string[] arguments) =>

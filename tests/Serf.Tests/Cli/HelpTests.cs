@@ -95,7 +95,7 @@ public sealed class HelpTests
 
         foreach (string word in new[]
         {
-            "-rpc-auth-file=PATH", "unix:///", "SERF_RPC_ADDR ", "SERF_RPC_AUTH ", "SERF_RPC_AUTH_FILE ",
+            "-rpc-auth-file=PATH", "unix:///", "$SERF_RPC_ADDR,", "$SERF_RPC_AUTH.", "$SERF_RPC_AUTH_FILE.",
             "127.0.0.1:7373",
         })
         {
@@ -104,18 +104,18 @@ public sealed class HelpTests
     }
 
     [Theory]
-    [InlineData("event", "returns at|-wait|-coalesce|[PAYLOAD]")]
-    [InlineData("force-leave", "\"left\"|24 hours|comes back by itself|-prune")]
+    [InlineData("event", "returns immediately|-wait|-coalesce|[PAYLOAD]")]
+    [InlineData("force-leave", "\"left\"|24 hours|rejoins automatically|-prune")]
     [InlineData("join", "ADDRESS ...|one or more|-replay")]
     [InlineData("keygen", "-encrypt|keys -install|must not exist|SERF_SIGN_PASSPHRASE")]
-    [InlineData("keys", "primary|secondary|repeated|exit status|away|-install=|-use=|-remove=|-list|-rotate")]
+    [InlineData("keys", "primary|secondary|safe to repeat|exit code|down|-install=|-use=|-remove=|-list|-rotate")]
     [InlineData("leave", "shut down")]
     [InlineData("members", "-detailed|-role=|Deprecated|-status=|-tag=|match the whole value")]
-    [InlineData("monitor", "recent|-log-level=|does not show itself")]
+    [InlineData("monitor", "recent|-log-level=|independent")]
     [InlineData("once", "at most|majority|event store|exit code|-every=|-of=")]
     [InlineData("query", "-node=|-tag=|-timeout=|-no-ack|-relay-factor=|-format=")]
     [InlineData("reachability", "-verbose")]
-    [InlineData("rtt", "NODE [NODE]|not by addresses|own")]
+    [InlineData("rtt", "NODE [NODE]|not by address|own")]
     [InlineData("tags", "-set=|-delete=|May be repeated")]
     [InlineData("agent", "Event handlers:")]
     public void The_help_names_the_pitfalls(string name, string words)

@@ -42,7 +42,7 @@ public sealed class HintTests : IDisposable
 
     [Theory]
     [InlineData("-node=m1", "")]
-    [InlineData("-node=m3", "Hint: the agent knows no member named \"m3\"\n")]
+    [InlineData("-node=m3", "Hint: there is no member named \"m3\"\n")]
     [InlineData("-node=m2", "Hint: \"m2\" is failed, and may not answer\n")]
     [InlineData("-tag=rolle=web", "Hint: no member has a tag \"rolle\"; did you mean \"role\"?\n")]
     [InlineData("-tag=role=we", "")]
@@ -59,7 +59,7 @@ public sealed class HintTests : IDisposable
         Assert.Equal("Hint: no node answered\n", CliRun.Of(_server, "query", "q").Error);
         _server.Answers.Add(("m1", null));
         Assert.Equal(
-            "Hint: no node answered: none has a handler of this query that prints something\n",
+            "Hint: no node answered: no handler for this query printed any output\n",
             CliRun.Of(_server, "query", "q").Error);
     }
 

@@ -29,8 +29,8 @@ public sealed class SafeguardTests : IDisposable
     }
 
     [Theory]
-    [InlineData("nobody", "Hint: the agent knows no member named \"nobody\"\n")]
-    [InlineData("m1", "Hint: \"m1\" is alive, and a node that is alive comes back\n")]
+    [InlineData("nobody", "Hint: there is no member named \"nobody\"\n")]
+    [InlineData("m1", "Hint: \"m1\" is alive, so it will rejoin\n")]
     [InlineData("m2", "")]
     public void Force_leave_hints_at_a_name_that_cannot_be_meant_and_is_silent_otherwise(string node, string hint)
     {

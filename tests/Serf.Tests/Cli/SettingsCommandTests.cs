@@ -44,6 +44,6 @@ public sealed class SettingsCommandTests
             """,
             run.Output);
         Assert.Equal(
-            new CliRun(1, "No setting has \"no\\nname\" in its name.\n", ""), CliRun.Of(null, "settings", "no\nname"));
+            new CliRun(1, "No setting matches \"no\\nname\".\n", ""), CliRun.Of(null, "settings", "no\nname"));
     }
 }

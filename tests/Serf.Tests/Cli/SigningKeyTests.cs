@@ -152,8 +152,8 @@ public sealed class SigningKeyTests : IDisposable
         Assert.Equal((1, ""), Keygen(arguments).Result);
 
     [Theory]
-    [InlineData("", "the ssh agent has closed the connection")]
-    [InlineData("0000000105", "the ssh agent has refused the request")]
+    [InlineData("", "the ssh agent closed the connection")]
+    [InlineData("0000000105", "the ssh agent refused the request")]
     [InlineData("00000000", "the reply of the ssh agent is malformed")]
     [InlineData("7fffffff", "the reply of the ssh agent is malformed")]
     [InlineData("000000050cffffffff", "the reply of the ssh agent is malformed")]
@@ -173,7 +173,7 @@ public sealed class SigningKeyTests : IDisposable
         using SigningKey key = Open("ssh-agent");
 
         Assert.Equal(
-            "Error signing: the ssh agent has returned an invalid signature",
+            "Error signing: the ssh agent returned an invalid signature",
             Assert.Throws<CommandException>(() => key.Sign("deploy"u8)).Message);
         await agent;
     }

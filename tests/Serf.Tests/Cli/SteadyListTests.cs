@@ -53,7 +53,7 @@ public sealed class SteadyListTests
         Check((0, "abcd", "abcd"), (1000, "a", "abcd"), (2000, "ae", "abcde"), (60_999, "ae", "abcde"));
         Check((61_000, "ae", "ae"), (61_200, "a", "a"));
         Assert.Equal(
-            ["3 of 4 members are gone at once, keeping the old list for up to 1m0s", "3 of 5 members are gone, taking the new list"],
+            ["3 of 4 members are gone at once, keeping the old list for up to 1m0s", "3 of 5 members are gone, switching to the new list"],
             _told);
     }
 

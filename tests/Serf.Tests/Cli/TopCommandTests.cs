@@ -52,7 +52,7 @@ public sealed class TopCommandTests
     [InlineData("\e[F", "n479 ", "rows 481-501 of 501")]
     [InlineData("G\e[Hk", "ALIVE", "rows 1-21 of 501")]
     [InlineData("G/N4q\x7f\rj", "n4 ", "rows 2-22 of 112  ↑↓ scroll  /N4 ")]
-    [InlineData("/nothing", "No row has this text.", "/nothing_")]
+    [InlineData("/nothing", "No matching rows.", "/nothing_")]
     [InlineData("/nothing\r\e", "ALIVE", "rows 1-21 of 501")]
     public void Keys_scroll_and_filter(string keys, string first, string last)
     {

@@ -6,10 +6,10 @@ namespace Serf.Tests.Cli;
 public sealed class WatchCommandTests
 {
     [Theory]
-    [InlineData("-keep=50", "-keep must be a share from 0% to 100%, such as 50%.")]
-    [InlineData("-keep=101%", "-keep must be a share")]
-    [InlineData("-keep=-1%", "-keep must be a share")]
-    [InlineData("-keep=", "-keep must be a share")]
+    [InlineData("-keep=50", "-keep must be a percentage from 0% to 100%, such as 50%.")]
+    [InlineData("-keep=101%", "-keep must be a percentage")]
+    [InlineData("-keep=-1%", "-keep must be a percentage")]
+    [InlineData("-keep=", "-keep must be a percentage")]
     [InlineData("-settle=-1s", "-settle must be 0 or more.")]
     [InlineData("-keep-time=0", "-keep-time must be more than 0.")]
     [InlineData("-keep-time=5s", "-keep-time needs -keep.")]
@@ -26,6 +26,6 @@ public sealed class WatchCommandTests
     [InlineData("-format=json")]
     [InlineData("cat")]
     public void Programs_get_no_changes(string word) => Assert.EndsWith(
-        "-changes takes no command and no JSON.\n",
+        "-changes cannot be used with a command or with JSON.\n",
         CliRun.Of(null, "watch", "-rpc-addr=127.0.0.1:1", "-changes", word).Error, StringComparison.Ordinal);
 }

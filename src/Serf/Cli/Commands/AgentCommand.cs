@@ -7,26 +7,26 @@ using Serf.Primitives;
 
 namespace Serf.Cli.Commands;
 
-/// <summary><c>serf agent</c>: checks the configuration, or runs an agent to its end.</summary>
+/// <summary><c>serf agent</c>: validates the configuration, or runs an agent until it exits.</summary>
 internal sealed class AgentCommand() : Command(new AgentFlags().Set)
 {
     private const int ExitFailure = 1;
 
-    // Column of the explanations. Those of longer flags begin a line of their own.
+    // The column where flag descriptions start. After a longer flag, the description starts on a new line.
     private const int HelpIndent = 27;
 
     private const string HelpBegin = """
         Usage: serf agent [options]
 
-          Runs a node of a cluster until it leaves or is interrupted. Flags override
-          configuration files; an empty, zero or false flag counts as not given.
-          "serf settings" explains every setting in detail, also those without a flag.
+          Runs a cluster node until it leaves or is interrupted. Flags override
+          configuration files, unless their value is empty, 0 or false. For details on
+          every setting, including those without a flag, run "serf settings".
 
         Options:
 
-          -config-file=PATH        JSON file with settings. May be repeated.
-          -config-dir=PATH         Folder whose *.json files are read. May be repeated.
-          -check                   Check all settings, print those in effect, and end.
+          -config-file=PATH        JSON configuration file. May be repeated.
+          -config-dir=PATH         Directory of *.json files. May be repeated.
+          -check                   Validate and print the configuration, then exit.
 
         """;
 
@@ -37,24 +37,24 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
           COMMAND                  Runs in a shell for every event.
           TYPE=COMMAND             Runs for member-join, member-leave, member-failed,
                                    member-update, member-reap, user or query.
-          user:NAME=COMMAND        Runs for user events of this name.
-          one:NAME=COMMAND         The same, but only one node runs each: a work queue.
-          query:NAME=COMMAND       Runs for queries of this name.
-          A,B=COMMAND              Runs for A and B. "*" stands for every event.
+          user:NAME=COMMAND        Runs for user events with this name.
+          one:NAME=COMMAND         Runs each event on only one node (a work queue).
+          query:NAME=COMMAND       Runs for queries with this name.
+          A,B=COMMAND              Runs for A and B. "*" matches every event.
           A,no-repeat=COMMAND      Never runs twice for an event of type A.
 
-          SERF_EVENT has the type, SERF_USER_EVENT or SERF_QUERY_NAME the name. Members
-          or the payload come on standard input. The command's output answers a query.
+          The type is in SERF_EVENT, the name in SERF_USER_EVENT or SERF_QUERY_NAME, and
+          the members or payload on stdin. A query handler's output is its response.
 
         Examples:
 
           $ serf agent -node=web1 -bind=10.0.0.11 -join=10.0.0.10 -tag role=web \
-              -event-handler='user:deploy=systemctl restart myapp'
+              -event-handler='user:deploy=/opt/deploy.sh'
           $ serf agent -join=10.0.0.10 -event-handler='query:load=uptime' \
               -event-handler='member-join,member-leave,member-failed=/opt/update-lb'
         """;
 
-    /// <summary>The table of settings gives the flags.</summary>
+    /// <summary>The flags are generated from the settings table.</summary>
     public override string Help
     {
         get
@@ -128,7 +128,7 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
         AgentFlags flags = new();
         string? flagError = flags.Set.Parse(words);
 
-        // The format also holds for errors of the configuration files.
+        // The format also applies to errors in configuration files.
         log.Console.IsJson = LogFormats.IsJson(flags.LogFormat);
         if (flagError is not null)
         {
@@ -162,17 +162,17 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
         return ExitFailure;
     }
 
-    // The original ignores such arguments without a word, and scripts may read its standard output.
+    // Warn on stderr: HashiCorp Serf silently ignores extra arguments, and scripts may parse stdout.
     private static void WarnOfArgument(string argument, CliContext context)
     {
         bool isDash = argument.StartsWith('\u2013') || argument.StartsWith('\u2014');
         string question = isDash ? $"; did you mean \"-{argument[1..]}\"?" : "";
         context.Error.Write(
-            $"==> Warning: {GoText.Quote(argument)} is no flag: it is ignored, and all that follows it"
+            $"==> Warning: {GoText.Quote(argument)} is not a flag; ignoring it and all later arguments"
             + question + "\n");
     }
 
-    // Standard output holds the configuration and nothing else.
+    // Only the configuration goes to stdout.
     private static int Check(AgentArguments arguments, CliContext context)
     {
         AgentOptions options = AgentSetup.Check(arguments, AgentMachine.Local);

@@ -5,7 +5,7 @@ using Serf.Primitives;
 
 namespace Serf.Cli.Commands;
 
-/// <summary>The flags of <c>serf agent</c>: those of the table of settings, and three more.</summary>
+/// <summary>The flags of <c>serf agent</c>: those from the settings table, plus three more.</summary>
 internal sealed class AgentFlags
 {
     // Each copies the value of one flag into a configuration.
@@ -30,7 +30,7 @@ internal sealed class AgentFlags
 
     public FlagSet Set { get; } = new();
 
-    /// <summary>The form of the output, which is known even if another flag is refused.</summary>
+    /// <summary>The log format, which is available even if another flag is invalid.</summary>
     public string LogFormat
     {
         get
@@ -41,7 +41,7 @@ internal sealed class AgentFlags
         }
     }
 
-    /// <exception cref="SerfException">A tag or a duration is wrong.</exception>
+    /// <exception cref="SerfException">A tag or a duration is invalid.</exception>
     public AgentArguments Read()
     {
         AgentConfig config = new();
@@ -53,7 +53,7 @@ internal sealed class AgentFlags
         return new AgentArguments(config, _configPaths.Value, _check.Value);
     }
 
-    // Bad tags and durations are no syntax errors of the flags: the original reports them without the help.
+    // Invalid tags and durations are not flag syntax errors: HashiCorp Serf reports them without the help.
     private Action<AgentConfig> Declare(Setting setting, string name) => setting switch
     {
         TextSetting text => Copy(text, Set.AddText(name), static value => value),

@@ -9,18 +9,18 @@ using Serf.Primitives;
 
 namespace Serf.Cli.Commands;
 
-/// <summary>An agent from its start to its end, with signals, reloads and leaves. Main thread.</summary>
+/// <summary>Runs an agent from startup to exit, handling signals, reloads and leaves. Main thread.</summary>
 /// <param name="orphans">Null if the process does not adopt any.</param>
 internal sealed class AgentLifecycle(
     AgentArguments arguments, CliContext context, AgentLog log, Signals signals, Orphans? orphans)
 {
     private const int Failure = 1;
 
-    // Pause between two searches for ended orphans: after one that found some, and after one that did not.
+    // How long to wait before looking for exited orphans again, after finding some and after finding none.
     private static readonly TimeSpan _orphanPause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _orphanLongPause = TimeSpan.FromSeconds(5);
 
-    // The start counts as over after this time without a notice.
+    // Startup is considered complete after this long without a notice.
     private static readonly TimeSpan _settleTime = TimeSpan.FromSeconds(1);
 
     private readonly AgentNotices _notices = new();
@@ -28,8 +28,8 @@ internal sealed class AgentLifecycle(
     private bool _isSettled;
     private Instant _handlersEndAt = Instant.Never;
 
-    /// <returns>The exit status.</returns>
-    /// <exception cref="SerfException">The start has failed.</exception>
+    /// <returns>The exit code.</returns>
+    /// <exception cref="SerfException">Startup failed.</exception>
     public int Run()
     {
         AddressWait wait = new(AddressWait.LongestLimit, ReportWait, _manager);
@@ -207,27 +207,27 @@ internal sealed class AgentLifecycle(
             }
         }
 
-        log.Write(LogLevel.Warn, $"agent: the leave has not ended within {GoDuration.ToText(limit)}");
+        log.Write(LogLevel.Warn, $"agent: the leave did not finish within {GoDuration.ToText(limit)}");
         return Failure;
     }
 
     /// <summary>
-    /// Stops the node, and gives the events that it has received to their handlers. The original drops them.
-    /// Later events are not in the snapshot, so other members send them again after the next start. A signal
-    /// ends the wait and does not change the exit status.
+    /// Stops the node and passes the events it has already received to their handlers. HashiCorp Serf drops
+    /// them. Later events are not in the snapshot, so other members resend them after the next start. A
+    /// signal ends the wait without changing the exit code.
     /// </summary>
     private void StopAndDrain(SerfAgent agent)
     {
         agent.StopNode();
         bool isFirst = orphans is { IsFirst: true };
 
-        // The time for items has been time for the other handlers, too.
+        // The other handlers were also running during the wait for items, so that time counts.
         Instant end = Instant.Max(
             Instant.Min(_handlersEndAt, MonotonicClock.Now + HandlerEndTime(agent)),
             MonotonicClock.Now + TimeSpan.FromMilliseconds(Limits.HandlerDrainMillisecondsMax));
 
-        // Handlers survive the agent, as in the original, unless it is process 1. With an event store the run
-        // would be repeated after the next start.
+        // As in HashiCorp Serf, handlers outlive the agent, unless it is PID 1. With an event store, wait for
+        // them: an unfinished run would be repeated after the next start.
         bool isAwaited = agent.Handlers.BeginDrain(toTheEnd: agent.HasStore || isFirst);
         while (isAwaited && TryTakeUntil(end, out AgentNotice notice))
         {
@@ -236,8 +236,8 @@ internal sealed class AgentLifecycle(
     }
 
     /// <summary>
-    /// Waits for the runs of <c>one:</c> handlers while the node is still a member. Afterwards other nodes
-    /// would begin their items again.
+    /// Waits for running <c>one:</c> handlers while the node is still a member. Once it has left, other nodes
+    /// would restart their items.
     /// </summary>
     /// <returns>False if another signal has ended the wait.</returns>
     private bool TryFinishItems(SerfAgent agent)
@@ -261,15 +261,15 @@ internal sealed class AgentLifecycle(
         }
     }
 
-    // Container engines kill process 1 after ten seconds, and all others with it. Handlers get their signal
-    // before that, at the end of the agent.
+    // Container engines kill PID 1, and every other process with it, after ten seconds. The agent exits and
+    // signals its handlers before then.
     private TimeSpan HandlerEndTime(SerfAgent agent) => TimeSpan.FromMilliseconds(
         agent.HasStore && orphans is not { IsFirst: true }
             ? Limits.StoredHandlerEndMillisecondsMax
             : Limits.HandlerDrainMillisecondsMax);
 
-    // Orphans are searched for at intervals. With a handler for SIGCHLD in process 1 the runtime would
-    // collect every child, and with it the exit statuses of event handlers.
+    // Poll for orphans. With a SIGCHLD handler in PID 1, the runtime would reap every child and lose the exit
+    // codes of event handlers.
     private AgentNotice Take()
     {
         AgentNotice notice;
@@ -320,7 +320,7 @@ internal sealed class AgentLifecycle(
         if (options.TakesItems && !agent.HasStore)
         {
             log.Console.Error(
-                "Failed to reload configs: one: handlers need an event store, and so a restart");
+                "Failed to reload configs: one: handlers need an event store; set one and restart");
             return current;
         }
 

@@ -5,34 +5,32 @@ using Serf.Primitives;
 
 namespace Serf.Cli.Commands;
 
-/// <summary>
-/// <c>serf completion</c>: prints a completion script for a shell. The original has no such command.
-/// </summary>
+/// <summary><c>serf completion</c>: prints a shell completion script.</summary>
 /// <param name="table">All commands, including this one.</param>
 internal sealed class CompletionCommand(FlagSet flags, CommandEntry[] table) : ClientCommand(flags)
 {
     public override string Help => """
         Usage: serf completion bash|zsh|fish
 
-          Prints a script for that shell. With it the shell completes commands, flags,
-          their values and files. Where an agent answers within a second, it also
-          completes names of members, tags and IDs of events. The script gets these from
-          this command, with nodes, tags, tag-keys or events in place of the shell. The
-          original serf has no such command.
+          Prints a completion script for bash, zsh or fish. The script completes
+          commands, flags, flag values and file names. If an agent responds within a
+          second, it also completes member names, tags and event IDs. To look these up,
+          the script runs this command with nodes, tags, tag-keys or events as the
+          argument.
 
         Options:
 
-          -help                     Show this text. Default: false.
+          -help                     Show this help. Default: false.
 
         Examples:
 
-          For this shell only:
+          Enable completion in the current shell:
 
           $ source <(serf completion bash)
           $ source <(serf completion zsh)
           $ serf completion fish | source
 
-          From now on, for everybody or for oneself:
+          Install it permanently:
 
           $ serf completion bash > /usr/share/bash-completion/completions/serf
           $ serf completion zsh > "${fpath[1]}/_serf"

@@ -9,9 +9,7 @@ using Serf.Wire;
 
 namespace Serf.Cli.Commands;
 
-/// <summary>
-/// <c>serf decode</c>: explains captured packets and streams. The original has no such command.
-/// </summary>
+/// <summary><c>serf decode</c>: decodes captured packets and streams.</summary>
 internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
 {
     private const string ReadFailure = "Error reading standard input: ";
@@ -27,47 +25,49 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
     public override string Help => """
         Usage: serf decode [options]
 
-          Reads gossip packets from standard input, one in each line, in hexadecimal.
-          Spaces, colons and commas may stand between the bytes, and 0x in front of
-          them. A packet that "xxd -p" has broken into lines is joined again. Prints
-          for each what was peeled off (label, encryption, crc, compression, compound),
-          outermost first, and the messages inside, or why it cannot be read. The
-          original serf has no such command. No agent is asked.
+          Decodes captured gossip packets. Reads one packet per line from stdin, in
+          hexadecimal. Bytes may be separated by spaces, colons or commas, and prefixed
+          with 0x. Lines wrapped by "xxd -p" are rejoined.
+
+          For each packet, prints its layers (label, encryption, crc, compression,
+          compound), outermost first, and then its messages or the reason why it cannot
+          be decoded. Does not need a running agent.
 
         Options:
 
-          -expand                   Tell in JSON what fields hold, too: tags,
-                                    coordinates, query filters, relayed messages. Text
-                                    always does. Default: false.
-          -format=json|text         How to print it: json, one object in each line, or
-                                    text, for a person. Default: json.
-          -key=KEY                  Key to decrypt with, in base64. May be repeated: all
-                                    are tried. Unencrypted packets are read, too.
-                                    Default: none.
-          -label=TEXT               The cluster's label: another, or none, is an error.
-                                    Default: any label will do, and none.
-          -stream                   The lines are TCP streams, each what one side wrote,
-                                    from its first byte on. With -label, one without a
-                                    label is read as the answer of the accepting side.
+          -expand                   Also decode nested data in JSON output: tags,
+                                    coordinates, query filters and relayed messages.
+                                    Text output always does. Default: false.
+          -format=json|text         Output format; json prints one object per line.
+                                    Default: json.
+          -key=KEY                  Decryption key: @PATH to read it from a file, or
+                                    base64, which is visible in the process list.
+                                    May be repeated to try several keys. Unencrypted
+                                    packets are still decoded. Default: none.
+          -label=TEXT               Require this cluster label. Default: accept any
+                                    label, or none.
+          -stream                   Treat each line as one direction of a TCP
+                                    connection, from its first byte. With -label, a line
+                                    without a label is decoded as the reply.
                                     Default: false.
 
         Examples:
 
-          Watch the gossip of this machine:
+          Watch this machine's gossip traffic:
 
           $ tshark -l -f "udp port 7946" -T fields -e udp.payload |
               serf decode -format=text
 
-          Read encrypted packets that were captured before:
+          Decode encrypted packets from an earlier capture:
 
-          $ serf decode -key "$(cat gossip.key)" < packets.hex | jq -c '.messages[]?'
+          $ serf decode -key=@gossip.key < packets.hex | jq -c '.messages[]?'
         """;
 
     protected override int Run(CliContext context)
     {
         if (!Flags.Arguments.IsEmpty)
         {
-            throw Misuse("Too many command line arguments. Packets come on standard input.");
+            throw Misuse("Too many command line arguments. Packets are read from stdin.");
         }
 
         byte[]? wanted = _label.IsSet ? ByteText.ToBytes(_label.Value) : null;
@@ -77,6 +77,7 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
         }
 
         bool isJson = IsJson(_format);
+        Failure = "Error reading key: ";
         Encryption encryption = new(ReadKeys(_keys.Value), new SystemEntropy(), version: 1)
         {
             VerifyIncoming = false,
@@ -94,7 +95,9 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
         Keyring ring = new();
         foreach (string text in texts)
         {
-            string? fault = Base64Text.TryDecode(text.Trim(), out byte[] key)
+            // Unlike in "serf keys", "-" is not accepted: stdin carries the packets.
+            string base64 = text is ['@', .. string path] ? SecretText.ReadFile(path) : text.Trim();
+            string? fault = Base64Text.TryDecode(base64, out byte[] key)
                 ?? (ring.Add(key) ? null : "key size must be 16, 24 or 32 bytes");
             if (fault is not null)
             {

@@ -8,12 +8,12 @@ using Serf.Wire;
 
 namespace Serf.Cli.Commands;
 
-/// <summary><c>serf event</c>: sends a user event, and waits for its handlers on request.</summary>
+/// <summary><c>serf event</c>: sends a user event and optionally waits for its handlers.</summary>
 internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(5);
 
-    // Bytes of an event of the default size that are left for its name, its payload and its target.
+    // Bytes available for the name, payload and target at the default event size limit.
     private const int EventRoom = 470;
 
     private readonly Flag<bool> _coalesce = flags.AddBool("coalesce", true);
@@ -30,52 +30,49 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf event [options] NAME [PAYLOAD]
 
-          Sends a custom user event to every member of the cluster and returns at
-          once. Members run their handlers of that name, with the payload on standard
-          input. With -wait the command goes on until the handlers have ended, and its
-          exit status is 0 only if all have succeeded.
+          Sends a user event to every member of the cluster and returns immediately.
+          Each member runs its handlers for NAME, with the payload on stdin. With -wait,
+          the command waits for the handlers and exits with 0 only if all of them
+          succeed.
 
         Options:
 
-          -coalesce=true|false      Receivers may merge this event with others of the
-                                    same name that arrive close together; only the
-                                    last is delivered then. Right for what may be
-                                    repeated, such as a deploy or a restart; turn it
-                                    off where every single event counts, such as items
-                                    for a queue. Default: true.
-          -expect=NUMBER            With -wait: succeed if so many nodes do, or such a
-                                    share of them: 5 or 90%. "alive" is all but those
-                                    that are down. Default: 100%.
-          -expires=TIME             No handler runs for the event after this time, such
-                                    as 10m: a node that comes back later passes over
-                                    it. Default: no limit; with -sign 24h.
-          -format=text|json         With -wait: how to print results; json has one
-                                    object a line. Default: text.
-          -node=NODE                Only this node runs its handlers. May be repeated.
+          -coalesce=true|false      Let nodes skip all but the last of several events
+                                    with this name; applies to events that arrive close
+                                    together. Turn it off when every event matters, as
+                                    with queue items. Default: true.
+          -expect=NUMBER            How many nodes must succeed with -wait: a number or
+                                    a percentage, such as 5 or 90%. "alive" means all
+                                    nodes that are not down. Default: 100%.
+          -expires=TIME             Do not run handlers after this time, such as 10m; a
+                                    node that comes back later skips the event.
+                                    Default: no limit, or 24h with -sign.
+          -format=text|json         Output format for -wait; json prints one object per
+                                    line. Default: text.
+          -node=NODE                Run handlers only on this node. May be repeated.
                                     Default: all nodes.
-          -tag=KEY=EXPRESSION       Only nodes whose tag matches anywhere in its value.
-                                    May be repeated: all must match. Default: all nodes.
+          -tag=KEY=EXPRESSION       Run handlers only on nodes with a matching tag.
+                                    Matches anywhere in the value. May be repeated; all
+                                    must match. Default: all nodes.
         {{Rollout.Help}}
-          -retry=ID                 Instead of sending an event, run this one again on
-                                    the nodes where it has failed, and wait.
-                                    Default: none.
+          -retry=ID                 Retry an earlier event on the nodes where it failed,
+                                    and wait. Does not send a new event. Default: none.
         {{SignFlag.Help}}
-          -wait=TIME                Wait for the handlers of all living nodes, for this
-                                    time at most; -wait alone means 5m.
-                                    Default: do not wait.
+          -wait=TIME                Wait up to this long for the handlers on all live
+                                    nodes; -wait alone means 5m. Default: do not wait.
         {{ConnectionHelp}}
 
         Examples:
 
-          Deploy a commit everywhere, and see where it fails:
+          Deploy a commit everywhere and see where it fails:
 
           $ serf event -wait deploy 1a2b3c4
 
-          Deploy it on three web servers at a time, and stop at the first failure:
+          Deploy to three web servers at a time, stopping if one fails:
 
           $ serf event -tag=role=web -batch=3 deploy 1a2b3c4
 
-          Add an item to a queue, then a payload that looks like a flag:
+          Add an item to a queue, then send a payload that looks like a flag:
 
           $ serf event -coalesce=false queue-item 4711
           $ serf event -- queue-item -v
@@ -86,7 +83,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         bool isRetry = _retry.IsSet;
         if (isRetry ? !Flags.Arguments.IsEmpty : Flags.Arguments.Length is 0 or > 2)
         {
-            throw Misuse(isRetry ? "-retry takes no event name."
+            throw Misuse(isRetry ? "-retry cannot be used with an event name."
                 : Flags.Arguments.IsEmpty ? "An event name must be specified."
                 : "Too many command line arguments. Only a name and payload must be specified.");
         }
@@ -103,8 +100,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         bool isRollout = _rollout.IsWanted();
         if ((isRetry && (isRollout || !target.IsEverybody)) || (isRollout && expectation is not null))
         {
-            throw Misuse(
-                isRetry ? "-retry takes no -node, -tag or -batch." : "-batch takes -failures, not -expect.");
+            throw Misuse(isRetry
+                ? "-retry cannot be used with -node, -tag or -batch."
+                : "With -batch, use -failures instead of -expect.");
         }
 
         using SigningKey? key = _sign.Open(context);
@@ -114,12 +112,12 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         using RpcClient client =
-            Connect(context, isRetry ? "Error running event again: " : "Error sending event: ");
+            Connect(context, isRetry ? "Error retrying event: " : "Error sending event: ");
         using Interrupt interrupt = new(client.Interrupt);
         AwaitCluster(context, client, patience);
         if (isRollout)
         {
-            // An event for other nodes follows only when this one has ended, so there is nothing to merge.
+            // Each batch starts only after the previous one has finished, so there is nothing to coalesce.
             EventRequest request = Request(target) with { Coalesce = false };
             return _rollout.Run(
                 context,
@@ -135,7 +133,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     }
 
     /// <summary>Sends the event, and asks for its results.</summary>
-    /// <param name="request">Null to run the event of <c>-retry</c> again.</param>
+    /// <param name="request">Null to retry the event named by <c>-retry</c>.</param>
     private RunPrinter Begin(CliContext context, RpcClient client, EventRequest? request, bool isJson)
     {
         List<RpcMember> expected = request is not null && context.IsTerminal ? client.Members() : [];

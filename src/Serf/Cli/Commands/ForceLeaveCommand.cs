@@ -12,24 +12,24 @@ internal sealed class ForceLeaveCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf force-leave [options] NODE
 
-          Moves a failed member to the state "left": it is not expected back, and
-          nobody tries to reach it again. Without this, the cluster keeps trying for
-          the reconnect timeout (24 hours by default) and then removes the member. A
-          node that is alive after all comes back by itself.
+          Marks a failed member as "left", so that the cluster stops trying to reconnect
+          to it. Otherwise the cluster keeps trying until the reconnect timeout (24
+          hours by default) and then removes the member. If the node is actually alive,
+          it rejoins automatically.
 
         Options:
 
-          -prune                    Also remove the member from the list of members.
+          -prune                    Also remove the member from the member list.
                                     Default: false.
         {{ConnectionHelp}}
 
         Examples:
 
-          Give up a machine that will not come back:
+          Stop reconnecting to a machine that is gone for good:
 
           $ serf force-leave web-3
 
-          The same, and forget that it ever was there:
+          Also remove it from the member list:
 
           $ serf force-leave -prune web-3.old.example.net
         """;
@@ -44,7 +44,7 @@ internal sealed class ForceLeaveCommand(FlagSet flags) : ClientCommand(flags)
         ByteString node = ByteString.FromText(Flags.Arguments[0]);
         using RpcClient client = Connect(context, "Error force leaving: ");
 
-        // Before the call, because a pruned member is in no list afterwards.
+        // Look the member up first: after pruning, it is no longer listed.
         string? hint = MemberHints.TryMembers(client) is { } members ? HintFor(members, node) : null;
         client.Call(RpcCommands.ForceLeave, new ForceLeaveRequest(node, _prune.Value));
         if (hint is not null)
@@ -58,8 +58,8 @@ internal sealed class ForceLeaveCommand(FlagSet flags) : ClientCommand(flags)
     private static string? HintFor(List<RpcMember> members, ByteString node) =>
         MemberHints.StatusOf(members, node) switch
         {
-            null => $"the agent knows no member named {GoText.Quote(node.Span)}",
-            "alive" => $"{GoText.Quote(node.Span)} is alive, and a node that is alive comes back",
+            null => $"there is no member named {GoText.Quote(node.Span)}",
+            "alive" => $"{GoText.Quote(node.Span)} is alive, so it will rejoin",
             _ => null,
         };
 }

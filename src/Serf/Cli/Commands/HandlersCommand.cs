@@ -5,7 +5,7 @@ using Serf.Rpc;
 
 namespace Serf.Cli.Commands;
 
-/// <summary><c>serf handlers</c>: shows how far each event handler is, or passes over a backlog.</summary>
+/// <summary><c>serf handlers</c>: shows each event handler's backlog, or skips it.</summary>
 internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
 {
     private readonly Flag<string> _skip = flags.AddText("skip");
@@ -14,27 +14,27 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf handlers [options]
 
-          Lists the event handlers and workers of the agent: the events they run for,
-          how many events wait, how the last run ended, and the position in the event
-          store, if the agent has one.
+          Lists the agent's event handlers and workers. For each one, shows the events
+          it handles, its backlog, the result of its last run, and its position in the
+          event store, if there is one.
 
         Options:
 
-          -skip=COMMAND             Pass over all events that wait for this command, as
-                                    the list shows it. A run in progress goes on,
-                                    and a process of an earlier agent is ignored. Items
-                                    of a one: handler are passed over on all nodes.
-                                    Default: none.
-          -format=text|json         How to print the result. Default: text.
+          -skip=COMMAND             Skip the backlog of this handler. Write COMMAND as
+                                    the list shows it. A run in progress continues, but
+                                    the handler stops waiting for a process started
+                                    before the agent restarted. Items of a one: handler
+                                    are skipped on all nodes. Default: none.
+          -format=text|json         Output format. Default: text.
         {{ConnectionHelp}}
 
         Examples:
 
-          See whether a handler is behind:
+          Check whether a handler is falling behind:
 
           $ serf handlers
 
-          Give up its backlog:
+          Skip its backlog:
 
           $ serf handlers -skip=./deploy.sh
         """;
@@ -44,7 +44,7 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
         bool isJson = IsJson(_format);
         Hint.IgnoredArguments(context, Flags.Arguments);
         using RpcClient client = Connect(
-            context, _skip.IsSet ? "Error passing over events: " : "Error listing handlers: ");
+            context, _skip.IsSet ? "Error skipping events: " : "Error listing handlers: ");
         if (_skip.IsSet)
         {
             long count = client.SkipHandler(_skip.Value);

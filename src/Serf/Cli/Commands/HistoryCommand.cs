@@ -9,8 +9,9 @@ using Serf.Rpc;
 
 namespace Serf.Cli.Commands;
 
-/// <summary><c>serf history</c>: prints past events and queries with their results, and changes of
-/// members.</summary>
+/// <summary>
+/// <c>serf history</c>: prints past events and queries, their results, and membership changes.
+/// </summary>
 internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
 {
     private readonly Flag<TimeSpan> _since = flags.AddDuration("since", TimeSpan.FromHours(1));
@@ -25,32 +26,34 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf history [options]
 
-          Prints the user events and queries that the agent has got, who has sent them,
-          how its handlers have run for them, and how members have changed. With an
-          event store the history goes back as far as the store does; otherwise it has
-          the last 1,000 entries since the start of the agent, and as many for queries.
+          Prints the user events and queries that the agent received, who sent them, the
+          results of its handlers, and membership changes. With an event store, the
+          history goes back as far as the store does. Without one, the agent keeps the
+          last 1,000 entries since it started, plus 1,000 for queries.
 
         Options:
 
-          -follow                   Go on with what happens next. Default: false.
-          -format=text|json         How to print it; json has one object a line.
+          -follow                   Keep printing new entries. Default: false.
+          -format=text|json         Output format; json prints one object per line.
                                     Default: text.
-          -id=ID                    Show how the handlers of every node have run for
-                                    this event, with their output. Default: none.
-          -name=NAME                Only events and queries of this name. Default: all.
-          -node=NODE                Only what concerns this node: its changes, what it
-                                    has sent, the items that it has done, and its runs
-                                    for the last 200 events. Default: all.
-          -since=TIME               How far to go back. Default: 1h.
+          -id=ID                    Show this event's handler results and output from
+                                    every node. Default: none.
+          -name=NAME                Show only events and queries with this name.
+                                    Default: all.
+          -node=NODE                Show only entries about this node: its membership
+                                    changes, what it sent, the queue items it processed,
+                                    and its handler runs for the last 200 events.
+                                    Default: all.
+          -since=TIME               How far back to go. Default: 1h.
         {{ConnectionHelp}}
 
         Examples:
 
-          See the deploys of this week:
+          List the deploys of the past week:
 
           $ serf history -since=168h -name=deploy
 
-          See what every node said about one of them:
+          Show the result of one deploy on every node:
 
           $ serf history -id=1842-8f1d0c5be2a94f07
         """;
@@ -60,7 +63,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         _isJson = IsJson(_format);
         if (_id.IsSet && _node.IsSet)
         {
-            throw Misuse("-id takes no -node.");
+            throw Misuse("-id cannot be used with -node.");
         }
 
         Hint.IgnoredArguments(context, Flags.Arguments);

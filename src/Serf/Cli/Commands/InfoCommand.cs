@@ -15,24 +15,23 @@ internal sealed class InfoCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf info [options]
 
-          Prints what the agent knows of itself: its name and tags, the runtime, the
-          counters of the cluster, the event handlers, and how many members run which
-          release of Serf.Native.
+          Prints the agent's name, tags, runtime information, cluster counters and event
+          handlers, and how many members run each release of Serf.Native.
 
         Options:
 
-          -format=text|json         How to print it. Default: text.
+          -format=text|json         Output format. Default: text.
         {{ConnectionHelp}}
 
         Examples:
 
-          Look at this machine's agent:
+          Inspect the local agent:
 
           $ serf info
 
-          Ask another one how healthy it thinks it is; 0 is best:
+          Print its health score (0 is healthy):
 
-          $ serf info -format=json -rpc-addr=10.0.1.5:7373 | jq -r .serf.health_score
+          $ serf info -format=json | jq -r .serf.health_score
         """;
 
     protected override int Run(CliContext context)

@@ -13,16 +13,15 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf join [options] ADDRESS ...
 
-          Asks the agent to join a cluster by contacting one or more of its members.
-          All addresses are tried; one that answers is enough, and the agent learns of
-          all other members from it. An address is a host or host:port; the port is
-          that of gossip on the agent's own machine unless given. Several addresses may
-          be one argument, with commas between them.
+          Joins the agent to a cluster by contacting one or more existing members. The
+          agent tries every address, but only one needs to respond. An address is HOST
+          or HOST:PORT; the port defaults to the agent's own gossip port. You can also
+          pass a comma-separated list of addresses.
 
         Options:
 
-          -replay                   Deliver user events that the cluster remembers from
-                                    before this join. Default: false.
+          -replay                   Also deliver recent user events from before the
+                                    join. Default: false.
         {{ConnectionHelp}}
 
         Examples:
@@ -31,7 +30,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
 
           $ serf join 10.0.1.5
 
-          Join through whichever of two answers, and catch up on events:
+          Join through either of two members and catch up on events:
 
           $ serf join -replay 10.0.1.5:7946 10.0.1.6:7946
         """;
@@ -49,7 +48,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
         if (count == 0)
         {
             throw new CommandException(Failure + "the agent has reached only itself. "
-                + "If another one runs on that host, give its port: HOST:PORT");
+                + "To join another agent on that host, specify its port: HOST:PORT");
         }
 
         context.Output.Write($"Successfully joined cluster by contacting {count} nodes.\n");

@@ -19,41 +19,39 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
     public override string Help => """
         Usage: serf keygen [options]
 
-          Prints a new random key of 32 bytes in base64, as it can be given to "serf
-          agent -encrypt", to "serf keys -install", to encrypt_key in a configuration
-          file, or be put into a keyring file. With -sign, it makes a person's key for
-          signed events instead. No agent is asked.
+          Prints a new random 32-byte encryption key in base64. Use it with
+          "serf agent -encrypt-file", "serf keys -install", the encrypt_key setting or a
+          keyring file. With -sign, creates a personal key for signing events instead.
+          Does not need a running agent.
 
         Options:
 
-          -sign=FILE                Write a new Ed25519 private key to this file, which
-                                    must not exist, and print the public key.
+          -sign=FILE                Write a new Ed25519 private key to this file and
+                                    print the public key. The file must not exist.
                                     Default: none.
-
-          -passphrase               With -sign: encrypt the file with a passphrase from
-                                    SERF_SIGN_PASSPHRASE, or else from the terminal.
+          -passphrase               Encrypt the file from -sign with a passphrase. Reads
+                                    SERF_SIGN_PASSPHRASE, or prompts on the terminal.
                                     Default: false.
-
           -public=SOURCE            Print the public key of a signing key: a key file,
                                     fd:N, ssh-agent, or the .pub file of an Ed25519 key
-                                    that the ssh agent has. Default: none.
+                                    loaded in the ssh agent. Default: none.
 
         Examples:
 
-          Keep a key where only its owner can read it:
+          Save a key in a file that only you can read:
 
           $ (umask 077; serf keygen > gossip.key)
 
-          Give a running cluster a new key, which no process list shows:
+          Install that key on a running cluster:
 
-          $ serf keygen | tee new.key | serf keys -install -
+          $ serf keys -install=@gossip.key
 
-          Make a signing key, and keep its public key for the agents' configuration:
+          Create a signing key and save its public key for the agents' configuration:
 
           $ serf keygen -sign anna.key > anna.pub
         """;
 
-    // Like the original, the command ignores its arguments, unless one of them is a flag of its own.
+    // Like HashiCorp Serf, the command ignores its arguments, unless one of them is a flag of its own.
     public override int Run(ReadOnlySpan<string> arguments, CliContext context)
     {
         bool hasFlag = false;
@@ -70,9 +68,9 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
     {
         string? mistake =
             !Flags.Arguments.IsEmpty ? "Unexpected argument: " + Flags.Arguments[0]
-            : _sign.IsSet && _public.IsSet ? "Give either -sign or -public."
+            : _sign.IsSet && _public.IsSet ? "-sign cannot be used with -public."
             : _passphrase.Value && !_sign.IsSet ? "-passphrase needs -sign."
-            : _sign is { IsSet: true, Value: "" or ['-', ..] } ? "-sign needs the name of a file."
+            : _sign is { IsSet: true, Value: "" or ['-', ..] } ? "-sign needs a file name."
             : null;
         byte[] key = mistake is not null ? throw Misuse(mistake)
             : _sign.IsSet ? MakeSigningKey(_sign.Value, context)
@@ -88,7 +86,7 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
         return key.PublicKey;
     }
 
-    /// <returns>0, or the number of the error.</returns>
+    /// <returns>0, or the errno value.</returns>
     private static int Create(string path, string text)
     {
         int file = Libc.OpenFile(path, Libc.OpenWriteOnly | Libc.OpenCreate | Libc.OpenExclusive, OwnerOnly);
@@ -122,7 +120,7 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
     {
         Failure = $"Error creating signing key '{path}': ";
 
-        // Nobody should type a passphrase in vain. The exclusive open is what protects an existing file.
+        // Fail before prompting for a passphrase. The exclusive open is what protects an existing file.
         if (Libc.CheckAccess(path) == 0)
         {
             throw new SerfException(Spawn.ErrorText(Libc.ErrorExists));

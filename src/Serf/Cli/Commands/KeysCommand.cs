@@ -21,54 +21,51 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf keys [options]
 
-          Changes or lists the gossip encryption keys on every member of the cluster
-          at once. Each member has one primary key, with which it encrypts, and any
-          number of secondary keys, with which it can only decrypt. Every action may
-          be repeated without harm.
+          Lists or changes the gossip encryption keys on every member of the cluster.
+          Each member encrypts with its primary key and can also decrypt with any of its
+          secondary keys. Every action is safe to repeat.
 
-          To change the key of a running cluster, use -rotate: it installs a new key,
-          uses it, and removes the old one, each step only after the one before
-          succeeded on all members. Several keys are meant for that time only. A member
-          without a keyring file, or with one that it cannot write, loses all changes
-          when it restarts, and is locked out then: -rotate stops before that.
+          To replace the key of a running cluster, use -rotate. It installs a new key,
+          makes it primary, and removes the old key. Each step starts only after the
+          previous step succeeded on all members. Keep multiple keys only during a
+          rotation.
 
-          The exit status is 0 only if every live member has answered and none has
-          failed.
+          A member without a writable keyring file loses key changes when it restarts,
+          which would lock it out. -rotate stops if a member reports this problem.
+
+          The exit code is 0 only if every live member responded without an error.
 
         Options:
 
-          One of these five:
+          Specify exactly one of these five:
 
-          -install=KEY              Add a key to decrypt with. Default: none.
-          -use=KEY                  Make an installed key the primary one.
+          -install=KEY              Add a key for decryption. Default: none.
+          -use=KEY                  Make an installed key the primary key.
                                     Default: none.
-          -remove=KEY               Remove a key that is not the primary one.
-                                    Default: none.
-          -list                     List the keys, each with the number of members that
-                                    have it and the number of live members.
+          -remove=KEY               Remove a secondary key. Default: none.
+          -list                     List the keys and how many live members have each
+                                    one. Default: false.
+          -rotate                   Switch the cluster to a new random key. If members
+                                    are down, the old key stays in use; run the command
+                                    again when they are back. Default: false.
+
+          KEY is 16, 24 or 32 bytes in base64, as printed by "serf keygen". To keep it
+          out of the process list, pass @PATH to read it from a file, or a single dash
+          to read it from stdin.
+
+          -force                    Finish -rotate even if members are down or cannot
+                                    save the key. This locks those members out.
                                     Default: false.
-
-          -rotate                   Give the cluster a new random key. While members
-                                    are away, the old key stays in use: run it again
-                                    when they are back. Default: false.
-
-          A KEY is 16, 24 or 32 bytes in base64, as "serf keygen" prints it. It can
-          also be read from a file, KEY being @PATH, or from standard input, KEY being
-          a single dash: then the process list does not show it.
-
-          -force                    With -rotate: finish although members are away or
-                                    cannot save the key. This locks them out.
-                                    Default: false.
-          -format=text|json         How to print the result. Default: text.
+          -format=text|json         Output format. Default: text.
         {{ConnectionHelp}}
 
         Examples:
 
-          Rotate the key of a whole cluster:
+          Rotate the cluster's key:
 
           $ serf keys -rotate
 
-          See whether every member has it:
+          Check that every member has the new key:
 
           $ serf keys -list
         """;
@@ -127,7 +124,7 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
         return fault is null ? 0 : 1;
     }
 
-    // A member that is away may have this key only.
+    // A member that is down may have no other key.
     private static void WarnOfRemoval(RpcClient client, CliContext context)
     {
         List<RpcMember> away = (MemberHints.TryMembers(client) ?? [])
@@ -136,7 +133,7 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
         {
             string names = string.Join(
                 ", ", away.ConvertAll(static member => $"'{VisibleText.Of(member.Name.ToString())}'"));
-            Hint.Write(context, $"these members are away and may need the key: {names}");
+            Hint.Write(context, $"these members are down and may still need the key: {names}");
         }
     }
 
@@ -159,7 +156,7 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
         if (!isJson && error is null && operation != KeyOperation.List && report.Messages.Count > 0)
         {
             string warnings = Warnings(report).TrimEnd('\n');
-            Hint.Write(context, "members have changed their keys with a warning:" + warnings);
+            Hint.Write(context, "the keys were changed, but some members reported a warning:" + warnings);
         }
 
         return error is null ? 0 : 1;
@@ -193,7 +190,7 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
         return "==> " + success + "\n\n" + Output.Columns(rows) + "\n" + Warnings(report);
     }
 
-    // Messages of nodes that have succeeded, for example that their list of keys was cut off.
+    // Warnings from nodes that succeeded, for example that their key list was truncated.
     private static string Warnings(KeyReport report)
     {
         string text = "";
@@ -205,7 +202,7 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
         return text;
     }
 
-    // The original has no JSON here.
+    // HashiCorp Serf has no JSON here.
     private static string Json(KeyOperation operation, KeyReport report, string? error) =>
         ReportJson.Keys(new JsonBytes(isIndented: true), report, operation == KeyOperation.List, error)
         + "\n";

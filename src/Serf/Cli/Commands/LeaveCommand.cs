@@ -8,9 +8,9 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf leave [options]
 
-          Makes the agent leave its cluster gracefully and then shut down. Returns when
-          that is done, after a few seconds. The other members see the node as "left",
-          not as failed, and do not try to reach it.
+          Makes the agent leave the cluster gracefully and shut down. Returns after a
+          few seconds, when the agent has left. Other members mark the node as "left"
+          rather than "failed" and do not try to reconnect to it.
 
         Options:
 
@@ -18,13 +18,13 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
 
         Examples:
 
-          Stop this machine's agent:
+          Stop the local agent:
 
           $ serf leave
 
-          Stop another one, which asks for a token:
+          Stop an agent that requires an RPC token:
 
-          $ serf leave -rpc-addr=10.0.1.5:7373 -rpc-auth-file=/etc/serf/rpc.token
+          $ serf leave -rpc-auth-file=/etc/serf/rpc.token
         """;
 
     protected override int Run(CliContext context)

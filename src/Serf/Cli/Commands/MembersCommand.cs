@@ -20,34 +20,33 @@ internal sealed class MembersCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf members [options]
 
-          Lists the members the agent knows of, with address, status and tags, ordered
-          by name. Filters are regular expressions and must match the whole value; an
-          alternative needs parentheses: "(failed|left)". The status is alive, leaving,
-          left, failed or none.
+          Lists the members of the cluster with their address, status and tags, sorted
+          by name. The status is alive, leaving, left, failed or none. Filters are
+          regular expressions and must match the whole value. Put alternatives in
+          parentheses: "(failed|left)".
 
         Options:
 
-          -detailed                 Add the protocol versions, the release of
-                                    Serf.Native, and since when and why a member is
-                                    gone.
+          -detailed                 Also show protocol versions, the Serf.Native
+                                    release, and when and why a member failed or left.
                                     Default: false.
-          -format=text|json         How to print it. Default: text.
-          -name=EXPRESSION          Only members whose name matches. Default: all.
-          -role=EXPRESSION          Deprecated: the same as -tag role=EXPRESSION, and
-                                    wins over it. Default: all.
-          -status=EXPRESSION        Only members whose status matches. Default: all.
-          -tag=KEY=EXPRESSION       Only members whose tag matches; a missing tag is
-                                    empty text. May be repeated: all must match.
+          -format=text|json         Output format. Default: text.
+          -name=EXPRESSION          Filter by name. Default: all.
+          -role=EXPRESSION          Deprecated: same as -tag role=EXPRESSION, which it
+                                    overrides. Default: all.
+          -status=EXPRESSION        Filter by status. Default: all.
+          -tag=KEY=EXPRESSION       Filter by tag; a missing tag is treated as an empty
+                                    string. May be repeated; all must match.
                                     Default: all.
         {{ConnectionHelp}}
 
         Examples:
 
-          Who is gone?
+          List members that failed or left:
 
           $ serf members -status "(failed|left)"
 
-          Addresses of the web servers in Europe, for a script:
+          Print the addresses of the web servers in Europe:
 
           $ serf members -tag role=web -tag "dc=eu-.*" -format=json |
               jq -r '.members[].addr'
@@ -58,7 +57,7 @@ internal sealed class MembersCommand(FlagSet flags) : ClientCommand(flags)
         Hint.IgnoredArguments(context, Flags.Arguments);
         if (_role.Value.Length > 0)
         {
-            // With JSON the warning goes to standard error, because programs read standard output.
+            // With JSON the warning goes to stderr, because programs read stdout.
             (_format.Value == "json" ? context.Error : context.Output).Write(
                 "Deprecation warning: 'Role' has been replaced with 'Tags'\n");
         }
@@ -82,7 +81,7 @@ internal sealed class MembersCommand(FlagSet flags) : ClientCommand(flags)
         }
         catch (RpcClientException refusal) when (refusal.IsAway)
         {
-            // The original ends the connection for a bad expression.
+            // HashiCorp Serf ends the connection for a bad expression.
             context.Output.Write(Failure + refusal.Message + "\n");
             ByteString[] tagExpressions =
                 Array.ConvertAll(request.Tags.Entries.ToArray(), static tag => tag.Value);

@@ -16,26 +16,26 @@ internal sealed class MonitorCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf monitor [options]
 
-          Prints the agent's recent log lines, then new ones as they are written, and
-          every event of the cluster, until it is interrupted. The level is independent
-          of the agent's own: lines the agent does not show itself can be watched here.
+          Prints the agent's recent log lines, then streams new log lines and cluster
+          events until you interrupt it. The log level is independent of the agent's, so
+          you can see debug messages without reconfiguring the agent.
 
         Options:
 
-          -format=text|json         How to print it; json is one object in each line,
-                                    {"log": LINE} or an event. Default: text.
+          -format=text|json         Output format; json prints one object per line,
+                                    either {"log": LINE} or an event. Default: text.
           -log-level=trace|debug|info|warn|err
-                                    Lowest level of log lines to show, in any case.
+                                    Minimum log level to show (case-insensitive).
                                     Default: info.
         {{ConnectionHelp}}
 
         Examples:
 
-          See what another agent does, more than it logs itself:
+          Follow the agent's debug log:
 
-          $ serf monitor -log-level=debug -rpc-addr=10.0.1.5:7373
+          $ serf monitor -log-level=debug
 
-          Names of the user events that pass by:
+          Print the name of each user event as it arrives:
 
           $ serf monitor -format=json | jq -r 'select(.Event == "user") | .Name'
         """;
@@ -53,7 +53,7 @@ internal sealed class MonitorCommand(FlagSet flags) : ClientCommand(flags)
         ulong monitor = client.Call(RpcCommands.Monitor, new MonitorRequest(_level.Value)).Sequence;
         Print(client, monitor, isJson, context);
 
-        // With JSON the text goes to standard error, because programs read standard output.
+        // With JSON the text goes to stderr, because programs read stdout.
         (isJson ? context.Error : context.Output).Write(
             "\nRemote side ended the monitor! This usually means that the\n"
             + "remote side has exited or crashed.\n");
@@ -80,12 +80,12 @@ internal sealed class MonitorCommand(FlagSet flags) : ClientCommand(flags)
         }
         catch (RpcClientException)
         {
-            // The caller tells that the agent has ended the connection.
+            // The caller reports that the agent closed the connection.
         }
     }
 
-    // A list of errors has one line for each. Other line feeds in a log line come from the names of nodes,
-    // and would begin a forged line.
+    // A list of errors has one line per error. Any other newline in a log line comes from a node name and
+    // could be used to forge a log line.
     private static string Visible(string line)
     {
         string[] parts = line.TrimEnd('\n').Split(ErrorItem);

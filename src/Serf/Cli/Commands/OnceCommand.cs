@@ -16,7 +16,7 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
     // The rest of Limits.OnceKeySizeMax is for the time of -every.
     private const int KeySizeMax = 128;
 
-    // A key of -every is kept so much longer than its period, for nodes whose clocks are behind.
+    // With -every, a key is kept this much longer than its period, for nodes whose clocks are behind.
     private static readonly TimeSpan _clockMargin = TimeSpan.FromHours(1);
 
     private readonly Flag<TimeSpan> _every = flags.AddDuration("every");
@@ -27,32 +27,32 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf once [options] KEY -- COMMAND [ARGUMENTS]
 
-          Runs the command on one node only. Of all calls with the same key, at most
-          one starts its command, also if the network is cut. A majority of the agents
-          with an event store chooses it.
+          Runs a command on only one node. If several nodes call "serf once" with the
+          same key, at most one runs the command, even during a network partition. The
+          agents that have an event store choose the node by majority vote.
 
-          The exit code is 0 if the command has run here and succeeded, 2 if it has
-          failed, 3 if another call has the key, 4 if there was no majority, and 1
-          after any other error, such as no agent.
+          The exit code is 0 if the command ran here and succeeded, 2 if it ran here and
+          failed, 3 if another call took the key, 4 if there was no majority, and 1 for
+          any other error, such as an unreachable agent.
 
         Options:
 
-          -every=TIME               Makes the key a new one in each period of the clock.
-                                    1m suits every crontab line. Default: none.
-          -keep=TIME                How long the key stays taken after its last call.
-                                    Default: 168h; with -every, the period and 1h.
-          -of=NUMBER                The number of voters, if that is more than the agent
-                                    knows. A node alone needs 1. Default: 2.
+          -every=TIME               Allow one run per period of this length. Use 1m for
+                                    any crontab line. Default: none.
+          -keep=TIME                How long the key stays taken after the last call.
+                                    Default: 168h; with -every, the period plus 1h.
+          -of=NUMBER                Number of voters, in case the agent knows of fewer.
+                                    Use 1 for a single node. Default: 2.
           -timeout=TIME             How long to wait for a majority. Default: 15s.
         {{ConnectionHelp}}
 
         Examples:
 
-          Run a job on one of five machines, from the same crontab line on each:
+          Run a cron job on one of five machines that share the same crontab line:
 
           $ serf once -every=1m -of=5 backup -- /usr/local/bin/backup
 
-          Migrate a database once for each release:
+          Migrate a database once per release:
 
           $ serf once migrate-v12 -- ./migrate.sh v12
         """;
@@ -73,7 +73,7 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         // A machine without the program must not take the key from those that have it.
         if (!ForegroundProgram.Exists(words[0], context.Environment("PATH")))
         {
-            return Fail(context, 1, $"Error: {words[0]} is not found or not executable");
+            return Fail(context, 1, $"Error: {words[0]} was not found or is not executable");
         }
 
         OnceReply reply;
@@ -86,7 +86,7 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         }
         catch (Exception refusal) when (refusal is SerfException or RpcClientException)
         {
-            // Standard output belongs to the command.
+            // stdout belongs to the command.
             return Fail(context, 1, Failure + refusal.Message);
         }
 
@@ -114,14 +114,14 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
     {
         if (Flags.Arguments is not [string key, "--", _, ..])
         {
-            throw Misuse("A key, -- and a command must follow the options, in this order.");
+            throw Misuse("Expected KEY -- COMMAND after the options.");
         }
 
         TimeSpan period = _every.Value;
         string? mistake = ByteText.ToBytes(key).Length is 0 or > KeySizeMax
-                ? $"A key has 1 to {KeySizeMax} bytes."
+                ? $"The key must be 1 to {KeySizeMax} bytes long."
             : _every.IsSet && (period <= TimeSpan.Zero || period.Ticks % TimeSpan.TicksPerSecond != 0)
-                ? "-every must be whole seconds, and 1s or more."
+                ? "-every must be a whole number of seconds, at least 1s."
             : _every.IsSet && _keep.IsSet && _keep.Value < period ? "-keep must not be less than -every."
             : _of.IsSet && _of.Value is < 1 or > Limits.OnceVoterCountMax
                 ? $"-of must be 1 to {Limits.OnceVoterCountMax}."

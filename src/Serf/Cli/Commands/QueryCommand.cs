@@ -11,7 +11,7 @@ namespace Serf.Cli.Commands;
 /// <summary><c>serf query</c>: sends a query and prints the answers.</summary>
 internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
 {
-    // Bytes of a query of the default size that are left for its name, its payload and the names of nodes.
+    // Bytes available for the name, payload and node names at the default query size limit.
     private const int QueryRoom = 780;
 
     // A batch ends when its nodes have answered. The limit is for handlers that hang.
@@ -30,43 +30,45 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf query [options] NAME [PAYLOAD]
 
-          Sends a query to the cluster, prints acknowledgements and answers as they
-          come, and ends when every node that was asked has answered, or when time is
-          up. A node answers with what its handler of the query prints. Nodes without an
-          answer are named on standard error. The exit status is 1 if it was
-          interrupted, if the agent ended before, or if -expect was not reached.
+          Sends a query to the cluster and prints acks and responses as they arrive. A
+          node's response is the output of its query handler. The command returns when
+          every queried node has responded or the timeout expires. Nodes that did not
+          respond are listed on stderr.
+
+          The exit code is 1 if the command is interrupted, the agent exits, or fewer
+          nodes respond than -expect requires.
 
         Options:
 
-          -expect=NUMBER            Succeed only if so many nodes answer, or such a
-                                    share of them: 5 or 90%. Nodes without a handler
-                                    do not count. Default: none.
-          -format=text|json         How to print it; json is printed at the end.
+          -expect=NUMBER            How many nodes must respond: a number or a
+                                    percentage, such as 5 or 90%. Nodes without a
+                                    handler are not counted. Default: none.
+          -format=text|json         Output format; json is printed at the end.
                                     Default: text.
-          -no-ack                   Do not ask for acknowledgements. Default: false.
-          -node=NODE                Ask only this node. May be repeated.
-                                    Default: all nodes.
-          -relay-factor=NUMBER      Send copies of each answer through that many other
-                                    nodes, 0 to 255, where answers may be lost.
+          -no-ack                   Do not request acks. Default: false.
+          -node=NODE                Query only this node. May be repeated. Default: all
+                                    nodes.
+          -relay-factor=NUMBER      Also relay each response through this many other
+                                    nodes (0 to 255); helps on lossy networks.
                                     Default: 0.
         {{SignFlag.Help}}
-          -tag=KEY=EXPRESSION       Ask only nodes whose tag matches; a missing tag is
-                                    empty text. An expression matches anywhere in the
-                                    value. May be repeated: all must match.
+          -tag=KEY=EXPRESSION       Query only nodes with a matching tag. Matches
+                                    anywhere in the value; a missing tag is treated as
+                                    an empty string. May be repeated; all must match.
                                     Default: all nodes.
-          -timeout=DURATION         How long to wait, such as 500ms or 10s.
-                                    Default: 0, which leaves it to the agent: a few
-                                    seconds, more in large clusters. With -batch: 5m.
+          -timeout=DURATION         How long to wait, such as 500ms or 10s. Default: a
+                                    few seconds, depending on the cluster size; 5m with
+                                    -batch.
         {{Rollout.Help}}
         {{ConnectionHelp}}
 
         Examples:
 
-          Ask everybody for the load:
+          Ask every node for its load:
 
           $ serf query load
 
-          Ask the web servers for their version, for a script:
+          Print the version of each web server as JSON:
 
           $ serf query -tag 'role=^web$' -timeout=5s -format=json version |
               jq .Responses
@@ -101,7 +103,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         bool isRollout = _rollout.IsWanted();
         if (isRollout && expectation is not null)
         {
-            throw Misuse("-batch takes -failures, not -expect.");
+            throw Misuse("With -batch, use -failures instead of -expect.");
         }
 
         using SigningKey? key = _sign.Open(context);
@@ -139,7 +141,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         if (members.FindAll(static member => !Rollout.IsAlive(member)) is { Count: > 0 } down)
         {
             string names = NameList.Of(down.ConvertAll(static member => member.Name));
-            Hint.Write(context, $"members that are down do not get the query: {names}");
+            Hint.Write(context, $"these members are down and will not receive the query: {names}");
         }
 
         request.FilterTags = Tags.Empty;
@@ -227,17 +229,17 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             _responseCount++;
             string shown = payload.EndsWith('\n') ? payload[..^1] : payload;
 
-            // A script gets every byte. A terminal would obey control characters from other nodes.
+            // Scripts receive the raw bytes. In a terminal, escape control characters from other nodes.
             shown = context.IsTerminal ? VisibleText.Of(shown, hasLines: true) : shown;
             Line($"Response from '{VisibleText.Of(from)}': {shown}");
         }
 
-        /// <summary>Names the nodes without an answer on standard error.</summary>
+        /// <summary>Names the nodes without an answer on stderr.</summary>
         public void TellSilent()
         {
             if (_responseCount + _silent.Count == 0)
             {
-                string reason = ": none has a handler of this query that prints something";
+                string reason = ": no handler for this query printed any output";
                 Hint.Write(context, "no node answered" + (_acks.Count > 0 ? reason : ""));
             }
 
@@ -256,7 +258,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             }
 
             TellAll(RpcNames.Missing, "No answer from");
-            TellAll(RpcNames.TooLong, "The answer is too long from");
+            TellAll(RpcNames.TooLong, "Response too long from");
             TellAll(RpcNames.NoOutput, "The handler printed nothing on");
             TellAll(RpcNames.NoHandler, "No handler on");
         }

@@ -36,27 +36,27 @@ internal sealed class ReachabilityCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf reachability [options]
 
-          Asks every member for a sign of life and compares those that answer with the
-          list of members that are believed alive. A difference points at the network
-          or at the configuration, and the exit status is 1.
+          Tests the network by asking every member for an ack and comparing the replies
+          with the list of live members. A mismatch indicates a network or configuration
+          problem, and the command exits with 1.
 
         Options:
 
-          -format=text|json         How to print it; json is printed at the end.
+          -format=text|json         Output format; json is printed at the end.
                                     Default: text.
-          -verbose                  Print each acknowledgement and how long it all
-                                    took. Text only. Default: false.
+          -verbose                  Print each ack and the duration of the test. Text
+                                    output only. Default: false.
         {{ConnectionHelp}}
 
         Examples:
 
-          Test from here, and see who answers:
+          Show which members respond:
 
           $ serf reachability -verbose
 
-          Who cannot be reached from another machine?
+          List the members that this node cannot reach:
 
-          $ serf reachability -format=json -rpc-addr=10.0.1.5:7373 | jq .missing
+          $ serf reachability -format=json | jq .missing
         """;
 
     protected override int Run(CliContext context)
@@ -134,7 +134,7 @@ internal sealed class ReachabilityCommand(FlagSet flags) : ClientCommand(flags)
             }
         }
 
-        /// <returns>Exit status.</returns>
+        /// <returns>Exit code.</returns>
         public int Judge()
         {
             bool isGood = _ackCount == _live.Count && _duplicates.Count == 0;
@@ -146,7 +146,7 @@ internal sealed class ReachabilityCommand(FlagSet flags) : ClientCommand(flags)
                 return isGood ? 0 : 1;
             }
 
-            // The original has no JSON here.
+            // HashiCorp Serf has no JSON here.
             JsonBytes json = new(isIndented: true);
             json.BeginObject().Key("reachable"u8).Bool(isGood);
             json.Number("members"u8, members.Count).Number("live"u8, _live.Count);

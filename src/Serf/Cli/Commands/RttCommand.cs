@@ -15,23 +15,22 @@ internal sealed class RttCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf rtt [options] NODE [NODE]
 
-          Estimates the round trip time between two members from their network
-          coordinates, without sending anything between them. The members are given by
-          their names, not by addresses. Without a second name it is the agent's own
-          node.
+          Estimates the round-trip time between two members from their network
+          coordinates, without sending any packets between them. Specify members by
+          name, not by address. The second member defaults to the agent's own node.
 
         Options:
 
-          -format=text|json         How to print it. Default: text.
+          -format=text|json         Output format. Default: text.
         {{ConnectionHelp}}
 
         Examples:
 
-          How far is it from here?
+          Estimate the round-trip time from this node to web-1:
 
           $ serf rtt web-1
 
-          How far are two others from each other, in milliseconds?
+          Print the round-trip time between two other nodes, in milliseconds:
 
           $ serf rtt -format=json web-1 db-2 | jq .rtt_ms
         """;
@@ -47,7 +46,7 @@ internal sealed class RttCommand(FlagSet flags) : ClientCommand(flags)
         bool isJson = IsJson(_format);
         string first = Flags.Arguments[0];
         string second = Flags.Arguments.Length == 2 ? Flags.Arguments[1] : client.OwnName()
-            ?? throw new RpcClientException("the agent does not tell its name");
+            ?? throw new RpcClientException("the agent did not report its name");
         Failure = "Error getting coordinates: ";
         Coordinate one = Find(client, first);
         Coordinate other = Find(client, second);
@@ -67,7 +66,7 @@ internal sealed class RttCommand(FlagSet flags) : ClientCommand(flags)
     private static Coordinate Find(RpcClient client, string node) => client.GetCoordinate(node)
         ?? throw new CommandException("Could not find a coordinate for node " + GoText.Quote(node));
 
-    // The original has no JSON here.
+    // HashiCorp Serf has no JSON here.
     private static string Json(string first, string second, string milliseconds)
     {
         JsonBytes json = new(isIndented: true);

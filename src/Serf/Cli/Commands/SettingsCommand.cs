@@ -57,7 +57,7 @@ internal sealed class SettingsCommand(FlagSet flags) : Command(flags)
         context.Output.Write(
             word.Length == 0 ? Introduction + settings
             : settings.Length > 0 ? settings[1..]
-            : $"No setting has {GoText.Quote(word)} in its name.\n");
+            : $"No setting matches {GoText.Quote(word)}.\n");
         return settings.Length > 0 ? 0 : 1;
     }
 

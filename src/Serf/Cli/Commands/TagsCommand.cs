@@ -14,15 +14,14 @@ internal sealed class TagsCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf tags [options]
 
-          Changes the tags of the node the agent runs on. The other members are told,
-          and see a member-update event. A tag that is both set and deleted ends up
-          set. At least one option is needed.
+          Changes the tags of the local node. The other members receive a member-update
+          event. Specify -set, -delete or both. If you set and delete the same tag, it
+          is set.
 
         Options:
 
-          -set=KEY=VALUE            Create or change a tag. May be repeated.
-                                    Default: none.
-          -delete=KEY               Remove a tag if it is there. May be repeated.
+          -set=KEY=VALUE            Add or change a tag. May be repeated. Default: none.
+          -delete=KEY               Remove a tag if it exists. May be repeated.
                                     Default: none.
         {{ConnectionHelp}}
 
@@ -32,7 +31,7 @@ internal sealed class TagsCommand(FlagSet flags) : ClientCommand(flags)
 
           $ serf tags -set role=web -set build=77
 
-          Replace one by another, in one step:
+          Set one tag and delete another in a single update:
 
           $ serf tags -set state=ready -delete draining
         """;

@@ -10,14 +10,14 @@ using Serf.Rpc;
 
 namespace Serf.Cli.Commands;
 
-/// <summary><c>serf top</c>: shows the state of the cluster, and draws it anew each second.</summary>
+/// <summary><c>serf top</c>: shows the state of the cluster and refreshes it every second.</summary>
 internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
 {
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
 
     private readonly Flag<string> _format = flags.AddText("format", "text");
 
-    // The connection that the name and the number of events were asked over.
+    // The connection from which the node name and the event count were read.
     private RpcClient? _client;
     private string _node = "";
     private (long Count, Instant At)? _events;
@@ -26,18 +26,19 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf top [options]
 
-          Shows the state of the cluster as the agent sees it: members that are gone,
-          since when and why, user events a second, event handlers with the events that
-          wait for them, and the living members. A terminal is drawn anew each second,
-          and also shows the last events with their results on all nodes. Other outputs
-          get the state once.
+          Shows a live overview of the cluster: members that failed or left (with the
+          time and reason), user events per second, event handlers and their backlog,
+          and live members. In a terminal, the display refreshes every second and
+          includes recent events with their results. In a pipe or file, the command
+          prints the overview once.
 
-          Arrow keys, Page Up, Page Down, Home and End scroll. / begins a filter, Esc
-          clears it. q or Ctrl-C ends the command. NO_COLOR=1 turns colours off.
+          Scroll with the arrow keys, Page Up, Page Down, Home and End. Press / to
+          filter, Esc to clear the filter, and q or Ctrl-C to quit. To turn colours off,
+          set NO_COLOR=1.
 
         Options:
 
-          -format=text|json         How to print it; json prints it once. Default: text.
+          -format=text|json         Output format; json is printed once. Default: text.
         {{ConnectionHelp}}
 
         Examples:
@@ -46,7 +47,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
 
           $ serf top
 
-          Is anybody gone?
+          Check in a script that all members are alive:
 
           $ serf top -format=json | jq -e '.gone == []'
         """;
@@ -55,14 +56,14 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
     {
         bool isJson = IsJson(_format);
         Hint.IgnoredArguments(context, Flags.Arguments);
-        Func<RpcClient> connect = () => Connect(context, "Error looking at the cluster: ", PollTimeout);
+        Func<RpcClient> connect = () => Connect(context, "Error reading cluster state: ", PollTimeout);
         if (context.IsTerminal && !isJson)
         {
             new TopSession(context, connect, LookWithEvents).Run();
             return 0;
         }
 
-        // Two looks, because events are counted between them.
+        // Poll twice, because the event rate is measured between two polls.
         using AgentPoll<TopState> poll = new(connect, Look);
         _ = poll.Need();
         Thread.Sleep(_interval);

@@ -10,23 +10,22 @@ internal sealed class VersionCommand() : Command(new FlagSet())
     public override string Help => """
         Usage: serf version
 
-          Prints the version of HashiCorp Serf that the program replaces, the versions
-          of the protocol it speaks, and its own version. No agent is asked. "serf
-          members -detailed" lists the same of every member. "serf version -v" adds the
-          versions of the libraries inside the program.
+          Prints the HashiCorp Serf version that this program is compatible with, the
+          supported protocol versions, and the Serf.Native version. "serf version -v"
+          also prints the versions of the bundled libraries. Does not need a running
+          agent. To see the versions of all members, run "serf members -detailed".
 
         Options:
 
-          -help                     Show this text; nothing else has an effect.
-                                    Default: false.
+          -help                     Show this help. Default: false.
 
         Examples:
 
-          Which OpenSSL is inside?
+          Show the bundled OpenSSL version:
 
           $ serf version -v
 
-          The version of the program from anywhere in a command line:
+          With any other command, -v prints the version instead of running the command:
 
           $ serf agent -node=web-1 -v
         """;

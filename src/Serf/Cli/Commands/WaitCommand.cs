@@ -6,7 +6,7 @@ using Serf.Rpc;
 
 namespace Serf.Cli.Commands;
 
-/// <summary><c>serf wait</c>: ends when enough members are alive.</summary>
+/// <summary><c>serf wait</c>: waits until enough members are alive.</summary>
 internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
 {
     private readonly Flag<long> _alive = flags.AddInt("alive", 1);
@@ -17,31 +17,31 @@ internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf wait [options]
 
-          Waits until enough members are alive, and lists them. The exit status is 0
-          then, and 1 if they are too few when the time is over. The agent may start
-          after the command.
+          Waits until enough members are alive, then lists them. Exits with 0 when
+          enough members are alive, or with 1 after the timeout. You can run this
+          command before the agent has started.
 
         Options:
 
-          -alive=NUMBER             The number of living members, this node included.
-                                    0 waits for the agent only, which needs no token.
-                                    Default: 1.
-          -format=text|json         How to print the members. Default: text.
+          -alive=NUMBER             Number of live members to wait for, including this
+                                    node. 0 waits only for the agent and does not need a
+                                    token. Default: 1.
+          -format=text|json         Output format. Default: text.
         {{MemberFilterFlags.Help}}
           -timeout=TIME             How long to wait, such as 90s. Default: 1m.
         {{ConnectionHelp}}
 
         Examples:
 
-          Start an application when three databases are there:
+          Start an application once three databases are up:
 
           $ serf wait -tag=role=db -alive=3 && ./start.sh
 
-          Give a cluster of five ten minutes to form:
+          Wait up to ten minutes for a five-node cluster to form:
 
           $ serf wait -alive=5 -timeout=10m
 
-          Check the health of an agent, whether it has a token or not:
+          Run a health check, which works without the RPC token:
 
           $ serf wait -alive=0 -timeout=1s
         """;
@@ -61,8 +61,8 @@ internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
             _timeout.Value.Ticks, TimeSpan.TicksPerSecond, PollTimeout.Ticks));
         long end = Environment.TickCount64 + (long)_timeout.Value.TotalMilliseconds;
 
-        // To wait for the agent, the handshake is enough: the thread that answers it also keeps the node in
-        // the cluster.
+        // A handshake is enough to check the agent: the thread that answers it also keeps the node in the
+        // cluster.
         bool isForAgent = _alive.Value == 0;
         MembersFilteredRequest request = isForAgent ? default : _filter.Request("alive");
         using AgentPoll<List<RpcMember>> poll = new(

@@ -23,36 +23,42 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
     public override string Help => $$"""
         Usage: serf watch [options] [-- COMMAND [ARGUMENT ...]]
 
-          Prints the living members. After each change a terminal gets a line that says
-          what has changed, and other outputs get an empty line and the whole list
-          again. Or runs a command instead, without a shell, and gives it the list on
-          standard input. A command that fails runs again, at first after a second, then
-          less often. A restart of the agent does not end the watch, and there is no
-          list before the agent has joined its cluster.
+          Prints the live members and watches for changes. In a terminal, prints one
+          line per change. In a pipe or file, prints an empty line and the whole list
+          after each change.
+
+          With COMMAND, runs the command after each change instead and passes it the
+          list on stdin. The command runs without a shell. If it fails, it is retried
+          after one second, then at longer intervals.
+
+          The watch survives agent restarts. It does not report a list until the agent
+          has joined its cluster.
 
         Options:
 
-          -changes=true|false       Print a line for each change, not the whole list.
-                                    Default: true for text on a terminal.
-          -format=text|json         The form of the list. Default: text.
-          -keep=PERCENT             Keep the old list if more than this share of it
-                                    would go at once, such as 50%. Default: 100%, never.
-          -keep-time=TIME           With -keep: take the new list after this time, if
-                                    the members are not back. Default: 1m.
+          -changes=true|false       Print one line per change instead of the whole list.
+                                    Default: true for text output in a terminal.
+          -format=text|json         Output format. Default: text.
+          -keep=PERCENT             Keep the old list if more than this percentage of
+                                    its members disappear at once, such as 50%.
+                                    Default: 100% (never).
+          -keep-time=TIME           How long -keep waits for the members to return.
+                                    Default: 1m.
         {{MemberFilterFlags.Help}}
-          -settle=TIME              Drop a member only when it has been gone for this
-                                    time, such as 5s. New ones come at once. Default: 0.
-          -status=EXPRESSION        Only members whose status matches. Default: alive.
+          -settle=TIME              Drop a member only after it has been gone this long,
+                                    such as 5s. New members are added immediately.
+                                    Default: 0.
+          -status=EXPRESSION        Filter by status. Default: alive.
         {{ConnectionHelp}}
 
         Examples:
 
-          See members come and go:
+          Watch members come and go:
 
           $ serf watch -status=.*
 
-          Write the configuration of a proxy anew whenever a web server changes, but
-          not when most of them vanish together:
+          Regenerate a proxy's configuration whenever the web servers change, unless
+          most of them disappear at once:
 
           $ serf watch -tag=role=web -settle=500ms -keep=50% -- ./write-proxy-config
         """;
@@ -74,13 +80,13 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
                 bool isCutOff = steady.MayBeCutOff && steady.IsCutOff(client.Members());
                 List<RpcMember> present = client.FilterMembers(request, out obstacle);
                 known = changes is null ? known : client.FilterMembers(new() { Release = true }, out _);
-                obstacle ??= isCutOff ? "it has come back alone, keeping the old list" : null;
+                obstacle ??= isCutOff ? "it came back with no peers, keeping the old list" : null;
                 return present;
             });
         while (true)
         {
             List<RpcMember>? members = poll.Look();
-            string? hint = members is null ? $"the agent does not answer, trying again: {poll.Fault}"
+            string? hint = members is null ? $"the agent is not responding, retrying: {poll.Fault}"
                 : obstacle is not null ? RpcNames.NotJoined + obstacle
                 : null;
             if (hint is not null && hint != lastHint)
@@ -125,7 +131,8 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
     private bool WantsChanges(CliContext context, bool isJson)
     {
         bool isForPrograms = isJson || !Flags.Arguments.IsEmpty;
-        return _changes.Value && isForPrograms ? throw Misuse("-changes takes no command and no JSON.")
+        return _changes.Value && isForPrograms
+            ? throw Misuse("-changes cannot be used with a command or with JSON.")
             : _changes.IsSet ? _changes.Value
             : context.IsTerminal && !isForPrograms;
     }
@@ -136,7 +143,7 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
             || !int.TryParse(_keep.Value[..^1], NumberStyles.None, null, out int percent)
             || percent > 100)
         {
-            throw Misuse("-keep must be a share from 0% to 100%, such as 50%.");
+            throw Misuse("-keep must be a percentage from 0% to 100%, such as 50%.");
         }
 
         string? mistake = _settle.Value < TimeSpan.Zero ? "-settle must be 0 or more."
@@ -163,7 +170,7 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
         string? fault = ChildProgram.Run(Flags.Arguments, Encoding.UTF8.GetBytes(list));
         if (fault is not null)
         {
-            Hint.Write(context, $"{Flags.Arguments[0]}: {fault}, running it again soon");
+            Hint.Write(context, $"{Flags.Arguments[0]}: {fault}, retrying soon");
         }
 
         return fault is null;

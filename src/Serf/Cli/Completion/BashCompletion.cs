@@ -3,15 +3,17 @@ using System.Text;
 
 namespace Serf.Cli.Completion;
 
-/// <summary>Writes the script for bash 4 and later. It does not need the package bash-completion.</summary>
+/// <summary>
+/// Generates the script for bash 4 and later. It works without the bash-completion package.
+/// </summary>
 internal static class BashCompletion
 {
     // Bash splits words at "=" and ":", so the value of a flag may be a word of its own.
     private const string Begin = """
         # Completion of serf for bash. Load it with: source <(serf completion bash)
 
-        # Names, tags or IDs from an agent that answers at once; else nothing. Other nodes choose them, so
-        # they are quoted, and never given to "compgen -W", which would run what looks like a command in them.
+        # Prints names, tags or IDs if an agent responds in time. They are untrusted input, so
+        # they are quoted, and never passed to "compgen -W", which would execute commands in them.
         _serf_list() {
             local -a rpc=()
             local flag list
@@ -67,7 +69,7 @@ internal static class BashCompletion
 
             case "$kind" in
                 files)
-                    # Only here: with it readline would also put a backslash before the "=" of a flag.
+                    # Set only here, because it also makes readline escape the "=" of a flag.
                     compopt -o filenames 2>/dev/null
                     mapfile -t COMPREPLY < <(compgen -f -- "$current")
                     ;;
@@ -79,7 +81,7 @@ internal static class BashCompletion
                     done < <(_serf_list "$program" "$list")
                     ;;
                 words)
-                    # Flags have two dashes where the one that is typed has.
+                    # Offer flags with two dashes if the user typed two.
                     [[ "$current" != --* ]] || words=" $words" words=${words// -/ --}
                     mapfile -t COMPREPLY < <(compgen -W "$words" -- "$current")
                     ;;

@@ -63,8 +63,8 @@ internal sealed record CommandOptions(
 
     /// <summary>Chooses the code that completes an operand. Empty if nothing is known about its
     /// values.</summary>
-    /// <param name="list">Makes the code for one of the lists of <see cref="CompletionLists"/>.</param>
-    /// <param name="words">Makes the code for a list of values, which are separated by spaces.</param>
+    /// <param name="list">Generates the code for one of the <see cref="CompletionLists"/>.</param>
+    /// <param name="words">Generates the code for a space-separated list of values.</param>
     public static string Complete(
         string operand, string files, Func<string, string> list, Func<string, string> words) =>
         operand switch
@@ -84,7 +84,7 @@ internal sealed record CommandOptions(
         return words.Length > 3 && last is not ("options" or "...") ? last : "";
     }
 
-    // Other flags have the same operands in their help, and take something else.
+    // These flags share an operand name with other flags, but complete different values.
     private static HelpOption Precise(HelpOption option) => option switch
     {
         { Name: "name", Operand: "EXPRESSION" } => option with { Operand = "NODE" },

@@ -6,7 +6,7 @@ using Serf.Rpc;
 
 namespace Serf.Cli.Completion;
 
-/// <summary>The values that the scripts get from an agent.</summary>
+/// <summary>The values that completion scripts fetch from an agent.</summary>
 internal static class CompletionLists
 {
     private const int EventCount = 20;
@@ -14,7 +14,7 @@ internal static class CompletionLists
 
     public static bool Has(string list) => list is "nodes" or "tags" or "tag-keys" or "events";
 
-    /// <returns>A line for each value. An event has a tab and its name behind the ID.</returns>
+    /// <returns>One line per value. An event's line is its ID, a tab and its name.</returns>
     public static List<string> Read(RpcClient client, string list)
     {
         if (list == "events")
@@ -45,7 +45,7 @@ internal static class CompletionLists
         return lines;
     }
 
-    // A dot matches itself too, and stays readable.
+    // Dots stay unescaped for readability: a dot also matches itself.
     private static string ExpressionOf(string value)
     {
         StringBuilder expression = new();

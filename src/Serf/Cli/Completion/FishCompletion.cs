@@ -8,9 +8,9 @@ internal static class FishCompletion
 {
     private const string Begin = """
         # Completion of serf for fish. Load it with: serf completion fish | source
-        # or keep it as ~/.config/fish/completions/serf.fish.
+        # or save it as ~/.config/fish/completions/serf.fish.
 
-        # Names, tags or IDs from an agent that answers at once; else nothing.
+        # Prints names, tags or IDs if an agent responds in time.
         function __serf_list
             set -l words (commandline -opc)
             set -l rpc

@@ -10,9 +10,9 @@ internal static class ZshCompletion
     private const string Begin = """
         #compdef serf
         # Completion of serf for zsh. Load it with: source <(serf completion zsh)
-        # or keep it as _serf in a folder of $fpath.
+        # or save it as _serf in a directory of $fpath.
 
-        # Names, tags or IDs from an agent that answers at once; else nothing.
+        # Prints names, tags or IDs if an agent responds in time.
         _serf_list() {
             local -a rpc names shown
             local flag list
@@ -50,7 +50,7 @@ internal static class ZshCompletion
             shift words
             ((CURRENT--))
 
-            # Flags may have two dashes: one is passed over, and stays where it is typed.
+            # Flags may have two dashes: skip the first, but leave it on the command line.
             words=("${(@)words/#--/-}")
             [[ $PREFIX != --* ]] || compset -P -
             case $command in
@@ -114,7 +114,7 @@ internal static class ZshCompletion
         return name + ":" + Action(operand);
     }
 
-    // With a space before it, a function gets no further arguments.
+    // The leading space stops zsh from passing extra arguments to the function.
     private static string Action(string operand) => CommandOptions.Complete(
         operand, "_files", static list => " _serf_list " + list, static words => $"({words})");
 

@@ -8,14 +8,15 @@ using Serf.Wire;
 namespace Serf.Cli.Decode;
 
 /// <summary>
-/// Takes packets and streams apart with the readers of a node, and notes the layers. It is less strict than a
-/// node: any label will do unless one is wanted, and unencrypted packets are read as well as sealed ones.
+/// Decodes packets and streams with the same readers as a node, and records their layers. It is more lenient
+/// than a node: it accepts any label unless one is required, and it reads both encrypted and unencrypted
+/// packets.
 /// </summary>
-/// <param name="label">Null when any label will do, or none.</param>
-/// <param name="keys">Must accept what is not sealed.</param>
+/// <param name="label">The required label; null to accept any label, or none.</param>
+/// <param name="keys">Must accept unencrypted input.</param>
 internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
 {
-    // Without a label of its own, a reader in transition accepts all.
+    // A reader in transition mode that has no label accepts every label.
     private readonly PacketReader _packets = new([], keys) { LabelTransition = true };
     private LineReading _reading = new(0);
 
@@ -31,8 +32,8 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
     }
 
     /// <summary>
-    /// Reads one side of a gossip stream: the bytes of its initiator, or the answer. An answer carries no
-    /// label, but its seal authenticates the label.
+    /// Reads one direction of a gossip stream: the request or the reply. A reply has no label header, but its
+    /// encryption still authenticates the label.
     /// </summary>
     public LineReading ReadStream(ReadOnlySpan<byte> stream)
     {
@@ -153,7 +154,7 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
             _ => MessageReadings.Reason(ReadStatus.Mismatch)!,
         };
 
-        // The name of the message, if the reader got as far as its type.
+        // The message name, if the reader reached the type byte.
         string? name = reader.Fault is StreamFault.BodyMalformed or StreamFault.TooLarge
             ? MessageReadings.NameOf(reader.Type)
             : null;
@@ -162,9 +163,8 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
     }
 
     /// <summary>
-    /// The first byte of a sealed packet is a version, 0 or 1, which is as well the type of a ping or
-    /// indirect ping. A packet that is long enough to be sealed, and reads as neither of them, counts as
-    /// sealed.
+    /// An encrypted packet starts with a version byte, 0 or 1. These are also the types of ping and indirect
+    /// ping. A packet is treated as encrypted if it is long enough and does not parse as either message.
     /// </summary>
     private static bool LooksSealed(ReadingObject message, ReadOnlySpan<byte> body)
     {
@@ -178,8 +178,8 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
             return true;
         }
 
-        // A nonce may begin like a ping by chance. Such a ping hardly ever has content, or ends exactly where
-        // the packet ends. Peers write all messages as maps.
+        // A nonce can look like the start of a ping by chance. A false ping almost never has content or ends
+        // exactly at the end of the packet. Peers encode all messages as maps.
         List<Reading> fields = ((ReadingObject)message.Fields[0].Value!).Fields;
         bool isEmpty = fields.Exists(field => field is { Key: "SeqNo", Value: 0ul })
             && fields.Exists(field => field is { Key: "Node", Value: ByteString { IsEmpty: true } });
@@ -201,9 +201,9 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
         }
     }
 
-    /// <param name="source">A packet, or all of a stream.</param>
-    /// <param name="mayLack">True: without a header, the wanted label is assumed.</param>
-    /// <param name="found">The label that a seal authenticates.</param>
+    /// <param name="source">A packet or a whole stream.</param>
+    /// <param name="mayLack">Whether to assume the required label when the header is missing.</param>
+    /// <param name="found">The label that the encryption authenticates.</param>
     /// <param name="rest">The bytes after the header.</param>
     private bool TryTakeLabel(
         ReadOnlySpan<byte> source, bool mayLack, out ReadOnlySpan<byte> found, out ReadOnlySpan<byte> rest)

@@ -9,8 +9,8 @@ using Serf.Wire;
 namespace Serf.Cli.Decode;
 
 /// <summary>
-/// Collects the fields of a record in the order of their places. Its methods are not inlined: each record
-/// would have its own copy of all of them.
+/// Collects the fields of a record in declaration order. Its methods are not inlined, because every record
+/// type would get its own copy of them.
 /// </summary>
 internal readonly struct FieldCollector() : IFields
 {
@@ -26,8 +26,8 @@ internal readonly struct FieldCollector() : IFields
     }
 
     /// <summary>Adds the fields of a message, unless they cannot be read.</summary>
-    /// <param name="body">Begins behind the type byte.</param>
-    /// <returns>Null, or the fault.</returns>
+    /// <param name="body">Starts after the type byte.</param>
+    /// <returns>The error, or null.</returns>
     public static string? Read<TRecord>(ReadOnlySpan<byte> body, ReadingObject message)
         where TRecord : IRecord, allows ref struct
     {
@@ -40,8 +40,8 @@ internal readonly struct FieldCollector() : IFields
         return MessageReadings.Reason(status);
     }
 
-    /// <summary>Collects the elements of a list that stayed encoded.</summary>
-    /// <param name="status">Whether all could be read.</param>
+    /// <summary>Collects the elements of a list that is still encoded.</summary>
+    /// <param name="status">Whether every element could be read.</param>
     public static List<object?> Elements<TElement>(ReadOnlySpan<byte> list, out ReadStatus status)
         where TElement : IElement<TElement>, allows ref struct
     {
@@ -107,7 +107,7 @@ internal readonly struct FieldCollector() : IFields
     public void List<TElement>(int place, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
         where TElement : IElement<TElement>, allows ref struct
     {
-        // The list was checked when the message was read. If all its places are empty, it is shown as nil.
+        // The list was validated when the message was read. If all its slots are empty, it is shown as nil.
         List<object?> elements = Elements<TElement>(value, out _);
         bool isNil = value.IsEmpty || (TElement.SkipsNil && elements.Count == 0);
         Add(place, name, isNil ? null : TElement.IsMapEntry ? TimesOf(elements) : elements);

@@ -4,16 +4,16 @@ using Serf.Primitives;
 namespace Serf.Cli.Decode;
 
 /// <summary>
-/// Lines of hexadecimal digits, upper or lower case, as bytes. Spaces, tabs, colons, commas and dashes may
-/// stand between bytes, and <c>0x</c> or <c>\x</c> in front of each. A byte-order mark and UTF-16 do no harm.
-/// The rest of a line beyond the limit, or behind a fault, is skipped.
+/// Converts lines of hexadecimal digits (either case) to bytes. Bytes may be separated by spaces, tabs,
+/// colons, commas or dashes, and prefixed with <c>0x</c> or <c>\x</c>. A byte-order mark and UTF-16 are
+/// accepted. After an error or the size limit, the rest of the line is skipped.
 /// </summary>
-/// <param name="decoder">Gets each line as soon as it has ended.</param>
+/// <param name="decoder">Receives each line as soon as it is complete.</param>
 internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
 {
     private const int None = -1;
 
-    // Bytes in a line of "xxd -p", which breaks longer packets.
+    // Bytes per line in the output of "xxd -p", which wraps longer packets.
     private const int WrappedSize = 30;
 
     private readonly TextDecoder _text = new();
@@ -29,7 +29,7 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
     private bool _isApart = true;
     private bool _isEscape;
 
-    /// <param name="input">The next piece of the input; empty at its end.</param>
+    /// <param name="input">The next chunk of input; empty at the end of the input.</param>
     public void Take(ReadOnlySpan<byte> input)
     {
         foreach (byte character in _text.Decode(input, isLast: input.IsEmpty))
@@ -49,7 +49,7 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
 
         if (input.IsEmpty && _column > 0)
         {
-            // The last line has no line feed.
+            // The last line has no newline.
             End();
         }
     }
@@ -60,7 +60,7 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
     {
         _fault ??= _high == None ? null : "odd number of hexadecimal digits";
 
-        // The line may be the beginning of a longer one that was broken.
+        // This may be the first part of a wrapped line.
         bool mayGoOn = _isPlain && _fault is null && _line.Length == WrappedSize;
         decoder.Take(_line.Written, _fault, mayGoOn);
         if (_line.Length > Limits.PacketSizeMax)
@@ -106,7 +106,7 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
 
     private void TakeOther(byte character)
     {
-        // The "0" of a prefix was taken for a digit before.
+        // The "0" of the prefix was already read as a digit.
         bool isPrefix = character is (byte)'x' or (byte)'X'
             && (_isEscape || (_isApart && _high == 0));
         bool parts = " \t:,-\\"u8.Contains(character);

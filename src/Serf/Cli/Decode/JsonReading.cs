@@ -9,8 +9,8 @@ using Serf.Wire;
 namespace Serf.Cli.Decode;
 
 /// <summary>
-/// One JSON object a line: <c>layers</c>, <c>messages</c> and, where something went wrong, <c>error</c>.
-/// Bytes are hexadecimal; text that is not UTF-8 is an object with the one key <c>utf8Invalid</c>.
+/// Prints one JSON object per line: <c>layers</c>, <c>messages</c> and, on failure, <c>error</c>. Bytes are
+/// hexadecimal. A string that is not valid UTF-8 becomes an object with the single key <c>utf8Invalid</c>.
 /// </summary>
 /// <param name="inside">Whether the decoded content of fields is printed, too.</param>
 internal sealed class JsonReading(TextWriter writer, bool inside) : ReadingPrinter(writer)
@@ -116,7 +116,7 @@ internal sealed class JsonReading(TextWriter writer, bool inside) : ReadingPrint
         _ => _json.Number(value),
     };
 
-    // A key that is not UTF-8 cannot be one in JSON: the map becomes a list of pairs.
+    // JSON keys must be valid UTF-8. If a key is not, the map becomes a list of pairs.
     private JsonBytes PutMap(Tags entries, bool areNumbers)
     {
         bool isPlain = true;

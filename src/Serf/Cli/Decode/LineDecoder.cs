@@ -3,12 +3,12 @@ using Serf.Primitives;
 
 namespace Serf.Cli.Decode;
 
-/// <summary>Takes one packet or stream apart.</summary>
+/// <summary>Decodes one packet or stream.</summary>
 internal delegate LineReading Dissect(ReadOnlySpan<byte> bytes);
 
 /// <summary>
-/// Prints the content of each line. A packet that was broken into several lines is joined again: a line that
-/// cannot be read alone, but may be a part of a packet, is kept until the next lines complete it or do not.
+/// Decodes and prints each line, and rejoins wrapped packets. A line that does not decode alone but may be
+/// part of a packet is buffered until the following lines show whether it is.
 /// </summary>
 internal sealed class LineDecoder(Dissect dissect, ReadingPrinter printer, int sizeMax) : IDisposable
 {
@@ -16,7 +16,8 @@ internal sealed class LineDecoder(Dissect dissect, ReadingPrinter printer, int s
     private int _partSize;
 
     /// <param name="fault">Why the line could not be read as hexadecimal digits, or null.</param>
-    /// <param name="mayGoOn">It may be a part; all parts but the last are of one size.</param>
+    /// <param name="mayGoOn">Whether the line may continue. All parts but the last have the same
+    /// size.</param>
     public void Take(ReadOnlySpan<byte> line, string? fault, bool mayGoOn)
     {
         LineReading? reading = fault is null ? dissect(line) : null;
@@ -43,7 +44,7 @@ internal sealed class LineDecoder(Dissect dissect, ReadingPrinter printer, int s
         printer.Print(reading);
     }
 
-    /// <summary>Prints the lines that are kept, because no later line can complete them.</summary>
+    /// <summary>Prints the buffered lines once no later line can complete them.</summary>
     public void Finish()
     {
         bool isPrinted = _kept.Length > _partSize && TryPrint(_kept.Written);

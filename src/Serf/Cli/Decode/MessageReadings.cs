@@ -8,8 +8,8 @@ using Serf.Wire;
 namespace Serf.Cli.Decode;
 
 /// <summary>
-/// Reads messages of the gossip layer, and those of the Serf layer inside them. A message that cannot be read
-/// whole has no fields. Only a push/pull has the members before the fault.
+/// Decodes gossip messages and the Serf messages inside them. A message that cannot be decoded completely has
+/// no fields, except for a push/pull, which keeps the members read before the error.
 /// </summary>
 internal static class MessageReadings
 {
@@ -33,7 +33,7 @@ internal static class MessageReadings
         _ => null,
     };
 
-    /// <summary>The words for a fault; null for none.</summary>
+    /// <summary>The error message for a status; null on success.</summary>
     public static string? Reason(ReadStatus status) => status switch
     {
         ReadStatus.Ok => null,
@@ -42,8 +42,8 @@ internal static class MessageReadings
         _ => "does not decode",
     };
 
-    /// <param name="type">One that carries a message.</param>
-    /// <param name="body">Begins behind the type byte; on a stream, behind the size of the content.</param>
+    /// <param name="type">A type that carries a message.</param>
+    /// <param name="body">Starts after the type byte; on a stream, after the content size.</param>
     public static ReadingObject Read(MessageType type, ReadOnlySpan<byte> body)
     {
         ReadingObject message = new(NameOf(type), []);
@@ -66,7 +66,7 @@ internal static class MessageReadings
 
     private static string? ReadSerf(ReadOnlySpan<byte> content, ReadingObject message)
     {
-        // Nodes ignore an empty message, and see no fault in it.
+        // Nodes ignore an empty message without reporting an error.
         ReadingObject? serf = content.IsEmpty ? null : Read(content);
         if (serf?.Error is null)
         {
@@ -99,7 +99,7 @@ internal static class MessageReadings
         return null;
     }
 
-    /// <param name="body">A push/pull, also one with a part of the state.</param>
+    /// <param name="body">A full or partial push/pull.</param>
     private static string? ReadMembers(ReadOnlySpan<byte> body, ReadingObject message)
     {
         MsgpackReader reader = new(body);
@@ -151,7 +151,7 @@ internal static class MessageReadings
         }
     }
 
-    // The sums in a digest tell nothing to a reader, and are left out.
+    // A digest's checksums mean nothing to a human, so they are omitted.
     private static string? ReadDigest(ReadOnlySpan<byte> content, ReadingObject message)
     {
         Span<ulong> sums = stackalloc ulong[HashSums.Count];
@@ -175,8 +175,8 @@ internal static class MessageReadings
         return ReadMembers(difference.State, message);
     }
 
-    /// <param name="message">One of the Serf layer. It begins with the type byte.</param>
-    /// <param name="depth">Relays around the message.</param>
+    /// <param name="message">A Serf-layer message, starting with its type byte.</param>
+    /// <param name="depth">The number of relay messages that wrap it.</param>
     private static ReadingObject Read(ReadOnlySpan<byte> message, int depth = 0)
     {
         SerfMessageType type = (SerfMessageType)message[0];
@@ -311,7 +311,7 @@ internal static class MessageReadings
         return Reason(status);
     }
 
-    /// <summary>Bytes that may be a Serf message: shown as bytes if they are none.</summary>
+    /// <summary>Decodes a Serf message, or shows the raw bytes if they are not one.</summary>
     private static Reading ReadInner(string key, ReadOnlySpan<byte> message, int depth)
     {
         bool mayRead = !message.IsEmpty && depth < Limits.PacketDepthMax;
@@ -321,8 +321,8 @@ internal static class MessageReadings
     }
 
     /// <summary>
-    /// Messages that only this program knows (<c>docs/protocol/extensions.md</c>). They are no maps, so the
-    /// names of their fields are chosen here.
+    /// Messages specific to Serf.Native (<c>docs/protocol/extensions.md</c>). They are not encoded as maps,
+    /// so their field names are defined here.
     /// </summary>
     private static string? ReadOwn(SerfMessageType type, ReadOnlySpan<byte> body, ReadingObject reading)
     {

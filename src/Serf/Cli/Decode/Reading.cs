@@ -4,26 +4,26 @@ using Serf.Wire;
 
 namespace Serf.Cli.Decode;
 
-/// <summary>Which forms of output have a field.</summary>
+/// <summary>Which output formats show a field.</summary>
 internal enum FieldUse
 {
     Always,
 
-    /// <summary>Bytes that the next field decodes: not in text.</summary>
+    /// <summary>Raw bytes that the next field decodes. Omitted from text output.</summary>
     Raw,
 
-    /// <summary>The content of the field before: in text, and in JSON with <c>-expand</c>.</summary>
+    /// <summary>The previous field, decoded. Shown in text, and in JSON with <c>-expand</c>.</summary>
     Content,
 }
 
-/// <summary>One field of a message, with the name that the wire has for it.</summary>
+/// <summary>One field of a message, under its wire name.</summary>
 /// <param name="Value">
 /// Null for nil; a number, a bool, a <see cref="ByteString"/> for text, a byte array, <see cref="Tags"/>,
 /// <see cref="MemberTimes"/>, a <see cref="ReadingObject"/>, or a sequence of such values for a list.
 /// </param>
 internal readonly record struct Reading(string Key, object? Value, FieldUse Use = FieldUse.Always);
 
-/// <summary>Lamport times by the names of members.</summary>
+/// <summary>Lamport times by member name.</summary>
 internal sealed record MemberTimes(Tags Times);
 
 /// <summary>A message, or a group of fields inside one.</summary>
@@ -53,10 +53,10 @@ internal sealed class LineReading(int size)
     /// <summary>The layers, the outermost first.</summary>
     public List<string> Layers { get; } = [];
 
-    /// <summary>Null when there was none.</summary>
+    /// <summary>Null if there was no label.</summary>
     public byte[]? Label { get; set; }
 
-    /// <summary>All messages, also those that could not be read.</summary>
+    /// <summary>All messages, including those that could not be read.</summary>
     public List<ReadingObject> Messages { get; } = [];
 
     /// <summary>A message was read, at least in part.</summary>

@@ -3,9 +3,7 @@ using System.Text;
 
 namespace Serf.Cli.Decode;
 
-/// <summary>
-/// One of the forms that readings are printed in. It collects text, and writes it in large pieces.
-/// </summary>
+/// <summary>An output format for readings. It buffers text and writes it in large chunks.</summary>
 internal abstract class ReadingPrinter(TextWriter writer)
 {
     private const int PieceSize = 64 * 1024;
@@ -15,14 +13,14 @@ internal abstract class ReadingPrinter(TextWriter writer)
     /// <summary>Prints one more packet or stream.</summary>
     public abstract void Print(LineReading reading);
 
-    /// <exception cref="IOException">It cannot be written.</exception>
+    /// <exception cref="IOException">The write failed.</exception>
     public void Flush()
     {
         Write();
         writer.Flush();
     }
 
-    /// <summary>Writes what is there, unless it is short.</summary>
+    /// <summary>Flushes the buffer if it is large enough.</summary>
     protected void WriteLong()
     {
         if (Text.Length >= PieceSize)

@@ -11,9 +11,9 @@ using Serf.Wire;
 namespace Serf.Cli.Decode;
 
 /// <summary>
-/// Text for a person: a heading for each line of the input, then each message with its fields side by side,
-/// folded at <see cref="Width"/> columns. Messages and elements inside a message are indented below it.
-/// Nothing in a value can move a cursor or begin a new line.
+/// Human-readable output: a heading per input line, then each message with its fields, wrapped at
+/// <see cref="Width"/> columns. Nested messages and elements are indented. Values are escaped, so they cannot
+/// move the cursor or start a new line.
 /// </summary>
 internal sealed class TextReading(TextWriter writer) : ReadingPrinter(writer)
 {
@@ -30,13 +30,13 @@ internal sealed class TextReading(TextWriter writer) : ReadingPrinter(writer)
 
     private long _number;
 
-    // The indent of the last line that began a message, an element or the fields behind one.
+    // The indent of the last line that started a message, an element, or the fields that follow one.
     private int _lineIndent;
     private int _column;
     private int _listDepth;
     private bool _isHead;
 
-    // An address waits for its port.
+    // An address to print together with the port that follows it.
     private Reading _address;
 
     private int FieldColumn => _lineIndent + NameWidth + 2;
@@ -61,7 +61,7 @@ internal sealed class TextReading(TextWriter writer) : ReadingPrinter(writer)
         WriteLong();
     }
 
-    /// <param name="indent">Where the line begins that has these fields.</param>
+    /// <param name="indent">The indent of the line that contains these fields.</param>
     private void PutFields(ReadingObject value, int indent)
     {
         foreach (Reading field in value.Fields)
@@ -122,7 +122,7 @@ internal sealed class TextReading(TextWriter writer) : ReadingPrinter(writer)
         switch (key)
         {
             case "Addr" or "SourceAddr" or "Target" or "IP":
-                // The port comes next, and both are one text.
+                // The port comes next; the two are printed as one string.
                 _address = field;
                 break;
             case "Port" or "SourcePort":
@@ -205,7 +205,7 @@ internal sealed class TextReading(TextWriter writer) : ReadingPrinter(writer)
         }
         else if (_isHead)
         {
-            // The fields of all messages begin in the same column, where the name leaves room.
+            // Align the fields of all messages in one column, unless the name is too long.
             Put(new string(' ', Math.Max(FieldColumn - _column, 2)));
         }
         else
@@ -217,7 +217,7 @@ internal sealed class TextReading(TextWriter writer) : ReadingPrinter(writer)
         Put(key + " " + value);
     }
 
-    /// <summary>A line of its own for a message or an element, one step further in.</summary>
+    /// <summary>Starts a new line for a message or an element, indented one more level.</summary>
     /// <returns>Its indent.</returns>
     private int BeginLine(string name, int indent)
     {
@@ -261,7 +261,7 @@ internal sealed class TextReading(TextWriter writer) : ReadingPrinter(writer)
         ? GoText.Quote(value)
         : Encoding.UTF8.GetString(value);
 
-    /// <summary>Short text in quotes; any other value in hexadecimal, and a long one cut off.</summary>
+    /// <summary>Quotes a short string. Prints any other value in hexadecimal, truncated if long.</summary>
     private static string Payload(ReadOnlySpan<byte> value, int shownMax) =>
         value.IsEmpty ? "none"
         : value.Length <= 4 * shownMax && Utf8.IsValid(value) && !HasControls(value) ? GoText.Quote(value)

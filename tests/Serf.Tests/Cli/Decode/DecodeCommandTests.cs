@@ -3,6 +3,7 @@ using System.IO;
 using System.Text;
 using Serf.Cli;
 using Serf.Cli.Commands;
+using Serf.Wire;
 using Xunit;
 
 namespace Serf.Tests.Cli.Decode;
@@ -40,7 +41,7 @@ public sealed class DecodeCommandTests
 
     [Fact]
     public void Arguments_are_refused() => Assert.Equal(
-        (1, "", Help + "\nToo many command line arguments. Packets come on standard input.\n"),
+        (1, "", Help + "\nToo many command line arguments. Packets are read from stdin.\n"),
         DecodeRun.Run(Stream.Null, "0b80"));
 
     [Fact]
@@ -79,10 +80,26 @@ public sealed class DecodeCommandTests
     }
 
     [Fact]
-    public void The_help_says_that_the_original_has_no_such_command()
+    public void A_key_can_be_read_from_a_file()
     {
-        Assert.Contains(
-            "The\n  original serf has no such command", new DecodeCommand(new FlagSet()).Help, StringComparison.Ordinal);
+        string path = Path.GetTempFileName();
+        try
+        {
+            File.WriteAllText(path, Convert.ToBase64String(new byte[32]) + "\n");
+            using MemoryStream input = new(Encoding.ASCII.GetBytes("01" + new string('f', 80) + "\n"));
+            (int status, string output, _) = DecodeRun.Run(input, "-key=@" + path);
+
+            Assert.Equal(0, status);
+            Assert.Contains(Encryption.Describe(SealFault.NoKeyFits), output, StringComparison.Ordinal);
+        }
+        finally
+        {
+            File.Delete(path);
+        }
+
+        Assert.Equal(
+            (1, $"Error reading key: open {path}: no such file or directory\n", ""),
+            DecodeRun.Run(Stream.Null, "-key=@" + path));
     }
 
     /// <summary>Gives what it has, then fails.</summary>
