@@ -348,7 +348,7 @@ internal static class MessageReadings
             [
                 new("Token", request.Token),
                 new("Event", ByteString.FromText(request.Id.ToString())),
-                new("Retry", request.Retry),
+                new("Retry", request.Retry.Number),
                 new("OutputSize", (long)request.OutputSizeMax),
                 new("Node", ByteString.Copy(request.Node)),
             ],
