@@ -1,16 +1,17 @@
 #!/bin/sh
-# Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|shells|deb
+# Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|shells|recipes|deb
 #
 #   aot        the C compiler that links the program (LINKER), and the static C library, OpenSSL and libsodium
-#   test       what the tests need beside the SDK
-#   peer       the original serf, for the tests in mixed clusters
-#   browser    Chromium, for the tests of the live page
-#   partition  what makes network namespaces, for the tests that cut a network
-#   shells     the shells beside bash that the program writes completion for, and Ruby and curl for the manual
+#   test       what the tests need besides the SDK
+#   peer       HashiCorp Serf, for the tests in mixed clusters
+#   browser    Chromium, for the tests of the dashboard
+#   partition  what makes network namespaces, for the tests that partition a network
+#   shells     the shells besides bash that the program writes completion for, and Ruby and curl for the manual
+#   recipes    HAProxy, dnsmasq, Prometheus, promtool, dig, jq and curl, for the tests of docs/recipes.md
 #   deb        what builds the Debian package
 #
-# Says nothing when all is there. Installs Debian packages where that is possible without a question
-# (root, or sudo that asks for no password); otherwise names what is missing and exits with status 1.
+# Prints nothing if nothing is missing. Installs Debian packages where that is possible without a question
+# (root, or sudo that asks for no password); otherwise names what is missing and exits with code 1.
 set -eu
 
 step=${1:-}
@@ -23,7 +24,7 @@ need() {
     packages="$packages $1"
 }
 
-# has_library libssl.so: the file itself, or one with a version behind its name
+# has_library libssl.so: the file itself, or one with a version after its name
 has_library() {
     for folder in /lib /lib64 /usr/lib /usr/lib64 /usr/local/lib /lib/*-linux-gnu* /usr/lib/*-linux-gnu*; do
         for file in "$folder/$1" "$folder/$1".*; do
@@ -48,7 +49,7 @@ links_static_sodium() {
 check_sdk() {
     if ! command -v dotnet >/dev/null 2>&1 || ! dotnet --list-sdks 2>/dev/null | grep -q '^1[0-9]\.'; then
         echo "The .NET SDK 10 is missing: https://dotnet.microsoft.com/download/dotnet/10.0" >&2
-        echo "Put its folder on PATH, then run make again." >&2
+        echo "Put its directory on PATH, then run make again." >&2
         exit 1
     fi
 }
@@ -139,6 +140,15 @@ check_shells() {
     done
 }
 
+check_recipes() {
+    for command in haproxy:haproxy dnsmasq:dnsmasq-base prometheus:prometheus promtool:promtool \
+        dig:bind9-dnsutils jq:jq curl:curl pgrep:procps; do
+        if ! PATH=$PATH:/usr/sbin:/sbin command -v "${command%:*}" >/dev/null 2>&1; then
+            need "${command#*:}"
+        fi
+    done
+}
+
 check_packaging() {
     for command in dpkg-deb:dpkg gzip:gzip readelf:binutils; do
         if ! command -v "${command%:*}" >/dev/null 2>&1; then
@@ -173,11 +183,23 @@ install() {
         fi
         ;;
     esac
+    # Before Debian 13, promtool is part of the package prometheus.
+    case " $packages " in
+    *" promtool "*)
+        if ! apt-cache show promtool 2>/dev/null | grep -q .; then
+            packages=$(echo "$packages" | sed 's/promtool/prometheus/')
+        fi
+        ;;
+    esac
     # shellcheck disable=SC2086
-    if [ "$step" = peer ]; then
+    if [ "$step" = peer ] || [ "$step" = recipes ]; then
         without_services apt_install $packages
-        # The package means to run an agent on this machine from now on; the tests only want the program.
-        as_root systemctl disable serf.service >/dev/null 2>&1 || :
+        # These packages enable a service at boot. The tests only need the programs.
+        for package in $packages; do
+            case $package in
+            serf | haproxy | prometheus) as_root systemctl disable "$package.service" >/dev/null 2>&1 || : ;;
+            esac
+        done
     else
         apt_install $packages
     fi
@@ -229,11 +251,14 @@ check() {
     shells)
         check_shells
         ;;
+    recipes)
+        check_recipes
+        ;;
     deb)
         check_packaging
         ;;
     *)
-        echo "usage: prerequisites.sh aot|test|peer|browser|partition|shells|deb" >&2
+        echo "usage: prerequisites.sh aot|test|peer|browser|partition|shells|recipes|deb" >&2
         exit 2
         ;;
     esac
@@ -249,7 +274,7 @@ fi
 if ! can_install || ! install; then
     echo "Missing packages:$packages" >&2
     echo "On Debian or Ubuntu: sudo apt-get install$packages" >&2
-    echo "Elsewhere: the packages that hold the same (a C compiler with the static C library, OpenSSL 3, libsodium)." >&2
+    echo "Elsewhere: the equivalent packages (a C compiler with the static C library, OpenSSL 3, libsodium)." >&2
     exit 1
 fi
 check
