@@ -1,4 +1,4 @@
-"""scenario.py PROGRAM: runs the HAProxy recipe of docs/commands.md under load; see docs/development.md#load-balancer."""
+"""scenario.py PROGRAM: runs the HAProxy recipes of docs/recipes.md under load; see docs/development.md#load-balancer."""
 import base64
 import contextlib
 import http.client
@@ -58,12 +58,12 @@ def write_program(name: str, text: str) -> None:
 
 
 def install_recipe() -> str:
-    """Writes the scripts of the manual, with this test's folder and port. Returns the command of the watch."""
-    section = (HERE / "../../docs/commands.md").read_text().split("### HAProxy\n")[1].split("\n## ")[0]
-    watch, writer, deploy = re.findall(r"```bash\n(.*?)```", section, re.DOTALL)
-    write_program(
-        "write-haproxy", writer.replace("/run/", f"{Path.cwd()}/").replace("bind :80", f"bind {ADDRESS['lb']}:8000"))
-    write_program("deploy", deploy)
+    """Writes the scripts of the manual, with this test's directory and port. Returns the command of the watch."""
+    page = (HERE / "../../docs/recipes.md").read_text()
+    blocks = {Path(name).name: text for name, text in re.findall(r"```\w+ (/\S+)\n(.*?)```", page, re.DOTALL)}
+    writer = blocks["write-haproxy"].replace("/run/serf-haproxy", str(Path.cwd()))
+    write_program("write-haproxy", writer.replace("bind :80", f"bind {ADDRESS['lb']}:8000"))
+    write_program("deploy", blocks["deploy"])
     write_program("install-app", f"""#!/bin/sh
 name=$SERF_SELF_NAME
 if grep -q "server $name " haproxy.cfg; then echo "$name" >> undrained; fi
@@ -72,7 +72,8 @@ sleep 0.5
 if [ -e "$name.broken" ]; then echo "no space left on device"; exit 1; fi
 exec '{sys.executable}' -S '{HERE}/server.py' "${{SERF_RPC_ADDR%:*}}" "$name $1" "$name.pid"
 """)
-    return watch
+    watch = re.search(r"^ExecStart=(.*)", blocks["serf-haproxy.service"], re.MULTILINE)[1]
+    return watch.replace("%%", "%").replace("/usr/local/bin/", "./")
 
 
 def start_agent(name: str, key: str = KEY) -> None:
@@ -95,7 +96,7 @@ def start_machines(names: list[str]) -> None:
 
 def wait_for_all() -> None:
     check(run(f"serf wait -alive={len(NODES)}").returncode == 0, "not all agents are alive")
-    wait_for("HAProxy has all servers", lambda: servers() == WEBS)
+    wait_for("HAProxy has all servers", lambda: servers() == WEBS and Path("haproxy.cfg").exists())
 
 
 def kill_daemon(name: str) -> None:
@@ -137,9 +138,7 @@ def load(stop: threading.Event) -> None:
     while not stop.wait(max(0, due - time.monotonic())):
         due += 1 / RATE
         threading.Thread(target=request).start()
-        # The file is empty while it is written.
-        if text := Path("haproxy.cfg").read_text():
-            sizes.append(text.count("    server "))
+        sizes.append(Path("haproxy.cfg").read_text().count("    server "))
 
 
 @contextlib.contextmanager

@@ -16,6 +16,9 @@ public static class Missing
     private static readonly Lazy<bool> _processes = new(() => Runs(
         "unshare", "--pid", "--fork", "--mount-proc", "--ipc", "--uts", "chroot", "--userspec=1:1", "/", "true"));
 
+    private static readonly Lazy<bool> _isolation = new(() => Runs(
+        "sh", Path.Combine(Binaries.RepositoryRoot(), "build", "isolated.sh"), "printenv", "SERF_COMPARE_ISOLATED"));
+
     /// <summary>With SERF_PEER_REQUIRED=1 the tests run without the original too, and fail.</summary>
     public static string? Peer => Binaries.PeerIsThere || Binaries.PeerIsRequired
         ? null
@@ -43,6 +46,11 @@ public static class Missing
         string[] folders = (Environment.GetEnvironmentVariable("PATH") ?? string.Empty).Split(':');
         return folders.Any(folder => File.Exists(Path.Combine(folder, name))) ? null : $"{name} is not installed.";
     }
+
+    /// <param name="tools">Programs that the test runs inside build/isolated.sh, which adds /usr/sbin to PATH.</param>
+    public static string? Isolation(string[] tools) => _isolation.Value
+        ? tools.Where(tool => !File.Exists($"/usr/sbin/{tool}")).Select(Tool).FirstOrDefault(reason => reason is not null)
+        : "Namespaces for a network and processes are not permitted here.";
 
     /// <returns>Whether the command is there and succeeds within a minute.</returns>
     public static bool Runs(string program, params string[] arguments)
@@ -113,6 +121,13 @@ public sealed class ProcessNamespaceTheoryAttribute : TheoryAttribute
 public sealed class ToolFactAttribute : FactAttribute
 {
     public ToolFactAttribute(string tool) => Skip = Missing.Tool(tool);
+}
+
+/// <summary>Skips a test where namespaces are not permitted, or where one of its tools is not installed.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class IsolatedFactAttribute : FactAttribute
+{
+    public IsolatedFactAttribute(params string[] tools) => Skip = Missing.Isolation(tools);
 }
 
 /// <summary>Skips a test that runs for minutes and writes a report, unless `make` asks for it.</summary>
