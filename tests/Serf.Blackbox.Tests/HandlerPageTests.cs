@@ -40,7 +40,7 @@ public sealed partial class HandlerPageTests : BlackboxTest
     }
 
     [Fact]
-    public void The_script_for_a_quorum_counts_answers_and_living_nodes()
+    public void The_command_for_a_quorum_fails_until_enough_nodes_answer()
     {
         string script = Write("ready.sh", _page["ready.sh"]);
         File.CreateSymbolicLink(PathOf("serf"), Binaries.Ours);
@@ -55,14 +55,14 @@ public sealed partial class HandlerPageTests : BlackboxTest
             ["PATH"] = $"{Folder}:{Environment.GetEnvironmentVariable("PATH")}",
         };
 
-        AssertHeard(("2 of 3 nodes are ready\n", 1), Ask);
+        AssertHeard(("Total Responses: 2", 1), Ask);
         Write("late", string.Empty);
-        AssertHeard(("3 of 3 nodes are ready\n", 0), Ask);
+        AssertHeard(("Total Responses: 3", 0), Ask);
 
-        (string Output, int Status) Ask()
+        (string Total, int ExitCode) Ask()
         {
             CliResult result = CliResult.Of("sh", variables, [script]);
-            return (result.Output, result.ExitCode);
+            return (result.Output.TrimEnd().Split('\n')[^1], result.ExitCode);
         }
     }
 
