@@ -36,7 +36,9 @@ public sealed partial class HandlerPageTests : BlackboxTest
 
         AwaitRecorded("runs", 3);
         IEnumerable<string> listed = Variable().Matches(File.ReadAllText(_path)).Select(match => match.Groups["name"].Value);
-        Assert.Equal(Recorded("names").Distinct().Order(), listed.Order());
+
+        // Only signed events have SERF_SIGNER. SigningTests covers it.
+        Assert.Equal(Recorded("names").Append("SERF_SIGNER").Distinct().Order(), listed.Order());
     }
 
     [Fact]
