@@ -1,12 +1,12 @@
-# In the folder of the repository:
+# Run from the root of the repository:
 #
 #     docker build -f dist/Dockerfile -t serf .
 #     docker run --name serf -p 7946:7946 -p 7946:7946/udp -v serf:/data serf agent -node=web1 -advertise=192.0.2.11 \
 #         -snapshot=/data/snapshot
 #     docker exec serf serf members
 #
-# The image has Alpine's shell and tools for event handlers. With `--target=program` it holds the program alone; clients
-# then follow events on the control port.
+# The default image includes Alpine's shell and tools for event handlers. `--target=program` builds an image with only
+# the binary. That image has no shell for handlers, so clients must receive events over the RPC port.
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 RUN apt-get update && apt-get install -y --no-install-recommends make git gcc libc6-dev libssl-dev libsodium-dev
 WORKDIR /build
@@ -23,9 +23,9 @@ USER 65532:65532
 WORKDIR /data
 VOLUME /data
 EXPOSE 7946/tcp 7946/udp
-# The signal to leave, also for an agent that is process 1.
+# SIGINT makes the agent leave the cluster, even when it runs as PID 1.
 STOPSIGNAL SIGINT
-# Needs no token.
+# This check does not need the RPC token.
 HEALTHCHECK CMD ["/serf", "wait", "-alive=0", "-timeout=1s"]
 ENTRYPOINT ["/serf"]
 CMD ["agent"]
