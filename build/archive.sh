@@ -11,7 +11,7 @@ cd "$(dirname "$0")/.."
 tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 mkdir -p "$tree/$name/dist" "$to"
-cp -r "$from/serf" "$from/texts" LICENSE README.md docs build/install.sh "$tree/$name"
+cp -r "$from/serf" "$from/texts" LICENSE README.md SECURITY.md docs build/install.sh "$tree/$name"
 # Links between the pages lead where they lead in the source.
 cp dist/serf.service dist/serf.json "$tree/$name/dist"
 sh build/licenses.sh "$from/texts/components" >"$tree/$name/LICENSES"

@@ -42,6 +42,7 @@ rm "$tree/copyright"
 put 644 dist/debian/lintian-overrides usr/share/lintian/overrides/$name
 # Links between the pages lead where they lead in the source.
 put 644 README.md usr/share/doc/$name/README.md
+put 644 SECURITY.md usr/share/doc/$name/SECURITY.md
 cp -r docs "$doc"
 ln -s copyright "$doc/LICENSE"
 ln -s examples "$doc/dist"
