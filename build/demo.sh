@@ -1,15 +1,17 @@
 #!/bin/sh
-# Three agents on this machine form a cluster, one event is sent, and every node runs its handler for it.
+# Starts three local agents and sends them a deploy event. The handler fails on one node, and a retry succeeds.
+# The README shows the output.
 # demo.sh [BINARY]
 set -eu
 
-serf=${1:-out/serf}
+serf=$(realpath "${1:-out/serf}")
 gossip_port=17946
 rpc_port=17373
 nodes="1 2 3"
 seconds_max=20
 
-folder=$(mktemp -d)
+directory=$(mktemp -d)
+cd "$directory"
 pids=
 
 finish() {
@@ -19,7 +21,7 @@ finish() {
         kill -KILL "$pid" 2>/dev/null || :
     done
     wait 2>/dev/null || :
-    rm -rf "$folder"
+    rm -rf "$directory"
     exit "$status"
 }
 trap finish EXIT
@@ -38,13 +40,13 @@ show() {
 fail() {
     echo "The demo failed: $*" >&2
     for n in $nodes; do
-        echo "--- output of node$n" >&2
-        tail -n 20 "$folder/node$n.log" >&2 || :
+        echo "--- output of web$n" >&2
+        tail -n 20 "web$n.log" >&2 || :
     done
     exit 1
 }
 
-# await WHAT COMMAND...: until the command succeeds, at most seconds_max.
+# await WHAT COMMAND...: retries the command until it succeeds, for up to seconds_max seconds.
 await() {
     what=$1
     shift
@@ -57,58 +59,66 @@ await() {
 }
 
 members_alive() {
-    [ "$("$serf" members -rpc-addr="127.0.0.$1:$rpc_port" -status=alive | grep -c node)" = 3 ]
+    [ "$("$serf" members -rpc-addr="127.0.0.$1:$rpc_port" -status=alive | grep -c web)" = 3 ]
 }
 
 ended() {
     ! kill -0 "$1" 2>/dev/null
 }
 
-say "Three agents, each with a handler for the user event 'deploy'"
-for n in $nodes; do
-    # A handler is any shell command. It finds the event in its environment and the payload on its standard input;
-    # this one writes what it found to the file of its node.
-    cat >"$folder/deploy$n.sh" <<SCRIPT
-{
-    echo "on \$SERF_SELF_NAME:"
-    echo "  event    \$SERF_USER_EVENT"
-    echo "  time     \$SERF_USER_LTIME"
-    echo "  payload  \$(cat)"
-} >"$folder/node$n.part"
-mv "$folder/node$n.part" "$folder/node$n.out"
+say "A handler is any command. It reads the event's payload from stdin."
+cat >deploy.sh <<'SCRIPT'
+#!/bin/sh
+if [ -e "$SERF_SELF_NAME.full" ]; then
+    echo "no space left on device" >&2
+    exit 1
+fi
+echo "deployed $(cat)"
 SCRIPT
-    echo "\$ serf agent -node=node$n -bind=127.0.0.$n:$gossip_port -rpc-addr=127.0.0.$n:$rpc_port \\"
-    echo "    -event-handler='user:deploy=sh deploy$n.sh' &"
-    "$serf" agent -node="node$n" -bind="127.0.0.$n:$gossip_port" -rpc-addr="127.0.0.$n:$rpc_port" \
-        -event-handler="user:deploy=sh '$folder/deploy$n.sh'" >"$folder/node$n.log" 2>&1 &
+chmod +x deploy.sh
+echo '$ cat deploy.sh'
+cat deploy.sh
+
+say "Start three agents that run the handler for every 'deploy' event."
+for n in $nodes; do
+    set -- agent -node="web$n" -bind="127.0.0.$n:$gossip_port" -rpc-addr="127.0.0.$n:$rpc_port" \
+        -event-handler=user:deploy=./deploy.sh
+    echo "\$ serf $* &"
+    "$serf" "$@" >"web$n.log" 2>&1 &
     pids="$pids $!"
     eval "pid$n=$!"
 done
 for n in $nodes; do
-    await "node$n to start" grep -q 'Log data will now stream' "$folder/node$n.log"
+    await "web$n to start" grep -q 'Log data will now stream' "web$n.log"
 done
 
-say "They become one cluster"
-show join -rpc-addr="127.0.0.1:$rpc_port" "127.0.0.2:$gossip_port" "127.0.0.3:$gossip_port"
+say "Join them into one cluster."
+export SERF_RPC_ADDR="127.0.0.1:$rpc_port"
+echo "\$ export SERF_RPC_ADDR=$SERF_RPC_ADDR"
+show join "127.0.0.2:$gossip_port" "127.0.0.3:$gossip_port"
 for n in $nodes; do
-    await "node$n to see three members" members_alive "$n"
+    await "web$n to see three members" members_alive "$n"
 done
-show members -rpc-addr="127.0.0.2:$rpc_port"
+show members
 
-say "One event, sent to any of them"
-show event -rpc-addr="127.0.0.3:$rpc_port" deploy v1.2.3
+say "Pretend that web2's disk is full, and deploy."
+echo '$ touch web2.full'
+touch web2.full
+# Exit code 1 is expected here.
+show event -wait deploy v1.2.3 >results || :
+cat results
+grep -qx '2 of 3 nodes succeeded' results || fail "the handler should have failed on web2 only"
 
-say "reaches the handler of every node"
-for n in $nodes; do
-    await "the handler of node$n" test -e "$folder/node$n.out"
-done
-pr -m -t -w 84 "$folder/node1.out" "$folder/node2.out" "$folder/node3.out" | expand
+say "Fix web2 and retry. The handler runs again only where it failed."
+echo '$ rm web2.full'
+rm web2.full
+show event -retry="$(sed -n 's/^Event //p' results)" || fail "the retry did not succeed"
 
-say "All leave"
+say "Stop the agents."
 for n in $nodes; do
     show leave -rpc-addr="127.0.0.$n:$rpc_port"
     eval "pid=\$pid$n"
-    await "node$n to end" ended "$pid"
-    wait "$pid" || fail "node$n ended with status $?"
+    await "web$n to exit" ended "$pid"
+    wait "$pid" || fail "web$n exited with code $?"
 done
 pids=

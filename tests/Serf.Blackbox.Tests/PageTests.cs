@@ -15,7 +15,6 @@ public sealed partial class PageTests : BlackboxTest
     private static readonly string[] _flagsOfAll = ["help", "rpc-addr", "rpc-auth", "rpc-auth-file"];
 
     [IsolatedTheory]
-    [InlineData("README.md", 5)]
     [InlineData("docs/tutorial.md", 20)]
     [InlineData("docs/commands.md", 12)]
     [InlineData("docs/signing.md", 3)]
@@ -26,6 +25,25 @@ public sealed partial class PageTests : BlackboxTest
     [InlineData("docs/http.md", 4)]
     public void The_examples_with_curl_and_Python_print_what_the_page_says(string page, int stepCountMin) =>
         Follow(page, stepCountMin);
+
+    [IsolatedTheory]
+    [InlineData("README.md")]
+    public void The_demo_prints_what_the_page_shows_first(string page)
+    {
+        string root = Binaries.RepositoryRoot();
+        string[] shown =
+        [
+            .. File.ReadLines(Path.Combine(root, page))
+                .Where(line => line.StartsWith("    ", StringComparison.Ordinal))
+                .Select(line => TimeOrId().Replace(line.Trim(), "*")),
+        ];
+        using PageShell shell = new(Folder);
+        string output = shell.Run($"sh '{root}/build/demo.sh' '{Binaries.Ours}' && echo finished");
+        string[] printed = TimeOrId().Replace(output, "*").Split('\n');
+
+        Assert.Equal("$ serf event -wait deploy v1.2.3", shown[0]);
+        Assert.All(shown.Append("finished"), line => Assert.True(printed.Contains(line), $"{line}\nis not in\n{output}"));
+    }
 
     private void Follow(string page, int stepCountMin)
     {
@@ -78,6 +96,9 @@ public sealed partial class PageTests : BlackboxTest
 
     [GeneratedRegex(@"^    (?<name>[a-z-]+) ", RegexOptions.Multiline)]
     private static partial Regex Command();
+
+    [GeneratedRegex(@"(?<= after )[\d.]+m?s\b|\b\d+-[0-9a-f]{16}\b")]
+    private static partial Regex TimeOrId();
 
     [GeneratedRegex(@"^  -(?<name>[a-z-]+)", RegexOptions.Multiline)]
     private static partial Regex HelpFlag();
