@@ -93,8 +93,8 @@ public sealed class OnceTests : BlackboxTest
         AssertError("start it with -event-store", Start("plain").Cli("once", "key", "--", "true"));
         AssertError("refused", agent.Cli("once", $"-rpc-addr={NextAddress()}:{Agent.RpcPort}", "key", "--", "true"));
         AssertError("not found", agent.Cli("once", "-of=1", "key", "--", PathOf("missing")));
-        AssertError("in this order", agent.Cli("once", "key", "-of=1", "--", "true"));
-        AssertError("whole seconds", agent.Cli("once", "-every=10ms", "key", "--", "true"));
+        AssertError("Expected KEY -- COMMAND", agent.Cli("once", "key", "-of=1", "--", "true"));
+        AssertError("whole number of seconds", agent.Cli("once", "-every=10ms", "key", "--", "true"));
         AssertError("timeout", agent.Cli("once", "-timeout=0", "key", "--", "true"));
         Assert.Equal(0, agent.Cli("once", "-of=1", "key", "--", "true").ExitCode);
 

@@ -235,7 +235,7 @@ def deaths() -> None:
                 kill_daemon(name)
             kill_agents(victims)
             wait_for("their servers are dropped", lambda: servers() == WEBS[count:] and (
-                count == 6 or "8 of 12 members are gone, taking" in Path("watch.log").read_text()))
+                count == 6 or "8 of 12 members are gone, switching" in Path("watch.log").read_text()))
             print(f"  dropped after {time.monotonic() - kills[0]:.1f} s")
             start_machines(victims)
 
