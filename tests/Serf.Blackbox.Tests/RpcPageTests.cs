@@ -6,7 +6,7 @@ using Xunit;
 
 namespace Serf.Blackbox;
 
-/// <summary>The client in docs/rpc.md and its examples work.</summary>
+/// <summary>The client in docs/rpc.md and its examples work, and so do those of docs/clients.md.</summary>
 public sealed class RpcPageTests : BlackboxTest
 {
     private readonly Runbook _page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "rpc.md"));
@@ -41,5 +41,37 @@ public sealed class RpcPageTests : BlackboxTest
             .Output.Contains("Response from 'web1': 1.4\n", StringComparison.Ordinal));
         Start("db1", $"-join={agent.Gossip}");
         follower.WaitForOutput("member-join db1\n");
+    }
+
+    [ToolFact("python3")]
+    public void The_client_uses_a_Unix_socket_and_a_token_file()
+    {
+        Write("serf.py", _page["serf.py"]);
+        string token = Write("token", "secret\n");
+        string address = $"unix://{PathOf("rpc")}";
+        Start("web1", "-tag", "role=web", "-event-handler=query:load=echo 0.5", $"-rpc-auth-file={token}", $"-rpc-addr={address}");
+        Dictionary<string, string> variables = new() { ["SERF_RPC_ADDR"] = address, ["SERF_RPC_AUTH_FILE"] = token };
+
+        CliResult example = CliResult.Of("python3", variables, [Write("example.py", _page["example.py"])]);
+
+        Assert.Equal((_page["example.txt"], string.Empty), (example.Output, example.Error));
+    }
+
+    [IsolatedTheory("curl", "python3")]
+    [InlineData("docs/clients.md", 6)]
+    public void The_example_of_each_interface_prints_what_the_page_says(string page, int stepCount)
+    {
+        string path = Path.Combine(Binaries.RepositoryRoot(), page);
+        Runbook programs = new(path);
+        Write("serf.py", _page["serf.py"]);
+        foreach (string name in programs.Names)
+        {
+            Write(name, programs[name]);
+        }
+
+        Walkthrough walkthrough = new(path);
+
+        Assert.Equal(stepCount, walkthrough.StepCount);
+        walkthrough.Run(Folder);
     }
 }
