@@ -12,7 +12,7 @@ using Serf.Wire;
 namespace Serf.Agent.Http;
 
 /// <summary>
-/// The metrics in the Prometheus text format (<c>docs/http.md#metrics</c>). Node thread only.
+/// The metrics in the Prometheus text format (<c>docs/monitoring.md#prometheus</c>). Node thread only.
 /// </summary>
 internal sealed class MetricsPage(
     IClientAgent agent, ByteString node, AgentMetrics metrics, RunTotals runs)

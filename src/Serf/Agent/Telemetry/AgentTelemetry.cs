@@ -9,7 +9,7 @@ using Serf.Primitives;
 namespace Serf.Agent.Telemetry;
 
 /// <summary>
-/// The metrics of an agent, their sinks, and the dump on SIGUSR1 (docs/troubleshooting.md#metrics). Without
+/// The metrics of an agent, their sinks, and the dump on SIGUSR1 (docs/monitoring.md#statsd). Without
 /// sinks it has no thread.
 /// </summary>
 internal sealed class AgentTelemetry : IDisposable
