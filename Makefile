@@ -1,10 +1,10 @@
-# The one place that knows the commands. `make help` lists the targets.
+# Entry point for all build and test commands. `make help` lists the targets.
 
 .DEFAULT_GOAL := all
 .NOTPARALLEL:
 .SUFFIXES:
 
-# x64 or arm64; the names that uname and dpkg use are understood as well.
+# x64 or arm64. The names used by uname and dpkg also work.
 ARCH ?= $(shell uname -m)
 PREFIX ?= /usr/local
 DESTDIR ?=
@@ -25,11 +25,11 @@ FILTER ?= *
 PEER ?= /usr/bin/serf
 PEERS ?= 100
 
-# Only the SDK itself wants ICU, and only where it is not told otherwise.
+# Only the SDK needs ICU, and this setting removes that dependency.
 export DOTNET_SYSTEM_GLOBALIZATION_INVARIANT := 1
 export DOTNET_CLI_TELEMETRY_OPTOUT := 1
 export DOTNET_NOLOGO := 1
-# The SDK looks for newer workloads at its first use, and reports where it finds none. This project needs no workload.
+# On first use, the SDK checks for workload updates and complains if it cannot. This project does not use workloads.
 export DOTNET_CLI_WORKLOAD_UPDATE_NOTIFY_DISABLE := 1
 
 processor = $(patsubst x86_64,x64,$(patsubst amd64,x64,$(patsubst aarch64,arm64,$(1))))
@@ -38,7 +38,7 @@ HOST := $(call processor,$(shell uname -m))
 CROSS_x64 := x86_64-linux-gnu-gcc
 CROSS_arm64 := aarch64-linux-gnu-gcc
 LINKER ?= $(if $(filter $(HOST),$(PROCESSOR)),gcc,$(CROSS_$(PROCESSOR)))
-# The time of everything in a package, so that one commit gives the same bytes again.
+# Timestamp for all files in a package, so that builds of the same commit are reproducible.
 SOURCE_DATE_EPOCH ?= $(shell git -c safe.directory='*' log -1 --format=%ct 2>/dev/null || date -r Makefile +%s)
 export LINKER PROCESSOR SOURCE_DATE_EPOCH
 
@@ -47,7 +47,7 @@ VERSION := $(shell sh build/version.sh)
 PROGRAM := -r linux-$(PROCESSOR) -p:CppCompilerAndLinker=$(LINKER) -p:ProgramVersion=$(VERSION)
 QUIET := --nologo -v quiet
 
-# Folders too: their times change when a file is added or taken away.
+# Includes directories, whose modification time changes when a file is added or removed.
 SOURCES := $(shell find src rd.xml build/cipher.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
 .PHONY: all help run demo build test lint aot order blackbox partition soak endure balancer deb sim simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb FORCE
@@ -57,30 +57,30 @@ all: out/serf texts ## build the program: out/serf
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo
-	@echo '  ARCH=arm64         the processor the program is built for: x64 or arm64, this machine'"'"'s by default'
-	@echo '  LINKER=gcc         the C compiler that links it'
-	@echo '  PREFIX=/usr/local DESTDIR=   where `make install` puts it'
-	@echo '  ARGS=              flags of the agent that `make run` starts'
-	@echo '  SEEDS=1..100       the worlds that `make sim` and `make simtrace` run'
-	@echo '  JOBS=2             how many of them at the same time'
-	@echo '  FILTER=*           the benchmarks that `make bench` runs, such as *Lzw*'
-	@echo '  PEER=/usr/bin/serf ROUNDS=3 FILTER=*   for `make compare`: beside whom, how often, which measures, such as latency*,rate'
-	@echo '  NODES=2000         the nodes of `make simscale`, its other flags through ARGS; for `make crowd` beside PEERS=100 originals'
-	@echo '  CUT=120 ROUNDS=3 REAP=   for `make partition`: seconds of a cut, how often, after how many the lost are forgotten'
-	@echo '  MINUTES=30         how long `make soak` goes on, 20 at least for a verdict on memory; SEED=1 what is done'
-	@echo '  FAULTS=kill,cut RATE=10   for `make endure`: the kinds of faults, or none; the events of each node a second'
-	@echo '  TARGET= SECONDS=60 SEED=1   what `make fuzz` searches, how long, and from which number'
+	@echo '  ARCH=arm64         target architecture: x64 or arm64; defaults to that of this machine'
+	@echo '  LINKER=gcc         C compiler used for linking'
+	@echo '  PREFIX=/usr/local DESTDIR=   where `make install` puts the files'
+	@echo '  ARGS=              agent flags for `make run`'
+	@echo '  SEEDS=1..100       seeds for `make sim` and `make simtrace`'
+	@echo '  JOBS=2             number of simulations to run in parallel'
+	@echo '  FILTER=*           benchmarks for `make bench`, such as *Lzw*'
+	@echo '  PEER=/usr/bin/serf ROUNDS=3 FILTER=*   for `make compare`: other program, rounds, measurements such as latency*,rate'
+	@echo '  NODES=2000         cluster size for `make simscale` (other flags in ARGS) and `make crowd` (PEERS=100 for HashiCorp Serf)'
+	@echo '  CUT=120 ROUNDS=3 REAP=   for `make partition`: duration in seconds, rounds, seconds until failed members are reaped'
+	@echo '  MINUTES=30         duration of `make soak`, at least 20 for the memory check; SEED=1 selects the workload'
+	@echo '  FAULTS=kill,cut RATE=10   for `make endure`: kinds of faults, or none; events per node and second'
+	@echo '  TARGET= SECONDS=60 SEED=1   for `make fuzz`: target, duration and seed'
 
-run: out/serf ## build what is missing and start an agent; flags through ARGS
+run: out/serf ## build if needed and start an agent; pass flags in ARGS
 	@exec out/serf agent $(ARGS)
 
-demo: out/serf ## three agents on this machine, one event, every node's handler
+demo: out/serf ## start three local agents, send an event and show the handlers' output
 	@sh build/demo.sh out/serf
 
-build: prerequisites-test ## compile everything, the tests included
+build: prerequisites-test ## compile everything, including the tests
 	dotnet build Serf.Native.sln $(QUIET)
 
-test: prerequisites-test ## unit tests, and every fuzz target briefly
+test: prerequisites-test ## run the unit tests, and each fuzz target briefly
 	@status=0; for project in Serf.Core.Tests Serf.Tests Serf.Fuzz.Tests; do \
 	  sh build/test.sh tests/$$project || status=1; \
 	done; exit $$status
@@ -88,45 +88,45 @@ test: prerequisites-test ## unit tests, and every fuzz target briefly
 lint: prerequisites-test ## compile everything with the analyzers on
 	dotnet build Serf.Native.sln $(QUIET) --no-incremental -p:RunAnalyzers=true
 
-aot: out/serf ## build the program and check that it is one small static file
+aot: out/serf ## build the program and check that it is static and within the size limit
 	@sh build/check-binary.sh out/serf $(SIZE_MAX)
 
-order: prerequisites-aot prerequisites-partition ## find the functions that agents run, for build/order.txt: after large changes
-	@# Neither this build nor the next one may take over the other's file: only one of them has symbols.
+order: prerequisites-aot prerequisites-partition ## regenerate build/order.txt, the function order for the linker; run after large changes
+	@# This build has symbols and the normal build does not, so neither may reuse the other's output.
 	rm -f artifacts/bin/Serf/release*/native/serf
 	dotnet publish src/Serf/Serf.csproj -c Release -o artifacts/order $(QUIET) $(PROGRAM) -p:StripSymbols=false
 	rm -f artifacts/bin/Serf/release*/native/serf
 	sh build/isolated.sh sh build/order.sh artifacts/order
 
-blackbox: prerequisites-test out/serf ## drive the program as a user does; beside the original where it is installed
+blackbox: prerequisites-test out/serf ## run the end-to-end tests, with HashiCorp Serf if it is installed
 	SERF_BINARY="$(CURDIR)/out/serf" sh build/test.sh tests/Serf.Blackbox.Tests
 
-partition: prerequisites-test prerequisites-partition out/serf ## cut clusters of six in two and time how they heal: CUT=120 ROUNDS=3 REAP=30
+partition: prerequisites-test prerequisites-partition out/serf ## partition six-node clusters and time their recovery: CUT=120 ROUNDS=3 REAP=30
 	@rm -f artifacts/partition.md
 	SERF_BINARY="$(CURDIR)/out/serf" SERF_REPORT="$(CURDIR)/artifacts/partition.md" SERF_CUT="$(CUT)" \
 	  SERF_ROUNDS="$(ROUNDS)" SERF_REAP="$(REAP)" dotnet test tests/Serf.Blackbox.Tests --nologo --filter PartitionReport
 	@cat artifacts/partition.md
 
-soak: prerequisites-test out/serf ## ten agents under load, what they hold and every event: MINUTES=30 SEED=1
+soak: prerequisites-test out/serf ## run ten agents under load and check for leaks and lost events: MINUTES=30 SEED=1
 	@rm -f artifacts/soak.md
 	status=0; SERF_BINARY="$(CURDIR)/out/serf" SERF_REPORT="$(CURDIR)/artifacts/soak.md" SERF_MINUTES="$(MINUTES)" \
 	  SERF_SEED="$(SEED)" dotnet test tests/Serf.Blackbox.Tests --nologo --filter SoakReport || status=1; \
 	  cat artifacts/soak.md; exit $$status
 
 endure: NODES := 5
-endure: prerequisites-test prerequisites-partition out/serf ## event stores under kills, cuts, full disks and damage: MINUTES=30 SEED=1 NODES=5
+endure: prerequisites-test prerequisites-partition out/serf ## test event stores under kills, partitions, full disks and corruption: MINUTES=30 SEED=1 NODES=5
 	dotnet build tests/Serf.Blackbox.Tests $(QUIET)
 	@SERF_BINARY="$(CURDIR)/out/serf" SERF_MINUTES="$(MINUTES)" SERF_SEED="$(SEED)" SERF_NODES="$(NODES)" SERF_RATE="$(RATE)" \
 	  SERF_FAULTS="$(FAULTS)" sh build/endure.sh "$(CURDIR)/artifacts/endure.md"
 
-balancer: prerequisites-partition out/serf ## twelve web servers behind HAProxy through deploys, restarts and kills
+balancer: prerequisites-partition out/serf ## test twelve web servers behind HAProxy through deploys, restarts and kills
 	sh build/isolated.sh python3 tests/balancer/scenario.py out/serf
 
-sim: prerequisites-test ## simulated clusters: SEEDS=1..100 JOBS=2
+sim: prerequisites-test ## simulate clusters: SEEDS=1..100 JOBS=2
 	dotnet build tests/Serf.Simulation -c Release $(QUIET)
 	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -seeds $(SEEDS) -jobs $(JOBS)
 
-simtrace: prerequisites-aot prerequisites-test ## the simulator ahead of time must do what it does under the JIT
+simtrace: prerequisites-aot prerequisites-test ## check that the simulator behaves the same when compiled ahead of time as under the JIT
 	dotnet build tests/Serf.Simulation -c Release $(QUIET)
 	dotnet publish tests/Serf.Simulation -c Release -o artifacts/simulator $(QUIET) $(PROGRAM)
 	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll \
@@ -134,74 +134,74 @@ simtrace: prerequisites-aot prerequisites-test ## the simulator ahead of time mu
 	artifacts/simulator/serf-sim -seeds $(SEEDS) -jobs 1 -trace > artifacts/trace-aot
 	cmp artifacts/trace-jit artifacts/trace-aot
 
-simscale: prerequisites-test ## one large cluster: NODES=10000 ARGS='-converged -svg FILE'
+simscale: prerequisites-test ## simulate one large cluster: NODES=10000 ARGS='-converged -svg FILE'
 	dotnet build tests/Serf.Simulation -c Release $(QUIET)
 	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -nodes $(NODES) $(ARGS)
 
 simfail: NODES := 10
 simfail: SEEDS := 100
-simfail: prerequisites-test ## members that die or only seem to, in simulated clusters: NODES=10 SEEDS=1000
+simfail: prerequisites-test ## simulate failure detection and count false alarms: NODES=10 SEEDS=1000
 	dotnet build tests/Serf.Simulation -c Release $(QUIET)
 	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -failures $(NODES) -seeds $(SEEDS) -jobs $(JOBS) $(ARGS)
 
-fuzz: prerequisites-test ## search TARGET, or all targets in turn, SECONDS each
+fuzz: prerequisites-test ## fuzz TARGET, or all targets in turn, for SECONDS each
 	dotnet build fuzz/Serf.Fuzz -c Release $(QUIET)
 	dotnet artifacts/bin/Serf.Fuzz/release/Serf.Fuzz.dll artifacts/fuzz $(SECONDS) $(SEED) $(TARGET)
 
-bench: prerequisites-test ## time what FILTER= names, or everything, in a few minutes: docs/benchmarks.md
+bench: prerequisites-test ## run the microbenchmarks that match FILTER (all take a few minutes): docs/benchmarks.md
 	dotnet build bench/Serf.Bench -c Release $(QUIET)
 	dotnet artifacts/bin/Serf.Bench/release/Serf.Bench.dll --artifacts artifacts/bench --filter '$(FILTER)'
 
-compare: prerequisites-test prerequisites-partition out/serf ## this program beside PEER=/usr/bin/serf: docs/benchmarks.md
+compare: prerequisites-test prerequisites-partition out/serf ## compare Serf.Native with PEER=/usr/bin/serf: docs/benchmarks.md
 	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
 	dotnet build bench/Serf.Compare -c Release $(QUIET)
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
 	  -binary=out/serf -peer='$(PEER)' -rounds='$(ROUNDS)' -filter='$(FILTER)' -report=artifacts/compare.md
 
-crowd: prerequisites-test prerequisites-partition out/serf ## one large cluster of real agents: NODES=1000, beside PEERS=100 of PEER=/usr/bin/serf
+crowd: prerequisites-test prerequisites-partition out/serf ## measure a large cluster of real agents: NODES=1000, compared with PEERS=100 of PEER=/usr/bin/serf
 	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
 	dotnet build bench/Serf.Compare -c Release $(QUIET)
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
 	  -binary=out/serf -peer='$(PEER)' -rounds=1 -nodes=$(NODES) -peers=$(PEERS) -report=artifacts/crowd.md
 
-ssh: prerequisites-test prerequisites-partition out/serf ## pssh and Ansible run `true` on local targets, half a minute each: at most NODES=1000
+ssh: prerequisites-test prerequisites-partition out/serf ## time pssh and Ansible running `true` on local targets, half a minute each: at most NODES=1000
 	dotnet build bench/Serf.Compare -c Release $(QUIET)
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
 	  -binary=out/serf -peer=out/serf -rounds='$(ROUNDS)' -targets=$(NODES) -report=artifacts/ssh.md
 
-check: build lint test aot blackbox ## all of the above that check something
+check: build lint test aot blackbox ## run build, lint, test, aot and blackbox
 
-# Builds nothing: root would own the results, and the next `make` of the clone's owner could not replace them.
-install: ## install what `make` has built, with manual page, completions and service: PREFIX=/usr/local DESTDIR=
+# Does not build anything: root would own the output, and the next `make` as a normal user could not overwrite it.
+install: ## install the built program with man page, completions and service: PREFIX=/usr/local DESTDIR=
 	@FROM=out PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' sh build/install.sh
 	@out/serf version | grep -qx 'Serf.Native $(VERSION)' || echo 'The source has changed since this program was built. `make` builds version $(VERSION).'
 
-uninstall: ## stop the service, and remove what `make install` has installed
+uninstall: ## stop the service and remove the files installed by `make install`
 	@PREFIX='$(PREFIX)' DESTDIR='$(DESTDIR)' sh build/install.sh uninstall
 
 deb: prerequisites-deb out/serf texts ## build the Debian package: out/serf-native_VERSION_ARCHITECTURE.deb
 	@sh build/deb.sh out out '$(VERSION)' $(PROCESSOR)
 
-# For dist.sh: one processor's package of the .NET tool.
+# Used by dist.sh: the .NET tool package for one architecture.
 tool-package: out/serf
 	dotnet pack src/Serf -c Release $(PROGRAM) $(PACK)
 
-dist: prerequisites-deb ## build every package for both processors, into out/dist
+dist: prerequisites-deb ## build all packages for both architectures into out/dist
 	@sh build/dist.sh '$(VERSION)'
 
 texts: out/texts/serf.1
 out/texts/serf.1: out/serf build/texts.sh build/man.sh build/components.sh
 	@LINKER=$(LINKER) sh build/texts.sh artifacts/bin/Serf/release_linux-$(PROCESSOR) '$(VERSION)' $(PROCESSOR) out/texts
 
-clean: ## remove everything that was built
+clean: ## remove all build output
 	rm -rf out artifacts TestResults
 
-# The exit code of the compiler decides; what the linker remarks on the C library is expected in a static file.
+# Only the compiler's exit code matters. Linker warnings about the C library are expected for a static executable.
 out/serf: $(SOURCES) artifacts/settings | prerequisites-aot
 	dotnet publish src/Serf/Serf.csproj -c Release -o out $(QUIET) $(PROGRAM)
 	@touch $@
 
-# Changes with a variable, the version, the SDK, OpenSSL or libsodium, so that the program is built again.
+# Changes whenever a variable, the version, the SDK, OpenSSL or libsodium changes, which triggers a rebuild.
 artifacts/settings: FORCE | prerequisites-aot
 	@mkdir -p artifacts
 	@echo "$(PROGRAM) $$(dotnet --version 2>&1) $$(echo OPENSSL_VERSION_TEXT | $(LINKER) -E -P -include openssl/opensslv.h - 2>&1 | tail -n 1)" >$@.new

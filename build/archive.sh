@@ -1,6 +1,6 @@
 #!/bin/sh
-# archive.sh FROM TO VERSION PROCESSOR: packs the program and the texts that `make` has put into the folder FROM into an
-# archive in the folder TO, with a script that installs them.
+# archive.sh FROM TO VERSION PROCESSOR: creates an archive in the directory TO. It contains the program and the
+# generated files that `make` has put in the directory FROM, and an install script.
 set -eu
 
 from=$(realpath "$1")
@@ -12,7 +12,7 @@ tree=$(mktemp -d)
 trap 'rm -rf "$tree"' EXIT
 mkdir -p "$tree/$name/dist" "$to"
 cp -r "$from/serf" "$from/texts" LICENSE README.md SECURITY.md docs build/install.sh "$tree/$name"
-# Links between the pages lead where they lead in the source.
+# Keep the source layout, so that links between the pages work.
 cp dist/serf.service dist/serf.json "$tree/$name/dist"
 sh build/licenses.sh "$from/texts/components" >"$tree/$name/LICENSES"
 chmod -R u=rwX,go=rX "$tree"

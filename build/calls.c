@@ -2,9 +2,9 @@
  *
  * calls ADDRESSES WAIT SECONDS PROGRAM ARGUMENTS...
  *
- * ADDRESSES is a file with the hexadecimal address of a function in each line. The program stands at a fixed
- * address. It runs for WAIT seconds. Then each function gets a breakpoint, which goes when it is hit. The program
- * ends SECONDS later, and its output is lost. For x64. */
+ * ADDRESSES is a file with the hexadecimal address of a function on each line. The program must be loaded at a
+ * fixed address. After it has run for WAIT seconds, a one-shot breakpoint is set on each function. The program is
+ * stopped SECONDS later, and its output is discarded. x64 only. */
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <signal.h>
@@ -69,7 +69,7 @@ static void set_breakpoints(time_t begin) {
     }
 }
 
-/* Returns 0 if the thread has not stopped at a breakpoint of ours. */
+/* Returns 0 if the thread has not stopped at one of our breakpoints. */
 static int pass_breakpoint(pid_t thread) {
     struct user_regs_struct registers;
     ptrace(PTRACE_GETREGS, thread, 0, &registers);

@@ -1,6 +1,6 @@
 #!/bin/sh
-# check-binary.sh FILE SIZE_MAX: the file is one static executable and not larger than SIZE_MAX bytes, and its cipher
-# works with and without the processor's instructions for it. A file for another processor runs under qemu-user.
+# check-binary.sh FILE SIZE_MAX: checks that FILE is a static executable of at most SIZE_MAX bytes, and that encryption
+# works with and without hardware acceleration. An executable for another architecture runs under qemu-user.
 set -eu
 
 file=$1
@@ -18,7 +18,7 @@ if [ "$size" -gt "$size_max" ]; then
     exit 1
 fi
 
-# The variable that takes instructions away from OpenSSL, and its values: all instructions; none for AES; none at all.
+# The variable that masks CPU features in OpenSSL, and its values: all features; no AES; no features.
 case $(readelf -h "$file" | sed -n 's/ *Machine: *//p') in
 *X86-64*)
     machine=x86_64
@@ -44,8 +44,8 @@ if [ "$machine" != "$(uname -m)" ]; then
     fi
 fi
 
-# opens KEY PACKET WORD: the packet, sealed with the key by the original, reads as a ping of the node WORD; with
-# another byte at the end it does not open.
+# opens KEY PACKET WORD: checks that the packet, encrypted with KEY by HashiCorp Serf, decodes as a ping of the node
+# WORD, and that decryption fails with a different last byte.
 opens() {
     if ! echo "$2" | $runner "$file" decode -key "$1" | grep -q "\"$3\""; then
         echo "$file does not open a sealed packet (key $1, processor ${value:-as it is})" >&2

@@ -1,6 +1,6 @@
 #!/bin/sh
-# components.sh PROCESSOR: the libraries that the last build linked into the program, a line each: name, version, package
-# URL, license. LINKER names the C compiler.
+# components.sh PROCESSOR: lists the libraries that the last build linked into the program, one per line: name, version,
+# package URL, license. LINKER is the C compiler.
 set -eu
 
 processor=$1
@@ -10,7 +10,7 @@ macro() {
     printf '#include %s\n%s\n' "$1" "$2" | "$LINKER" -E -P - | tail -n 1 | tr -d '" '
 }
 
-# license_of FOLDER: of a NuGet package. Some name theirs only by an address.
+# license_of FOLDER: prints the license of a NuGet package. Some packages only specify a URL.
 license_of() {
     license=$(sed -n 's:.*<license type="expression">\(.*\)</license>.*:\1:p' "$1"/*.nuspec)
     case ${license:-$1} in
@@ -23,7 +23,7 @@ license_of() {
     echo "$license"
 }
 
-# The folder of each NuGet package whose libraries the compiler has read.
+# The directory of each NuGet package whose libraries the compiler has read.
 folders=$(sed -n 's:^-r\:\(.*/[^/]*/[0-9][^/]*\)/\(lib\|runtimes\)/.*:\1:p' \
     "artifacts/obj/Serf/release_linux-$processor/native/serf.ilc.rsp" | sort -u)
 for folder in $folders; do

@@ -1,7 +1,7 @@
 #!/bin/sh
-# deb.sh FROM TO VERSION PROCESSOR: builds the Debian package into the folder TO, from the program and the texts that
-# `make` has put into the folder FROM, and from dist/. It replaces earlier packages for the processor, so that the pattern
-# serf-native_*_amd64.deb names one file.
+# deb.sh FROM TO VERSION PROCESSOR: builds the Debian package in the directory TO, from dist/ and from the program and
+# generated files that `make` has put in the directory FROM. It deletes earlier packages for the same architecture, so
+# that the pattern serf-native_*_amd64.deb matches only one file.
 set -eu
 
 from=$(realpath "$1")
@@ -24,14 +24,14 @@ put() {
     install -D -m "$1" "$2" "$tree/$3"
 }
 
-# with_values FILE: the file, with the values of this package in place of their names.
+# with_values FILE: prints the file with its placeholders replaced by the values for this package.
 with_values() {
     sed -e "s/@VERSION@/$version/" -e "s/@ARCHITECTURE@/$architecture/" -e "s/@SIZE@/${size:-}/" \
         -e "s/@DATE@/$(date -u -R -d "@$SOURCE_DATE_EPOCH")/" "$1"
 }
 
 put 755 "$from/serf" usr/bin/serf
-# Not in /usr/lib: the original's package has the file here, and dpkg compares names when it replaces that.
+# Not in /usr/lib: HashiCorp Serf's package has the file here, and dpkg compares paths when it replaces that package.
 put 644 dist/serf.service lib/systemd/system/serf.service
 put 644 dist/serf.service usr/share/$name/serf.service
 put 644 dist/default etc/default/serf
@@ -40,7 +40,7 @@ sh build/licenses.sh "$from/texts/components" >"$tree/copyright"
 put 644 "$tree/copyright" usr/share/doc/$name/copyright
 rm "$tree/copyright"
 put 644 dist/debian/lintian-overrides usr/share/lintian/overrides/$name
-# Links between the pages lead where they lead in the source.
+# Keep the source layout, so that links between the pages work.
 put 644 README.md usr/share/doc/$name/README.md
 put 644 SECURITY.md usr/share/doc/$name/SECURITY.md
 cp -r docs "$doc"

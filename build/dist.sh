@@ -1,6 +1,6 @@
 #!/bin/sh
-# dist.sh VERSION: every package for both processors, into out/dist: archive, Debian package and .NET tool, with a list of
-# what each program contains (SBOM) and SHA256SUMS.
+# dist.sh VERSION: builds all packages for both architectures into out/dist: archive, Debian package and .NET tool, plus
+# an SBOM for each executable and SHA256SUMS.
 set -eu
 
 version=$1
@@ -10,7 +10,7 @@ host=$PROCESSOR
 other=arm64
 [ "$host" = x64 ] || other=x64
 tool="-p:ToolVersion=$version --nologo -v quiet -o $dist"
-# The processor's own default linker.
+# Use each architecture's default linker.
 unset LINKER
 
 rm -rf "$dist"

@@ -1,6 +1,6 @@
 #!/bin/sh
-# Runs the test of the event store under faults: endure.sh REPORT, with the variables SERF_MINUTES and so on. It has
-# namespaces of its own, so its processes, mounts and links end with it. Progress is shown as it happens.
+# endure.sh REPORT: runs the event store fault test, configured by SERF_MINUTES and related variables, and prints live
+# progress. The test runs in its own namespaces, so its processes, mounts and links disappear when it ends.
 set -eu
 
 SERF_REPORT=$1
@@ -10,7 +10,7 @@ mkdir -p "$folder"
 : >"$folder/progress"
 export SERF_REPORT
 
-# The shell is the first process of the namespace, and takes leave of handlers that have lost their agent.
+# The shell is PID 1 of the namespace, and reaps handlers whose agent has exited.
 status=0
 sh build/isolated.sh sh -c '
     tail -n +1 -f "$1/progress" &

@@ -1,12 +1,12 @@
 #!/bin/sh
-# install.sh [uninstall]: installs the program, its manual page, completions and service, or removes them. Where systemd runs,
-# it also creates the service's user and /etc/serf. These stay when the program is removed, as does the state. Variables:
+# install.sh [uninstall]: installs or removes the program, its man page, completions and service. On systemd hosts, it
+# also creates the service user and /etc/serf. Uninstalling keeps both, as well as the agent's state. Variables:
 #
-#   PREFIX=/usr/local   the directory that gets bin/ and share/
-#   DESTDIR=            put in front of every path, for packages
-#   FROM=               the directory with the program and texts/; that of this script by default
+#   PREFIX=/usr/local   the parent directory of bin/ and share/
+#   DESTDIR=            prepended to every path, for packaging
+#   FROM=               the directory with the program and texts/; defaults to this script's directory
 #
-# An unpacked archive has this script beside the program: sudo sh install.sh
+# In an unpacked archive, this script is next to the program: sudo sh install.sh
 set -eu
 
 action=${1:-install}
@@ -29,13 +29,13 @@ if [ "$action" = install ] && ! [ -s "$from/texts/serf.1" ]; then
     exit 1
 fi
 
-# systemd reads units below /usr and /usr/local, and in /etc.
+# systemd reads units from /usr, /usr/local and /etc.
 case $prefix in
 /usr | /usr/local) units=$prefix/lib/systemd/system ;;
 *) units=/etc/systemd/system ;;
 esac
 
-# manages: this machine runs systemd, and the files are for this machine.
+# manages: true if this machine runs systemd and the files are being installed for this machine.
 manages() {
     [ -z "$destination" ] && [ -d /run/systemd/system ] && [ "$(id -u)" = 0 ]
 }

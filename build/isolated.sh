@@ -1,13 +1,12 @@
 #!/bin/sh
-# Runs a command in a network and a process space of its own, where that is permitted: it meets nobody else's agents, and all
-# that it has started ends with it, however it ends. Elsewhere the command is run as it is.
-# isolated.sh COMMAND...
+# isolated.sh COMMAND...: runs a command in its own network and PID namespaces. It cannot reach other agents, and all of
+# its child processes end when it does. If namespaces are not permitted, the command runs without isolation.
 set -eu
 
 export PATH="$PATH:/usr/sbin:/sbin"
 spaces="--net --pid --fork --kill-child --mount-proc"
 for user in "" "--map-root-user"; do
-    # Words, not one: unquoted.
+    # Unquoted on purpose, for word splitting.
     if unshare $user $spaces ip link set lo up 2>/dev/null; then
         exec unshare $user $spaces sh -c 'ip link set lo up && SERF_COMPARE_ISOLATED=1 exec "$@"' sh "$@"
     fi

@@ -1,6 +1,6 @@
 #!/bin/sh
-# licenses.sh COMPONENTS: the licenses of the program and of the libraries in it, on standard output. The file COMPONENTS
-# is the list of build/components.sh.
+# licenses.sh COMPONENTS: prints the licenses of the program and its libraries. The file COMPONENTS is the output of
+# build/components.sh.
 set -eu
 
 awk -v components="$1" '

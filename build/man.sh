@@ -1,18 +1,18 @@
 #!/bin/sh
-# man.sh BINARY VERSION: the manual page serf.1 on standard output, made of the help texts of the program.
+# man.sh BINARY VERSION: prints the man page serf.1, generated from the program's help output.
 set -eu
 
 serf=$1
 version=$2
 
-# What stands in a help text, with its indents; a dot or an apostrophe at the start of a line is none of troff's.
+# Copies help output with its indentation, escaping leading dots and apostrophes for troff.
 verbatim() {
     echo .nf
     sed -e 's/\\/\\e/g' -e 's/-/\\-/g' -e "s/^\([.']\)/\\\\\&\1/"
     echo .fi
 }
 
-# The commands are the indented lines of the general help, which ends with a status of its own.
+# The commands are the indented lines of the top-level help, which has its own exit code.
 general=$("$serf" -h)
 commands=$(echo "$general" | sed -n 's/^    \([a-z][a-z-]*\)  .*/\1/p')
 [ -n "$commands" ]
@@ -29,7 +29,7 @@ serf \\- cluster membership, failure detection and events by gossip
 HEAD
 echo "$general" | verbatim
 for command in $commands; do
-    # The original has no help for this one.
+    # HashiCorp Serf has no help for this command.
     text=$("$serf" "$command" -h)
     [ -n "$text" ] || continue
     printf '.SH SERF %s\n' "$(echo "$command" | tr '[:lower:]-' '[:upper:] ')"

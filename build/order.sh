@@ -1,9 +1,9 @@
 #!/bin/sh
-# Finds the functions that agents and commands usually run, and writes them to build/order.txt in the order of their first
-# calls. The compiler puts them side by side, so that an agent has a third less of the program in memory. First come those of
-# an agent at rest, which wakes up for a moment and then finds little of the program in the processor's caches. A function that
-# is missing in the list costs a little memory, and one that no longer exists nothing.
-# order.sh FOLDER, which has the program with its symbols; make order
+# order.sh FOLDER: finds the functions that agents and commands usually call, and writes them to build/order.txt in
+# order of first call. FOLDER contains the program with symbols. Run it through `make order`.
+# The compiler places these functions together, so an agent keeps a third less of the program in memory. The functions
+# of an idle agent come first, because it wakes up only briefly and with cold CPU caches. A function that is missing
+# from the list costs a little memory; an entry for a function that no longer exists is harmless.
 set -eu
 
 folder=$1
@@ -12,7 +12,7 @@ gcc -O2 -Wall -o "$folder/calls" build/calls.c
 objdump -t -j __managedcode "$serf" | awk '$NF != "__managedcode" && /^[0-9a-f]+ / { print $1, $NF }' | sort -u >"$folder/names"
 cut -d' ' -f1 "$folder/names" | sort -u >"$folder/addresses"
 
-# calls NUMBER WAIT SECONDS ARGUMENTS...: the functions that are called in SECONDS, after WAIT
+# calls NUMBER WAIT SECONDS ARGUMENTS...: lists the functions called during SECONDS, after a delay of WAIT
 calls() {
     number=$1
     wait=$2
@@ -37,7 +37,7 @@ sleep 1
 echo "[\"$("$serf" keygen)\"]" >"$folder/keyring"
 rm -f "$folder/snapshot"
 
-# Ten seconds of rest, then an event from another agent, and one of its own.
+# Ten idle seconds, then an event from another agent and an event from this agent.
 calls 0 10 16 $(agent 5 -join=127.0.0.1:17946) &
 rest=$!
 sleep 20
@@ -46,7 +46,7 @@ sleep 2
 "$serf" event -rpc-addr=127.0.0.5:17373 deploy again >"$folder/log"
 wait $rest
 
-# Longer than the pause between two state exchanges, and until memory is returned after many events.
+# Long enough for a state exchange, and for memory to be released after many events.
 calls 1 0 80 $(agent 3 -join=127.0.0.1:17946 -event-handler=/bin/true) &
 plain=$!
 calls 2 0 20 $(agent 4 "-keyring-file=$folder/keyring" "-snapshot=$folder/snapshot") &

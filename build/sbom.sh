@@ -1,5 +1,5 @@
 #!/bin/sh
-# sbom.sh VERSION COMPONENTS: the list that build/components.sh has written, as CycloneDX 1.6, on standard output.
+# sbom.sh VERSION COMPONENTS: prints the output of build/components.sh as CycloneDX 1.6.
 set -eu
 
 cat <<HEAD

@@ -1,12 +1,12 @@
 #!/bin/sh
-# test-deb.sh PACKAGE [NEWER]: installs, runs, updates, reloads, removes and purges the Debian package, once alone and once
-# in the place of the original's. Then it does the same with the archive of what `make` has built. It does so in a Debian of
-# its own with systemd as its first process, in namespaces of its own; the network inside leads nowhere. Needs root,
-# debootstrap and a Debian mirror. NEWER is the package of a later build; without it, the same program gets a higher
-# version. Variables:
+# test-deb.sh PACKAGE [NEWER]: installs, runs, upgrades, reloads, removes and purges the Debian package, first on its
+# own and then as a replacement for HashiCorp Serf's package. It then does the same with an archive of the current
+# build. The test runs in a separate Debian system with systemd as PID 1, in its own namespaces and without outside
+# network access. It needs root, debootstrap and a Debian mirror. NEWER is a package from a later build; by default, the
+# same program is repackaged with a higher version. Variables:
 #
-#   SUITE=bookworm   the release of Debian
-#   ROOT=            a folder that has such a Debian already, or gets one for the next time; it is copied
+#   SUITE=bookworm   the Debian release
+#   ROOT=            a directory that caches the base system between runs; the test works on a copy
 set -eu
 
 package=$(realpath "$1")
@@ -41,7 +41,7 @@ fail() {
     exit 1
 }
 
-# inside COMMANDS: in the shell of the Debian, and true if the last one is.
+# inside COMMANDS: runs the commands in the test system, and returns the exit code of the last one.
 inside() {
     nsenter -t "$first" -m -p -u -i -C -n --root --wd \
         env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive sh -c "$1"
@@ -55,7 +55,7 @@ check() {
     echo "ok: $1"
 }
 
-# await WHAT COMMANDS: until they succeed.
+# await WHAT COMMANDS: retries the commands until they succeed.
 await() {
     tries=$((seconds_max * 5))
     until inside "$2" >/dev/null 2>&1; do
@@ -73,7 +73,7 @@ make_base() {
     chroot "$base" apt-get install -y -qq --no-install-recommends --download-only serf >&2
 }
 
-# What a container manager mounts for a system, then the system.
+# Mount what a container manager would mount, then boot the system.
 start_system() {
     mkdir "$root"
     cp -a "$base/." "$root"
@@ -98,7 +98,7 @@ ip link add eth0 type veth peer name eth1
 ip address add 10.77.9.1/24 dev eth0
 ip link set eth0 up
 ip link set eth1 up
-# Nobody is there, and nobody says so.
+# No host answers, and no error comes back.
 ip neighbour add 10.77.9.8 lladdr 02:00:00:00:00:08 dev eth0
 ip neighbour add 10.77.9.9 lladdr 02:00:00:00:00:09 dev eth0
 mount -t proc proc proc

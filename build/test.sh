@@ -1,13 +1,13 @@
 #!/bin/sh
-# test.sh PROJECT [ARGUMENTS]: builds the tests of a project and runs them. At least every ten seconds it prints how many
-# have passed; failures are shown as they happen. The last line is that of `dotnet test`: Passed! or Failed!, with the counts.
-# A test that hangs is named, and ends the run after five minutes in which no other has ended.
+# test.sh PROJECT [ARGUMENTS]: builds and runs a project's tests. It prints the number of passed tests at least every
+# ten seconds, and prints failures immediately. The last line comes from `dotnet test`: Passed! or Failed!, with the
+# counts. If no test finishes for five minutes, the run is aborted and the hanging test is named.
 set -eu
 
-# The SDK runs without ICU then.
+# Lets the SDK run without ICU.
 export DOTNET_SYSTEM_GLOBALIZATION_INVARIANT=1
 
-# Debian's awk waits for 4 kB of input otherwise.
+# Otherwise Debian's awk buffers 4 kB of input.
 unbuffered=
 if awk -W version </dev/null 2>&1 | grep -q ^mawk; then
     unbuffered='-W interactive'
@@ -37,7 +37,7 @@ trap 'rm -f "$status"' EXIT
         }
         next
     }
-    # Counted below, and of no interest one by one.
+    # These lines are counted below rather than printed.
     /^  Passed / || /^  Skipped / {
         done[$1]++
         next
@@ -50,7 +50,7 @@ trap 'rm -f "$status"' EXIT
     /^\[xUnit.net / && !/FAIL/ || /Sequence file will not be generated/ { next }
     { print; fflush() }
     END {
-        # A run that was cut short has no total. The test that did not end counts as failed.
+        # An aborted run has no total. Count the unfinished test as failed.
         if (count["Total"] == "Unknown") count["Total"] = count["Passed:"] + count["Skipped:"] + ++count["Failed:"]
         if ("Total" in count) {
             printf "%s!  - Failed: %d, Passed: %d, Skipped: %d, Total: %d - %s\n",

@@ -1,7 +1,7 @@
 #!/bin/sh
-# texts.sh FROM VERSION PROCESSOR TO: writes the manual page, the completions and the list of the program's components into
-# the folder TO. They are made of the program's own help. The folder FROM holds the program as it is before it becomes
-# native code; `dotnet` runs it on any processor.
+# texts.sh FROM VERSION PROCESSOR TO: writes the man page, the completions and the list of components to the directory
+# TO. They are generated from the program's help output. The directory FROM contains the managed build of the program,
+# which `dotnet` can run on any architecture.
 set -eu
 
 from=$1

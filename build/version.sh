@@ -1,13 +1,13 @@
 #!/bin/sh
-# version.sh: the version of the program that this tree builds, on standard output. Any two builds compare correctly for
-# apt, for NuGet and in `serf members -detailed`, whose three numbers have room for 127 each:
+# version.sh: prints the version of the program that this tree builds. Any two versions sort correctly in apt, in NuGet
+# and in `serf members -detailed`, where each of the three numbers is limited to 127:
 #
 #   1.8.51            commit 851: the last one that changed the program
-#   1.8.51.3600       the same with changes that are not committed, the latest an hour after the commit
-#   1.11.68.20261222  without the history, as in an unpacked archive or a shallow clone: the date of the latest change
+#   1.8.51.3600       the same with uncommitted changes, the latest made an hour after the commit
+#   1.11.68.20261222  without Git history, as in an unpacked archive or a shallow clone: the date of the latest change
 #
-# The property Version in Directory.Build.props has the first number, and all three of a build without the history.
-# Raise it with new messages between members: other nodes decide by the version whether they may send them.
+# The Version property in Directory.Build.props supplies the first number, or all three if there is no Git history.
+# Raise it when you add messages between members: nodes use the version to decide whether they may send them.
 set -eu
 
 cd "$(dirname "$0")/.."
@@ -15,12 +15,12 @@ least=$(sed -n 's:.*<Version>\([0-9]*\.[0-9]*\.[0-9]*\).*</Version>.*:\1:p' Dire
 major=${least%%.*}
 program='src build dist rd.xml Makefile Directory.Build.props Directory.Build.targets Directory.Packages.props'
 
-# Root may build what belongs to somebody else.
+# Root may be building a clone that belongs to another user.
 history() {
     GIT_OPTIONAL_LOCKS=0 git -c safe.directory='*' "$@"
 }
 
-# latest: when the latest of the files on standard input was changed, in seconds since 1970
+# latest: prints the newest modification time of the files listed on stdin, in seconds since 1970
 latest() {
     tr '\n' '\0' | xargs -0r stat -c %Y | sort -n | tail -n 1
 }
