@@ -49,7 +49,9 @@ public sealed partial class RecipeTests : BlackboxTest
     [IsolatedFact("haproxy", "curl", "pgrep", "python3")]
     public void A_rolling_deploy_loses_no_request_and_stops_at_a_failure()
     {
-        // Waits for the drain, because the recipe's `sleep` may be too short on a busy machine. `make balancer` tests that.
+        const string Handler = "/etc/serf/handlers/deploy";
+
+        // This test polls for the drain and shortens the recipe's `sleep`. `make balancer` tests the `sleep` itself.
         Install("/usr/local/bin/install-app", $$"""
             #!/bin/sh
             name=$SERF_SELF_NAME
@@ -60,7 +62,7 @@ public sealed partial class RecipeTests : BlackboxTest
             [ ! -e "$name.broken" ] || exit 1
             exec python3 -S "$SERVER" "${SERF_RPC_ADDR%:*}" "$name $1" "$name.pid"
             """);
-        Install("/etc/serf/handlers/deploy");
+        Install(Handler, _page[Handler].Replace("sleep 5", "sleep 2", StringComparison.Ordinal));
         Run($"export SERVER='{_server}'");
         StartBalancer();
         string configuration = Install("/etc/serf/deploy.json");
