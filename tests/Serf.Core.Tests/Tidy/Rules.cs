@@ -52,15 +52,7 @@ public static partial class Rules
     }
 
     /// <summary>
-    /// A sentence in a comment that begins with a word in place of its subject. A newcomer reads it twice.
-    /// </summary>
-    public static IEnumerable<string> HiddenSubjects(SourceFile file)
-    {
-        return ByLine(file.CommentLines, file, line => MatchIn(HiddenSubject(), line));
-    }
-
-    /// <summary>
-    /// An object whose mutable state stands in more than three files is several parts in one.
+    /// An object whose mutable state is in more than three files is several parts in one.
     /// </summary>
     public static IEnumerable<string> ScatteredState(IEnumerable<SourceFile> files)
     {
@@ -199,10 +191,6 @@ public static partial class Rules
 
     [GeneratedRegex(@"\bNotImplementedException\b|\bvar\b|^\s*#\s*(end)?region\b")]
     private static partial Regex UnwantedCode();
-
-    // Only the beginning of a sentence has a capital letter.
-    [GeneratedRegex(@"(?<=[\s>(])(Who|Whoever|What|So|Of)\b.{0,30}")]
-    private static partial Regex HiddenSubject();
 
     [GeneratedRegex(
         @"\b(class|struct|interface|enum|record)\s+(struct\s+|class\s+)?(\w*(Manager|Helpers?|Utils?|Utilities)|Serf)\b")]

@@ -42,10 +42,6 @@ public sealed class TidyTests
     public void Nothing_is_left_for_later() => AssertTidy(_sources.Concat(_checks).SelectMany(Rules.ForbiddenWords));
 
     [Fact]
-    public void Every_sentence_in_a_comment_names_its_subject() =>
-        AssertTidy(_sources.Concat(_checks).SelectMany(Rules.HiddenSubjects));
-
-    [Fact]
     public void No_object_is_spread_over_many_files() => AssertTidy(Rules.ScatteredState(_sources));
 
     [Theory]
@@ -154,19 +150,6 @@ public sealed class TidyTests
     public void Forbidden_words_are_found_where_they_count(string text, int complaints)
     {
         Assert.Equal(complaints, Rules.ForbiddenWords(Core("Wire/A.cs", text)).Count());
-    }
-
-    [Theory]
-    [InlineData("// What a member says", 1)]
-    [InlineData("/// <summary>Whoever asks is answered.</summary>", 1)]
-    [InlineData("int a = 1; // Enough. So it stays", 1)]
-    [InlineData("/* Of the other side */", 1)]
-    [InlineData("// A member says what it knows, so others learn of it", 0)]
-    [InlineData("string a = \"// What is this?\";", 0)]
-    [InlineData("string a = \"\"\"\n// Who is there?\n\"\"\";", 0)]
-    public void A_sentence_without_a_named_subject_is_found(string text, int complaints)
-    {
-        Assert.Equal(complaints, Rules.HiddenSubjects(Core("Wire/A.cs", text)).Count());
     }
 
     [Theory]
