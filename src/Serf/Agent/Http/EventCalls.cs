@@ -32,7 +32,7 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
         EventId last = default;
         if (isResumed && !EventId.TryParse(request.LastEventId, out last))
         {
-            refusal ??= new HttpRefusal(400, "Last-Event-ID is no ID of an event");
+            refusal ??= new HttpRefusal(400, "Last-Event-ID is not a valid event ID");
         }
 
         refusal ??= wrong is not null ? new HttpRefusal(400, $"no such type of event: {wrong}")
@@ -63,7 +63,7 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
             ?? request.Parameters.Rest();
         if (refusal is not null || !EventId.TryParse(request.Name.ToString(), out EventId id))
         {
-            return refusal ?? new HttpRefusal(400, "this is no ID of an event");
+            return refusal ?? new HttpRefusal(400, "the event ID is not valid");
         }
 
         RunFeed feed = new(request.Session, agent, wait, counts) { IsRetry = isRetry, Signature = signature };

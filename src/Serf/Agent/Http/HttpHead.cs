@@ -113,7 +113,7 @@ internal ref struct HttpHead
         int last = line.LastIndexOf((byte)' ');
         if (first <= 0 || last == first || line[..first].ContainsAnyExceptInRange((byte)'A', (byte)'Z'))
         {
-            return new HttpRefusal(400, "the first line is no request");
+            return new HttpRefusal(400, "the request line is malformed");
         }
 
         ReadOnlySpan<byte> target = line[(first + 1)..last];
@@ -123,7 +123,7 @@ internal ref struct HttpHead
         {
             return version.StartsWith("HTTP/"u8)
                 ? new HttpRefusal(505, "this port speaks HTTP/1.1")
-                : new HttpRefusal(400, "the first line is no request");
+                : new HttpRefusal(400, "the request line is malformed");
         }
 
         bool isPrintable = !target.ContainsAnyExceptInRange((byte)'!', (byte)'~');
@@ -133,7 +133,7 @@ internal ref struct HttpHead
         Query = mark < 0 ? default : target[(mark + 1)..];
         return isPrintable && (Path.StartsWith("/"u8) || IsForServer)
             ? null
-            : new HttpRefusal(400, "the path must begin with / and hold printable ASCII only");
+            : new HttpRefusal(400, "the path must begin with / and contain only printable ASCII");
     }
 
     // Clients send an absolute URL if they treat the port as a proxy. A URL with a user name is left
@@ -231,7 +231,7 @@ internal ref struct HttpHead
         bool isNumber = !value.IsEmpty && !value.ContainsAnyExceptInRange((byte)'0', (byte)'9');
         if (_hasLength || !isNumber)
         {
-            return _hasLength ? Twice("Content-Length") : new HttpRefusal(400, "Content-Length is no number");
+            return _hasLength ? Twice("Content-Length") : new HttpRefusal(400, "Content-Length is not a number");
         }
 
         _hasLength = true;

@@ -55,7 +55,7 @@ internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, 
         if (!isKnown)
         {
             return new HttpRefusal(
-                405, _isPost ? "send it with POST" : "this can only be read: use GET", Allow);
+                405, _isPost ? "send it with POST" : "this path is read-only: use GET", Allow);
         }
 
         // Parameters in the body would be silently ignored.
