@@ -144,6 +144,6 @@ public sealed class HealingTests : BlackboxTest
             new Agent(Binaries.Ours, "second", first.Address, [$"-config-file={config}"])).Started();
         stays.AwaitStatuses("first=left second=alive stays=alive", TimeSpan.FromSeconds(60));
         stays.Process.WaitForOutput($"serf: Joined a configured address again: {second.Gossip}\n");
-        Assert.Equal(2, stays.Process.Output.Split("is tried again").Length);
+        Assert.Equal(2, stays.Process.Output.Split("does not answer, will retry").Length);
     }
 }

@@ -150,7 +150,7 @@ public sealed class HttpTests : BlackboxTest
         Assert.DoesNotContain("Everybody", own.Output + own.Error, StringComparison.Ordinal);
         CliResult wrong = CliResult.Of(Binaries.Ours, "agent", "-check", "-http-addr=unix:///tmp/a", "-http-mode=rw");
         Assert.Equal(1, wrong.ExitCode);
-        Assert.Contains("\"rw\" is no mode of a file", wrong.Output + wrong.Error, StringComparison.Ordinal);
+        Assert.Contains("\"rw\" is not a file mode", wrong.Output + wrong.Error, StringComparison.Ordinal);
     }
 
     [Fact]

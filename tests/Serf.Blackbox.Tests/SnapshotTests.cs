@@ -175,7 +175,7 @@ public sealed class SnapshotTests : MixedTest
 
         agent.Process.WaitForOutput("[ERR] serf: Failed to update snapshot: write ");
         File.Delete(inside + "/fill");
-        agent.Process.WaitForOutput("serf: Snapshot is complete again, with what ", Patience + Patience);
+        agent.Process.WaitForOutput("serf: Snapshot is complete again, lost lines recovered: ", Patience + Patience);
         AwaitText(inside + "/s.snap", "event-clock: 1000\n");
     }
 

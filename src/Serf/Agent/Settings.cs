@@ -95,7 +95,7 @@ internal static class Settings
         Flag = "advertise=ADDRESS",
         ComputedDefault = "the bind address",
         Help = "Address that other nodes use to reach this node, for example behind NAT. The default port "
-            + "is 7946.",
+            + "is 7946. If the bind address is 0.0.0.0, the default is an address of the host.",
         WrongNames = ["advertise_addr"],
     };
 

@@ -26,6 +26,7 @@ internal static class CommandTable
 
         Serf runs your commands on all your servers and shows which servers are up.
         Every server runs an agent; there is no central server.
+        For a command's options and examples, run "serf COMMAND -h".
 
         """;
 
@@ -96,7 +97,7 @@ internal static class CommandTable
             help.Append(Array.IndexOf(_common, entry.Name) < 0 ? Row(entry) : "");
         }
 
-        return help.Append("\nFor a command's options and examples, run \"serf COMMAND -h\".\n").ToString();
+        return help.ToString();
     }
 
     private static string Row(CommandEntry entry) =>

@@ -49,7 +49,7 @@ public sealed class CrossKeyTests : CrossTest
             new("keys -(use|remove) .*", Side.Agent, "[Rr](?=equested key is not|emoving the primary)", "R",
                 "words of 0.10.2-dev"),
             new("(install|use|remove).*", Side.Cli,
-                @"\A\n(?=[\s\S]*Hint: members have changed)"
+                @"\A\n(?=[\s\S]*Hint: the keys were changed)"
                 + @"|Hint: the keys were changed, but some members reported a warning:\n(\w+: No keyring file is set: .*\n)+",
                 string.Empty, "the next start of these members would lock them out"),
             AllowedDifference.Hint("install what is there", "arguments too many are named"),

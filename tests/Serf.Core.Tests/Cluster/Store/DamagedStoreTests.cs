@@ -222,7 +222,7 @@ public class DamagedStoreTests
         _folder.Files[file].AsSpan(_folder.Files[file].Length - 100, 60).Clear();
         _folder.SyncFault = null;
         Assert.Null(store.Sync());
-        Assert.Contains(_lines, line => line.Contains("written again", StringComparison.Ordinal));
+        Assert.Contains(_lines, line => line.Contains("Rewrote the last events", StringComparison.Ordinal));
         Assert.Equal(Count + 9, ReadAll(Open()).Count);
     }
 
