@@ -42,8 +42,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     together. Turn it off when every event matters, as
                                     with queue items. Default: true.
           -expect=NUMBER            How many nodes must succeed with -wait: a number or
-                                    a percentage, such as 5 or 90%. "alive" means all
-                                    nodes that are not down. Default: 100%.
+                                    a percentage, such as 5 or 90%. "alive" ignores
+                                    nodes that were already down. Default: 100%.
           -expires=TIME             Do not run handlers after this time, such as 10m; a
                                     node that comes back later skips the event.
                                     Default: no limit, or 24h with -sign.
