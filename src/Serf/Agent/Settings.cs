@@ -145,16 +145,17 @@ internal static class Settings
     {
         Flag = "label=TEXT",
         Help = "Cluster name that prefixes all gossip. Use it to separate clusters that share a network: "
-            + "the agent rejects messages with a different label or no label. At most 255 bytes. The "
-            + "HashiCorp Serf agent does not support labels.",
+            + "the agent rejects messages with a different label or no label. An agent without a "
+            + "label rejects messages that have one. At most 255 bytes. The HashiCorp Serf agent does not "
+            + "support labels.",
     };
 
     public static readonly BoolSetting SkipInboundLabelCheck = new("skip_inbound_label_check", Security)
     {
         Flag = "skip-inbound-label-check",
-        Help = "Also accept gossip that has no label. If `label` is not set, any label is accepted. To add "
-            + "a label to a running cluster, do three rolling restarts: turn this setting on, then set "
-            + "`label`, then turn this setting off.",
+        Help = "Also accept gossip that has no label. With this setting on, an agent without a `label` "
+            + "accepts any label. To add a label to a running cluster, do three rolling restarts: turn "
+            + "this setting on, then set `label`, then turn this setting off.",
     };
 
     public static readonly TextSetting LogLevel = new("log_level", Output)
