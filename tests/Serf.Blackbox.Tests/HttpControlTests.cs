@@ -48,7 +48,7 @@ public sealed class HttpControlTests : BlackboxTest
             () => Kinds(other.Get("/v1/history?name=deploy&node=b").Body) is ["run", "run"]);
         Assert.Equal(b.Run("history", "-format=json", "-name=deploy"), other.Get("/v1/history?name=deploy").Body);
         Assert.Equal(["run", "run"], Kinds(b.Run("history", "-format=json", "-name=deploy", "-node=b")));
-        Assert.Equal(b.Run("history", "-name=deploy", "-node=b"), a.Run("history", "-name=deploy", "-node=b"));
+        Assert.Equal(other.Get("/v1/history?name=deploy&node=b").Body, a.Run("history", "-format=json", "-name=deploy", "-node=b"));
         CliResult wrong = b.Cli("history", "-node=nobody");
         Assert.Equal((1, "Error reading history: no member is named 'nobody'\n"), (wrong.ExitCode, wrong.Output));
     }

@@ -150,7 +150,7 @@ public sealed class CommandTableTests : IDisposable
                 "Common commands:", "    members         does members", "    event           does event", "",
                 "Other commands:", "    version         does version", "",
             ],
-            lines[^9..^2]);
+            lines[^7..]);
     }
 
     private int Run(string[] arguments) => CommandTable.Run(arguments, Context(), _table);

@@ -231,7 +231,9 @@ internal ref struct HttpHead
         bool isNumber = !value.IsEmpty && !value.ContainsAnyExceptInRange((byte)'0', (byte)'9');
         if (_hasLength || !isNumber)
         {
-            return _hasLength ? Twice("Content-Length") : new HttpRefusal(400, "Content-Length is not a number");
+            return _hasLength
+                ? Twice("Content-Length")
+                : new HttpRefusal(400, "Content-Length is not a number");
         }
 
         _hasLength = true;
