@@ -408,14 +408,21 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
 
     void IHandlerObserver.RunOnDisk(Action work)
     {
-        if (_store is null)
+        if (_store is not null)
+        {
+            _store.Run(work);
+            return;
+        }
+
+        try
         {
             // Only for signatures: one write at a time for the node, and one for each handler.
             new Thread(() => work(), DiskStackSize) { IsBackground = true, Name = "disk" }.Start();
         }
-        else
+        catch (OutOfMemoryException)
         {
-            _store.Run(work);
+            // The process limit is reached. Waiting for the disk is better than exiting.
+            work();
         }
     }
 

@@ -44,8 +44,7 @@ public sealed class Signers
     private readonly Dictionary<ByteString, List<Signer>> _names = new(ByteString.Comparer);
 
     // Entries that end with a star, without it. The longest comes first.
-    private readonly List<ByteString> _prefixes = [];
-    private readonly Dictionary<ByteString, List<Signer>> _byPrefix = new(ByteString.Comparer);
+    private readonly List<(ByteString Prefix, List<Signer> Signers)> _prefixes = [];
 
     /// <param name="entries">Names, each with strings for <see cref="Signer.Parse"/>.</param>
     public Signers(IEnumerable<KeyValuePair<string, List<string>>> entries)
@@ -56,8 +55,7 @@ public sealed class Signers
                 Signer.Parse(text) ?? throw new SerfException($"Invalid signer: '{text}'"));
             if (name.EndsWith('*'))
             {
-                _prefixes.Add(ByteString.FromText(name[..^1]));
-                _byPrefix[_prefixes[^1]] = signers;
+                _prefixes.Add((ByteString.FromText(name[..^1]), signers));
             }
             else
             {
@@ -65,7 +63,7 @@ public sealed class Signers
             }
         }
 
-        _prefixes.Sort(static (one, other) => other.Length.CompareTo(one.Length));
+        _prefixes.Sort(static (one, other) => other.Prefix.Length.CompareTo(one.Prefix.Length));
     }
 
     public static Signers None { get; } = new([]);
@@ -73,7 +71,7 @@ public sealed class Signers
     public bool IsEmpty => _names.Count + _prefixes.Count == 0;
 
     /// <summary>There is an entry <c>*</c>.</summary>
-    public bool CoversAll => _prefixes is [.., { IsEmpty: true }];
+    public bool CoversAll => _prefixes is [.., { Prefix.IsEmpty: true }];
 
     /// <summary>Finds the entry for the exact name, or else the entry for its longest prefix.</summary>
     /// <returns>Null if the name needs no signature.</returns>
@@ -90,11 +88,11 @@ public sealed class Signers
             return [];
         }
 
-        foreach (ByteString prefix in _prefixes)
+        foreach ((ByteString prefix, List<Signer> listed) in _prefixes)
         {
             if (name.Span.StartsWith(prefix.Span))
             {
-                return _byPrefix[prefix];
+                return listed;
             }
         }
 

@@ -110,7 +110,7 @@ internal sealed class HistoryBook(IPastEvents past, SignatureGate? gate = null) 
             }
 
             entries?.ForEach(entry =>
-                reader.TakePast(entry.At < reader.Request.Since ? entry : WithSigner(entry)));
+                reader.TakePast(reader.Shows(entry) ? WithSigner(entry) : entry));
             reader.Place = place;
             if (entries is null)
             {
@@ -166,6 +166,9 @@ internal sealed class HistoryBook(IPastEvents past, SignatureGate? gate = null) 
 
         /// <summary>More is sent as soon as the client has read the pending output.</summary>
         public bool IsWaiting => IsPaused || _missedCount > 0;
+
+        /// <summary>Only entries that the client will receive are worth a signature check.</summary>
+        public bool Shows(HistoryEntry entry) => entry.At >= Request.Since && IsNamed(entry);
 
         public void TakePast(HistoryEntry entry)
         {
