@@ -54,6 +54,20 @@ public sealed class EventFeedTests
         Assert.Equal(400, new HttpBed().Get("/v1/events?recent=1001").Status);
     }
 
+    [Theory]
+    [InlineData("deploy", 1, "user deploy")]
+    [InlineData("deploy", 2, "user deploy,user deploy")]
+    [InlineData("deploy", 9, "user deploy,user deploy,user deploy")]
+    [InlineData("restart", 1, "")]
+    public void Recent_counts_only_the_events_that_pass_the_filter(string name, int count, string expected)
+    {
+        HttpBed bed = new();
+        Array.ForEach([1, 2, 3, 4, 5, 6], time => bed.Deliver(Happened((ulong)time, time % 2 == 1 ? "deploy" : "other")));
+        string begun = bed.Get($"/v1/events?type=user:{name}&recent={count}").Body;
+        bed.Deliver(Happened(7, name));
+        Assert.Equal([.. expected.Split(',', StringSplitOptions.RemoveEmptyEntries), $"user {name}"], Read(bed, begun));
+    }
+
     [Fact]
     public void A_past_event_has_the_time_at_which_it_came()
     {

@@ -43,7 +43,7 @@ internal sealed class EventFeed(
 
     /// <param name="last">The last event that the client has received; null for none.</param>
     /// <param name="withMembers">Begins with the current members.</param>
-    /// <param name="recentCount">Number of past events to send, if the client has not received any
+    /// <param name="recentCount">Number of matching past events to send, if the client has not received any
     /// yet.</param>
     public void Start(EventId? last, bool withMembers, int recentCount)
     {
@@ -66,7 +66,9 @@ internal sealed class EventFeed(
         }
         else if (recentCount > 0)
         {
-            feeds.Past.FindLast(recentCount, BeginAt);
+            feeds.Past.FindLast(
+                Limits.HistoryCountMax,
+                start => FindRecent(start, start + Limits.HistoryCountMax, recentCount, []));
         }
     }
 
@@ -175,6 +177,37 @@ internal sealed class EventFeed(
         ReadOn();
     }
 
+    /// <summary>Begins with the last <paramref name="count"/> events that pass the filters.</summary>
+    /// <param name="end">The search stops at this position, even if new events keep arriving.</param>
+    /// <param name="found">Positions of the matching events before <paramref name="start"/>.</param>
+    private void FindRecent(ulong start, ulong end, int count, Queue<ulong> found) =>
+        feeds.Past.Read(start, (events, next, _) =>
+        {
+            ulong position = next - (ulong)events.Count;
+            foreach (UserEvent happened in events)
+            {
+                ulong own = Math.Min(happened.Position, position++);
+                if (Wants(happened))
+                {
+                    found.Enqueue(own);
+                }
+
+                if (found.Count > count)
+                {
+                    found.Dequeue();
+                }
+            }
+
+            if (start < next && next < end && !_isGone)
+            {
+                FindRecent(next, end, count, found);
+            }
+            else
+            {
+                BeginAt(found.TryPeek(out ulong first) ? first : next);
+            }
+        });
+
     private void BeginAt(ulong position)
     {
         _next = position;
@@ -241,14 +274,23 @@ internal sealed class EventFeed(
 
     private void Send(UserEvent happened, long cameAt)
     {
+        if (Wants(happened))
+        {
+            session.Send(feeds.PieceOf(happened, cameAt));
+        }
+    }
+
+    private bool Wants(UserEvent happened)
+    {
         for (int index = 0; index < filters.Count; index++)
         {
             if (filters[index].Names(happened))
             {
-                session.Send(feeds.PieceOf(happened, cameAt));
-                return;
+                return true;
             }
         }
+
+        return false;
     }
 
     private bool WantsKind(string beginning) =>
