@@ -83,6 +83,46 @@ public sealed class RolloutTests : MixedTest
     }
 
     [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_node_that_has_left_runs_the_batches_that_it_missed(bool hasStore)
+    {
+        Agent[] agents = Nodes(hasStore, "web1", "web2", "web3");
+        agents[2].Run("leave");
+        agents[0].AwaitStatuses("db=alive web1=alive web2=left web3=alive", Patience);
+
+        CliResult batches = agents[0].Cli("event", "-tag=role=web", "-batch=1", "deploy", "v1");
+        CliResult named = agents[0].Cli("event", "-wait", "-coalesce=false", "-node=web2", "deploy", "v2");
+
+        Assert.Equal((0, 1), (batches.ExitCode, named.ExitCode));
+        Assert.Contains("\nweb2: down", batches.Output, StringComparison.Ordinal);
+        Assert.EndsWith("2 of 2 nodes succeeded\n", batches.Error, StringComparison.Ordinal);
+        Assert.Matches(@"^Event \S+\nweb2: down.*\n0 of 1 nodes succeeded\n$", named.Output);
+
+        Node("web2", agents[0], hasStore);
+        Assert.Equal(
+            ["begin web2 deploy v1", "begin web2 deploy v2"],
+            AwaitRecorded("runs", 8).Where(line => line.StartsWith("begin web2", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void A_node_that_leaves_before_its_batch_stops_the_batches()
+    {
+        Agent[] agents = Nodes("web1", "web2", "web3");
+        File.AppendAllText(PathOf("deploy.sh"), $"""
+
+            '{Binaries.Ours}' leave -rpc-addr={agents[2].Rpc}
+            until '{Binaries.Ours}' members -rpc-addr={agents[0].Rpc} -status=left | grep web2; do sleep 0.1; done
+            """);
+
+        CliResult result = agents[0].Cli("event", "-tag=role=web", "-batch=1", "deploy");
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("\nweb2: down", result.Output, StringComparison.Ordinal);
+        Assert.Contains("-after=web2 -also=web2 deploy\n", result.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("no member is named 'wbe1'; did you mean 'web1'?", "-node=wbe1")]
     [InlineData("no member is named 'wbe1'; did you mean 'web1'?", "-node=wbe1", "-batch=1")]
     [InlineData("no member matches role=cache", "-tag=role=cache")]

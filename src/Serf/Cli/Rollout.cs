@@ -52,9 +52,9 @@ internal sealed class Rollout(FlagSet flags)
     }
 
     /// <param name="command">The command line, starting with the command name.</param>
-    /// <param name="members">The members that the filters select, alive or failed.</param>
+    /// <param name="members">The members that the filters select, including those that are down.</param>
     /// <param name="nameRoom">Bytes available for names in one message.</param>
-    /// <param name="run">Runs one batch. Failed members in it do not count.</param>
+    /// <param name="run">Runs one batch. Members that were already down do not count.</param>
     /// <returns>The exit code.</returns>
     public int Run(
         CliContext context,
@@ -110,11 +110,10 @@ internal sealed class Rollout(FlagSet flags)
         return succeededCount > 0 ? 0 : 1;
     }
 
-    /// <summary>The members that these filters select.</summary>
+    /// <summary>The members that these filters select, whatever their status.</summary>
     /// <exception cref="CommandException">A filter is invalid.</exception>
     public static List<RpcMember> Select(List<RpcMember> members, EventTarget target)
     {
-        members.RemoveAll(static member => !IsAlive(member) && member.Status != "failed");
         foreach (ByteString node in target.Nodes)
         {
             if (!members.Exists(member => member.Name == node))

@@ -88,8 +88,10 @@ public sealed class EventTarget
     /// <returns>Null, or the reason why the event must not be sent.</returns>
     public string? Check(IReadOnlyList<MemberInfo> members)
     {
-        List<MemberInfo> known = new List<MemberInfo>(members).FindAll(static member =>
-            member.Status is MemberStatus.Alive or MemberStatus.Leaving or MemberStatus.Failed);
+        // A member that has left counts only if it is named. It runs the event when it comes back.
+        List<MemberInfo> known = new List<MemberInfo>(members).FindAll(member =>
+            member.Status is MemberStatus.Alive or MemberStatus.Leaving or MemberStatus.Failed
+            || (member.Status == MemberStatus.Left && _nodes.Contains(member.Name)));
         foreach (ByteString node in _nodes)
         {
             if (!known.Exists(member => member.Name == node))
@@ -101,8 +103,8 @@ public sealed class EventTarget
         }
 
         // Nothing is known about the program of a member that failed before this node's start.
-        List<MemberInfo> others =
-            known.FindAll(static member => !member.Release.SharesWork && member.Versions != default);
+        List<MemberInfo> others = known.FindAll(static member =>
+            !member.Release.SharesWork && member.Versions != default && member.Status != MemberStatus.Left);
         string more = others.Count > 1 ? $" and {others.Count - 1} more do" : " does";
         return Fault ?? (others.Count > 0
             ? "an event for some nodes only needs Serf.Native 1.11 or later on all members, and "

@@ -60,6 +60,7 @@ internal sealed class RunDesk(
             End = now + limit,
             NextAt = now,
             JoinsUntil = now + JoinTime,
+            IsForOne = !only.IsEmpty,
         };
         foreach (ClusterMember member in members.All)
         {
@@ -82,7 +83,7 @@ internal sealed class RunDesk(
             }
         }
 
-        if (!only.IsEmpty)
+        if (watch.IsForOne)
         {
             watch.KeepOnly(name => name == only);
         }
@@ -209,6 +210,16 @@ internal sealed class RunDesk(
             watch.NextAt = now;
             watch.KeepOnly(name =>
                 report.Target?.Selects(name, members.Find(name.Span)?.Tags ?? Tags.Empty) != false);
+
+            // The sender expects a result from each member that it has named, even from one that has left.
+            foreach (ByteString name in watch.IsForOne ? [] : report.Target?.Nodes ?? [])
+            {
+                if (members.Find(name.Span) is { Status: MemberStatus.Leaving or MemberStatus.Left } gone
+                    && report.Target!.Selects(name, gone.Tags))
+                {
+                    watch.Add(name);
+                }
+            }
         }
 
         Hear(report, token, Node.Name.Span, now);
@@ -294,6 +305,9 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
     /// <summary>Until then, a node that is not a member may become one.</summary>
     public Instant JoinsUntil { get; init; }
 
+    /// <summary>Only one member's results are wanted.</summary>
+    public bool IsForOne { get; init; }
+
     /// <summary>Some node has reported the event as an item.</summary>
     public bool IsItem { get; private set; }
 
@@ -305,7 +319,7 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
     /// <summary>Nodes that are still to be asked in the current round.</summary>
     public Queue<ByteString> Unasked { get; } = new();
 
-    public void Add(ByteString name) => _reports.Add(name, null);
+    public void Add(ByteString name) => _reports.TryAdd(name, null);
 
     public void KeepOnly(Predicate<ByteString> isWanted) => new List<ByteString>(_reports.Keys)
         .FindAll(name => !isWanted(name))

@@ -138,7 +138,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
     {
         List<RpcMember> members =
             Rollout.Select(client.Members(), new(request.FilterNodes, request.FilterTags));
-        if (members.FindAll(static member => !Rollout.IsAlive(member)) is { Count: > 0 } down)
+        if (members.FindAll(static member => member.Status == "failed") is { Count: > 0 } down)
         {
             string names = NameList.Of(down.ConvertAll(static member => member.Name));
             Hint.Write(context, $"these members are down and will not receive the query: {names}");
