@@ -85,6 +85,7 @@ public sealed class TransitionTests : BlackboxTest
         AssertWhole();
         IsRefused(key, "EOF");
         IsRefused([.. key, "-label=green"], "EOF");
+        Assert.StartsWith("agent:\n\tlabel = blue\n\tname = a\n", _running["a"].Run("info"), StringComparison.Ordinal);
         Eventually.True("one tells of the label", TimeSpan.FromSeconds(10), () => _all.Exists(
             agent => agent.Process.Output.Contains(
                 "discarding stream with unacceptable label", StringComparison.Ordinal)));

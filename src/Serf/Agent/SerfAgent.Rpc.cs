@@ -179,7 +179,9 @@ internal sealed partial class SerfAgent : IClientAgent
 
     IReadOnlyList<Section> IClientAgent.Stats() =>
     [
-        new("agent", AgentOptions.ToTags([new("name", _node.Name.ToString())])),
+        new("agent", AgentOptions.ToTags(_options.Label.IsEmpty
+            ? [new("name", _node.Name.ToString())]
+            : [new("label", _options.Label.ToString()), new("name", _node.Name.ToString())])),
         new("event_handlers", HandlerStats()),
         .. _store is null ? (Section[])[] : [new("event_store", AgentOptions.ToTags(_node.StoreStats()))],
         .. LossStats(),

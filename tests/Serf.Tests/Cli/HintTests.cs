@@ -54,6 +54,16 @@ public sealed class HintTests : IDisposable
     }
 
     [Fact]
+    public void A_reachability_test_without_another_live_member_says_that_it_proves_nothing()
+    {
+        Assert.Equal(
+            "Hint: this node is the only live member, so the network was not tested\n",
+            CliRun.Of(_server, "reachability").Error);
+        _server.AddMember("m3", 3, MemberStatus.Alive);
+        Assert.Equal("", CliRun.Of(_server, "reachability").Error);
+    }
+
+    [Fact]
     public void A_query_without_an_answer_says_it()
     {
         Assert.Equal("Hint: no node answered\n", CliRun.Of(_server, "query", "q").Error);
