@@ -58,7 +58,7 @@ public sealed class RpcPageTests : BlackboxTest
     }
 
     [IsolatedTheory("curl", "python3")]
-    [InlineData("docs/clients.md", 6)]
+    [InlineData("docs/clients.md", 9)]
     public void The_example_of_each_interface_prints_what_the_page_says(string page, int stepCount)
     {
         string path = Path.Combine(Binaries.RepositoryRoot(), page);

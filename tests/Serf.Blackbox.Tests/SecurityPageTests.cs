@@ -9,11 +9,11 @@ using Xunit;
 namespace Serf.Blackbox;
 
 /// <summary>
-/// Changes the key of a cluster as docs/security.md says, while one of three nodes is down. Then the node comes back.
+/// Changes the key of a cluster as docs/encryption.md says, while one of three nodes is down. Then the node comes back.
 /// </summary>
 public sealed class SecurityPageTests : BlackboxTest
 {
-    private readonly Runbook _page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "security.md"));
+    private readonly Runbook _page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "encryption.md"));
 
     // The gossip address that all nodes join.
     private string? _contact;

@@ -5,7 +5,7 @@ namespace Serf.Net;
 
 /// <summary>
 /// Reads the configured bind, advertise and RPC addresses; see
-/// docs/operations.md#names-and-addresses.
+/// docs/addresses.md#bind-and-advertise.
 /// </summary>
 internal static class BindAddress
 {

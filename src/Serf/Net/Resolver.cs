@@ -16,7 +16,7 @@ namespace Serf.Net;
 /// </summary>
 /// <remarks>
 /// A name is looked up in the hosts file and then by <see cref="NameServers"/>. If neither has an answer, the
-/// C library is asked (docs/operations.md#host-names).
+/// C library is asked (docs/addresses.md#hostnames).
 /// </remarks>
 /// <param name="report">Receives, on a worker thread, why no name server knew an address.</param>
 /// <param name="stepLimit">The timeout for each of dialing, asking and reading.</param>

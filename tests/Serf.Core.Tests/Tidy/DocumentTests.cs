@@ -42,11 +42,9 @@ public sealed class DocumentTests
     [Fact]
     public void Every_log_line_that_the_manual_explains_is_in_the_source()
     {
-        string page = File.ReadAllText(Path.Combine(SourceFile.RepositoryRoot, "docs", "troubleshooting.md"));
-        string section = page[page.IndexOf("## Log lines", StringComparison.Ordinal)..];
-        section = section[..section.IndexOf("## Statistics", StringComparison.Ordinal)];
+        string page = File.ReadAllText(Path.Combine(SourceFile.RepositoryRoot, "docs", "log-messages.md"));
         string source = string.Concat(SourceFile.Under("src").Select(file => _joint.Replace(file.Text, string.Empty)));
-        string[] lines = [.. _explained.Matches(section).Select(match => match.Groups["text"].Value)];
+        string[] lines = [.. _explained.Matches(page).Select(match => match.Groups["text"].Value)];
 
         Assert.True(lines.Length > 20, $"{lines.Length} lines");
         Assert.All(lines, line => Assert.Contains(LongestPart(line), source, StringComparison.Ordinal));

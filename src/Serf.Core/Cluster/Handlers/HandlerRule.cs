@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// A command and the events that it runs for (docs/event-handlers.md#specification).
+/// A command and the events that it runs for (docs/event-handlers.md#syntax).
 /// </summary>
 /// <param name="Command">Passed to <c>/bin/sh -c</c> without changes.</param>
 /// <param name="IsWorker">The command keeps running, and receives one event at a time.</param>

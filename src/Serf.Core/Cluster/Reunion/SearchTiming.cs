@@ -3,7 +3,9 @@ using Serf.Primitives;
 
 namespace Serf.Cluster;
 
-/// <summary>How often a node looks for nodes that are gone (<c>docs/operations.md#healing</c>).</summary>
+/// <summary>
+/// How often a node looks for nodes that are gone (<c>docs/protocol/extensions.md#finding-lost-members</c>).
+/// </summary>
 internal static class SearchTiming
 {
     /// <summary>
