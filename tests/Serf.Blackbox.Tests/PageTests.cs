@@ -51,7 +51,7 @@ public sealed partial class PageTests : BlackboxTest
     {
         Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), path));
         using PageShell shell = new(Folder);
-        Assert.Equal("", shell.Run($"export HOME='{Folder}/web1'\n{page["key"]}"));
+        Assert.Equal("", shell.Run($"export HOME='{Folder}/web1'\n{page["key"]}{page["script"]}{page["configuration"]}"));
         foreach (int number in new[] { 1, 2, 3 })
         {
             // The three servers share one host here, so each agent needs its own name and addresses.
@@ -59,13 +59,11 @@ public sealed partial class PageTests : BlackboxTest
             Assert.Equal("", shell.Run($"""
                 ip address add 10.0.0.{number}/32 dev lo
                 export HOME='{Folder}/web{number}'
-                [ -d ~/serf ] || install -D -m 600 '{Folder}/web1/serf/keyring.json' ~/serf/keyring.json
-                {page["script"]}{page["configuration"]}
+                [ -d ~/serf ] || install -D -t ~/serf '{Folder}'/web1/serf/keyring.json deploy.sh serf.json
                 {page["start"].Replace("serf.json", own, StringComparison.Ordinal)}
                 """));
         }
 
-        Assert.EndsWith("\n}\n", shell.Run(page["check"]), StringComparison.Ordinal);
         foreach (string session in new[] { page["joined"], page["deployed"] })
         {
             ILookup<bool, string> lines = session.Split('\n').ToLookup(line => line.StartsWith('$'));

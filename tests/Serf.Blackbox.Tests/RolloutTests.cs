@@ -106,6 +106,20 @@ public sealed class RolloutTests : MixedTest
     }
 
     [Fact]
+    public void Waiting_names_the_selected_nodes_that_have_left()
+    {
+        Agent[] agents = Nodes("web1", "web2", "log");
+        Array.ForEach(agents[2..], agent => agent.Run("leave"));
+        agents[0].AwaitStatuses("db=alive log=left web1=alive web2=left", Patience);
+
+        CliResult all = agents[0].Cli("event", "-wait", "-coalesce=false", "deploy");
+        CliResult web = agents[0].Cli("event", "-wait", "-coalesce=false", "-tag=role=web", "deploy");
+
+        Assert.Equal((0, "Hint: these members have left and are not counted: log, web2\n"), (all.ExitCode, all.Error));
+        Assert.Equal((0, "Hint: these members have left and are not counted: web2\n"), (web.ExitCode, web.Error));
+    }
+
+    [Fact]
     public void A_node_that_leaves_before_its_batch_stops_the_batches()
     {
         Agent[] agents = Nodes("web1", "web2", "web3");

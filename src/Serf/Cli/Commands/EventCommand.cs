@@ -128,8 +128,29 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                     .FollowBatch(client));
         }
 
+        if (!isRetry && target.Nodes.Count == 0)
+        {
+            MentionLeft(context, client.Members(), target);
+        }
+
         return Begin(context, client, isRetry ? null : Request(target), isJson)
             .Follow(client, expectation ?? Expectation.All);
+    }
+
+    // Otherwise "2 of 2 nodes succeeded" would hide a third node that is shut down.
+    private static void MentionLeft(CliContext context, List<RpcMember> members, EventTarget target)
+    {
+        List<ByteString> names = members
+            .FindAll(member => member.Status is "left" or "leaving"
+                && (target.IsEverybody || target.Selects(member.Name, member.Tags)))
+            .ConvertAll(static member => member.Name);
+        if (names.Count > 0)
+        {
+            names.Sort(static (one, other) => one.CompareTo(other));
+            Hint.Write(
+                context, VisibleText.Of(
+                    $"these members have left and are not counted: {NameList.Of(names)}"));
+        }
     }
 
     /// <summary>Sends the event, and asks for its results.</summary>
