@@ -99,6 +99,8 @@ public sealed class RolloutTests : MixedTest
         Assert.EndsWith("2 of 2 nodes succeeded\n", batches.Error, StringComparison.Ordinal);
         Assert.Matches(@"^Event \S+\nweb2: down.*\n0 of 1 nodes succeeded\n$", named.Output);
 
+        Assert.Matches(@"will not receive the query: web2\n", agents[0].Cli("query", "-batch=1", "-node=db", "-node=web2", "other").Error);
+
         Node("web2", agents[0], hasStore);
         Assert.Equal(
             ["begin web2 deploy v1", "begin web2 deploy v2"],
@@ -117,6 +119,58 @@ public sealed class RolloutTests : MixedTest
 
         Assert.Equal((0, "Hint: these members have left and are not counted: log, web2\n"), (all.ExitCode, all.Error));
         Assert.Equal((0, "Hint: these members have left and are not counted: web2\n"), (web.ExitCode, web.Error));
+    }
+
+    [Fact]
+    public void A_member_that_is_removed_during_the_batches_is_skipped()
+    {
+        Agent[] agents = Nodes("web1", "web2", "web3", "web4");
+        agents[3].Run("leave");
+        agents[0].AwaitStatuses("db=alive web1=alive web2=alive web3=left web4=alive", Patience);
+
+        SerfProcess rollout = PausedRollout(agents[0]);
+        agents[0].Run("force-leave", "-prune", "web3");
+        agents[0].AwaitStatuses("db=alive web1=alive web2=alive web4=alive", Patience);
+        Write("resume", "");
+
+        Assert.Equal(0, rollout.WaitForExit(Patience));
+        Assert.Equal(["web1", "web2", "web4"], Begun());
+    }
+
+    [Fact]
+    public void A_node_that_comes_back_during_the_batches_gets_its_own_batch_and_can_fail()
+    {
+        Agent[] agents = Nodes("web1", "web2", "web3", "web4");
+        agents[3].Run("leave");
+        agents[0].AwaitStatuses("db=alive web1=alive web2=alive web3=left web4=alive", Patience);
+        Write("broken-web3", "");
+
+        SerfProcess rollout = PausedRollout(agents[0]);
+        Node("web3", agents[0], hasStore: false);
+        agents[0].AwaitStatuses("db=alive web1=alive web2=alive web3=alive web4=alive", Patience);
+        Write("resume", "");
+
+        Assert.Equal(1, rollout.WaitForExit(Patience));
+        Assert.Contains("Batch 3 of 4: web3\n", rollout.Error, StringComparison.Ordinal);
+        Assert.Equal(["web1", "web2", "web3"], Begun());
+    }
+
+    [Fact]
+    public void A_node_that_comes_back_with_another_role_skips_the_batch_that_it_missed()
+    {
+        Agent[] agents = Nodes(hasStore: true, "web1", "web2");
+        agents[2].Run("leave");
+        agents[0].AwaitStatuses("db=alive web1=alive web2=left", Patience);
+        Assert.Equal(0, agents[0].Cli("event", "-tag=role=web", "-batch=1", "deploy", "v1").ExitCode);
+        Assert.Contains("no live member", agents[0].Cli("event", "-node=web2", "-batch=1", "deploy", "v2").Output, StringComparison.Ordinal);
+
+        Node("web2", agents[0], hasStore: true, role: "cache");
+        agents[0].AwaitStatuses("db=alive web1=alive web2=alive", Patience);
+        agents[0].Run("event", "-wait", "-coalesce=false", "-node=web2", "deploy", "v3");
+
+        Assert.Equal(
+            ["begin web1 deploy v1", "begin web2 deploy v3"],
+            Recorded("runs").Where(line => line.StartsWith("begin", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -181,6 +235,16 @@ public sealed class RolloutTests : MixedTest
         Assert.Equal(0, plain.Cli("event", "-wait", "-expect=0", "depoly").ExitCode);
     }
 
+    /// <summary>Starts a rollout whose first handler waits for the file "resume".</summary>
+    private SerfProcess PausedRollout(Agent agent)
+    {
+        File.AppendAllText(PathOf("deploy.sh"), "\nuntil [ -e resume ]; do sleep 0.1; done\n");
+        SerfProcess rollout = Keep(
+            new SerfProcess(Binaries.Ours, ["event", $"-rpc-addr={agent.Rpc}", "-tag=role=web", "-batch=1", "deploy"]));
+        AwaitRecorded("runs", 2);
+        return rollout;
+    }
+
     private IEnumerable<string> Begun() =>
         Recorded("runs").Select(line => line.Split(' ')).Where(words => words[0] == "begin").Select(words => words[1]);
 
@@ -195,7 +259,7 @@ public sealed class RolloutTests : MixedTest
         return agents;
     }
 
-    private Agent Node(string name, Agent? joined, bool hasStore)
+    private Agent Node(string name, Agent? joined, bool hasStore, string? role = null)
     {
         _addresses.TryAdd(name, NextAddress());
         return Keep(new Agent(
@@ -203,7 +267,7 @@ public sealed class RolloutTests : MixedTest
             name,
             _addresses[name],
             [
-                $"-tag=role={name.TrimEnd("0123456789".ToCharArray())}",
+                $"-tag=role={role ?? name.TrimEnd("0123456789".ToCharArray())}",
                 $"-event-handler=user:deploy,query:deploy=sh {PathOf("deploy.sh")}",
                 hasStore ? $"-event-store={PathOf(name + "-events")}" : $"-snapshot={PathOf(name + "-snapshot")}",
                 .. joined is null ? (string[])[] : [$"-join={joined.Gossip}"],

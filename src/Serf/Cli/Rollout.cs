@@ -11,7 +11,11 @@ namespace Serf.Cli;
 /// <param name="Failed">Nodes that failed or did not respond. Excludes nodes without a handler.</param>
 /// <param name="NoHandler">Null, or the error if no node of the batch has a handler.</param>
 internal sealed record BatchResult(
-    int SucceededCount, List<string> Failed, bool IsInterrupted, string? NoHandler);
+    int SucceededCount, List<string> Failed, bool IsInterrupted, string? NoHandler)
+{
+    /// <summary>The nodes among <see cref="Failed"/> that are down.</summary>
+    public List<string> Down { get; init; } = [];
+}
 
 /// <summary>
 /// The flags <c>-batch</c>, <c>-failures</c>, <c>-after</c> and <c>-also</c>. Sends an event or query to a
@@ -53,55 +57,67 @@ internal sealed class Rollout(FlagSet flags)
 
     /// <param name="command">The command line, starting with the command name.</param>
     /// <param name="members">The members that the filters select, including those that are down.</param>
+    /// <param name="current">Returns the members that the filters select now.</param>
     /// <param name="nameRoom">Bytes available for names in one message.</param>
-    /// <param name="run">Runs one batch. Members that were already down do not count.</param>
+    /// <param name="run">Runs one batch.</param>
     /// <returns>The exit code.</returns>
     public int Run(
         CliContext context,
         string[] command,
         List<RpcMember> members,
+        Func<List<RpcMember>> current,
         int nameRoom,
         Func<List<ByteString>, BatchResult> run)
     {
-        members.Sort(static (one, other) => one.Name.CompareTo(other.Name));
         int size = SizeOf(members.FindAll(IsAlive).Count);
         ByteString after = ByteString.FromText(_after.Value);
-        string? unknown = _also.Value.Find(name => !members.Exists(one => one.Name.ToString() == name));
-        if (unknown is not null)
+        KeepUnfinished(members, after);
+        List<List<RpcMember>> batches = Divide(members, size, nameRoom, out bool isCut);
+        if (isCut)
         {
-            throw new CommandException(
-                VisibleText.Of($"Error: '{unknown}' is not among the selected members"));
-        }
-
-        members.RemoveAll(member =>
-            _after.IsSet && member.Name <= after && !_also.Value.Contains(member.Name.ToString()));
-        if (members.Count == 0)
-        {
-            throw new CommandException("Error: no live member matches the filters");
+            Hint.Write(
+                context, $"some batches have fewer than {size} nodes: their names must fit into one message");
         }
 
         int succeededCount = 0;
         List<string> failed = [];
         string? noHandler = null;
-        List<List<RpcMember>> batches = Divide(members, size, nameRoom, context);
-        for (int index = 0; index < batches.Count; index++)
+        bool isInBatch = false;
+        try
         {
-            List<ByteString> names = batches[index].ConvertAll(static member => member.Name);
-            context.Output.Flush();
-            context.Error.Write(
-                VisibleText.Of($"Batch {index + 1} of {batches.Count}: {NameList.Of(names)}") + "\n");
-            BatchResult result = run(names);
-            List<RpcMember> living = batches[index].FindAll(IsAlive);
-            succeededCount += result.SucceededCount;
-            noHandler ??= result.NoHandler;
-            failed.AddRange(result.Failed.FindAll(name => living.Exists(one => one.Name.ToString() == name)));
-            members.RemoveRange(0, names.Count);
-            after = names[^1] > after ? names[^1] : after;
-            if (result.IsInterrupted || failed.Count > _failures.Value)
+            for (int number = 1; members.Count > 0; number++)
             {
-                Report(context, command, succeededCount, failed, members, after);
-                return 1;
+                List<ByteString> names = batches[0].ConvertAll(static member => member.Name);
+                context.Output.Flush();
+                context.Error.Write(
+                    VisibleText.Of($"Batch {number} of {number + batches.Count - 1}: {NameList.Of(names)}")
+                    + "\n");
+                isInBatch = true;
+                BatchResult result = run(names);
+                isInBatch = false;
+                succeededCount += result.SucceededCount;
+                noHandler ??= result.NoHandler;
+
+                // A member that was down all along is not a failure.
+                failed.AddRange(result.Failed.FindAll(name => !result.Down.Contains(name)
+                    || batches[0].Exists(one => IsAlive(one) && one.Name.ToString() == name)));
+                members.RemoveRange(0, names.Count);
+                after = names[^1] > after ? names[^1] : after;
+                if (result.IsInterrupted || failed.Count > _failures.Value)
+                {
+                    Report(context, command, succeededCount, failed, members, after);
+                    return 1;
+                }
+
+                members = members.Count == 0 ? members : Refreshed(context, members, current());
+                batches = Divide(members, size, nameRoom, out _);
             }
+        }
+        catch (RpcClientException fault) when (succeededCount > 0 && !(isInBatch && fault.IsAway))
+        {
+            // Omitted if the agent went away during a batch: any node of that batch may have begun.
+            Report(context, command, succeededCount, failed, members, after);
+            throw;
         }
 
         Report(context, command, succeededCount, failed, members, after);
@@ -110,7 +126,7 @@ internal sealed class Rollout(FlagSet flags)
         return succeededCount > 0 ? 0 : 1;
     }
 
-    /// <summary>The members that these filters select, whatever their status.</summary>
+    /// <summary>Checks the filters, and returns the members that they select.</summary>
     /// <exception cref="CommandException">A filter is invalid.</exception>
     public static List<RpcMember> Select(List<RpcMember> members, EventTarget target)
     {
@@ -127,38 +143,75 @@ internal sealed class Rollout(FlagSet flags)
 
         return target.Fault is { } fault
             ? throw new CommandException("Error: " + fault)
-            : members.FindAll(member => target.IsEverybody || target.Selects(member.Name, member.Tags));
+            : Matching(members, target);
     }
+
+    /// <summary>The members that the filters select, whatever their status.</summary>
+    public static List<RpcMember> Matching(List<RpcMember> members, EventTarget target) =>
+        members.FindAll(member => target.IsEverybody || target.Selects(member.Name, member.Tags));
 
     public static bool IsAlive(RpcMember member) => member.Status == "alive";
 
-    // Members that are down do not count toward the batch size.
+    // A rollout can take hours, during which members come back, change their tags or are reaped. A member
+    // that has gone down keeps its old status, so that it counts as a failure.
+    private static List<RpcMember> Refreshed(
+        CliContext context, List<RpcMember> rest, List<RpcMember> current)
+    {
+        Dictionary<ByteString, RpcMember> byName = new(ByteString.Comparer);
+        current.ForEach(member => byName[member.Name] = member);
+        List<RpcMember> gone = rest.FindAll(member => IsAlive(member) && !byName.ContainsKey(member.Name));
+        if (gone.Count > 0)
+        {
+            string names = NameList.Of(gone.ConvertAll(static member => member.Name));
+            Hint.Write(context, VisibleText.Of($"these members no longer match and are skipped: {names}"));
+        }
+
+        return rest.FindAll(member => byName.ContainsKey(member.Name))
+            .ConvertAll(member => IsAlive(member) ? member : byName[member.Name]);
+    }
+
+    /// <summary>Members that are down do not count toward the batch size.</summary>
+    /// <param name="isCut">A batch has too few live members because of <paramref name="nameRoom"/>.</param>
     private static List<List<RpcMember>> Divide(
-        List<RpcMember> members, int size, int nameRoom, CliContext context)
+        List<RpcMember> members, int size, int nameRoom, out bool isCut)
     {
         List<List<RpcMember>> batches = [[]];
-        (int count, int bytes, bool isCut) = (0, 0, false);
+        (int count, int bytes, isCut) = (0, 0, false);
         foreach (RpcMember member in members)
         {
             bytes += member.Name.Length + NameOverhead;
-            bool isFull = IsAlive(member) && count == size;
-            if (batches[^1].Count > 0 && (isFull || bytes > nameRoom))
+            if (batches[^1].Count > 0 && ((IsAlive(member) && count == size) || bytes > nameRoom))
             {
                 batches.Add([]);
-                (count, bytes, isCut) = (0, member.Name.Length + NameOverhead, isCut || !isFull);
+                isCut |= count > 0 && count < size;
+                (count, bytes) = (0, member.Name.Length + NameOverhead);
             }
 
             batches[^1].Add(member);
             count += IsAlive(member) ? 1 : 0;
         }
 
-        if (isCut)
+        return batches;
+    }
+
+    /// <summary>Sorts the members, and removes those that <c>-after</c> skips.</summary>
+    /// <exception cref="CommandException">A name is unknown, or no live member remains.</exception>
+    private void KeepUnfinished(List<RpcMember> members, ByteString after)
+    {
+        members.Sort(static (one, other) => one.Name.CompareTo(other.Name));
+        string? unknown = _also.Value.Find(name => !members.Exists(one => one.Name.ToString() == name));
+        if (unknown is not null)
         {
-            Hint.Write(
-                context, $"some batches have fewer than {size} nodes: their names must fit into one message");
+            throw new CommandException(
+                VisibleText.Of($"Error: '{unknown}' is not among the selected members"));
         }
 
-        return batches;
+        members.RemoveAll(member =>
+            _after.IsSet && member.Name <= after && !_also.Value.Contains(member.Name.ToString()));
+        if (!members.Exists(IsAlive))
+        {
+            throw new CommandException("Error: no live member matches the filters");
+        }
     }
 
     /// <returns>0 if the flag is invalid.</returns>

@@ -58,7 +58,10 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
             Count(static report => report.IsSuccess),
             Nodes(static report => report.IsCounted && !report.IsSuccess),
             IsInterrupted: !isOver,
-            NoHandler());
+            NoHandler())
+        {
+            Down = Nodes(static report => report.State == RunState.Down),
+        };
     }
 
     /// <summary>A line for each run of a handler, or one for a node without any.</summary>

@@ -105,7 +105,9 @@ internal sealed class TopEvents(RpcClient client)
             }
         }
 
-        List<string> parts = counts[0] + counts[1] + counts[2] == 0 ? [other] : [];
+        // Nodes that are down or silent may well have a handler.
+        bool isUnanswered = reports.Count > 0 && counts[3] + counts[4] == reports.Count;
+        List<string> parts = counts[0] + counts[1] + counts[2] == 0 && !isUnanswered ? [other] : [];
         for (int place = 0; place < words.Length; place++)
         {
             parts.AddRange(counts[place] > 0 ? [$"{counts[place]} {words[place]}"] : []);

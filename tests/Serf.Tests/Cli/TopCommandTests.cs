@@ -105,6 +105,14 @@ public sealed class TopCommandTests
     }
 
     [Fact]
+    public void An_event_whose_nodes_are_all_down_is_not_said_to_lack_a_handler()
+    {
+        HistoryEntry entry = new(Now, HistoryEntry.Event, "deploy", new EventId(1, 6));
+
+        Assert.Equal("1 down", TopEvents.Judge(entry, new() { ["a"] = new(RunState.Down, []) }).Result);
+    }
+
+    [Fact]
     public void The_first_rows_stay_in_a_tiny_window()
     {
         TopState state = new("web1", [Member("db1", "failed", Now, "no answer"), Member("web1", "alive")], null, null);

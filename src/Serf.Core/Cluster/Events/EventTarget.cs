@@ -84,6 +84,9 @@ public sealed class EventTarget
     public bool Selects(ByteString name, Tags tags) =>
         !IsEverybody && _selection?.Selects(name, tags) == true;
 
+    /// <summary>Whether the target lists this node by name, whatever the node's tags.</summary>
+    public bool Names(ByteString node) => _nodes.Contains(node);
+
     /// <summary>Checks that the members support an event with this target.</summary>
     /// <returns>Null, or the reason why the event must not be sent.</returns>
     public string? Check(IReadOnlyList<MemberInfo> members)
@@ -91,7 +94,7 @@ public sealed class EventTarget
         // A member that has left counts only if it is named. It runs the event when it comes back.
         List<MemberInfo> known = new List<MemberInfo>(members).FindAll(member =>
             member.Status is MemberStatus.Alive or MemberStatus.Leaving or MemberStatus.Failed
-            || (member.Status == MemberStatus.Left && _nodes.Contains(member.Name)));
+            || (member.Status == MemberStatus.Left && Names(member.Name)));
         foreach (ByteString node in _nodes)
         {
             if (!known.Exists(member => member.Name == node))

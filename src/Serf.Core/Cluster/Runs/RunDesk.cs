@@ -208,21 +208,31 @@ internal sealed class RunDesk(
         {
             watch.HasOwnReport = true;
             watch.NextAt = now;
-            watch.KeepOnly(name =>
-                report.Target?.Selects(name, members.Find(name.Span)?.Tags ?? Tags.Empty) != false);
-
-            // The sender expects a result from each member that it has named, even from one that has left.
-            foreach (ByteString name in watch.IsForOne ? [] : report.Target?.Nodes ?? [])
+            if (report.Target is { } target)
             {
-                if (members.Find(name.Span) is { Status: MemberStatus.Leaving or MemberStatus.Left } gone
-                    && report.Target!.Selects(name, gone.Tags))
-                {
-                    watch.Add(name);
-                }
+                Narrow(watch, target);
             }
         }
 
         Hear(report, token, Node.Name.Span, now);
+    }
+
+    private void Narrow(RunWatch watch, EventTarget target)
+    {
+        // The sender expects a result from each member that it has named, even from one that has left.
+        foreach (ByteString name in watch.IsForOne ? [] : target.Nodes)
+        {
+            if (members.Find(name.Span) is { Status: MemberStatus.Leaving or MemberStatus.Left })
+            {
+                watch.Add(name);
+            }
+        }
+
+        // A live member that is named is always asked, because its handler may have changed its tags by now.
+        watch.KeepOnly(name => members.Find(name.Span) is not { } member
+            ? target.Selects(name, Tags.Empty)
+            : target.Selects(name, member.Tags)
+                || (member.Status == MemberStatus.Alive && target.Names(name)));
     }
 
     private void Take(RunWatch watch, ByteString name, EventReport report, Instant now)

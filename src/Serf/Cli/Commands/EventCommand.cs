@@ -119,12 +119,16 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         {
             // Each batch starts only after the previous one has finished, so there is nothing to coalesce.
             EventRequest request = Request(target) with { Coalesce = false };
+
+            // Each batch repeats the tag filters, because a node that is down may come back with other tags.
+            int filterSize = new EventTarget([], target.Tags).Bytes.Length;
             return _rollout.Run(
                 context,
                 ["event", .. Words],
                 Rollout.Select(client.Members(), target),
-                EventRoom - _sign.Size - request.Name.Length - (request.Payload?.Length ?? 0),
-                names => Begin(context, client, request with { Target = new(names, Tags.Empty) }, isJson)
+                () => Rollout.Matching(client.Members(), target),
+                EventRoom - _sign.Size - request.Name.Length - (request.Payload?.Length ?? 0) - filterSize,
+                names => Begin(context, client, request with { Target = new(names, target.Tags) }, isJson)
                     .FollowBatch(client));
         }
 
@@ -140,16 +144,14 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     // Otherwise "2 of 2 nodes succeeded" would hide a third node that is shut down.
     private static void MentionLeft(CliContext context, List<RpcMember> members, EventTarget target)
     {
-        List<ByteString> names = members
-            .FindAll(member => member.Status is "left" or "leaving"
-                && (target.IsEverybody || target.Selects(member.Name, member.Tags)))
+        List<ByteString> names = Rollout.Matching(members, target)
+            .FindAll(static member => member.Status is "left" or "leaving")
             .ConvertAll(static member => member.Name);
         if (names.Count > 0)
         {
             names.Sort(static (one, other) => one.CompareTo(other));
-            Hint.Write(
-                context, VisibleText.Of(
-                    $"these members have left and are not counted: {NameList.Of(names)}"));
+            string list = VisibleText.Of(NameList.Of(names));
+            Hint.Write(context, $"these members have left and are not counted: {list}");
         }
     }
 

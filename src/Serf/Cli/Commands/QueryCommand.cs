@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using Serf.Agent;
+using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Rpc;
 using Serf.Wire;
@@ -136,12 +137,13 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
 
     private int RunBatches(CliContext context, RpcClient client, QueryRequest request)
     {
-        List<RpcMember> members =
-            Rollout.Select(client.Members(), new(request.FilterNodes, request.FilterTags));
-        if (members.FindAll(static member => member.Status == "failed") is { Count: > 0 } down)
+        EventTarget target = new(request.FilterNodes, request.FilterTags);
+        List<RpcMember> members = Rollout.Select(client.Members(), target);
+        if (members.FindAll(static member => !Rollout.IsAlive(member)) is { Count: > 0 } down)
         {
             string names = NameList.Of(down.ConvertAll(static member => member.Name));
-            Hint.Write(context, $"these members are down and will not receive the query: {names}");
+            Hint.Write(
+                context, $"these members are down and will not receive the query: {VisibleText.Of(names)}");
         }
 
         request.FilterTags = Tags.Empty;
@@ -152,6 +154,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             context,
             ["query", .. Words],
             members.FindAll(Rollout.IsAlive),
+            () => Rollout.Matching(client.Members(), target),
             QueryRoom - _sign.Size - request.Name.Length - (request.Payload?.Length ?? 0),
             names => QueryBatch.Run(
                 context, client, request with { FilterNodes = names }, _sign, _format.Value == "json"));
