@@ -51,7 +51,7 @@ public sealed class LivePageTests : BlackboxTest
         Assert.Equal(string.Empty, browser.Text("#refused"));
 
         Enter(browser, "a guess");
-        browser.AwaitText("#refused", "has refused this token");
+        browser.AwaitText("#refused", "rejected this token");
 
         Enter(browser, "open sesame");
         browser.AwaitText("#verdict", "The only member is alive");
@@ -95,7 +95,7 @@ public sealed class LivePageTests : BlackboxTest
         browser.Fill("#send-name", Script);
         browser.Click("#send-next");
         browser.AwaitText("#question", Script);
-        browser.AwaitText("#effect", $"1 living member: {Image}");
+        browser.AwaitText("#effect", $"1 live member: {Image}");
 
         Assert.Empty(browser.Surprises);
         Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('script, img').length")!);
@@ -129,11 +129,11 @@ public sealed class LivePageTests : BlackboxTest
         browser.AwaitText("#verdict", "All 3 members alive");
 
         Compose(browser, "deploy", "cancelled", "role=web");
-        browser.AwaitText("#effect", "3 living members: db1, web1, web2");
+        browser.AwaitText("#effect", "3 live members: db1, web1, web2");
         browser.Click("#no");
         browser.Click("#send-cancel");
         Compose(browser, "deploy", "v2", "role=^web$");
-        browser.AwaitText("#effect", "2 living members: web1, web2");
+        browser.AwaitText("#effect", "2 live members: web1, web2");
         browser.Click("#yes");
 
         browser.AwaitText("#wall-title", "deploy: ✕ 2 failed");
@@ -201,7 +201,7 @@ public sealed class LivePageTests : BlackboxTest
 
         Send(browser, "job", "bad");
         browser.AwaitText("#results", "1 node: exit status 1");
-        browser.AwaitText("#results", "1 node: left to others");
+        browser.AwaitText("#results", "1 node: assigned elsewhere");
         Assert.Equal("job: ✕ 1 failed", browser.Text("#wall-title"));
 
         // Another item does not make up for it.

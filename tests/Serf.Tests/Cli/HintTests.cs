@@ -63,6 +63,12 @@ public sealed class HintTests : IDisposable
         Assert.Equal("", CliRun.Of(_server, "reachability").Error);
     }
 
+    [Theory]
+    [InlineData(true, "}\n==> The configuration is valid.\n")]
+    [InlineData(false, "}\n")]
+    public void A_successful_check_says_so_only_in_a_terminal(bool isTerminal, string end) => Assert.EndsWith(
+        end, CliRun.Of(null, [], "", isTerminal, ["agent", "-check", "-bind=127.0.0.1"]).Output, StringComparison.Ordinal);
+
     [Fact]
     public void A_query_without_an_answer_says_it()
     {

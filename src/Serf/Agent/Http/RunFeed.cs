@@ -75,7 +75,7 @@ internal sealed class RunFeed(HttpSession session, IClientAgent agent, TimeSpan 
     {
         if (!_hasBegun && !_isOver)
         {
-            session.Refuse(new HttpRefusal(404, "no living node knows this event"));
+            session.Refuse(new HttpRefusal(404, "no live node knows this event"));
         }
         else if (!_isOver)
         {

@@ -182,6 +182,7 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
         }
 
         context.Output.Write(options.Config.ToJson() + "\n");
+        context.Output.Write(context.IsTerminal ? "==> The configuration is valid.\n" : "");
         return 0;
     }
 }
