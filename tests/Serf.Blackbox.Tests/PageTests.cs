@@ -109,7 +109,7 @@ public sealed partial class PageTests : BlackboxTest
     public void The_page_on_migrating_lists_the_settings_that_the_original_refuses()
     {
         string page = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "docs", "migrating.md"));
-        string wayBack = page[page.IndexOf("## The way back", StringComparison.Ordinal)..];
+        string wayBack = page[page.IndexOf("## Roll back", StringComparison.Ordinal)..];
         JsonObject settings = JsonNode.Parse(CliResult.Of(Binaries.Ours, "agent", "-check", "-bind=127.0.0.1").Output)!.AsObject();
         JsonObject file = new(settings.Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)null)));
         string refusal = CliResult.Of(

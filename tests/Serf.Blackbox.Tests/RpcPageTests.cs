@@ -14,7 +14,7 @@ public sealed class RpcPageTests : BlackboxTest
     [ToolFact("python3")]
     public void The_client_lists_members_asks_follows_and_answers()
     {
-        foreach (string name in new[] { "serf.py", "example.py", "follow.py" })
+        foreach (string name in new[] { "serf.py", "example.py", "answer.py" })
         {
             Write(name, _page[name]);
         }
@@ -26,7 +26,7 @@ public sealed class RpcPageTests : BlackboxTest
         {
             ["SERF_RPC_ADDR"] = agent.Rpc, ["SERF_RPC_AUTH"] = "secret", ["PYTHONDONTWRITEBYTECODE"] = "1",
         };
-        SerfProcess follower = Keep(new SerfProcess("python3", [PathOf("follow.py")], variables));
+        SerfProcess follower = Keep(new SerfProcess("python3", [PathOf("answer.py")], variables));
 
         CliResult example = CliResult.Of("python3", variables, [PathOf("example.py")]);
         Assert.Equal((_page["example.txt"], string.Empty), (example.Output, example.Error));

@@ -20,7 +20,7 @@ public sealed class SoakLoad
     private static readonly TimeSpan _unhandled = TimeSpan.FromSeconds(2);
 
     // Events of this time before a stop may be missing after the next start, if a later one had arrived: the snapshot
-    // records only the newest time (docs/migrating.md#events-during-the-change).
+    // records only the newest time (docs/migrating.md#events-during-the-migration).
     private static readonly TimeSpan _exchange = TimeSpan.FromSeconds(40);
 
     private readonly IReadOnlyList<SoakNode> _nodes;
@@ -169,7 +169,7 @@ public sealed class SoakLoad
                 if (chance.Next(3) == 0)
                 {
                     // After a join without replay the node ignores events that are under way, and events of senders that
-                    // do not know the latest Lamport time yet (docs/migrating.md#events-during-the-change).
+                    // do not know the latest Lamport time yet (docs/migrating.md#events-during-the-migration).
                     bool wantsReplay = chance.Next(4) != 0;
                     TimeSpan from = _clock.Now - _unhandled;
 

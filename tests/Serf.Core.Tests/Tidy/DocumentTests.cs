@@ -17,7 +17,7 @@ public sealed class DocumentTests
     private static readonly Regex _explained = new(@"^\| `(?:[a-z.]+: )?(?<text>[^`]+)`", RegexOptions.Multiline);
 
     // Words that the program inserts. The page writes most of them in capitals.
-    private static readonly Regex _value = new(@"\b(?:ADDRESS|COMMAND|COUNT|NAME|REASON|TIME|Event|suspect)\b");
+    private static readonly Regex _value = new(@"\b(?:ADDRESS|COMMAND|COUNT|NAME|REASON|TIME|Event|suspect|dead)\b");
 
     // The gap between two parts of a text in the source.
     private static readonly Regex _joint = new(@"""\s*\+\s*\$?""");
