@@ -174,6 +174,38 @@ public sealed class RolloutTests : MixedTest
     }
 
     [Fact]
+    public void After_an_interrupt_the_printed_command_includes_a_node_that_has_not_reported()
+    {
+        Agent[] agents = Nodes("web1", "web2", "web3");
+        SerfProcess rollout = PausedRollout(agents[0]);
+        agents[2].Process.Send(Signal.Stop);
+        Write("resume", "");
+        Eventually.True(
+            "the second batch begins", Patience, () => rollout.Output.Split("Event ").Length == 3, rollout.Describe);
+
+        rollout.Send(Signal.Interrupt);
+
+        Assert.Equal(1, rollout.WaitForExit(Patience));
+        Assert.Contains("-after=web2 -also=web2 deploy\n", rollout.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_node_that_returns_during_its_batch_without_the_event_is_no_failure()
+    {
+        Agent[] agents = Nodes("web1", "web2");
+        agents[2].Run("leave");
+        agents[0].AwaitStatuses("db=alive web1=alive web2=left", Patience);
+
+        SerfProcess rollout = PausedRollout(agents[0], "-wait=10s");
+        Keep(new Agent(
+            Binaries.Ours, "web2", _addresses["web2"], ["-tag=role=web", "-event-handler=user:deploy=true", $"-join={agents[0].Gossip}"])).Started();
+        agents[0].AwaitStatuses("db=alive web1=alive web2=alive", Patience);
+        Write("resume", "");
+
+        Assert.Equal(0, rollout.WaitForExit(Patience));
+    }
+
+    [Fact]
     public void A_node_that_leaves_before_its_batch_stops_the_batches()
     {
         Agent[] agents = Nodes("web1", "web2", "web3");
@@ -236,11 +268,11 @@ public sealed class RolloutTests : MixedTest
     }
 
     /// <summary>Starts a rollout whose first handler waits for the file "resume".</summary>
-    private SerfProcess PausedRollout(Agent agent)
+    private SerfProcess PausedRollout(Agent agent, params string[] flags)
     {
         File.AppendAllText(PathOf("deploy.sh"), "\nuntil [ -e resume ]; do sleep 0.1; done\n");
         SerfProcess rollout = Keep(
-            new SerfProcess(Binaries.Ours, ["event", $"-rpc-addr={agent.Rpc}", "-tag=role=web", "-batch=1", "deploy"]));
+            new SerfProcess(Binaries.Ours, ["event", $"-rpc-addr={agent.Rpc}", "-tag=role=web", "-batch=1", .. flags, "deploy"]));
         AwaitRecorded("runs", 2);
         return rollout;
     }

@@ -13,8 +13,8 @@ namespace Serf.Cli;
 internal sealed record BatchResult(
     int SucceededCount, List<string> Failed, bool IsInterrupted, string? NoHandler)
 {
-    /// <summary>The nodes among <see cref="Failed"/> that are down.</summary>
-    public List<string> Down { get; init; } = [];
+    /// <summary>The nodes among <see cref="Failed"/> that have not received the event.</summary>
+    public List<string> Unreached { get; init; } = [];
 }
 
 /// <summary>
@@ -98,8 +98,8 @@ internal sealed class Rollout(FlagSet flags)
                 succeededCount += result.SucceededCount;
                 noHandler ??= result.NoHandler;
 
-                // A member that was down all along is not a failure.
-                failed.AddRange(result.Failed.FindAll(name => !result.Down.Contains(name)
+                // A member that was already down can fail only if the event reaches it.
+                failed.AddRange(result.Failed.FindAll(name => !result.Unreached.Contains(name)
                     || batches[0].Exists(one => IsAlive(one) && one.Name.ToString() == name)));
                 members.RemoveRange(0, names.Count);
                 after = names[^1] > after ? names[^1] : after;
@@ -202,8 +202,8 @@ internal sealed class Rollout(FlagSet flags)
         string? unknown = _also.Value.Find(name => !members.Exists(one => one.Name.ToString() == name));
         if (unknown is not null)
         {
-            throw new CommandException(
-                VisibleText.Of($"Error: '{unknown}' is not among the selected members"));
+            throw new CommandException(VisibleText.Of(
+                $"Error: '{unknown}' is not among the selected members; to skip it, remove it from -also"));
         }
 
         members.RemoveAll(member =>

@@ -48,19 +48,21 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
     }
 
     /// <summary>Reads records until the end, and prints no total.</summary>
-    public BatchResult FollowBatch(RpcClient client)
+    /// <param name="names">The nodes of the batch. After an interrupt, some may not have reported.</param>
+    public BatchResult FollowBatch(RpcClient client, List<string> names)
     {
         context.Output.Write(isJson ? "" : $"Event {id}\n");
         bool isOver = client.Follow<RunsRecord>(Take);
         PrintRest();
         context.Output.Write(isJson ? "" : _erase);
+        List<string> unheard = isOver ? [] : names.FindAll(name => !_reports.ContainsKey(name));
         return new BatchResult(
             Count(static report => report.IsSuccess),
-            Nodes(static report => report.IsCounted && !report.IsSuccess),
+            [.. Nodes(static report => report.IsCounted && !report.IsSuccess), .. unheard],
             IsInterrupted: !isOver,
             NoHandler())
         {
-            Down = Nodes(static report => report.State == RunState.Down),
+            Unreached = [.. _absent, .. unheard, .. Nodes(static report => report.State == RunState.Unknown)],
         };
     }
 

@@ -129,7 +129,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                 () => Rollout.Matching(client.Members(), target),
                 EventRoom - _sign.Size - request.Name.Length - (request.Payload?.Length ?? 0) - filterSize,
                 names => Begin(context, client, request with { Target = new(names, target.Tags) }, isJson)
-                    .FollowBatch(client));
+                    .FollowBatch(client, names.ConvertAll(static name => name.ToString())));
         }
 
         if (!isRetry && target.Nodes.Count == 0)
