@@ -153,7 +153,7 @@ internal static class Settings
     public static readonly BoolSetting SkipInboundLabelCheck = new("skip_inbound_label_check", Security)
     {
         Flag = "skip-inbound-label-check",
-        Help = "Let nodes with and without a label talk to each other. Two different labels are still "
+        Help = "Allow a mix of nodes with and without a label. Two different labels are still "
             + "rejected. To add a label to a running cluster, do three rolling restarts: turn "
             + "this setting on, then set `label`, then turn this setting off.",
     };

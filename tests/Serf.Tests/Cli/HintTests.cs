@@ -58,9 +58,10 @@ public sealed class HintTests : IDisposable
     {
         Assert.Equal(
             "Hint: this node is the only live member, so the network was not tested\n",
-            CliRun.Of(_server, "reachability").Error);
-        _server.AddMember("m3", 3, MemberStatus.Alive);
+            CliRun.Of(_server, [], "", isTerminal: true, ["reachability"]).Error);
         Assert.Equal("", CliRun.Of(_server, "reachability").Error);
+        _server.AddMember("m3", 3, MemberStatus.Alive);
+        Assert.Equal("", CliRun.Of(_server, [], "", isTerminal: true, ["reachability"]).Error);
     }
 
     [Theory]

@@ -55,7 +55,6 @@ public sealed class SafeguardTests : IDisposable
     [InlineData("reachability")]
     public void Extra_arguments_are_named_and_change_nothing_else(string command)
     {
-        _server.AddMember("m9", 9, MemberStatus.Alive);
         _server.Answers.Add(("m1", null));
         CliRun plain = CliRun.Of(_server, command.Split('|'));
         Assert.Equal("", plain.Error);

@@ -140,7 +140,9 @@ internal sealed class ReachabilityCommand(FlagSet flags) : ClientCommand(flags)
             bool isGood = _ackCount == _live.Count && _duplicates.Count == 0;
             List<string> missing = Without(_live, _names);
             List<string> unexpected = Without(_names, [.. _live]);
-            if (_live.Count == 1)
+
+            // Scripts get exactly the output of HashiCorp Serf.
+            if (_live.Count == 1 && context.IsTerminal)
             {
                 Hint.Write(context, "this node is the only live member, so the network was not tested");
             }
