@@ -115,7 +115,7 @@ internal sealed class Rollout(FlagSet flags)
         }
         catch (RpcClientException fault) when (succeededCount > 0 && !(isInBatch && fault.IsAway))
         {
-            // Omitted if the agent went away during a batch: any node of that batch may have begun.
+            // A resume command is safe unless the agent went away during a batch, whose nodes may have begun.
             Report(context, command, succeededCount, failed, members, after);
             throw;
         }
