@@ -39,11 +39,11 @@ CROSS_x64 := x86_64-linux-gnu-gcc
 CROSS_arm64 := aarch64-linux-gnu-gcc
 LINKER ?= $(if $(filter $(HOST),$(PROCESSOR)),gcc,$(CROSS_$(PROCESSOR)))
 # Timestamp for all files in a package, so that builds of the same commit are reproducible.
-SOURCE_DATE_EPOCH ?= $(shell git -c safe.directory='*' log -1 --format=%ct 2>/dev/null || date -r Makefile +%s)
+SOURCE_DATE_EPOCH ?= $(shell sh build/version.sh time)
 export LINKER PROCESSOR SOURCE_DATE_EPOCH
 
 SIZE_MAX := 8200000
-VERSION := $(shell sh build/version.sh)
+VERSION := $(or $(shell sh build/version.sh),$(error Cannot determine the version))
 PROGRAM := -r linux-$(PROCESSOR) -p:CppCompilerAndLinker=$(LINKER) -p:ProgramVersion=$(VERSION)
 QUIET := --nologo -v quiet
 

@@ -1,44 +1,52 @@
 #!/bin/sh
-# version.sh: prints the version of the program that this tree builds. Any two versions sort correctly in apt, in NuGet
-# and in `serf members -detailed`, where each of the three numbers is limited to 127:
+# version.sh [time]: prints the version of the program that this tree builds, such as 1.13.0.220406400. With `time`, it
+# prints the time of the source's last change, in seconds since 1970.
 #
-#   1.8.51            commit 851: the last one that changed the program
-#   1.8.51.3600       the same with uncommitted changes, the latest made an hour after the commit
-#   1.11.68.20261222  without Git history, as in an unpacked archive or a shallow clone: the date of the latest change
-#
-# The Version property in Directory.Build.props supplies the first number, or all three if there is no Git history.
-# Raise it when you add messages between members: nodes use the version to decide whether they may send them.
+# The first three numbers are the release: the Version property in Directory.Build.props, in every copy of the source.
+# The fourth is the time of the last change, in seconds since 2020, because NuGet allows only 31 bits. It orders the
+# builds of one release in apt and NuGet, and has no effect on what the program does.
 set -eu
 
 cd "$(dirname "$0")/.."
-least=$(sed -n 's:.*<Version>\([0-9]*\.[0-9]*\.[0-9]*\).*</Version>.*:\1:p' Directory.Build.props)
-major=${least%%.*}
 program='src build dist rd.xml Makefile Directory.Build.props Directory.Build.targets Directory.Packages.props'
+year_2020=1577836800
+number_max=2147483647
 
 # Root may be building a clone that belongs to another user.
-history() {
-    GIT_OPTIONAL_LOCKS=0 git -c safe.directory='*' "$@"
+repository() {
+    GIT_OPTIONAL_LOCKS=0 git -c safe.directory='*' -c log.showSignature=false "$@"
 }
 
-# latest: prints the newest modification time of the files listed on stdin, in seconds since 1970
-latest() {
-    tr '\n' '\0' | xargs -0r stat -c %Y | sort -n | tail -n 1
+# modified: prints the modification time of each existing file in the null-separated list on stdin
+modified() {
+    xargs -0r stat -c %Y 2>/dev/null || :
 }
 
+# Uses only the newest commit, which a shallow clone also has. `git archive` gives its time to all files.
 # shellcheck disable=SC2086
-if [ "$(history rev-parse --show-prefix --is-shallow-repository 2>/dev/null | tr '\n' ' ')" != ' false ' ]; then
-    echo "$least.$(date -u -d "@$(find $program -type f | latest)" +%Y%m%d)"
+change_times() {
+    if [ -e .git ] && commit=$(repository log -1 --format=%ct 2>/dev/null); then
+        echo "$commit"
+        if [ -n "$(repository status --porcelain -- $program)" ]; then
+            echo $((commit + 1))
+            repository diff -z --name-only HEAD -- $program | modified
+            repository ls-files -z --others --exclude-standard -- $program | modified
+        fi
+    else
+        find $program -type f -print0 | modified
+    fi
+}
+
+changed=$(change_times | sort -n | tail -n 1)
+if [ "${1:-}" = time ]; then
+    echo "$changed"
     exit
 fi
 
-# shellcheck disable=SC2086
-commit=$(history log -1 --format=%H -- $program)
-count=$(history rev-list --count "$commit")
-version=$major.$((count / 100)).$((count % 100))
-# shellcheck disable=SC2086
-changed=$(history diff --name-only --diff-filter=d HEAD -- $program | latest)
-if [ -n "$changed" ]; then
-    since=$((changed - $(history log -1 --format=%ct "$commit")))
-    version=$version.$((since > 0 ? since : 1))
+release=$(sed -n 's:.*<Version>\([0-9]\{1,\}\.[0-9]\{1,\}\.[0-9]\{1,\}\)</Version>.*:\1:p' Directory.Build.props)
+if [ -z "$release" ]; then
+    echo "Version in Directory.Build.props must be three numbers, such as 1.13.0." >&2
+    exit 1
 fi
-echo "$version"
+build=$((changed - year_2020))
+echo "$release.$((build < 1 ? 1 : build > number_max ? number_max : build))"

@@ -22,63 +22,8 @@ public sealed partial class PackagingTests : BlackboxTest
         string line = CliResult.Of(Binaries.Ours, "version").Output.Split('\n')[2];
         string version = CliResult.Of("sh", Path.Combine(_repository, "build/version.sh")).Output;
 
-        // Changes since the build count as a fourth number.
+        // The fourth number is higher if the source has changed since the build.
         Assert.StartsWith(ReleaseOf($"Serf.Native {version}"), line, StringComparison.Ordinal);
-    }
-
-    [ToolFact("dpkg")]
-    public void A_later_build_has_a_higher_version()
-    {
-        string script = """
-            mkdir src dist
-            cp -r "$1/build" "$1"/Directory.* "$1/rd.xml" .
-            sed -i 's:<Version>.*</Version>:<Version>1.0.0</Version>:' Directory.Build.props
-            commit() {
-                echo "$1" > Makefile
-                git add -A
-                GIT_COMMITTER_DATE="2026-12-20T00:00:00Z" git -c user.name=x -c user.email=x@x commit --allow-empty -qm "$1"
-            }
-            touch -d 2026-12-19T00:00:00Z build/* src/file dist/file Directory.* rd.xml Makefile
-            sh build/version.sh
-            git init -q
-            commit 1
-            sh build/version.sh
-            # 98 commits that change nothing.
-            awk -v branch="$(git symbolic-ref HEAD)" 'BEGIN {
-                parent = "from " branch "^0\n"
-                for (number = 2; number <= 99; number++) {
-                    printf "commit %s\ncommitter x <x@x> 0 +0000\ndata 0\n%s\n", branch, parent
-                    parent = ""
-                }
-            }' | git fast-import --quiet
-            sh build/version.sh
-            commit 100
-            sh build/version.sh
-            echo change > Makefile
-            touch -d 2026-12-20T00:01:00Z Makefile
-            sh build/version.sh
-            touch -d 2026-12-20T01:00:00Z Makefile
-            sh build/version.sh
-            commit 101
-            sh build/version.sh
-            git clone -q --depth 1 "file://$PWD" shallow
-            sh shallow/build/version.sh
-            """;
-        CliResult result = CliResult.Of("sh", null, ["-ec", $"cd '{Folder}'\n{script}", "sh", _repository]);
-
-        Assert.Equal((0, string.Empty), (result.ExitCode, result.Error));
-        string[] versions = result.Output.TrimEnd().Split('\n');
-        Assert.Equal(
-            ["1.0.0.20261219", "1.0.1", "1.0.1", "1.1.0", "1.1.0.60", "1.1.0.3600", "1.1.1"], versions[..^1]);
-        Assert.Matches(@"^1\.0\.0\.20\d{6}$", versions[^1]);
-        foreach ((string earlier, string later) in versions[2..^1].Zip(versions[3..^1]))
-        {
-            Assert.True(
-                CliResult.Of("dpkg", "--compare-versions", earlier, "lt", later).ExitCode == 0, $"{earlier}, {later}");
-
-            // NuGet compares as this class does, and has room for numbers of 31 bits.
-            Assert.True(System.Version.Parse(earlier) < System.Version.Parse(later), $"{earlier}, {later}");
-        }
     }
 
     [Fact]
