@@ -89,7 +89,7 @@ public sealed class TidyTests
     }
 
     [Fact]
-    public void The_program_depends_on_the_base_library_and_two_packages()
+    public void The_program_depends_on_the_base_library_and_three_packages()
     {
         string[] packages = _shippedProjects
             .SelectMany(path => XDocument.Load(Path.Combine(SourceFile.RepositoryRoot, path))
@@ -98,7 +98,7 @@ public sealed class TidyTests
             .Select(package => (string)package.Attribute("Include")!)
             .ToArray();
 
-        Assert.Equal(["K4os.Compression.LZ4", "System.IO.Hashing"], packages);
+        Assert.Equal(["K4os.Compression.LZ4", "Microsoft.Extensions.ObjectPool", "System.IO.Hashing"], packages);
     }
 
     [Fact]

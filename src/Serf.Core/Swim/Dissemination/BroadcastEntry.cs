@@ -1,12 +1,13 @@
 using System;
 using System.Collections.Generic;
+using Microsoft.Extensions.ObjectPool;
 using Serf.Primitives;
 
 namespace Serf.Swim;
 
 /// <summary>One message of a <see cref="BroadcastQueue"/> or an <see cref="EagerQueue"/>, with a copy of its
 /// bytes.</summary>
-internal sealed class BroadcastEntry
+internal sealed class BroadcastEntry : IResettable
 {
     private byte[] _bytes = [];
 
@@ -70,13 +71,15 @@ internal sealed class BroadcastEntry
         EchoCount = 0;
     }
 
-    public void Clear()
+    public bool TryReset()
     {
         Name = default;
         if (_bytes.Length > Limits.PacketBufferSize)
         {
             _bytes = [];
         }
+
+        return true;
     }
 }
 
@@ -84,10 +87,12 @@ internal sealed class BroadcastEntry
 /// nothing.</summary>
 internal sealed class BroadcastEntries
 {
-    private const int FreeCountMax = 1024;
+    private const int PooledCountMax = 1024;
 
     private readonly Dictionary<ByteString, BroadcastEntry> _names = new(ByteString.Comparer);
-    private readonly Stack<BroadcastEntry> _free = new();
+    private readonly DefaultObjectPool<BroadcastEntry> _pool =
+        new(new DefaultPooledObjectPolicy<BroadcastEntry>(), PooledCountMax);
+
     private long _lastId;
 
     public BroadcastEntry? Find(ReadOnlySpan<byte> name) =>
@@ -97,7 +102,7 @@ internal sealed class BroadcastEntries
 
     public BroadcastEntry Create(ReadOnlySpan<byte> message, ByteString name, Action<bool>? ended)
     {
-        BroadcastEntry entry = _free.TryPop(out BroadcastEntry? used) ? used : new BroadcastEntry();
+        BroadcastEntry entry = _pool.Get();
         entry.Set(message, name, ended, ++_lastId);
         if (!name.IsEmpty)
         {
@@ -121,10 +126,6 @@ internal sealed class BroadcastEntries
     {
         Report(entry, transmitted);
         _names.Remove(entry.Name);
-        entry.Clear();
-        if (_free.Count < FreeCountMax)
-        {
-            _free.Push(entry);
-        }
+        _pool.Return(entry);
     }
 }

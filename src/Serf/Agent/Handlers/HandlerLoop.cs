@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using Microsoft.Extensions.ObjectPool;
 using Serf.Cluster;
 using Serf.Posix;
 
@@ -27,8 +28,10 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     // Polling interval for the exit of a process that has no descriptor.
     private const int PollMilliseconds = 10;
 
+    private const int PooledCountMax = 256;
+
     private readonly List<HandlerProcess> _running = [];
-    private readonly Stack<HandlerProcess> _idle = [];
+    private readonly DefaultObjectPool<HandlerProcess> _pool;
 
     // The queues of workers that have a program, as they were polled.
     private readonly List<HandlerQueue> _working = [];
@@ -42,6 +45,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     {
         _observer = observer;
         _inbox = inbox;
+        _pool = new(new ProcessPolicy(this), PooledCountMax);
         Runs = new HandlerRuns(observer, this, queueDepthMax);
     }
 
@@ -188,11 +192,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
 
     private void StartProcess(HandlerQueue queue, HandlerInvocation invocation, long now)
     {
-        if (!_idle.TryPop(out HandlerProcess? process))
-        {
-            process = new(_observer, SlowMilliseconds) { GraceMilliseconds = GraceMilliseconds };
-        }
-
+        HandlerProcess process = _pool.Get();
         RunOutcome? fault =
             process.Start(queue, invocation, _environment!, now, WatchesByDescriptor, TimeoutMilliseconds);
         if (fault is null)
@@ -202,7 +202,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         }
         else
         {
-            _idle.Push(process);
+            _pool.Return(process);
             Runs.Complete(queue, invocation, fault.Value);
         }
     }
@@ -371,9 +371,17 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
                     ? RunOutcome.Cut with { Duration = outcome.Duration, Output = outcome.Output }
                     : outcome;
                 _running.RemoveAt(index);
-                _idle.Push(process);
+                _pool.Return(process);
                 Runs.Complete(queue, invocation, outcome);
             }
         }
+    }
+
+    private sealed class ProcessPolicy(HandlerLoop loop) : IPooledObjectPolicy<HandlerProcess>
+    {
+        public HandlerProcess Create() =>
+            new(loop._observer, loop.SlowMilliseconds) { GraceMilliseconds = loop.GraceMilliseconds };
+
+        public bool Return(HandlerProcess process) => true;
     }
 }
