@@ -15,6 +15,9 @@ public sealed class MemoryFolder : IStoreFolder
     // Files that grow. Their bytes are here until somebody looks at all files.
     private readonly Dictionary<string, ArrayBufferWriter<byte>> _growing = new(StringComparer.Ordinal);
 
+    // For files that have grown since their last sync, the bytes that are synced.
+    private readonly Dictionary<string, int> _syncedSizes = new(StringComparer.Ordinal);
+
     public SortedDictionary<string, byte[]> Files
     {
         get
@@ -43,11 +46,27 @@ public sealed class MemoryFolder : IStoreFolder
     /// <summary>The reason for which only syncing fails; null for none.</summary>
     public string? SyncFault { get; set; }
 
+    public int SyncCount { get; private set; }
+
     /// <summary>Files that a power failure could cut.</summary>
-    public HashSet<string> Unsynced { get; } = [];
+    public IEnumerable<string> Unsynced => _syncedSizes.Keys;
 
     /// <summary>A byte that the disk cannot read.</summary>
     public (string File, long Offset)? Unreadable { get; set; }
+
+    /// <summary>Cuts off everything that was not synced.</summary>
+    public void LosePower()
+    {
+        foreach ((string file, int size) in _syncedSizes)
+        {
+            if (Files.TryGetValue(file, out byte[]? content) && size < content.Length)
+            {
+                Files[file] = content[..size];
+            }
+        }
+
+        _syncedSizes.Clear();
+    }
 
     public IReadOnlyList<StoreFile> List() => [.. Files.Select(file => new StoreFile(file.Key, file.Value.Length))];
 
@@ -66,8 +85,8 @@ public sealed class MemoryFolder : IStoreFolder
             _growing.Add(file, content);
         }
 
+        _syncedSizes.TryAdd(file, content.WrittenCount);
         content.Write(bytes);
-        Unsynced.Add(file);
         return null;
     }
 
@@ -99,7 +118,7 @@ public sealed class MemoryFolder : IStoreFolder
         {
             _growing.Remove(file);
             _files[file] = content.ToArray();
-            Unsynced.Remove(file);
+            _syncedSizes.Remove(file);
         }
 
         return fault;
@@ -127,8 +146,9 @@ public sealed class MemoryFolder : IStoreFolder
 
     public string? Sync(string file)
     {
+        SyncCount++;
         string? fault = SyncFault ?? Fault;
-        _ = fault is null && Unsynced.Remove(file);
+        _ = fault is null && _syncedSizes.Remove(file);
         return fault;
     }
 

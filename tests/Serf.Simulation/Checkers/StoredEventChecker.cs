@@ -10,7 +10,7 @@ namespace Serf.Simulation.Checkers;
 /// The promises of event stores. Every node gets an event once, however often it restarts. It gets the events
 /// of one sender in their order, unless the earlier one was missing for a second and its sender could not be
 /// asked for it. Stores with a common past get the same events. An event whose sending was confirmed is in the
-/// sender's store.
+/// sender's store, also after a power failure.
 /// </summary>
 /// <param name="isOrdered">False if some nodes have no store: these pass events on without their
 /// sender.</param>
@@ -74,11 +74,6 @@ public sealed class StoredEventChecker(bool isOrdered)
         }
 
         log.Pass(isDamaged ? end : 0);
-        if (isTailLost)
-        {
-            log.Confirmed.IntersectWith(log.Numbers);
-        }
-
         if (isTailLost || isDamaged)
         {
             // The sender's later events do not name those that it has lost, or does not have back yet.

@@ -41,8 +41,6 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
 
     public Instant EndedAt { get; private set; } = Instant.Never;
 
-    public Instant PowerLostAt { get; private set; } = Instant.Never;
-
     public bool IsKilled { get; private set; }
 
     /// <summary>It has got its signal.</summary>
@@ -114,7 +112,6 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
         Machine.Snapshot?.Crash(isPowerLost);
         if (isPowerLost)
         {
-            PowerLostAt = _world.Now;
             Machine.Disk?.LosePower();
             Machine.Processes.LosePower();
             Machine.Checkpoints.LosePower();

@@ -144,8 +144,7 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
             ItemSight? excuse = doneCount > 0 ? (stored[item].Count() == 1 && (item.MayMissTwin || !IsUndisturbed(item)) ? ItemSight.UnrunTwin : null)
                 : stored.Contains(item) ? (HadHandler(item) ? null : ItemSight.UnrunWithoutHandler)
                 : item.Senders.All(static sender => sender.Machine.Disk is null) ? ItemSight.UnrunWithoutStore
-                : item.Senders.Any(sender => sender.Machine.Agent is null || sender.PowerLostAt < item.ConfirmedAt + _syncTime)
-                ? ItemSight.UnrunWithItsSender
+                : item.Senders.Any(static sender => sender.Machine.Agent is null) ? ItemSight.UnrunWithItsSender
                 : null;
             if (excuse is null || (options.IsGentle && doneCount == 0 && IsUndisturbed(item) && HadHandler(item)))
             {

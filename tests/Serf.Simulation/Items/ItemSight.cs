@@ -43,7 +43,7 @@ public enum ItemSight
     /// <summary>No node had a handler when it was sent.</summary>
     UnrunWithoutHandler,
 
-    /// <summary>No store has it: its sender lost power at once, or never came back.</summary>
+    /// <summary>No store has it: its sender never came back.</summary>
     UnrunWithItsSender,
 
     /// <summary>No store has it: its sender had none, and was cut off or has ended.</summary>

@@ -22,6 +22,9 @@ public sealed partial class EventStore
         set => _repair.Changed = value;
     }
 
+    /// <summary>Called on the thread of the store after <see cref="Sync"/> has synced new records.</summary>
+    public Action? Synced { get; set; }
+
     /// <summary>Events of some file are missing, and members are asked for them.</summary>
     public bool HasDamage => _repair.HasDamage;
 
@@ -89,12 +92,49 @@ public sealed partial class EventStore
             return null;
         }
 
+        string? fault = SyncFile(_segments[^1].Size);
+        if (fault is null)
+        {
+            _isSynced = true;
+            Synced?.Invoke();
+        }
+
+        return fault;
+    }
+
+    // If the write or its sync fails, the records are not in the last file.
+    private string? AppendToFile(ReadOnlySpan<byte> records, bool syncs)
+    {
+        StoreSegment last = _segments[^1];
+
+        // Also if the records are synced here: the next call of Sync must still report them.
+        _isSynced = false;
+        if (_folder.Append(last.File, records) is { } unwritten)
+        {
+            return unwritten;
+        }
+
+        _unsynced.Write(records);
+        string? fault = syncs ? SyncFile(last.Size + records.Length) : null;
+        if (fault is not null)
+        {
+            // If this fails too, the next sync replaces the file.
+            _ = _folder.Truncate(last.File, last.Size);
+            _unsynced.Truncate(_unsynced.Length - records.Length);
+        }
+
+        return fault;
+    }
+
+    /// <param name="size">Bytes of the last file.</param>
+    private string? SyncFile(long size)
+    {
         string file = _segments[^1].File;
         string? fault = _mayLackRecords ? _syncFault : _folder.Sync(file);
         if (fault is not null)
         {
             _syncFault = fault;
-            _mayLackRecords = (WriteAgain() ?? _folder.Sync(file)) is not null;
+            _mayLackRecords = (WriteAgain(size) ?? _folder.Sync(file)) is not null;
         }
 
         if (fault is not null && !_mayLackRecords)
@@ -106,17 +146,16 @@ public sealed partial class EventStore
         if (fault is null)
         {
             _unsynced.Dispose();
-            _isSynced = true;
         }
 
         return fault;
     }
 
     // Replaces the last file with a new one, made of its synced part and the later records from memory.
-    private string? WriteAgain()
+    private string? WriteAgain(long size)
     {
         StoreSegment last = _segments[^1];
-        int synced = (int)last.Size - _unsynced.Length;
+        int synced = (int)size - _unsynced.Length;
         using ByteBuffer content = new();
         if (synced > 0 && _folder.Read(last.File, 0, synced, content) is { } fault)
         {

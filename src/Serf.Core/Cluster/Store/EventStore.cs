@@ -115,8 +115,9 @@ public sealed partial class EventStore
     /// </summary>
     /// <param name="now">Milliseconds since 1970.</param>
     /// <param name="areNew">The events are from <see cref="SelectNew"/>.</param>
+    /// <param name="syncs">The events count as written only if they would survive a power failure.</param>
     /// <returns>Null, or the reason why they were not written. None of them has a position then.</returns>
-    public string? Append(ReadOnlySpan<UserEvent> events, long now, bool areNew = false)
+    public string? Append(ReadOnlySpan<UserEvent> events, long now, bool areNew = false, bool syncs = false)
     {
         _output.Clear();
         ulong position = End;
@@ -138,7 +139,7 @@ public sealed partial class EventStore
             happened.Position = position++;
         }
 
-        string? fault = WriteOutput();
+        string? fault = WriteOutput(syncs);
         if (fault is not null)
         {
             foreach (UserEvent happened in events)
@@ -348,7 +349,7 @@ public sealed partial class EventStore
         && EventRecord.TryRead(record, out EventRecord happened) ? happened.Id : default;
 
     // Appends the records in the output buffer to the last segment.
-    private string? WriteOutput()
+    private string? WriteOutput(bool syncs = false)
     {
         if (_output.Length == 0)
         {
@@ -373,14 +374,12 @@ public sealed partial class EventStore
         }
 
         StoreSegment last = _segments[^1];
-        _isSynced = false;
-        if (_folder.Append(last.File, _output.Written) is { } fault)
+        if (AppendToFile(_output.Written, syncs) is { } fault)
         {
             _known.Forget();
             return fault;
         }
 
-        _unsynced.Write(_output.Written);
         ReadOnlySpan<byte> records = _output.Written;
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {

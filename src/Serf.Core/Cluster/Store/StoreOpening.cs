@@ -58,6 +58,10 @@ public static class StoreOpening
 
         EventStore store = new(folder, options, head, segments, log);
         store.Isolate();
+
+        // An agent that was killed may have left an event of its own that is not synced. Peers can fetch it
+        // from now on. If the sync fails, the writer repeats and reports it.
+        _ = store.Sync();
         return store;
     }
 

@@ -9,6 +9,11 @@ namespace Serf.Cluster;
 /// that was delivered, or whose sending was confirmed, therefore survives the end of the process. While one
 /// batch is written the next batch accumulates, so that a burst needs few writes.
 /// </summary>
+/// <remarks>
+/// A batch with an event of this node is also synced before anybody learns of the event (write-ahead logging
+/// with group commit). A sender that lost its events in a power failure would use their Lamport times again,
+/// and would name the wrong previous event. Events of other nodes can be fetched again.
+/// </remarks>
 internal sealed class StoreWriter : NodePart
 {
     // How often the files are synced and tidied while events come.
@@ -254,6 +259,7 @@ internal sealed class StoreWriter : NodePart
         List<Kept> batch = TakeBatch();
         _isWriting = true;
         UserEvent[] events = [.. batch.ConvertAll(static kept => kept.Event)];
+        bool hasOwn = batch.Exists(static kept => kept.Written is not null);
         (bool makesRoom, bool dropsNeeded) = (_makesRoom, _dropsNeeded);
         Run((store, wallTime) =>
         {
@@ -261,7 +267,7 @@ internal sealed class StoreWriter : NodePart
             string? fault;
             do
             {
-                fault = store.Append(found, wallTime, areNew: makesRoom);
+                fault = store.Append(found, wallTime, areNew: makesRoom, syncs: hasOwn);
             }
             while (fault is not null && makesRoom && store.MakeRoom(dropsNeeded));
             bool isTidyDue = store.IsTidyDue;
@@ -324,7 +330,9 @@ internal sealed class StoreWriter : NodePart
             Node.Refusals.Write(
                 now, LogLevel.Err, $"serf: Event store: {batch.Count} events not written: {fault}");
             _waiting.InsertRange(0, unwritten);
-            _retryAt = now + RetryInterval;
+
+            // Events of this node must not postpone the retry: it may succeed without them, and their sync.
+            _retryAt = Instant.Min(_retryAt, now + RetryInterval);
         }
         else if (_waiting.Count > 0)
         {

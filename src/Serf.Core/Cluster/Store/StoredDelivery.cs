@@ -183,7 +183,7 @@ internal sealed class StoredDelivery
 
     private ulong LastTime() => Math.Max(_unwritten.Count > 0 ? _unwritten.Max : 0, LastWrittenTime());
 
-    // After a power failure this node may have fetched events of its own from other members.
+    // If its store was damaged or restored, this node may have fetched events of its own from other members.
     private ulong LastWrittenTime() => Math.Max(_lastTime, Math.Max(Unsent.LastTime, _order.LastOf(_sender)));
 
     // An event that was sent while its predecessor was being written names that predecessor. If the

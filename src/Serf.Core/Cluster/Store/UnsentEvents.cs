@@ -162,7 +162,8 @@ internal sealed class UnsentEvents(
 
                 // Other nodes will receive these events in a moment. After a power failure, this node must
                 // not mistake them for new events.
-                fault = store.Rename(renamed) ?? (renamed.Count > 0 ? store.Sync() : null);
+                bool hasRenamed = renamed.Count > 0;
+                fault = store.Rename(renamed) ?? (hasRenamed ? store.Sync() : null);
             }
 
             return now => Take(fault, events, position, now);

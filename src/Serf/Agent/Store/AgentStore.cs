@@ -88,7 +88,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     /// <param name="handlers">Their checkpoints are written after the events that they are about.</param>
     public void Start(NodeLoop loop, HandlerRunner handlers)
     {
-        _folder.Synced = () => handlers.SaveCheckpoints();
+        Events.Synced = () => handlers.SaveCheckpoints();
         Events.FirstNeeded = () => handlers.FirstNeeded;
         _loop = loop;
         _thread.Start();

@@ -34,9 +34,6 @@ internal sealed class StoreFolder : IStoreFolder, IDisposable
         }
     }
 
-    /// <summary>Runs on the store thread after the newest events were synced to the disk.</summary>
-    public Action? Synced { get; set; }
-
     public bool IsFull { get; private set; }
 
     /// <summary>
@@ -129,13 +126,7 @@ internal sealed class StoreFolder : IStoreFolder, IDisposable
     public string? Sync(string file)
     {
         int error = Open(file, out int descriptor);
-        error = error != 0 ? error : Libc.SyncFile(descriptor);
-        if (error == 0)
-        {
-            Synced?.Invoke();
-        }
-
-        return Fault("sync", file, error);
+        return Fault("sync", file, error != 0 ? error : Libc.SyncFile(descriptor));
     }
 
     public void Dispose()

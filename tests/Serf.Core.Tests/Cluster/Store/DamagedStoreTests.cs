@@ -130,8 +130,8 @@ public class DamagedStoreTests
     [Fact]
     public void Events_that_a_killed_agent_has_left_to_the_kernel_are_synced_by_the_next_one()
     {
-        EventStore store = Open();
         _folder.SyncFault = "input/output error";
+        EventStore store = Open();
         Assert.NotNull(store.Sync());
         _folder.SyncFault = null;
         Assert.Null(store.Sync());

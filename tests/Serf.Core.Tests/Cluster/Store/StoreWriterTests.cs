@@ -17,11 +17,11 @@ public class StoreWriterTests
         MemoryFolder folder = new()
         {
             Limits = new StoreOptions { Node = default, SizeMax = sizeMax },
-            SyncFault = "sync 0.log: input/output error",
         };
         SerfHost host = world.Add(
             "n0", ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) }, store: folder);
-        host.BeginEvent("item", "");
+        folder.SyncFault = "sync 0.log: input/output error";
+        host.HearEvent("item", 1);
         world.Run(10);
         Assert.Equal(sizeMax == 0, host.Store!.Start > 0);
         Assert.Single(host.Lines, line => line.Contains(folder.SyncFault, StringComparison.Ordinal));
