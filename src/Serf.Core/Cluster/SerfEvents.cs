@@ -119,6 +119,9 @@ public sealed class UserEvent : SerfEvent
     /// </summary>
     public long AcceptedAt { get; init; }
 
+    /// <summary>This node is about to store and send the event. It has not come from a peer.</summary>
+    internal bool IsOwn { get; init; }
+
     /// <summary>
     /// The event is being written to this node's store and came from another node's store, not by gossip.
     /// </summary>

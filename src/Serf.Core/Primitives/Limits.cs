@@ -25,6 +25,12 @@ public static partial class Limits
     /// catch-up: some seconds of the fastest burst.</summary>
     public const int StoreWaitingCountMax = 65536;
 
+    /// <summary>
+    /// Ranges of early events with new Lamport times that the head of a store keeps. Each start of the agent
+    /// adds one at most.
+    /// </summary>
+    public const int StoreRetimedCountMax = 64;
+
     /// <summary>Bytes of events that are written to the store in one step.</summary>
     public const int StoreBatchSizeMax = 1024 * 1024;
 

@@ -42,9 +42,7 @@ public sealed partial class EventStore
     {
         foreach (UserEvent happened in events)
         {
-            _output.Clear();
-            EventRecord.Write(happened, happened.AcceptedAt, _output);
-            _ = _repair.TryTake(happened.Id, _output.Written);
+            _ = (AsStored(happened) is { } stored && OfferForRepair(stored)) || OfferForRepair(happened);
         }
 
         EndRepair();
@@ -178,6 +176,16 @@ public sealed partial class EventStore
         _index.Forget();
         _unsynced.Clear();
         _mayLackRecords = false;
+    }
+
+    /// <returns>Whether the event belongs to a damaged file.</returns>
+    private bool OfferForRepair(UserEvent happened)
+    {
+        int start = _output.Length;
+        EventRecord.Write(happened, happened.AcceptedAt, _output);
+        bool isTaken = _repair.TryTake(happened.Id, _output.Written[start..]);
+        _output.Truncate(start);
+        return isTaken;
     }
 
     private void EndRepair(bool givesUp = false)

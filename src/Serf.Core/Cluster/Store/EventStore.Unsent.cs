@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Primitives;
 
 namespace Serf.Cluster;
 
@@ -63,15 +64,52 @@ public sealed partial class EventStore
     /// <returns>Null, or the reason why that was not written.</returns>
     internal string? Rename(List<(UserEvent Stored, UserEvent Sent)> renamed)
     {
-        _output.Clear();
-        renamed.RemoveAll(pair => !_known.TryAdd(pair.Sent.Id));
-        foreach ((UserEvent stored, UserEvent sent) in renamed)
+        if (renamed.Count > 0 && KeepRange(renamed[0].Sent) is { } fault)
         {
-            RecordContent.Write(StoreRecord.WithdrawnKind, stored.Id, _output);
-            RecordContent.Write(StoreRecord.ExcludedKind, sent.Id, _output);
-            EventRecord.Write(sent, stored.AcceptedAt, _output, StoreRecord.SentKind);
+            return fault;
         }
 
+        _output.Clear();
+        renamed.RemoveAll(pair => !_known.TryAdd(pair.Sent.Id));
+        renamed.ForEach(pair => WriteRenamed(pair.Stored, pair.Sent));
         return WriteOutput();
+    }
+
+    private void WriteRenamed(UserEvent stored, UserEvent sent)
+    {
+        RecordContent.Write(StoreRecord.WithdrawnKind, stored.Id, _output);
+        RecordContent.Write(StoreRecord.ExcludedKind, sent.Id, _output);
+        EventRecord.Write(sent, stored.AcceptedAt, _output, StoreRecord.SentKind);
+    }
+
+    /// <summary>Makes sure that the head has the range that begins with this event, or contains it.</summary>
+    private string? KeepRange(UserEvent sent)
+    {
+        if (_head.Unsent is { } place && sent.LamportTime < place.End && AsStored(sent) is null)
+        {
+            if (_head.Retimed.Count >= Limits.StoreRetimedCountMax)
+            {
+                _head.Retimed.RemoveAt(0);
+            }
+
+            _head.Retimed.Add(new RetimedRange(sent.Origin.Sender, sent.LamportTime, place.End, place.Shift));
+            return WriteHead();
+        }
+
+        return _head.IsUnwritten ? WriteHead() : null;
+    }
+
+    /// <returns>The event under the time that it would have in this store; null if that is its own.</returns>
+    private UserEvent? AsStored(UserEvent sent)
+    {
+        foreach (RetimedRange range in _head.Retimed)
+        {
+            if (range.AsStored(sent) is { } stored)
+            {
+                return stored;
+            }
+        }
+
+        return null;
     }
 }

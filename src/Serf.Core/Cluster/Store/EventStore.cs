@@ -115,17 +115,27 @@ public sealed partial class EventStore
     /// </summary>
     /// <param name="now">Milliseconds since 1970.</param>
     /// <param name="areNew">The events are from <see cref="SelectNew"/>.</param>
-    /// <param name="syncs">The events count as written only if they would survive a power failure.</param>
+    /// <remarks>If an event <see cref="UserEvent.IsOwn"/>, the events are synced too.</remarks>
     /// <returns>Null, or the reason why they were not written. None of them has a position then.</returns>
-    public string? Append(ReadOnlySpan<UserEvent> events, long now, bool areNew = false, bool syncs = false)
+    public string? Append(ReadOnlySpan<UserEvent> events, long now, bool areNew = false)
     {
         _output.Clear();
         ulong position = End;
+        bool syncs = false;
         foreach (UserEvent happened in events)
         {
+            syncs |= happened.IsOwn;
             int start = _output.Length;
             if (!(areNew || IsInRange(happened)) || !_known.TryAdd(happened.Id))
             {
+                continue;
+            }
+
+            if (!happened.IsOwn && AsStored(happened) is { } stored
+                && (OfferForRepair(stored) || _known.Has(stored.Id)))
+            {
+                // The records that exclude this copy were lost with a file.
+                WriteRenamed(stored, happened);
                 continue;
             }
 

@@ -16,17 +16,9 @@ internal sealed class KnownEvents(ChunkReader chunks)
     private readonly Dictionary<ulong, HashSet<ulong>> _blocks = [];
 
     /// <returns>False if the event is known already.</returns>
-    public bool TryAdd(EventId id)
-    {
-        ulong block = BlockSums.BlockOf(id.Time);
-        if (!_blocks.TryGetValue(block, out HashSet<ulong>? events))
-        {
-            events = Read(block);
-            _blocks.Add(block, events);
-        }
+    public bool TryAdd(EventId id) => BlockOf(id).Add(id.Mixed);
 
-        return events.Add(id.Mixed);
-    }
+    public bool Has(EventId id) => BlockOf(id).Contains(id.Mixed);
 
     /// <summary>Call this when all events that were added are in the files.</summary>
     public void EndBatch()
@@ -41,6 +33,18 @@ internal sealed class KnownEvents(ChunkReader chunks)
     /// Call this when events that were added are not in the store, or have been removed from it.
     /// </summary>
     public void Forget() => _blocks.Clear();
+
+    private HashSet<ulong> BlockOf(EventId id)
+    {
+        ulong block = BlockSums.BlockOf(id.Time);
+        if (!_blocks.TryGetValue(block, out HashSet<ulong>? events))
+        {
+            events = Read(block);
+            _blocks.Add(block, events);
+        }
+
+        return events;
+    }
 
     private HashSet<ulong> Read(ulong block)
     {

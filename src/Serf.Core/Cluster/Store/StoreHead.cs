@@ -45,6 +45,9 @@ internal sealed class StoreHead
     /// <summary>The events that have not been sent to any node yet. Null for none.</summary>
     public UnsentPlace? Unsent { get; set; }
 
+    /// <summary>Oldest first.</summary>
+    public List<RetimedRange> Retimed { get; } = [];
+
     public List<History> Histories { get; } = [];
 
     /// <summary>The file is out of date because the last write failed.</summary>
@@ -144,6 +147,8 @@ internal sealed class StoreHead
             lines.Add($"unsent {unsent.From} {unsent.Until} {unsent.Shift} {unsent.Former}");
         }
 
+        lines.AddRange(Retimed.ConvertAll(
+            static range => $"retimed {range.Sender} {range.From} {range.End} {range.Shift}"));
         lines.AddRange(Histories.ConvertAll(static history => $"history {history.Id:x16} {history.Since}"));
         string text = string.Join('\n', lines) + "\n";
         return Encoding.UTF8.GetBytes(text + CheckOf(Encoding.UTF8.GetBytes(text)) + "\n");
@@ -181,6 +186,10 @@ internal sealed class StoreHead
                 break;
             case ["unsent", string from, string until, string shift, string former]:
                 Unsent = new UnsentPlace(Number(from), Time(until), Time(shift), (uint)Number(former));
+                break;
+            case ["retimed", string sender, string from, string end, string shift]
+                when Time(shift) <= Time(from):
+                Retimed.Add(new RetimedRange((uint)Number(sender), Time(from), Time(end), Time(shift)));
                 break;
             case ["history", string id, string since]:
                 ulong number = ulong.Parse(

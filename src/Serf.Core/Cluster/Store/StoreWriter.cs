@@ -259,7 +259,6 @@ internal sealed class StoreWriter : NodePart
         List<Kept> batch = TakeBatch();
         _isWriting = true;
         UserEvent[] events = [.. batch.ConvertAll(static kept => kept.Event)];
-        bool hasOwn = batch.Exists(static kept => kept.Written is not null);
         (bool makesRoom, bool dropsNeeded) = (_makesRoom, _dropsNeeded);
         Run((store, wallTime) =>
         {
@@ -267,7 +266,7 @@ internal sealed class StoreWriter : NodePart
             string? fault;
             do
             {
-                fault = store.Append(found, wallTime, areNew: makesRoom, syncs: hasOwn);
+                fault = store.Append(found, wallTime, areNew: makesRoom);
             }
             while (fault is not null && makesRoom && store.MakeRoom(dropsNeeded));
             bool isTidyDue = store.IsTidyDue;

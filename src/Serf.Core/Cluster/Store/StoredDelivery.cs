@@ -130,6 +130,7 @@ internal sealed class StoredDelivery
                 {
                     Origin = new EventOrigin(_sender, _node.Effects.WallTime, previous, lifetime),
                     Sender = _node.Name,
+                    IsOwn = true,
                 };
                 _equal.NoteOwn(sent.Id);
                 Unsent.Note(time);

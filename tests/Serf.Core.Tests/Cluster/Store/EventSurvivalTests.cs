@@ -320,6 +320,39 @@ public class EventSurvivalTests
         Assert.Single(Delivered("new"), "early ");
     }
 
+    // The first file has early events only. The second has the rest, and the new times of all.
+    [Theory]
+    [InlineData(0)]
+    [InlineData(1)]
+    public void Early_events_return_to_their_positions_when_a_file_is_lost(int file)
+    {
+        _limits = _limits with { SegmentSize = 1024 };
+        Begin(2, 34);
+        Send(_world.Hosts[0], 100);
+        _world.Run(5);
+        Start("new", null);
+        SerfHost added = _world.Hosts[2];
+        _world.Run(6);
+        for (int number = 0; number < 5; number++)
+        {
+            added.BeginEvent("early", new string('x', 300));
+            _world.Run(0.1);
+        }
+
+        added.Join([_world.Hosts[0]]);
+        _world.Run(5);
+        Send(_world.Hosts[0], 10);
+        _world.Run(5);
+        EventId[] before = [.. SimStore.ReadAll(added.Store!).Select(happened => happened.Id)];
+        End(added, leaves: false);
+        MemoryFolder folder = _folders["new"];
+        folder.Remove(folder.Files.Keys.Where(name => StoreSegment.TryParseName(name, out _, out _)).ElementAt(file));
+        Start("new", _world.Hosts[0]);
+        _world.Run(60);
+        Assert.Equal(before, SimStore.ReadAll(_world.Hosts[2].Store!).Select(happened => happened.Id));
+        Assert.Equal(5, Delivered("new").Count(line => line.StartsWith("early", StringComparison.Ordinal)));
+    }
+
     [Theory]
     [InlineData(0)]
     [InlineData(10)]
