@@ -68,17 +68,52 @@ public sealed class SandboxTests : BlackboxTest
             @"\[WARN\] agent: .* limited to \d+ bytes: .*: sysctl -w net\.core\.rmem_max=4194304$", line.TrimEnd());
     }
 
+    [ToolFact("strace")]
+    public void Signatures_work_without_the_newer_calls()
+    {
+        foreach (string error in (string[])["ENOSYS", "EPERM"])
+        {
+            string key = PathOf("key" + error);
+            CliResult made = RunWithout(Newer, error, "keygen", "-sign", key, "-passphrase");
+            Assert.Equal((0, string.Empty), (made.ExitCode, made.Error));
+            string signers = Write("signers.json", $$"""{"signers": {"deploy": ["anna:{{made.Output.Trim()}}"]} }""");
+            Agent agent = StartWithout(
+                Newer, error, $"-config-file={signers}", $"-snapshot={PathOf("snapshot" + error)}",
+                "-event-handler=query:deploy=echo $SERF_SIGNER");
+
+            CliResult asked = RunWithout(Newer, error, "query", $"-rpc-addr={agent.Rpc}", $"-sign={key}", "deploy");
+
+            Assert.Contains("Response from 'alone': anna", asked.Output, StringComparison.Ordinal);
+        }
+    }
+
+    [IsolatedFact("strace")]
+    public void Without_random_numbers_libsodium_does_not_abort_the_program()
+    {
+        // In its own mount namespace, the program sees an empty /dev.
+        CliResult result = CliResult.Of(
+            "unshare", "-rm", "sh", "-c", "mount -t tmpfs none /dev && exec \"$@\"", "sh",
+            "strace", "-f", "-o", PathOf("trace"), "-e", "inject=getrandom:error=ENOSYS", Binaries.Ours, "version", "-v");
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("no random numbers: /dev/urandom", result.Output + result.Error, StringComparison.Ordinal);
+    }
+
+    private static string[] Without(string calls, string error) =>
+        ["-D", "-f", "-o", "/dev/null", "-e", $"trace={calls}", "-e", $"inject={calls}:error={error}"];
+
+    private static CliResult RunWithout(string calls, string error, params string[] arguments) => CliResult.Of(
+        "strace",
+        new Dictionary<string, string> { ["SERF_SIGN_PASSPHRASE"] = "secret" },
+        [.. Without(calls, error), Binaries.Ours, .. arguments]);
+
     private static CliResult Ask(Agent agent, params string[] arguments) => CliResult.Of(
         Binaries.Ours, new Dictionary<string, string> { ["SERF_RPC_ADDR"] = agent.Rpc }, arguments);
 
     // The tracer is not the parent of the agent, so the test sees its signals and its exit status.
     private Agent StartWithout(string calls, string error, params string[] flags) => Keep(new Agent(
         Binaries.Ours, "alone", NextAddress(), ["-profile=local", .. flags],
-        inside:
-        [
-            "strace", "-D", "-f", "-o", "/dev/null", "-e", $"trace={calls}",
-            "-e", $"inject={calls}:error={error}",
-        ])).Started();
+        inside: ["strace", .. Without(calls, error)])).Started();
 
     private void LivesWithout(string calls, string error)
     {

@@ -1,13 +1,13 @@
 using System;
 using System.Runtime.InteropServices;
+using Serf.Primitives;
 
 namespace Serf.Posix;
 
 /// <summary>The functions of libsodium that the program uses. Any thread.</summary>
 /// <remarks>
-/// Nothing may call <c>sodium_init</c>, which would link most primitives of the library. It prepares random
-/// numbers and guarded memory, on which these functions do not depend, and it selects vector instructions.
-/// Without it they run the portable code, with the same results. Serf.csproj leaves out the vector code.
+/// Each function first calls <see cref="Initialize"/>, as the library requires. A process that uses no
+/// signatures therefore never waits for the library's source of random numbers.
 /// </remarks>
 internal static partial class Sodium
 {
@@ -28,18 +28,50 @@ internal static partial class Sodium
     // Argon2id, version 1.3.
     private const int Argon2Id = 2;
 
-    public static string Version() => Marshal.PtrToStringUTF8(GetVersion()) ?? "";
+    private static volatile bool _isInitialized;
+
+    /// <summary>
+    /// Calls <c>sodium_init</c>, which is safe to repeat and to call from several threads. Without
+    /// <c>getrandom</c>, it waits until the kernel has collected entropy.
+    /// </summary>
+    /// <exception cref="SerfException">The system has no random numbers, or the library fails.</exception>
+    public static void Initialize()
+    {
+        if (_isInitialized)
+        {
+            return;
+        }
+
+        // Without random numbers, the library would abort the process and give no reason.
+        Libc.FillRandom(stackalloc byte[1]);
+        if (InitializeLibrary() < 0)
+        {
+            throw new SerfException("cannot initialize libsodium");
+        }
+
+        _isInitialized = true;
+    }
+
+    public static string Version()
+    {
+        Initialize();
+        return Marshal.PtrToStringUTF8(GetVersion()) ?? "";
+    }
 
     /// <summary>Checks an Ed25519 signature. libsodium refuses weak keys and second forms of a
     /// signature.</summary>
     public static bool Verify(
-        ReadOnlySpan<byte> publicKey, ReadOnlySpan<byte> message, ReadOnlySpan<byte> signature) =>
-        publicKey.Length == PublicKeySize && signature.Length == SignatureSize
-        && VerifyDetached(signature, message, (ulong)message.Length, publicKey) == 0;
+        ReadOnlySpan<byte> publicKey, ReadOnlySpan<byte> message, ReadOnlySpan<byte> signature)
+    {
+        Initialize();
+        return publicKey.Length == PublicKeySize && signature.Length == SignatureSize
+            && VerifyDetached(signature, message, (ulong)message.Length, publicKey) == 0;
+    }
 
     /// <summary>Computes the Ed25519 private key of a seed.</summary>
     public static byte[] PrivateKeyOf(ReadOnlySpan<byte> seed)
     {
+        Initialize();
         byte[] key = new byte[PrivateKeySize];
         _ = MakeKeyPair(stackalloc byte[PublicKeySize], key, seed[..SeedSize]);
         return key;
@@ -49,6 +81,7 @@ internal static partial class Sodium
     /// reveal the key.</param>
     public static byte[] Sign(ReadOnlySpan<byte> privateKey, ReadOnlySpan<byte> message)
     {
+        Initialize();
         byte[] signature = new byte[SignatureSize];
         _ = SignDetached(signature, out _, message, (ulong)message.Length, privateKey[..PrivateKeySize]);
         return signature;
@@ -57,15 +90,19 @@ internal static partial class Sodium
     /// <summary>Derives a key from a passphrase with Argon2id.</summary>
     /// <returns>False if there is not enough memory.</returns>
     public static bool TryDeriveKey(
-        Span<byte> key, ReadOnlySpan<byte> passphrase, ReadOnlySpan<byte> salt, int passes, int kibibytes) =>
-        HashPassword(
+        Span<byte> key, ReadOnlySpan<byte> passphrase, ReadOnlySpan<byte> salt, int passes, int kibibytes)
+    {
+        Initialize();
+        return HashPassword(
             key, (ulong)key.Length, passphrase, (ulong)passphrase.Length, salt[..SaltSize], (ulong)passes,
             (nuint)kibibytes * 1024, Argon2Id) == 0;
+    }
 
     /// <summary>Encrypts with XChaCha20-Poly1305.</summary>
     /// <returns>The ciphertext, then the tag.</returns>
     public static byte[] Seal(ReadOnlySpan<byte> plain, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> key)
     {
+        Initialize();
         byte[] box = new byte[TagSize + plain.Length];
         _ = SealBox(box, 0, plain, (ulong)plain.Length, 0, 0, 0, nonce[..NonceSize], key[..BoxKeySize]);
         return box;
@@ -74,9 +111,15 @@ internal static partial class Sodium
     /// <summary>Decrypts the result of <see cref="Seal"/>.</summary>
     /// <returns>False if the key is wrong or the box is damaged.</returns>
     public static bool TryOpen(
-        Span<byte> plain, ReadOnlySpan<byte> box, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> key) =>
-        box.Length == TagSize + plain.Length
-        && OpenBox(plain, 0, 0, box, (ulong)box.Length, 0, 0, nonce[..NonceSize], key[..BoxKeySize]) == 0;
+        Span<byte> plain, ReadOnlySpan<byte> box, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> key)
+    {
+        Initialize();
+        return box.Length == TagSize + plain.Length
+            && OpenBox(plain, 0, 0, box, (ulong)box.Length, 0, 0, nonce[..NonceSize], key[..BoxKeySize]) == 0;
+    }
+
+    [LibraryImport(Library, EntryPoint = "sodium_init")]
+    private static partial int InitializeLibrary();
 
     [LibraryImport(Library, EntryPoint = "sodium_version_string")]
     private static partial nint GetVersion();

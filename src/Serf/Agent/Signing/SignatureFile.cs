@@ -41,6 +41,12 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
     /// <exception cref="SerfException">The file cannot be read.</exception>
     public static SignatureGate OpenGate(AgentOptions options, Action<Action> schedule, ILog log)
     {
+        if (!options.Signers.IsEmpty)
+        {
+            // Otherwise the node's thread would wait for the library at the first signed event.
+            Sodium.Initialize();
+        }
+
         string path = PathOf(options.Config);
         SignatureFile? file = path.Length == 0 ? null : new(path, schedule, log);
         ReadOnlySpan<byte> content = file is null ? default : RecordFile.Read(path, SizeMax);
