@@ -99,6 +99,26 @@ public sealed class SandboxTests : BlackboxTest
         Assert.Contains("no random numbers: /dev/urandom", result.Output + result.Error, StringComparison.Ordinal);
     }
 
+    [ToolFact("strace")]
+    public void A_watch_without_files_in_memory_uses_the_temporary_directory()
+    {
+        Agent agent = Start("alone");
+        string directory = PathOf("temporary");
+        using SerfProcess watch = new(
+            "env",
+            [$"TMPDIR={directory}", "strace", .. Without(Newer, "ENOSYS"), Binaries.Ours, "watch", $"-rpc-addr={agent.Rpc}", "--", "cat"]);
+        Eventually.True(
+            "the missing directory is reported",
+            TimeSpan.FromSeconds(30),
+            () => watch.Lines.Any(line => line.Text.Contains($"cannot store its input in {directory}", StringComparison.Ordinal)));
+
+        Directory.CreateDirectory(directory);
+
+        Eventually.True(
+            "the command has printed the list", TimeSpan.FromSeconds(60), () => watch.Output.Contains("alive", StringComparison.Ordinal));
+        Assert.Empty(Directory.GetFileSystemEntries(directory));
+    }
+
     private static string[] Without(string calls, string error) =>
         ["-D", "-f", "-o", "/dev/null", "-e", $"trace={calls}", "-e", $"inject={calls}:error={error}"];
 
