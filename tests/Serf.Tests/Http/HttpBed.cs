@@ -35,7 +35,7 @@ internal sealed class HttpBed
         Past = events.Past;
         Feeds = events.Feeds ?? new EventFeeds(Past, node, Agent.Members);
         Feeds.Begin();
-        MetricsPage metrics = new(Agent, node, new AgentMetrics(), Runs);
+        MetricsPage metrics = new(Agent, node, Metrics, Runs);
         HttpGate gate = new(Agent.AuthKey, ["web1", "cluster.example"], isFile) { AllowsControl = allowsControl };
         Site = new HttpSite(Agent, gate, new TokenGuard(), Feeds, metrics, new SystemEntropy());
         Session = new HttpSession(Site, Output, Now);
@@ -48,6 +48,8 @@ internal sealed class HttpBed
     public EventFeeds Feeds { get; }
 
     public IPastEvents Past { get; }
+
+    public AgentMetrics Metrics { get; } = new();
 
     public RunTotals Runs { get; } = new();
 

@@ -68,6 +68,27 @@ public sealed class MetricsPageTests
         Assert.Contains("{kind=\"missed_events\"} 3", Series("serf_lost_total"));
     }
 
+    [Fact]
+    public void Names_that_look_alike_share_one_series()
+    {
+        foreach (Metric metric in (Metric[])[Metric.UserEventsByName, Metric.QueriesByName])
+        {
+            _bed.Metrics.Add(metric, "a\nb"u8, 1);
+            _bed.Metrics.Add(metric, "a\\nb"u8, 1);
+        }
+
+        foreach (string command in (string[])[ByteText.FromBytes([0xFE]), ByteText.FromBytes([0xFF])])
+        {
+            _bed.Agent.HandlerList.Add(new HandlerState("user", command, false, false, 2, -1, ""));
+            _bed.Runs.Add(command, new RunOutcome("exit status 1"));
+        }
+
+        Assert.Equal([@"{name=""a\\nb""} 2"], Series("serf_events_total"));
+        Assert.Equal([@"{name=""a\\nb""} 2"], Series("serf_queries_total"));
+        Assert.EndsWith("} 2", Assert.Single(Series("serf_handler_failures_total")), StringComparison.Ordinal);
+        Assert.EndsWith("} 4", Assert.Single(Series("serf_handler_waiting_events")), StringComparison.Ordinal);
+    }
+
     private string[] Series(string name) =>
     [
         .. _bed.Get("/metrics").Body.Split('\n')

@@ -161,14 +161,21 @@ internal sealed class MetricsPage(
         string metric, string help, Metric named, MetricInterval totals,
         (Metric Metric, ByteString Name)[] names)
     {
-        Begin(metric, Counter, help);
+        // Names that look alike share one series.
+        Dictionary<string, long> counts = [];
         for (int place = Metric.All.Count; place < names.Length; place++)
         {
             if (names[place].Metric == named)
             {
                 string name = VisibleText.Of(names[place].Name.ToString());
-                Add(metric, totals[place].Count, ("name", name));
+                counts[name] = counts.GetValueOrDefault(name) + totals[place].Count;
             }
+        }
+
+        Begin(metric, Counter, help);
+        foreach ((string name, long count) in counts)
+        {
+            Add(metric, count, ("name", name));
         }
     }
 
@@ -205,8 +212,9 @@ internal sealed class MetricsPage(
         long now = Environment.TickCount64;
         foreach (HandlerState handler in handlers)
         {
-            CommandLoad load = loads.GetValueOrDefault(handler.Command) ?? new CommandLoad(0, 0, 0);
-            loads[handler.Command] = new CommandLoad(
+            string label = RunTotals.LabelOf(handler.Command);
+            CommandLoad load = loads.GetValueOrDefault(label) ?? new CommandLoad(0, 0, 0);
+            loads[label] = new CommandLoad(
                 load.Waiting + handler.Waiting,
                 load.Running + (handler.IsRunning ? 1 : 0),
                 Math.Max(load.Age, handler.IsRunning ? now - handler.BegunAt : 0));
@@ -289,8 +297,16 @@ internal sealed class RunTotals
     private readonly SortedDictionary<string, (long Runs, long Failures, TimeSpan Time)> _commands =
         new(StringComparer.Ordinal);
 
+    /// <summary>
+    /// The command as the page shows it. Commands that differ only in bytes that are not UTF-8 share one
+    /// series.
+    /// </summary>
+    public static string LabelOf(string command) =>
+        Ascii.IsValid(command) ? command : Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(command));
+
     public void Add(string command, in RunOutcome outcome)
     {
+        command = LabelOf(command);
         lock (_gate)
         {
             (long runs, long failures, TimeSpan time) = _commands.GetValueOrDefault(command);
@@ -301,6 +317,7 @@ internal sealed class RunTotals
     /// <summary>Lists a command, even if it has not run yet.</summary>
     public void Include(string command)
     {
+        command = LabelOf(command);
         lock (_gate)
         {
             _commands[command] = _commands.GetValueOrDefault(command);
