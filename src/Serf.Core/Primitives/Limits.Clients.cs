@@ -106,6 +106,9 @@ public static partial class Limits
     /// <summary>The request line and headers of an HTTP request, as in other servers.</summary>
     public const int HttpHeadSizeMax = 16 * 1024;
 
+    /// <summary>Empty lines that are ignored before an HTTP request.</summary>
+    public const int HttpEmptyLineCountMax = 4;
+
     /// <summary>The body of an HTTP request: the largest payload of the RPC port.</summary>
     public const int HttpBodySizeMax = RpcRequestSizeMax;
 

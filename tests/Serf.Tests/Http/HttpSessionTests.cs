@@ -25,7 +25,26 @@ public sealed class HttpSessionTests
         Assert.False(bed.Output.IsClosed);
     }
 
+    [Fact]
+    public void Empty_lines_before_each_request_are_ignored()
+    {
+        HttpBed bed = new();
+        for (int number = 0; number < 3; number++)
+        {
+            Assert.StartsWith("HTTP/1.1 200 ", bed.Send("\n\n\n\n" + Health), StringComparison.Ordinal);
+        }
+
+        // Half of a line ending is not refused, and a whole one does not begin a request that can time out.
+        bed.Session.Receive("\r"u8, bed.Now);
+        bed.Session.Receive("\n"u8, bed.Now);
+        bed.Session.Advance(bed.Now + TimeSpan.FromSeconds(30));
+        Assert.False(bed.Output.IsClosed);
+        Assert.StartsWith("HTTP/1.1 200 ", bed.Send(Health), StringComparison.Ordinal);
+    }
+
     [Theory]
+    [InlineData("\n\n\n\n\n", 400)]
+    [InlineData("\rGET /healthz HTTP/1.1\nHost: web1\n\n", 400)]
     [InlineData("GET /healthz HTTP/1.1\n\n", 400)]
     [InlineData("GET /healthz HTTP/1.1\nHost: a\nHost: b\n\n", 400)]
     [InlineData("GET /healthz HTTP/1.1\nHost : a\n\n", 400)]

@@ -31,6 +31,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
     private int _probeCount;
     private Instant _admission = Instant.Never;
     private int _turnCount;
+    private int _emptyLineCount;
     private bool _isAdmitted;
     private bool _hasContinued;
     private bool _isOld;
@@ -234,10 +235,22 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
 
     private void Process(Instant now)
     {
-        while (!IsOver && _feed is null && _input.Length > 0 && !IsTurnOver && output.HasRoom
+        while (!IsOver && SkipEmptyLines() && _feed is null && !IsTurnOver && output.HasRoom
             && TryTakeNext(now))
         {
         }
+    }
+
+    // RFC 9112, 2.2: some clients end a body with an extra line ending. Returns whether a request has begun.
+    private bool SkipEmptyLines()
+    {
+        while (_emptyLineCount < Limits.HttpEmptyLineCountMax && _input.Written.StartsWith("\r\n"u8))
+        {
+            _input.Consume(2);
+            _emptyLineCount++;
+        }
+
+        return _input.Written is not ([] or [(byte)'\r']);
     }
 
     private bool TryTakeNext(Instant now)
@@ -268,6 +281,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
         _input.Consume(size);
         _isAdmitted = false;
         _hasContinued = false;
+        _emptyLineCount = 0;
         _since = now;
         _turnCount++;
         return true;
