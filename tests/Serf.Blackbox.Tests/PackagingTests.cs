@@ -32,6 +32,12 @@ public sealed partial class PackagingTests : BlackboxTest
     [PeerFact]
     public void The_example_configuration_starts_an_original() => StartsWithExample(Binaries.Peer);
 
+    [Theory]
+    [InlineData("dist/serf.service")]
+    [InlineData("docs/operations.md")]
+    public void A_handler_that_runs_out_of_memory_does_not_stop_the_service(string unit) =>
+        Assert.Contains("OOMPolicy=continue", File.ReadAllLines(Path.Combine(_repository, unit)));
+
     [ToolFact("systemd-analyze")]
     public void The_unit_is_valid_and_leaves_the_service_little()
     {
