@@ -50,7 +50,7 @@ QUIET := --nologo -v quiet
 # Includes directories, whose modification time changes when a file is added or removed.
 SOURCES := $(shell find src rd.xml build/cipher.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
-.PHONY: all help run demo build test lint aot order blackbox partition soak endure balancer deb sim simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb FORCE
+.PHONY: all help run demo build test lint aot order blackbox partition soak endure balancer deb sim simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
 
 all: out/serf texts ## build the program: out/serf
 
@@ -186,7 +186,7 @@ deb: prerequisites-deb out/serf texts ## build the Debian package: out/serf-nati
 tool-package: out/serf
 	dotnet pack src/Serf -c Release $(PROGRAM) $(PACK)
 
-dist: prerequisites-deb ## build all packages for both architectures into out/dist
+dist: prerequisites-dist ## build all packages for both architectures into out/dist
 	@sh build/dist.sh '$(VERSION)'
 
 texts: out/texts/serf.1
@@ -208,7 +208,7 @@ artifacts/settings: FORCE | prerequisites-aot
 	@cksum "$$($(LINKER) -print-file-name=libsodium.a)" >>$@.new 2>&1 || :
 	@cmp -s $@.new $@ || cp $@.new $@
 
-prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb: prerequisites-%:
+prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist: prerequisites-%:
 	@sh build/prerequisites.sh $*
 
 FORCE:

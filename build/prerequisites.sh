@@ -1,5 +1,5 @@
 #!/bin/sh
-# Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|shells|recipes|deb
+# Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|shells|recipes|deb|dist
 #
 #   aot        the C compiler that links the program (LINKER), and the static C library, OpenSSL and libsodium
 #   test       what the tests need besides the SDK
@@ -9,9 +9,12 @@
 #   shells     the shells besides bash that the program writes completion for, and Ruby and curl for the manual
 #   recipes    HAProxy, dnsmasq, Prometheus, promtool, dig, jq and curl, for the tests of docs/recipes.md
 #   deb        what builds the Debian package
+#   dist       what `aot` needs for both architectures, and `deb`
 #
 # Prints nothing if nothing is missing. Installs Debian packages where that is possible without a question
 # (root, or sudo that asks for no password); otherwise names what is missing and exits with code 1.
+# For `dist` and for another architecture it asks first, and installs nothing without a terminal: the libraries of two
+# architectures must have the same version, so apt may upgrade those of this machine.
 set -eu
 
 step=${1:-}
@@ -170,9 +173,34 @@ can_install() {
     [ "$(id -u)" = 0 ] || { command -v sudo >/dev/null 2>&1 && sudo -n true 2>/dev/null; }
 }
 
+is_permitted() {
+    if [ "$step" != dist ] && [ -z "${foreign:-}" ]; then
+        return 0
+    fi
+    [ -t 0 ] && [ -t 2 ] || return 1
+    echo "The build needs these packages:$packages" >&2
+    [ -z "$(new_architecture)" ] || echo "Installing them adds the architecture $foreign to dpkg." >&2
+    printf "apt may also upgrade this machine's libraries, including the C library. Install them? [y/N] " >&2
+    read -r answer || return 1
+    case $answer in
+    y | Y | yes) ;;
+    *) return 1 ;;
+    esac
+}
+
+# Prints the architecture that dpkg must learn for the missing packages, if there is one.
+new_architecture() {
+    case "$packages " in
+    *":${foreign:-none} "*)
+        { dpkg --print-architecture && dpkg --print-foreign-architectures; } 2>/dev/null | grep -qx "$foreign" ||
+            echo "$foreign"
+        ;;
+    esac
+}
+
 install() {
     echo "Installing$packages" >&2
-    [ -z "${foreign:-}" ] || as_root dpkg --add-architecture "$foreign"
+    [ -z "$(new_architecture)" ] || as_root dpkg --add-architecture "$foreign"
     # Lists that cannot be refreshed may still do.
     as_root apt-get update -qq >&2 || :
     # Debian 13 and Ubuntu 24.04 renamed this one.
@@ -257,23 +285,34 @@ check() {
     deb)
         check_packaging
         ;;
+    dist)
+        check_tls
+        check_packaging
+        linker=gcc
+        check_linker
+        linker=aarch64-linux-gnu-gcc
+        [ "$(uname -m)" != aarch64 ] || linker=x86_64-linux-gnu-gcc
+        check_linker
+        ;;
     *)
-        echo "usage: prerequisites.sh aot|test|peer|browser|partition|shells|recipes|deb" >&2
+        echo "usage: prerequisites.sh aot|test|peer|browser|partition|shells|recipes|deb|dist" >&2
         exit 2
         ;;
     esac
 }
 
-if [ "$step" = aot ] || [ "$step" = test ]; then
+if [ "$step" = aot ] || [ "$step" = test ] || [ "$step" = dist ]; then
     check_sdk
 fi
 check
 if [ -z "$packages" ]; then
     exit 0
 fi
-if ! can_install || ! install; then
+if ! can_install || ! is_permitted || ! install; then
     echo "Missing packages:$packages" >&2
-    echo "On Debian or Ubuntu: sudo apt-get install$packages" >&2
+    before=
+    [ -z "$(new_architecture)" ] || before="sudo dpkg --add-architecture $foreign && sudo apt-get update && "
+    echo "On Debian or Ubuntu: ${before}sudo apt-get install$packages" >&2
     echo "Elsewhere: the equivalent packages (a C compiler with the static C library, OpenSSL 3, libsodium)." >&2
     exit 1
 fi
