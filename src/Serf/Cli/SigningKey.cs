@@ -39,6 +39,7 @@ internal sealed class SigningKey : IDisposable
     /// <exception cref="CommandException">There is no usable key.</exception>
     public static SigningKey Open(string source, CliContext context)
     {
+        source = ExpandHome(source, context);
         byte[] buffer = new byte[FileSizeMax + 1];
         try
         {
@@ -55,6 +56,15 @@ internal sealed class SigningKey : IDisposable
             Array.Clear(buffer);
         }
     }
+
+    /// <summary>
+    /// Replaces the tilde of <c>-sign=~/key</c>, which shells leave alone, unless a directory has that name.
+    /// </summary>
+    public static string ExpandHome(string path, CliContext context) =>
+        path is ['~', '/', ..] && context.Environment("HOME") is { Length: > 0 } home
+        && Libc.CheckAccess("~") != 0
+            ? home + path[1..]
+            : path;
 
     /// <returns>A plain Ed25519 signature of 64 bytes.</returns>
     /// <exception cref="CommandException">The ssh agent did not sign.</exception>

@@ -18,6 +18,10 @@ internal sealed class SshAgent(CliContext context)
     private const byte SignRequest = 13;
     private const byte SignReply = 14;
 
+    // The protocol gives no reason for a refusal.
+    private const string SignRefusalCauses =
+        "; a key from ssh-add -h signs only SSH logins, and one from ssh-add -c needs confirmation";
+
     // OpenSSH's limit.
     private const int ReplySizeMax = 256 * 1024;
 
@@ -123,9 +127,10 @@ internal sealed class SshAgent(CliContext context)
             int size = BinaryPrimitives.ReadInt32BigEndian(Receive(socket, sizeof(int), deadline));
             byte[] reply =
                 size is > 0 and <= ReplySizeMax ? Receive(socket, size, deadline) : throw Malformed();
+            string causes = replyType == SignReply ? SignRefusalCauses : "";
             return reply[0] == replyType
                 ? reply.AsSpan(1)
-                : throw new SerfException("the ssh agent refused the request");
+                : throw new SerfException("the ssh agent refused the request" + causes);
         }
         catch (RpcClientException refusal)
         {

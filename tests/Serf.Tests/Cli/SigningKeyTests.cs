@@ -178,6 +178,27 @@ public sealed class SigningKeyTests : IDisposable
         await agent;
     }
 
+    [Fact]
+    public async Task A_refusal_to_sign_names_the_likely_causes()
+    {
+        Task agent = Serve(OneKeyReply, "0000000105");
+        using SigningKey key = Open("ssh-agent");
+
+        Assert.Contains("ssh-add -h", Assert.Throws<CommandException>(() => key.Sign("deploy"u8)).Message, StringComparison.Ordinal);
+        await agent;
+    }
+
+    [Fact]
+    public void A_tilde_stands_for_the_home_directory()
+    {
+        _environment["HOME"] = _folder;
+
+        CliRun made = Keygen("-sign=~/key");
+
+        Assert.True(File.Exists(KeyPath));
+        Assert.Equal(made.Result, Keygen("-public=~/key").Result);
+    }
+
     [SshAgentFact]
     public void The_agent_of_OpenSSH_makes_plain_signatures()
     {

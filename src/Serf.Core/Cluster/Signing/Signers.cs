@@ -23,7 +23,8 @@ public sealed record Signer(string Name, ByteString Key)
             return null;
         }
 
-        string[] words = text[(colon + 1)..].Trim().Split(' ');
+        string[] words =
+            text[(colon + 1)..].Trim().Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
         bool isSsh = words is ["ssh-ed25519", _, ..];
         Span<byte> key = stackalloc byte[2 * KeySize];
         int start = isSsh ? SshPrefix.Length : 0;

@@ -39,7 +39,8 @@ internal sealed class SignersSetting(string key, string topic)
                 else
                 {
                     decoding.AddFault(
-                        $"{place}: expected \"NAME:KEY\", with the public key from serf keygen -sign",
+                        $"{place}: expected \"NAME:KEY\", with the public key from serf keygen -sign, or "
+                        + "an ssh-ed25519 key without options (not RSA, not a certificate)",
                         item.Line);
                 }
             }

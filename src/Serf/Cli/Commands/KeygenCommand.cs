@@ -73,7 +73,7 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
             : _sign is { IsSet: true, Value: "" or ['-', ..] } ? "-sign needs a file name."
             : null;
         byte[] key = mistake is not null ? throw Misuse(mistake)
-            : _sign.IsSet ? MakeSigningKey(_sign.Value, context)
+            : _sign.IsSet ? MakeSigningKey(SigningKey.ExpandHome(_sign.Value, context), context)
             : _public.IsSet ? PublicKeyOf(_public.Value, context)
             : MakeEncryptionKey();
         context.Output.Write(Convert.ToBase64String(key) + "\n");

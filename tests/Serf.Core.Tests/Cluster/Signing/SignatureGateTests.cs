@@ -152,6 +152,9 @@ public sealed class SignatureGateTests : ISignatureFile
     [InlineData("anna:ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB anna@host", true)]
     [InlineData("AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=", false)]
     [InlineData("an na:AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=", false)]
+    [InlineData("anna:ssh-ed25519\t AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB\tanna", true)]
+    [InlineData("anna:restrict ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB", false)]
+    [InlineData("anna: ", false)]
     [InlineData("anna:AQEB", false)]
     public void A_signer_has_a_name_and_a_plain_or_an_OpenSSH_key(string text, bool isValid) =>
         Assert.Equal(isValid ? new Signer("anna", new ByteString(_anna)) : null, Signer.Parse(text));
