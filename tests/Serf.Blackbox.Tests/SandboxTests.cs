@@ -90,11 +90,17 @@ public sealed class SandboxTests : BlackboxTest
     [IsolatedFact("strace")]
     public void Without_random_numbers_libsodium_does_not_abort_the_program()
     {
-        // In its own mount namespace, the program sees an empty /dev.
-        CliResult result = CliResult.Of(
-            "unshare", "-rm", "sh", "-c", "mount -t tmpfs none /dev && exec \"$@\"", "sh",
-            "strace", "-f", "-o", PathOf("trace"), "-e", "inject=getrandom:error=ENOSYS", Binaries.Ours, "version", "-v");
+        Assert.Equal(0, CliResult.Of(Binaries.Ours, "keygen", "-sign", PathOf("key")).ExitCode);
 
+        // In its own mount namespace, the program sees an empty /dev.
+        string[] sandbox =
+        [
+            "-rm", "sh", "-c", "mount -t tmpfs none /dev && exec \"$@\"", "sh",
+            "strace", "-f", "-o", PathOf("trace"), "-e", "inject=getrandom:error=ENOSYS", Binaries.Ours,
+        ];
+        CliResult result = CliResult.Of("unshare", [.. sandbox, "keygen", $"-public={PathOf("key")}"]);
+
+        Assert.Equal(0, CliResult.Of("unshare", [.. sandbox, "version", "-v"]).ExitCode);
         Assert.Equal(1, result.ExitCode);
         Assert.Contains("no random numbers: /dev/urandom", result.Output + result.Error, StringComparison.Ordinal);
     }
@@ -110,7 +116,7 @@ public sealed class SandboxTests : BlackboxTest
         Eventually.True(
             "the missing directory is reported",
             TimeSpan.FromSeconds(30),
-            () => watch.Lines.Any(line => line.Text.Contains($"cannot store its input in {directory}", StringComparison.Ordinal)));
+            () => watch.Error.Contains($"cannot store its input in {directory}", StringComparison.Ordinal));
 
         Directory.CreateDirectory(directory);
 

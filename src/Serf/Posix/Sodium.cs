@@ -6,8 +6,8 @@ namespace Serf.Posix;
 
 /// <summary>The functions of libsodium that the program uses. Any thread.</summary>
 /// <remarks>
-/// Each function first calls <see cref="Initialize"/>, as the library requires. A process that uses no
-/// signatures therefore never waits for the library's source of random numbers.
+/// Each cryptographic function first calls <see cref="Initialize"/>, as the library requires. A process that
+/// uses no signatures therefore never waits for the library's source of random numbers.
 /// </remarks>
 internal static partial class Sodium
 {
@@ -52,11 +52,8 @@ internal static partial class Sodium
         _isInitialized = true;
     }
 
-    public static string Version()
-    {
-        Initialize();
-        return Marshal.PtrToStringUTF8(GetVersion()) ?? "";
-    }
+    /// <summary>Reads a constant, so it also works where the library cannot be initialized.</summary>
+    public static string Version() => Marshal.PtrToStringUTF8(GetVersion()) ?? "";
 
     /// <summary>Checks an Ed25519 signature. libsodium refuses weak keys and second forms of a
     /// signature.</summary>
