@@ -10,7 +10,7 @@ internal static unsafe class ChildProgram
 
     /// <summary>Output and errors of the program go to this process's stdout and stderr.</summary>
     /// <param name="words">The program, looked up in PATH if it has no slash, and its arguments.</param>
-    /// <param name="input">Its stdin: a file without a name, so that the program does not have to read it.</param>
+    /// <param name="input">Its stdin: an unlinked file, so that the program need not read it.</param>
     /// <returns>Null, or why it failed.</returns>
     public static string? Run(ReadOnlySpan<string> words, ReadOnlySpan<byte> input)
     {
