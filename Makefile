@@ -50,7 +50,7 @@ QUIET := --nologo -v quiet
 # Includes directories, whose modification time changes when a file is added or removed.
 SOURCES := $(shell find src rd.xml build/cipher.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
-.PHONY: all help run demo build test lint aot order blackbox partition soak endure balancer deb sim simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
+.PHONY: all help run demo build test lint aot order blackbox partition soak endure network balancer deb sim simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
 
 all: out/serf texts ## build the program: out/serf
 
@@ -69,6 +69,7 @@ help: ## list the targets
 	@echo '  CUT=120 ROUNDS=3 REAP=   for `make partition`: duration in seconds, rounds, seconds until failed members are reaped'
 	@echo '  MINUTES=30         duration of `make soak`, at least 20 for the memory check; SEED=1 selects the workload'
 	@echo '  FAULTS=kill,cut RATE=10   for `make endure`: kinds of faults, or none; events per node and second'
+	@echo '  FAULTS=link,nat SERF_BINARY=   for `make network`: kinds of faults; the program to test, if not out/serf'
 	@echo '  TARGET= SECONDS=60 SEED=1   for `make fuzz`: target, duration and seed'
 
 run: out/serf ## build if needed and start an agent; pass flags in ARGS
@@ -117,7 +118,14 @@ endure: NODES := 5
 endure: prerequisites-test prerequisites-partition out/serf ## test event stores under kills, partitions, full disks and corruption: MINUTES=30 SEED=1 NODES=5
 	dotnet build tests/Serf.Blackbox.Tests $(QUIET)
 	@SERF_BINARY="$(CURDIR)/out/serf" SERF_MINUTES="$(MINUTES)" SERF_SEED="$(SEED)" SERF_NODES="$(NODES)" SERF_RATE="$(RATE)" \
-	  SERF_FAULTS="$(FAULTS)" sh build/endure.sh "$(CURDIR)/artifacts/endure.md"
+	  SERF_FAULTS="$(FAULTS)" sh build/endure.sh EnduranceReport "$(CURDIR)/artifacts/endure.md"
+
+network: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## test eight hosts under random link, firewall and NAT faults: MINUTES=30 SEED=1
+	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
+	@sh build/prerequisites.sh firewall
+	dotnet build tests/Serf.Blackbox.Tests $(QUIET)
+	@SERF_BINARY="$(abspath $(or $(SERF_BINARY),out/serf))" SERF_PEER='$(PEER)' SERF_MINUTES="$(MINUTES)" SERF_SEED="$(SEED)" \
+	  SERF_FAULTS="$(FAULTS)" sh build/endure.sh NetworkReport "$(CURDIR)/artifacts/network.md"
 
 balancer: prerequisites-partition out/serf ## test twelve web servers behind HAProxy through deploys, restarts and kills
 	sh build/isolated.sh python3 tests/balancer/scenario.py out/serf

@@ -1,9 +1,9 @@
 #!/bin/sh
-# endure.sh REPORT: runs the event store fault test, configured by SERF_MINUTES and related variables, and prints live
+# endure.sh TEST REPORT: runs a long fault test, configured by SERF_MINUTES and related variables, and prints live
 # progress. The test runs in its own namespaces, so its processes, mounts and links disappear when it ends.
 set -eu
 
-SERF_REPORT=$1
+SERF_REPORT=$2
 folder=${SERF_REPORT%.md}
 rm -rf "$folder" "$SERF_REPORT"
 mkdir -p "$folder"
@@ -14,8 +14,8 @@ export SERF_REPORT
 status=0
 sh build/isolated.sh sh -c '
     tail -n +1 -f "$1/progress" &
-    dotnet test artifacts/bin/Serf.Blackbox.Tests/debug/Serf.Blackbox.Tests.dll --nologo --filter EnduranceReport >"$1/output" 2>&1
-    exit $?' sh "$folder" || status=$?
+    dotnet test "${SERF_TESTS:-artifacts/bin/Serf.Blackbox.Tests/debug/Serf.Blackbox.Tests.dll}" --nologo --filter "$2" >"$1/output" 2>&1
+    exit $?' sh "$folder" "$1" || status=$?
 if [ -s "$SERF_REPORT" ]; then
     head -n 100 "$SERF_REPORT"
 else

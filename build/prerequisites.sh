@@ -1,11 +1,12 @@
 #!/bin/sh
-# Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|shells|recipes|deb|dist
+# Makes sure that what a step needs is there: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|deb|dist
 #
 #   aot        the C compiler that links the program (LINKER), and the static C library, OpenSSL and libsodium
 #   test       what the tests need besides the SDK
 #   peer       HashiCorp Serf, for the tests in mixed clusters
 #   browser    Chromium, for the tests of the dashboard
 #   partition  what makes network namespaces, for the tests that partition a network
+#   firewall   nft and conntrack, for the tests with firewall rules and NAT
 #   shells     the shells besides bash that the program writes completion for, and Ruby and curl for the manual
 #   recipes    HAProxy, dnsmasq, Prometheus, promtool, dig, jq and curl, for the tests of docs/recipes.md
 #   deb        what builds the Debian package
@@ -133,6 +134,14 @@ check_namespaces() {
     if ! command -v unshare >/dev/null 2>&1 || ! command -v nsenter >/dev/null 2>&1; then
         need util-linux
     fi
+}
+
+check_firewall() {
+    for command in nft:nftables conntrack:conntrack; do
+        if ! PATH=$PATH:/usr/sbin:/sbin command -v "${command%:*}" >/dev/null 2>&1; then
+            need "${command#*:}"
+        fi
+    done
 }
 
 check_shells() {
@@ -276,6 +285,9 @@ check() {
     partition)
         check_namespaces
         ;;
+    firewall)
+        check_firewall
+        ;;
     shells)
         check_shells
         ;;
@@ -295,7 +307,7 @@ check() {
         check_linker
         ;;
     *)
-        echo "usage: prerequisites.sh aot|test|peer|browser|partition|shells|recipes|deb|dist" >&2
+        echo "usage: prerequisites.sh aot|test|peer|browser|partition|firewall|shells|recipes|deb|dist" >&2
         exit 2
         ;;
     esac

@@ -48,7 +48,10 @@ public sealed class EnduranceReport(ITestOutputHelper output) : IDisposable
         Form();
         EnduranceFaults faults = new(nodes, _network, _seed, Kinds(), Note);
         EnduranceSender[] senders = [.. nodes.Select(node => new EnduranceSender(
-            node.Name, EnduranceNetwork.Address(node.Index), EnduranceHandlers.Rate, (_seed * 100) + node.Index))];
+            node.Name,
+            () => RpcConnection.Open(EnduranceNetwork.Address(node.Index), Agent.RpcPort),
+            EnduranceHandlers.Rate,
+            (_seed * 100) + node.Index))];
         EnduranceLedger[] ledgers = [.. nodes.Select(node => new EnduranceLedger(node.Handlers.Ledger))];
         Endure(faults, senders, ledgers);
         Settle(faults, senders, ledgers);
@@ -202,7 +205,7 @@ public sealed class EnduranceReport(ITestOutputHelper output) : IDisposable
         }
     }
 
-    private static double Number(string variable, double otherwise)
+    internal static double Number(string variable, double otherwise)
     {
         string? text = Environment.GetEnvironmentVariable(variable);
         return string.IsNullOrEmpty(text) ? otherwise : double.Parse(text, CultureInfo.InvariantCulture);

@@ -10,9 +10,10 @@ namespace Serf.Blackbox.Endurance;
 
 /// <summary>An event that was given to an agent.</summary>
 /// <param name="Payload">The sender and its number: "n1:20".</param>
+/// <param name="Start">When the request was sent.</param>
 /// <param name="At">When the agent answered, or did not.</param>
 /// <param name="IsConfirmed">The agent has answered with success. Any other event may have been accepted or not.</param>
-public sealed record SentEvent(string Payload, int Number, double At, bool IsConfirmed);
+public sealed record SentEvent(string Payload, int Number, double Start, double At, bool IsConfirmed);
 
 /// <summary>Sends numbered events through one node, the next one after the answer to the last.</summary>
 public sealed class EnduranceSender
@@ -20,17 +21,17 @@ public sealed class EnduranceSender
     private const int PaddingMax = 400;
 
     private readonly string _name;
-    private readonly string _address;
+    private readonly Func<RpcConnection> _connect;
     private readonly double _pause;
     private readonly Random _chance;
     private readonly List<SentEvent> _sent = [];
     private readonly Thread _thread;
     private volatile bool _isOver;
 
-    public EnduranceSender(string name, string address, double rate, int seed)
+    public EnduranceSender(string name, Func<RpcConnection> connect, double rate, int seed)
     {
         _name = name;
-        _address = address;
+        _connect = connect;
         _pause = 1 / rate;
         _chance = new Random(seed);
         _thread = new Thread(Send) { IsBackground = true };
@@ -79,7 +80,7 @@ public sealed class EnduranceSender
     {
         try
         {
-            return RpcConnection.Open(_address, Agent.RpcPort);
+            return _connect();
         }
         catch (Exception fault) when (IsExpected(fault))
         {
@@ -93,6 +94,7 @@ public sealed class EnduranceSender
         int number = _sent.Count + 1;
         string payload = $"{_name}:{number}";
         string padding = new('x', _chance.Next(PaddingMax));
+        double start = EnduranceClock.Now;
         bool isAnswered = false;
         bool isConfirmed = false;
         try
@@ -112,7 +114,7 @@ public sealed class EnduranceSender
 
         lock (_sent)
         {
-            _sent.Add(new SentEvent(payload, number, EnduranceClock.Now, isConfirmed));
+            _sent.Add(new SentEvent(payload, number, start, EnduranceClock.Now, isConfirmed));
         }
 
         return isAnswered;

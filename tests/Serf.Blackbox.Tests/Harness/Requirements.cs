@@ -19,6 +19,16 @@ public static class Missing
     private static readonly Lazy<bool> _isolation = new(() => Runs(
         "sh", Path.Combine(Binaries.RepositoryRoot(), "build", "isolated.sh"), "printenv", "SERF_COMPARE_ISOLATED"));
 
+    private static readonly Lazy<bool> _firewall = new(() => Runs(
+        "sh", Path.Combine(Binaries.RepositoryRoot(), "build", "isolated.sh"), "sh", "-ec", """
+            ip link add hub type bridge
+            ip link add one type veth
+            nft 'table ip t { chain a { type nat hook postrouting priority 100; masquerade; }
+                chain b { type filter hook input priority 0; reject; }; }'
+            conntrack -F
+            echo 1 >/proc/sys/net/ipv4/ip_forward
+            """));
+
     /// <summary>With SERF_PEER_REQUIRED=1 the tests run without the original too, and fail.</summary>
     public static string? Peer => Binaries.PeerIsThere || Binaries.PeerIsRequired
         ? null
@@ -40,6 +50,9 @@ public static class Missing
     public static string? ProcessNamespaces => _processes.Value
         ? null
         : "Process namespaces are not permitted here, or unshare is missing.";
+
+    public static string? Firewall => Isolation(["nft", "conntrack"])
+        ?? (_firewall.Value ? null : "This kernel does not permit bridges, nftables or NAT in a namespace.");
 
     public static string? Tool(string name)
     {
@@ -128,6 +141,13 @@ public sealed class ToolFactAttribute : FactAttribute
 public sealed class IsolatedFactAttribute : FactAttribute
 {
     public IsolatedFactAttribute(params string[] tools) => Skip = Missing.Isolation(tools);
+}
+
+/// <summary>Skips a test that compares with the original on hosts with firewalls, where that is not possible.</summary>
+[AttributeUsage(AttributeTargets.Method)]
+public sealed class FirewallFactAttribute : FactAttribute
+{
+    public FirewallFactAttribute() => Skip = Missing.Peer ?? Missing.Firewall;
 }
 
 /// <summary>Skips a test that runs for minutes and writes a report, unless `make` asks for it.</summary>

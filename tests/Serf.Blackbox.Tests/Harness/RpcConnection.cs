@@ -58,6 +58,8 @@ public sealed class RpcConnection : IDisposable
 
     public void SendBytes(byte[] bytes) => _client.GetStream().Write(bytes);
 
+    public void WaitWithoutTimeout() => _client.ReceiveTimeout = 0;
+
     public RpcReply Call(string command, Dictionary<string, object?>? body = null, bool hasReplyBody = false)
     {
         ulong seq = Send(command, body);
