@@ -1,6 +1,7 @@
 using System;
 using System.Buffers.Binary;
 using System.Collections.Generic;
+using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Swim;
@@ -9,7 +10,8 @@ using Serf.Wire;
 namespace Serf.Simulation.Checkers;
 
 /// <summary>
-/// Nodes that agree have the same digest, and a state exchange between two of them carries nothing but clocks.
+/// Nodes that agree have the same digest, and a state exchange between two of them carries nothing but clocks,
+/// unless the names of two members that are gone share a bucket.
 /// </summary>
 public static class RestChecker
 {
@@ -79,10 +81,32 @@ public static class RestChecker
         // A node that leaves out old events may have some of the same times, and cannot know whether it has all of
         // them.
         ulong from = Math.Max(asker.Serf.EventTimeMin, host.Serf.EventTimeMin);
-        return Wanted(wanted.Written, from) ?? Told(view.Events, from);
+        if (Left(asker).Intersect(Failed(host), ByteString.Comparer).Any())
+        {
+            return "a member that has left for one, and failed for the other";
+        }
+
+        // The sums cannot tell that dispute from two members in one bucket, of which each node remembers one.
+        ulong shared = (Buckets(Left(asker)) & Buckets(Failed(host))) | (Buckets(Failed(asker)) & Buckets(Left(host)));
+        bool remembersOthers = !Gone(asker).SetEquals(Gone(host));
+        return Wanted(wanted.Written, remembersOthers ? shared : 0, from) ?? Told(view.Events, from);
     }
 
-    private static string? Wanted(ReadOnlySpan<byte> wanted, ulong from)
+    private static IEnumerable<ByteString> Left(SimHost host) => With(MemberStatus.Left, host);
+
+    private static IEnumerable<ByteString> Failed(SimHost host) =>
+        With(MemberStatus.Failed, host).Concat(host.Serf.LostPeers().Select(peer => peer.Name));
+
+    private static HashSet<ByteString> Gone(SimHost host) => new(Left(host).Concat(Failed(host)), ByteString.Comparer);
+
+    private static IEnumerable<ByteString> With(MemberStatus status, SimHost host) =>
+        host.Serf.Members().Where(member => member.Status == status).Select(member => member.Name);
+
+    private static ulong Buckets(IEnumerable<ByteString> names) =>
+        names.Aggregate(0UL, (buckets, name) => buckets | (1UL << HashSums.BucketOf(name.Span)));
+
+    /// <param name="allowed">A bit for each bucket whose intents may be requested although the nodes agree.</param>
+    private static string? Wanted(ReadOnlySpan<byte> wanted, ulong allowed, ulong from)
     {
         if (wanted.IsEmpty)
         {
@@ -90,7 +114,7 @@ public static class RestChecker
         }
 
         List<ulong> times = [];
-        return BinaryPrimitives.ReadUInt64LittleEndian(wanted) != 0 ? "different intents"
+        return (BinaryPrimitives.ReadUInt64LittleEndian(wanted) & ~allowed) != 0 ? "different intents"
             : !EventComparison.TryReadTimes(wanted[sizeof(ulong)..], times) ? "a damaged request"
             : times.Exists(time => time >= from) ? "an event to ask for" : null;
     }
