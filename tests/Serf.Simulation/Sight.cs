@@ -15,6 +15,7 @@ public enum Sight
     PacketToNobody,
     PacketCut,
     PacketRefused,
+    SendFailed,
     OneWayCut,
     Partition,
     StreamConnected,

@@ -160,9 +160,10 @@ public sealed partial class SimHost
             {
                 bool late = _world.Now > happened.Deadline;
                 _world.Report.See(late ? Sight.AnswerLate : Sight.AnswerTried);
-                bool toStranger = !Serf.Members().Any(member => member.Address == happened.Source);
+                bool mayFail = _world.Network.FailsAtOnce(this, happened.Source)
+                    || !Serf.Members().Any(member => member.Address == happened.Source);
                 Require(checker.Observe(
-                    tooLarge, late, toStranger, Serf.Respond(happened, payload, _world.Now)));
+                    tooLarge, late, mayFail, Serf.Respond(happened, payload, _world.Now)));
             }
         }));
     }

@@ -256,8 +256,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         }
 
         _agent?.NotePacket(packet);
-        _world.Network.Send(this, target, packet);
-        return true;
+        return _world.Network.Send(this, target, packet);
     }
 
     void ISwimEffects.OpenStream(StreamId stream, in NodeAddress target)

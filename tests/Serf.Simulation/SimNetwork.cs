@@ -65,7 +65,24 @@ public sealed class SimNetwork(SimWorld world)
         WholeSince = Instant.Min(WholeSince, world.Now);
     }
 
-    public void Send(SimHost from, NodeAddress target, ReadOnlySpan<byte> packet)
+    /// <summary>The sender's own system has no way to the target, and says so at once.</summary>
+    public bool FailsAtOnce(SimHost from, NodeAddress target) =>
+        world.Options.SendsFail && world.At(target) is { } to && !Passes(from, to);
+
+    /// <returns>False if the sender's system has refused the packet.</returns>
+    public bool Send(SimHost from, NodeAddress target, ReadOnlySpan<byte> packet)
+    {
+        if (FailsAtOnce(from, target))
+        {
+            world.Report.See(Sight.SendFailed);
+            return false;
+        }
+
+        Transmit(from, target, packet);
+        return true;
+    }
+
+    private void Transmit(SimHost from, NodeAddress target, ReadOnlySpan<byte> packet)
     {
         SimHost? to = world.At(target);
         if (to is null)

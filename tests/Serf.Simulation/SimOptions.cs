@@ -81,6 +81,9 @@ public sealed class SimOptions
 
     public double StreamDelay { get; init; }
 
+    /// <summary>A cut link is a missing route or an outbound rule at the sender: packets and dials fail at once.</summary>
+    public bool SendsFail { get; init; }
+
     /// <summary>A node that was paused learns how much time it has lost, as the agent does.</summary>
     public bool NotesLag { get; init; }
 
@@ -248,6 +251,7 @@ public sealed class SimOptions
             RejoinAfterLeave = layer.Below(2) == 0,
             PowerFailures = layer.Between(0.2, 1),
             FullDisks = layer.Swarm(0.05, 0.3),
+            SendsFail = layer.Below(2) == 0,
         };
     }
 
@@ -262,7 +266,7 @@ public sealed class SimOptions
         + $"force-leaves={ForceLeaves:F3} key-operations={KeyOperations:F3} moves={Moves:F3} "
         + $"snapshots={HasSnapshots} seeds={Serf.HasSeeds} ignore-old={IgnoresOld} "
         + $"healing-loss={HealingLoss:F3} duel={DuelFirstCount} ticking={Ticking:F3} "
-        + $"earlier={Earlier:F3} "
+        + $"earlier={Earlier:F3} sends-fail={SendsFail} "
         + $"rejoin={RejoinAfterLeave} power-failures={PowerFailures:F3} full-disks={FullDisks:F3} "
         + $"stores={Stores?.ToString() ?? "none"} "
         + $"partition={LongPartition?.ToString() ?? "none"} bound={AgreementBound.TotalSeconds:F0}s");

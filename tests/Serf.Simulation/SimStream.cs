@@ -33,6 +33,12 @@ public sealed class SimStream
     public static SimStream Dial(SimWorld world, SimHost dialler, StreamId id, NodeAddress target)
     {
         SimStream stream = new(world, dialler, id);
+        if (world.Network.FailsAtOnce(dialler, target))
+        {
+            world.Schedule(TimeSpan.Zero, () => dialler.Fail(id, $"dial tcp {target}: connect: network is unreachable"));
+            return stream;
+        }
+
         world.Schedule(world.Network.Latency() + world.Network.RepetitionTime(), () => stream.Knock(target));
         return stream;
     }

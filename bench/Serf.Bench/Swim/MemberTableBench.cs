@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using BenchmarkDotNet.Attributes;
 using Serf.Primitives;
 using Serf.Swim;
@@ -7,6 +8,7 @@ namespace Serf.Bench.Swim;
 /// <summary>Finds and picks members that are all alive.</summary>
 public class MemberTableBench
 {
+    private readonly List<Member> _picked = [];
     private SwimContext _node = NewNode();
     private ByteString _name;
 
@@ -29,7 +31,7 @@ public class MemberTableBench
     }
 
     [Benchmark]
-    public int PickThree() => _node.Draws.Pick(3, PickRule.Gossip, new Instant(2)).Count;
+    public int PickThree() => _node.Draws.Pick(_picked, 3, PickRule.Gossip, new Instant(2)).Count;
 
     [Benchmark]
     public bool FindByName() => _node.Members.Find(_name.Span) is not null;

@@ -323,8 +323,7 @@ public sealed class SwimNode : IGossipNode
     /// <param name="isRelayed">Some members ping the node, too: a broken link must not look like a
     /// death.</param>
     /// <returns>
-    /// False if no callback will follow: the node does not run or has too many open pings, or the system
-    /// refused the packet.
+    /// False if no callback will follow: the node does not run or has too many open pings.
     /// </returns>
     public bool Ping(
         ReadOnlySpan<byte> name, in NodeAddress address, Instant now, Action<TimeSpan?> ended,

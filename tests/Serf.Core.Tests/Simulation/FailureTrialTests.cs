@@ -28,6 +28,7 @@ public sealed class FailureTrialTests
     [InlineData(FailureKind.Pauses)]
     [InlineData(FailureKind.Restarts)]
     [InlineData(FailureKind.Firewall)]
+    [InlineData(FailureKind.LinkDown)]
     public void Nobody_is_taken_for_dead_who_only_seems_to_be(FailureKind kind) =>
         Assert.All(Run(kind, 8, 4), trial => Assert.Equal(0, trial.AlarmCount));
 

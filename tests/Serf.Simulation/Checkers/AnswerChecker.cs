@@ -12,11 +12,11 @@ public sealed class AnswerChecker
 
     /// <param name="tooLarge">The payload alone is as long as a packet may be.</param>
     /// <param name="late">The answer comes after the deadline.</param>
-    /// <param name="toStranger">The node knows no member where the answer goes: it sends few of
-    /// those.</param>
+    /// <param name="mayFail">The system has no route for the answer. Or the node knows no member where it goes,
+    /// and sends few of those.</param>
     /// <param name="refusal">The node's reason; null for an answer that was sent.</param>
     /// <returns>The reason it is wrong, or null.</returns>
-    public string? Observe(bool tooLarge, bool late, bool toStranger, string? refusal)
+    public string? Observe(bool tooLarge, bool late, bool mayFail, string? refusal)
     {
         if (tooLarge && refusal?.StartsWith("response exceeds limit", StringComparison.Ordinal) == true)
         {
@@ -29,7 +29,7 @@ public sealed class AnswerChecker
         _sent |= refusal is null;
         bool right = expected.Length == 0
             ? refusal is null
-                || (toStranger && refusal.StartsWith("failed to send the response", StringComparison.Ordinal))
+                || (mayFail && refusal.StartsWith("failed to send the response", StringComparison.Ordinal))
             : refusal?.StartsWith(expected, StringComparison.Ordinal) == true;
         return right ? null : $"to an answer the node said '{refusal}' instead of '{expected}'";
     }

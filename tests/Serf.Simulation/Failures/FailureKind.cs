@@ -29,4 +29,7 @@ public enum FailureKind
 
     /// <summary>Firewalls reject what some nodes send to others.</summary>
     Firewall,
+
+    /// <summary>Hosts lose their network for three seconds, one at a time. Their sends fail at once.</summary>
+    LinkDown,
 }

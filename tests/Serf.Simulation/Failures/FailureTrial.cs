@@ -16,6 +16,7 @@ public sealed class FailureTrial
     private static readonly TimeSpan _limit = TimeSpan.FromSeconds(200);
     private static readonly TimeSpan _trouble = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan _outage = TimeSpan.FromSeconds(3);
 
     private readonly SimWorld _world;
     private readonly FailureKind _kind;
@@ -37,6 +38,7 @@ public sealed class FailureTrial
             LatencyMin = TimeSpan.FromMilliseconds(0.1),
             LatencyMax = TimeSpan.FromMilliseconds(2),
             NotesLag = true,
+            SendsFail = true,
         });
         _world.Chaos.Skip();
     }
@@ -151,6 +153,9 @@ public sealed class FailureTrial
             case FailureKind.Restarts:
                 Restart(0);
                 break;
+            case FailureKind.LinkDown:
+                Disconnect();
+                break;
             default:
                 Reject();
                 break;
@@ -175,6 +180,18 @@ public sealed class FailureTrial
         host.Pause();
         _world.Schedule(_pause, host.Resume);
         _world.Schedule(_world.Chance.Between(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(8)), Pause);
+    }
+
+    private void Disconnect()
+    {
+        int slot = _world.DrawRunning().Slot;
+        for (int other = 0; other < _nodeCount; other++)
+        {
+            _world.Network.Cut(slot, other, _world.Now + _outage);
+            _world.Network.Cut(other, slot, _world.Now + _outage);
+        }
+
+        _world.Schedule(_outage + _world.Chance.Between(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(12)), Disconnect);
     }
 
     private void Restart(int slot)

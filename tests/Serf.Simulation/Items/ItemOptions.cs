@@ -89,6 +89,7 @@ public sealed record ItemOptions
                 Reloads = chance.Swarm(0.1, 0.5),
                 RestartsAll = chance.Below(5) == 0,
             },
+            SendsFail = chance.Below(2) == 0,
         };
     }
 
@@ -99,5 +100,5 @@ public sealed record ItemOptions
         + $"twins={Twins:F3} reloads={Reloads:F3} restart-all={RestartsAll} loss={world.Loss:F3} "
         + $"delay={world.Delay:F3} cuts={world.OneWayCuts:F3} partitions={world.Partitions:F3} "
         + $"pauses={world.Pauses:F3} crashes={world.Crashes:F3} leaves={world.Leaves:F3} "
-        + $"snapshots={world.HasSnapshots} ignore-old={world.IgnoresOld}");
+        + $"snapshots={world.HasSnapshots} ignore-old={world.IgnoresOld} sends-fail={world.SendsFail}");
 }

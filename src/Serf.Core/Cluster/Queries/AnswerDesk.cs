@@ -187,24 +187,22 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
         }
 
         ReadOnlySpan<byte> message = Node.Encode(response);
-        if (!Node.Swim.SendUserMessage(query.Source, message, checksum: false))
-        {
-            return false;
-        }
+        bool isSent = Node.Swim.SendUserMessage(query.Source, message, checksum: false);
 
+        // Relays matter most when this node has no route to the sender.
         if (isMember && query.RelayFactor > 0 && members.Count > query.RelayFactor)
         {
             SendThroughOthers(query, message);
         }
 
         Instant again = now + Node.Options.AnswerRepeatDelay;
-        if (again > now && again <= query.Deadline && _repeats.Count < Limits.RepeatedAnswerCountMax
-            && DropsDuplicates(targetName, query.Source))
+        if (isSent && again > now && again <= query.Deadline
+            && _repeats.Count < Limits.RepeatedAnswerCountMax && DropsDuplicates(targetName, query.Source))
         {
             _repeats.Set(new RepeatedAnswer(query.Source, message.ToArray()), again);
         }
 
-        return true;
+        return isSent;
     }
 
     /// <summary>

@@ -27,32 +27,37 @@ internal sealed class MemberDraws(SwimContext node)
     // A member whose host refuses packets is not sent any more packets for this long.
     private static readonly TimeSpan RefusalTime = TimeSpan.FromSeconds(2);
 
-    private readonly List<Member> _picked = [];
     private readonly List<Member> _shuffled = [];
 
+    /// <summary>Replaces the content of a list with up to <paramref name="count"/> members.</summary>
+    /// <param name="picked">
+    /// The caller's own list. Work with a drawn member may draw again, so a shared list would change under
+    /// its reader.
+    /// </param>
     /// <param name="except">Never drawn.</param>
-    /// <returns>Up to <paramref name="count"/> members, in a list that the next call overwrites.</returns>
-    public List<Member> Pick(int count, PickRule rule, Instant now, Member? except = null)
+    /// <returns><paramref name="picked"/>.</returns>
+    public List<Member> Pick(
+        List<Member> picked, int count, PickRule rule, Instant now, Member? except = null)
     {
-        _picked.Clear();
+        picked.Clear();
         if (node.Members.Count >= 3L * count)
         {
-            Draw(count, 0, rule, now, except, _picked);
-            return _picked;
+            Draw(count, 0, rule, now, except, picked);
+            return picked;
         }
 
         _shuffled.AddRange(node.Members.List);
         node.Chance.Shuffle(CollectionsMarshal.AsSpan(_shuffled));
         foreach (Member member in _shuffled)
         {
-            if (_picked.Count < count && MayPick(member, rule, now, except))
+            if (picked.Count < count && MayPick(member, rule, now, except))
             {
-                _picked.Add(member);
+                picked.Add(member);
             }
         }
 
         _shuffled.Clear();
-        return _picked;
+        return picked;
     }
 
     /// <returns>The first living eager member of the ring that all nodes share; this node if there is no

@@ -67,7 +67,7 @@ internal sealed class OwnClaims(
         accepted.AcceptDead(self, left, now, Await(isHeard));
 
         // Gossip may take long in a small cluster, or with a full queue.
-        foreach (Member target in node.Draws.Pick(node.Options.GossipNodes, PickRule.Alive, now))
+        foreach (Member target in node.Draws.Pick([], node.Options.GossipNodes, PickRule.Alive, now))
         {
             packet.Send(target, node.Encode(left));
         }

@@ -97,7 +97,7 @@ internal sealed class Verdicts(SwimContext node, OutgoingPacket packet, GossipQu
         {
             _nextAt = now + Interval;
             _strangers.Clear();
-            List<Member> others = Node.Draws.Pick(Limits.VerdictTellCount, PickRule.Alive, now);
+            List<Member> others = Node.Draws.Pick([], Limits.VerdictTellCount, PickRule.Alive, now);
             others.RemoveAll(IsOneTooMany);
             Send(others, _own, isRequest: false, now);
             _own.Clear();

@@ -90,11 +90,13 @@ internal sealed class GossipRates(SwimContext node, Audience audience, OutgoingP
         {
             packet.Begin(targets);
             packet.Fill(receivers);
-            if (areLost ? packet.PartCount == 0 : !packet.Send())
+            if (packet.PartCount == 0)
             {
                 break;
             }
 
+            // A packet that the system refuses counts as lost. Stopping here would hold up the other members.
+            _ = areLost || packet.Send();
             for (int index = 0; index < targets.Count && !areLost; index++)
             {
                 SentCount++;

@@ -13,6 +13,7 @@ internal sealed class GossipTicks(
     SwimContext node, Audience audience, OutgoingPacket packet, GossipQueue claims, List<GossipQueue> queues)
     : SwimPart(node)
 {
+    private readonly List<Member> _targets = [];
     private Instant _nextAt = Instant.Never;
     private long _loggedDropCount;
 
@@ -56,7 +57,7 @@ internal sealed class GossipTicks(
             }
         }
 
-        foreach (Member target in Node.Draws.Pick(Node.Options.GossipNodes, PickRule.Gossip, now))
+        foreach (Member target in Node.Draws.Pick(_targets, Node.Options.GossipNodes, PickRule.Gossip, now))
         {
             packet.Begin(target);
             packet.Fill();

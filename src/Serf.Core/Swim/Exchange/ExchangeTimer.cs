@@ -18,6 +18,7 @@ internal sealed class ExchangeTimer(SwimContext node, Streams streams) : SwimPar
     // After a join, gossip needs this long to deliver the other nodes that joined at the same time.
     private static readonly TimeSpan JoinPause = TimeSpan.FromSeconds(1);
 
+    private readonly List<Member> _drawn = [];
     private Instant _nextAt = Instant.Never;
     private Instant _caughtUpAt = Member.LongAgo;
 
@@ -90,8 +91,8 @@ internal sealed class ExchangeTimer(SwimContext node, Streams streams) : SwimPar
         _nextAt = now + Interval;
 
         // A partitioned node suspects all other members, and has missed the most.
-        List<Member> drawn = Node.Draws.Pick(1, PickRule.Alive, now);
-        drawn = drawn.Count > 0 ? drawn : Node.Draws.Pick(1, PickRule.Gossip, now);
+        List<Member> drawn = Node.Draws.Pick(_drawn, 1, PickRule.Alive, now);
+        drawn = drawn.Count > 0 ? drawn : Node.Draws.Pick(_drawn, 1, PickRule.Gossip, now);
         if (drawn is [{ IsGone: false } member] && CanBegin)
         {
             BeginRegular(member, now);

@@ -45,19 +45,26 @@ internal sealed class PingCalls(SwimContext node, PingSender sender) : SwimPart(
     public bool TryBegin(
         ReadOnlySpan<byte> name, in NodeAddress address, Instant now, Action<TimeSpan?> ended, bool isRelayed)
     {
-        uint number = _calls.Count >= Limits.PingCallCountMax || name.Length > Limits.NameSizeMax
-            ? 0 : Begin(name, address, now, ended);
-        if (number != 0 && isRelayed)
+        if (_calls.Count >= Limits.PingCallCountMax || name.Length > Limits.NameSizeMax)
+        {
+            return false;
+        }
+
+        // A ping that the system refuses ends like a lost one. The relays may still get through.
+        uint number = sender.NextNumber();
+        sender.SendPing(address, name, number);
+        Await(number, now, Node.Options.ProbeTimeout, ended);
+        if (isRelayed)
         {
             int count = Node.Options.IndirectChecks;
             foreach (Member relay in Node.Draws.Pick(
-                count, PickRule.Alive, now, except: Node.Members.Find(name)))
+                [], count, PickRule.Alive, now, except: Node.Members.Find(name)))
             {
                 sender.SendIndirectPing(relay, name, address, number, wantsNack: false);
             }
         }
 
-        return number != 0;
+        return true;
     }
 
     public bool IsOpen(uint number) => _calls.ContainsKey(number);

@@ -28,6 +28,7 @@ internal sealed class Probes(
     private const int OutageDeathCount = 3;
 
     private readonly List<Probe> _all = [];
+    private readonly List<Member> _relays = [];
     private readonly Stack<Probe> _free = new();
     private readonly DeadlineIndex<Probe> _deadlines = new();
 
@@ -243,7 +244,8 @@ internal sealed class Probes(
     {
         probe.Phase = Probe.Step.Indirect;
         Member? target = Node.Members.Find(probe.Name.Span);
-        foreach (Member relay in Node.Draws.Pick(Node.Options.IndirectChecks, PickRule.Alive, now, target))
+        foreach (Member relay in
+            Node.Draws.Pick(_relays, Node.Options.IndirectChecks, PickRule.Alive, now, target))
         {
             Ask(probe, relay);
         }
@@ -287,7 +289,7 @@ internal sealed class Probes(
         }
 
         Member? target = Node.Members.Find(probe.Name.Span);
-        foreach (Member relay in Node.Draws.Pick(probe.Asked.Count + 1, PickRule.Eager, now, target))
+        foreach (Member relay in Node.Draws.Pick(_relays, probe.Asked.Count + 1, PickRule.Eager, now, target))
         {
             if (!probe.Asked.Contains(relay.Address))
             {
@@ -361,7 +363,7 @@ internal sealed class Probes(
             || probe.Asked.Count > Node.Options.IndirectChecks;
         int count = isOutage ? OutageRelayCount : LastRelayCount;
         foreach (Member relay in
-            Node.Draws.Pick(count, PickRule.Alive, now, Node.Members.Find(probe.Name.Span)))
+            Node.Draws.Pick(_relays, count, PickRule.Alive, now, Node.Members.Find(probe.Name.Span)))
         {
             sender.SendIndirectPing(relay, probe.Name.Span, probe.Address, probe.Number, wantsNack: false);
         }

@@ -59,8 +59,8 @@ internal sealed class Relays(SwimContext node, Audience audience, PingSender sen
     {
         if (_pings.TryGetValue(number, out RelayedPing? ping))
         {
-            End(ping);
             sender.SendAck(ping.ReplyAddress, ping.RequestNumber, ping.IsReplyWithGossip);
+            End(ping);
         }
     }
 
@@ -81,8 +81,8 @@ internal sealed class Relays(SwimContext node, Audience audience, PingSender sen
         _refused.Sort(static (left, right) => left.Number.CompareTo(right.Number));
         foreach (RelayedPing ping in _refused)
         {
-            End(ping);
             sender.SendNack(ping.ReplyAddress, ping.RequestNumber, ping.IsReplyWithGossip, isRefused: true);
+            End(ping);
         }
 
         _refused.Clear();
@@ -94,6 +94,12 @@ internal sealed class Relays(SwimContext node, Audience audience, PingSender sen
         {
             bool sendsNack = ping.OwesNack;
             ping.OwesNack = false;
+            if (sendsNack)
+            {
+                sender.SendNack(
+                    ping.ReplyAddress, ping.RequestNumber, ping.IsReplyWithGossip, isRefused: false);
+            }
+
             if (sendsNack && ping.Deadline < ping.Expiry)
             {
                 _deadlines.Set(ping, ping.Expiry);
@@ -101,12 +107,6 @@ internal sealed class Relays(SwimContext node, Audience audience, PingSender sen
             else
             {
                 End(ping);
-            }
-
-            if (sendsNack)
-            {
-                sender.SendNack(
-                    ping.ReplyAddress, ping.RequestNumber, ping.IsReplyWithGossip, isRefused: false);
             }
         }
     }

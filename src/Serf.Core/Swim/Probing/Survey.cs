@@ -65,7 +65,7 @@ internal sealed class Survey(SwimContext node, Probes probes, Health health, Out
         }
 
         Member? target = node.Members.Find(failed.Name.Span);
-        foreach (Member member in node.Draws.Pick(MemberCountMax, PickRule.Gossip, now, target))
+        foreach (Member member in node.Draws.Pick([], MemberCountMax, PickRule.Gossip, now, target))
         {
             // Suspects, too: this node may confirm the suspicion.
             Probe(member.IsGone ? null : member, now);

@@ -35,27 +35,33 @@ internal sealed class Watch(SwimContext node, Probes probes) : IProbeUser
         }
     }
 
-    // Suspects have their own time limit, and cannot watch anybody.
+    // Suspects have their own time limit, and cannot watch anybody. The next member is probed even as a
+    // suspect: if it was cut off while the suspicion spread, the ping tells it in time to refute.
     private void BeginAfter(Member start, Instant now)
     {
         Member? member = start;
+        bool isNext = ReferenceEquals(start, node.Self);
         for (int count = 0; count < OtherCountMax; count += member.State == MemberState.Alive ? 1 : 0)
         {
             member = node.Draws.NextOfRing(member.RingPosition, _isInRing);
-            if (member is null || ReferenceEquals(member, node.Self) || probes.IsUnderWay(member, this)
-                || !probes.HasRoom)
+            if (member is null || ReferenceEquals(member, node.Self) || !probes.HasRoom)
             {
                 return;
             }
 
-            if (member.State == MemberState.Alive)
+            bool isAlive = member.State == MemberState.Alive;
+            bool isUnderWay = probes.IsUnderWay(member, this);
+            if (!isUnderWay && (isAlive || isNext))
             {
                 probes.Begin(this, member, now);
-                if (member.IsEager)
-                {
-                    return;
-                }
             }
+
+            if (isAlive && (isUnderWay || member.IsEager))
+            {
+                return;
+            }
+
+            isNext = false;
         }
     }
 }
