@@ -18,6 +18,10 @@ internal sealed class GossipSockets : IDisposable
 
     // SO_RCVBUFFORCE: a process with CAP_NET_ADMIN may exceed the limit that the host sets for SO_RCVBUF.
     private const int ForcedReceiveBuffer = 33;
+
+    // Room for the datagrams that wait for a dead router, beside those for the local network. Hosts with the
+    // default limit grant twice the usual size, which is enough for one such router.
+    private const int SendBufferSize = 1024 * 1024;
     private const int Backlog = 4096;
 
     private GossipSockets(Socket listener, Socket packets, NodeAddress address)
@@ -26,6 +30,7 @@ internal sealed class GossipSockets : IDisposable
         Packets = packets;
         Address = address;
         GrantedBufferSize = EnlargeReceiveBuffer(packets);
+        _ = Libc.SetSocketOption(packets.SafeHandle, Libc.SocketLevel, Libc.SocketSendBuffer, SendBufferSize);
         RefusedPackets.Enable(packets);
     }
 

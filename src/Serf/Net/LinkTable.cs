@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using System.Text;
-using Serf.Posix;
 using Serf.Primitives;
 
 namespace Serf.Net;
@@ -42,16 +41,10 @@ internal readonly record struct InterfaceAddress(
 /// </summary>
 internal static class LinkTable
 {
-    private const int FamilyNetlink = 16;
-    private const int RawCloseOnExec = 3 | 0x80000;
-    private const int HeaderSize = 16;
     private const int LinkHeaderSize = 16;
     private const int AddressHeaderSize = 8;
-    private const int AttributeHeaderSize = 4;
-    private const ushort TypeDone = 3;
     private const ushort TypeGetLink = 18;
     private const ushort TypeGetAddress = 22;
-    private const ushort RequestDump = 0x301;
     private const int AttributeName = 3;
     private const int AttributeBridge = 10;
     private const int AttributeInfo = 18;
@@ -59,7 +52,6 @@ internal static class LinkTable
     private const int AttributeAddress = 1;
     private const int AttributeLocal = 2;
     private const int AttributeLabel = 3;
-    private const int AttributeTypeMask = 0x3FFF;
     private const uint FlagUp = 1;
     private const uint FlagLoopback = 8;
     private const uint FlagRunning = 0x40;
@@ -77,7 +69,7 @@ internal static class LinkTable
     /// <summary>All interfaces, or none if the kernel refuses to list them.</summary>
     public static List<Link> List()
     {
-        _ = TryAsk(TypeGetLink, out List<byte[]> answers);
+        _ = Netlink.Dump(TypeGetLink, out List<byte[]> answers);
         return answers.ConvertAll(ReadLink);
     }
 
@@ -91,7 +83,7 @@ internal static class LinkTable
         List<Link> links = List();
         List<InterfaceAddress> found = links.ConvertAll(
             static link => AddressOn(link, link.Name, default, 0));
-        int error = TryAsk(TypeGetAddress, out List<byte[]> answers);
+        int error = Netlink.Dump(TypeGetAddress, out List<byte[]> answers);
         foreach (byte[] answer in answers)
         {
             Link link = links.Find(link => link.Index == MemoryMarshal.Read<int>(answer.AsSpan(4)));
@@ -103,26 +95,6 @@ internal static class LinkTable
 
         return error == 0 ? found : throw new SerfException(
             "failed to get interface addresses: route ip+net: " + Marshal.GetPInvokeErrorMessage(error));
-    }
-
-    /// <summary>Adds the answers of the kernel without their headers.</summary>
-    /// <returns>Whether more answers follow.</returns>
-    public static bool Split(ReadOnlySpan<byte> messages, List<byte[]> answers)
-    {
-        while (messages.Length >= HeaderSize)
-        {
-            int size = MemoryMarshal.Read<int>(messages);
-            if (size < HeaderSize || size > messages.Length
-                || MemoryMarshal.Read<ushort>(messages[4..]) <= TypeDone)
-            {
-                return false;
-            }
-
-            answers.Add(messages[HeaderSize..size].ToArray());
-            messages = messages[Math.Min(Aligned(size), messages.Length)..];
-        }
-
-        return true;
     }
 
     /// <summary>
@@ -139,38 +111,15 @@ internal static class LinkTable
                 port => port.Bridge != bridge.Index || port.Kind is "veth" or "tun" or "dummy");
     }
 
-    // The kernel sends at most 32 KB at a time.
-    private static int TryAsk(ushort type, out List<byte[]> answers)
-    {
-        answers = [];
-        Span<byte> request = stackalloc byte[HeaderSize + LinkHeaderSize];
-        request.Clear();
-        MemoryMarshal.Write(request, request.Length);
-        MemoryMarshal.Write(request[4..], type);
-        MemoryMarshal.Write(request[6..], RequestDump);
-        byte[] buffer = GC.AllocateUninitializedArray<byte>(32 * 1024);
-        int socket = Libc.OpenSocket(FamilyNetlink, RawCloseOnExec, 0);
-        int error = socket < 0 ? Marshal.GetLastPInvokeError() : Libc.WriteAll(socket, request, out _);
-        int size = 1;
-        while (error == 0 && size > 0)
-        {
-            error = Libc.Read(socket, buffer, out size);
-            size = Split(buffer.AsSpan(0, size), answers) ? size : 0;
-        }
-
-        Spawn.Close(ref socket);
-        return error;
-    }
-
     // struct ifinfomsg: family and type, index, flags, changes.
     internal static Link ReadLink(byte[] message)
     {
         ReadOnlySpan<byte> attributes = message.AsSpan(LinkHeaderSize);
-        ReadOnlySpan<byte> bridge = Find(attributes, AttributeBridge);
+        ReadOnlySpan<byte> bridge = Netlink.Find(attributes, AttributeBridge);
         return new Link(
             MemoryMarshal.Read<int>(message.AsSpan(4)),
-            Text(Find(attributes, AttributeName)),
-            Text(Find(Find(attributes, AttributeInfo), AttributeInfoKind)),
+            Text(Netlink.Find(attributes, AttributeName)),
+            Text(Netlink.Find(Netlink.Find(attributes, AttributeInfo), AttributeInfoKind)),
             bridge.Length == sizeof(int) ? MemoryMarshal.Read<int>(bridge) : 0)
         {
             Flags = MemoryMarshal.Read<uint>(message.AsSpan(8)),
@@ -181,9 +130,9 @@ internal static class LinkTable
     internal static InterfaceAddress? ReadAddress(byte[] message, in Link link)
     {
         ReadOnlySpan<byte> attributes = message.AsSpan(AddressHeaderSize);
-        ReadOnlySpan<byte> ip = Find(attributes, AttributeLocal);
-        ip = ip.IsEmpty ? Find(attributes, AttributeAddress) : ip;
-        string label = Text(Find(attributes, AttributeLabel));
+        ReadOnlySpan<byte> ip = Netlink.Find(attributes, AttributeLocal);
+        ip = ip.IsEmpty ? Netlink.Find(attributes, AttributeAddress) : ip;
+        string label = Text(Netlink.Find(attributes, AttributeLabel));
         bool isTentative = ip.Length == 16 && (message[2] & TentativeFlag) != 0;
         return isTentative || !NodeAddress.TryFromBytes(ip, 0, out NodeAddress address) ? null
             : AddressOn(link, label.Length > 0 ? label : link.Name, address, message[1]) with
@@ -200,28 +149,5 @@ internal static class LinkTable
             IsIdle = (link.Flags & FlagRunning) == 0, IsLoopback = (link.Flags & FlagLoopback) != 0,
         };
 
-    private static ReadOnlySpan<byte> Find(ReadOnlySpan<byte> attributes, int wanted)
-    {
-        while (attributes.Length >= AttributeHeaderSize)
-        {
-            int size = MemoryMarshal.Read<ushort>(attributes);
-            if (size < AttributeHeaderSize || size > attributes.Length)
-            {
-                return default;
-            }
-
-            if ((MemoryMarshal.Read<ushort>(attributes[2..]) & AttributeTypeMask) == wanted)
-            {
-                return attributes[AttributeHeaderSize..size];
-            }
-
-            attributes = attributes[Math.Min(Aligned(size), attributes.Length)..];
-        }
-
-        return default;
-    }
-
     private static string Text(ReadOnlySpan<byte> value) => Encoding.UTF8.GetString(value.TrimEnd((byte)0));
-
-    private static int Aligned(int size) => (size + 3) & ~3;
 }

@@ -1,8 +1,8 @@
 using System;
-using System.Collections.Generic;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Threading;
+using Microsoft.Extensions.ObjectPool;
 using Serf.Posix;
 using Serf.Primitives;
 
@@ -12,13 +12,23 @@ namespace Serf.Net;
 /// Sends datagrams without blocking. A send completes immediately unless the socket's buffer is full. A
 /// limited number of sends then waits, and further datagrams are dropped, as the network might have done.
 /// </summary>
-internal sealed class UdpSender(Socket socket)
+internal sealed class UdpSender
 {
     private const int AttemptCountMax = 4;
 
-    private readonly RawEndPoint _target = new(socket.AddressFamily);
-    private readonly Stack<Transmission> _idle = new();
+    private readonly Socket _socket;
+    private readonly RawEndPoint _target;
+    private readonly UnresolvedHosts _unresolved;
+    private readonly DefaultObjectPool<Transmission> _pool;
     private int _pendingCount;
+
+    public UdpSender(Socket socket)
+    {
+        _socket = socket;
+        _target = new RawEndPoint(socket.AddressFamily);
+        _unresolved = new UnresolvedHosts(socket);
+        _pool = new DefaultObjectPool<Transmission>(new TransmissionPolicy(this), Limits.UdpSendCountMax);
+    }
 
     /// <summary>Copies and sends a datagram. One thread at a time, and not after the socket's end.</summary>
     /// <param name="scope">The interface number of a link-local address, or 0.</param>
@@ -31,6 +41,11 @@ internal sealed class UdpSender(Socket socket)
             return Libc.ErrorFamily;
         }
 
+        if (_unresolved.Blocks(target))
+        {
+            return 0;
+        }
+
         int pendingCount = Volatile.Read(ref _pendingCount);
         int error = pendingCount > 0 ? Libc.ErrorTryAgain : TrySend(packet);
         if (error != Libc.ErrorTryAgain)
@@ -40,16 +55,10 @@ internal sealed class UdpSender(Socket socket)
 
         if (pendingCount < Limits.UdpSendCountMax)
         {
-            Transmission? transmission;
-            lock (_idle)
-            {
-                _ = _idle.TryPop(out transmission);
-            }
-
-            transmission ??= new Transmission(this, socket.AddressFamily);
+            Transmission transmission = _pool.Get();
             transmission.Prepare(target, scope, packet);
             Interlocked.Increment(ref _pendingCount);
-            if (!socket.SendToAsync(transmission))
+            if (!_socket.SendToAsync(transmission))
             {
                 Release(transmission);
             }
@@ -68,7 +77,7 @@ internal sealed class UdpSender(Socket socket)
             int size = _target.Address.Size;
             for (int attempt = 0; attempt < AttemptCountMax && error != Libc.ErrorTryAgain; attempt++)
             {
-                if (Libc.SendTo(socket.SafeHandle, bytes, packet.Length, Flags, address, size) >= 0)
+                if (Libc.SendTo(_socket.SafeHandle, bytes, packet.Length, Flags, address, size) >= 0)
                 {
                     return 0;
                 }
@@ -84,11 +93,15 @@ internal sealed class UdpSender(Socket socket)
 
     private void Release(Transmission transmission)
     {
+        _pool.Return(transmission);
         Interlocked.Decrement(ref _pendingCount);
-        lock (_idle)
-        {
-            _idle.Push(transmission);
-        }
+    }
+
+    private sealed class TransmissionPolicy(UdpSender owner) : PooledObjectPolicy<Transmission>
+    {
+        public override Transmission Create() => new(owner, owner._socket.AddressFamily);
+
+        public override bool Return(Transmission obj) => true;
     }
 
     private sealed class Transmission(UdpSender owner, AddressFamily family)

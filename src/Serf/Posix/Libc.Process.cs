@@ -58,6 +58,7 @@ internal static unsafe partial class Libc
     private const int GetSubreaper = 37;
     private const int BootClock = 7;
     private const nuint GetUnreadCount = 0x541b;
+    private const nuint GetUnsentCount = 0x5411;
     private const int WaitForProcess = 1;
     private const int WaitExited = 4;
     private const int WaitAndLeave = 0x1000000;
@@ -131,6 +132,13 @@ internal static unsafe partial class Libc
     {
         int count = 0;
         return DeviceControl(descriptor, GetUnreadCount, &count) == 0 ? count : 0;
+    }
+
+    /// <summary>The bytes that a socket's send buffer holds, with the kernel's overhead.</summary>
+    public static int CountUnsent(int descriptor)
+    {
+        int count = 0;
+        return DeviceControl(descriptor, GetUnsentCount, &count) == 0 ? count : 0;
     }
 
     /// <summary>Whether a child has ended. It can still be waited for.</summary>

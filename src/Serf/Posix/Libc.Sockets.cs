@@ -40,6 +40,7 @@ internal static unsafe partial class Libc
     public const int AddressFamilyUnix = 1;
     public const int SocketDatagram = 2;
     public const int SocketLevel = 1;
+    public const int SocketSendBuffer = 7;
     public const int SocketReceiveBuffer = 8;
     public const int SocketSendTimeout = 21;
     public const int SendDontWait = 0x40;

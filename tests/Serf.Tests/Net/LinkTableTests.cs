@@ -45,14 +45,14 @@ public sealed class LinkTableTests
     {
         List<byte[]> answers = [];
 
-        Assert.True(LinkTable.Split(Bytes(Bridge + Port), answers));
+        Assert.True(Netlink.Split(Bytes(Bridge + Port), answers));
         Assert.Equal(
             [
                 new Link(2, "docker0", "bridge", 0) { Flags = 0x1003 },
                 new Link(7, "veth7", "veth", 2) { Flags = 0x1003 },
             ],
             answers.ConvertAll(LinkTable.ReadLink));
-        Assert.False(LinkTable.Split(Bytes(Done), answers));
+        Assert.False(Netlink.Split(Bytes(Done), answers));
     }
 
     [Fact]
@@ -62,7 +62,7 @@ public sealed class LinkTableTests
         for (int size = 0; size < whole.Length; size++)
         {
             List<byte[]> answers = [];
-            _ = LinkTable.Split(whole.AsSpan(0, size), answers);
+            _ = Netlink.Split(whole.AsSpan(0, size), answers);
             Assert.Empty(answers);
         }
     }
