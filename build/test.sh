@@ -51,7 +51,7 @@ trap 'rm -f "$status"' EXIT
     { print; fflush() }
     END {
         # An aborted run has no total. Count the unfinished test as failed.
-        if (count["Total"] == "Unknown") count["Total"] = count["Passed:"] + count["Skipped:"] + ++count["Failed:"]
+        if ("Total" in count && count["Total"] == "Unknown") count["Total"] = count["Passed:"] + count["Skipped:"] + ++count["Failed:"]
         if ("Total" in count) {
             printf "%s!  - Failed: %d, Passed: %d, Skipped: %d, Total: %d - %s\n",
                 (count["Failed:"] ? "Failed" : "Passed"), count["Failed:"], count["Passed:"], count["Skipped:"],

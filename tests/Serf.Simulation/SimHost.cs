@@ -219,7 +219,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         });
     }
 
-    /// <summary>A host has refused a packet or a connection of this node.</summary>
+    /// <summary>A host has refused a packet of this node.</summary>
     public void Refuse(NodeAddress target) => Enter(() => Serf.Swim.Refused(target, _world.Now));
 
     public void Accept(SimStream stream, NodeAddress source) => Enter(() =>
@@ -242,10 +242,10 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
 
     public void End(StreamId id) => Enter(() => Serf.Swim.StreamEnded(id, _world.Now));
 
-    public void Fail(StreamId id, string reason) => Enter(() =>
+    public void Fail(StreamId id, string reason, bool isRefused = false) => Enter(() =>
     {
         _streams.Remove(id.Value);
-        Serf.Swim.StreamFailed(id, reason, _world.Now);
+        Serf.Swim.StreamFailed(id, reason, _world.Now, isRefused);
     });
 
     bool ISwimEffects.SendPacket(in NodeAddress target, ReadOnlySpan<byte> packet)

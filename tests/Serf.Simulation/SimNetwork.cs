@@ -18,7 +18,8 @@ public sealed class SimNetwork(SimWorld world)
     // From, to: nothing passes before this instant.
     private readonly Instant[,] _cutUntil = new Instant[world.Options.NodeCount, world.Options.NodeCount];
 
-    private readonly Instant[,] _rejectedUntil = new Instant[world.Options.NodeCount, world.Options.NodeCount];
+    private readonly (Rejected What, Instant Until)[,] _rejects =
+        new (Rejected, Instant)[world.Options.NodeCount, world.Options.NodeCount];
 
     /// <summary>Probability that a packet is lost although there is no chaos.</summary>
     public double CalmLoss { get; set; }
@@ -45,10 +46,11 @@ public sealed class SimNetwork(SimWorld world)
 
     public bool Passes(SimHost from, SimHost to) => _cutUntil[from.Slot, to.Slot] <= world.Now;
 
-    /// <summary>A firewall answers packets between the two with a refusal.</summary>
-    public bool Rejects(SimHost from, SimHost to) => _rejectedUntil[from.Slot, to.Slot] > world.Now;
+    /// <summary>A firewall answers such traffic between the two with a refusal.</summary>
+    public bool Rejects(SimHost from, SimHost to, Rejected what) =>
+        _rejects[from.Slot, to.Slot] is var (rejected, until) && until > world.Now && (rejected & what) == what;
 
-    public void Reject(int from, int to, Instant until) => _rejectedUntil[from, to] = until;
+    public void Reject(int from, int to, Instant until, Rejected what = Rejected.Both) => _rejects[from, to] = (what, until);
 
     public void Cut(int from, int to, Instant until)
     {
@@ -96,9 +98,13 @@ public sealed class SimNetwork(SimWorld world)
             return;
         }
 
-        if (Rejects(from, to))
+        if (Rejects(from, to, Rejected.Packets))
         {
-            Refuse(from, target);
+            if (!Rejects(from, to, Rejected.OnTheWay))
+            {
+                Refuse(from, target);
+            }
+
             return;
         }
 

@@ -139,7 +139,7 @@ public sealed class SimStream
                 _world.Report.See(Sight.StreamUnanswered);
             }
         }
-        else if (_world.Network.Rejects(_dialler, host))
+        else if (_world.Network.Rejects(_dialler, host, Rejected.Connections))
         {
             Refuse(target);
         }
@@ -156,11 +156,7 @@ public sealed class SimStream
     private void Refuse(NodeAddress target)
     {
         _world.Report.See(Sight.StreamRefused);
-        ToDialler(() =>
-        {
-            _dialler.Refuse(target);
-            _dialler.Fail(_diallerId, $"dial tcp {target}: connect: connection refused");
-        });
+        ToDialler(() => _dialler.Fail(_diallerId, $"dial tcp {target}: connect: connection refused", isRefused: true));
     }
 
     private void Break()

@@ -204,7 +204,7 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
     {
         if (_dialled.TryDequeue(out StreamId stream))
         {
-            _node.Swim.StreamFailed(stream, "dial tcp: connect: connection refused", _now);
+            _node.Swim.StreamFailed(stream, "dial tcp: connect: connection refused", _now, isRefused: true);
         }
     }
 

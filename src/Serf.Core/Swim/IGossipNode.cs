@@ -19,5 +19,5 @@ public interface IGossipNode
 
     void StreamEnded(StreamId stream, Instant now);
 
-    void StreamFailed(StreamId stream, string reason, Instant now);
+    void StreamFailed(StreamId stream, string reason, Instant now, bool isRefused);
 }

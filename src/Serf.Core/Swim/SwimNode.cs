@@ -252,15 +252,20 @@ public sealed class SwimNode : IGossipNode
         }
     }
 
-    /// <summary>The host at the address has refused a packet or a connection of this node: no process listens
-    /// there.</summary>
+    /// <summary>
+    /// The host at the address has itself answered a packet with "port unreachable". Either no process
+    /// listens there, or its firewall rejects UDP.
+    /// </summary>
     public void Refused(in NodeAddress address, Instant now)
     {
         if (IsRunningAt(now))
         {
             _relays.HearRefusal(address);
-            _looks.HearRefusal(address, now);
             _verdicts.HearRefusal(address);
+            if (Options.ActsOnRefusals)
+            {
+                _looks.HearRefusal(address, now);
+            }
         }
     }
 
@@ -295,10 +300,11 @@ public sealed class SwimNode : IGossipNode
 
     /// <summary>The host has closed the stream.</summary>
     /// <param name="reason">Such as <c>dial tcp 10.0.0.1:7946: connect: connection refused</c>.</param>
-    public void StreamFailed(StreamId stream, string reason, Instant now)
+    /// <param name="isRefused">The dial was refused, by the peer's host or by any firewall.</param>
+    public void StreamFailed(StreamId stream, string reason, Instant now, bool isRefused = false)
     {
         _node.Now = now;
-        _streams.Failed(stream, reason, now);
+        _streams.Failed(stream, reason, isRefused, now);
     }
 
     /// <summary>Announces <see cref="ISwimObserver.LocalMeta"/> with the next incarnation.</summary>

@@ -7,6 +7,8 @@ namespace Serf.Swim;
 /// <summary>Settings of the gossip layer (<c>docs/protocol/membership.md#defaults</c>).</summary>
 public sealed record SwimOptions
 {
+    private const int LanSuspicionMultiplier = 4;
+
     /// <summary>The profile <c>lan</c>.</summary>
     public static SwimOptions Lan => new();
 
@@ -18,6 +20,7 @@ public sealed record SwimOptions
         PushPullInterval = TimeSpan.FromSeconds(60),
         ProbeInterval = TimeSpan.FromSeconds(5),
         ProbeTimeout = TimeSpan.FromSeconds(3),
+        FastDetection = false,
         GossipInterval = TimeSpan.FromMilliseconds(500),
         GossipNodes = 4,
         GossipToTheDeadTime = TimeSpan.FromSeconds(60),
@@ -67,7 +70,7 @@ public sealed record SwimOptions
 
     public int RetransmitMultiplier { get; init; } = 4;
 
-    public int SuspicionMultiplier { get; init; } = 4;
+    public int SuspicionMultiplier { get; init; } = LanSuspicionMultiplier;
 
     public int SuspicionMaxTimeoutMultiplier { get; init; } = 6;
 
@@ -77,8 +80,20 @@ public sealed record SwimOptions
 
     public TimeSpan ProbeTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
-    /// <summary>Probes the next member of a ring, in addition to random members.</summary>
+    /// <summary>
+    /// Probes the next member of a ring in addition to random members, surveys silent members, and gives
+    /// suspects a last chance. Without it, failure detection has the timing of the original.
+    /// </summary>
     public bool WatchesNeighbour { get; init; } = true;
+
+    /// <summary>
+    /// Allows a member to fail without a suspicion timer if its host refuses UDP and TCP
+    /// (<c>docs/protocol/extensions.md#refused-packets</c>).
+    /// </summary>
+    public bool FastDetection { get; init; } = true;
+
+    /// <summary>A longer suspicion timer asks for slow detection, whatever the sign of failure is.</summary>
+    public bool ActsOnRefusals => FastDetection && SuspicionMultiplier <= LanSuspicionMultiplier;
 
     public bool DisableTcpPings { get; init; }
 

@@ -152,6 +152,7 @@ internal sealed record AgentOptions
             EagerGossip = !Get(Settings.DisableEagerGossip),
             SuspicionMultiplier = Config.Has(Settings.SuspicionMultiplier)
                 ? Get(Settings.SuspicionMultiplier) : profile.SuspicionMultiplier,
+            FastDetection = profile.FastDetection && !Get(Settings.DisableFastDetection),
             GossipRateMax = Get(Settings.GossipRate),
             GossipPeerRateMax = Get(Settings.GossipPeerRate),
             Label = Label,

@@ -376,6 +376,14 @@ internal static class Settings
         IsPositive = true,
     };
 
+    public static readonly BoolSetting DisableFastDetection = new("disable_fast_detection", Failures)
+    {
+        Help = "Treat a member whose host refuses UDP and TCP like an unresponsive one, as HashiCorp Serf "
+            + "does. By default it is marked as failed after about 2 s, because its agent has usually "
+            + "exited. Set this on all nodes if firewalls or container engines refuse the port for a "
+            + "moment. The wan profile and a `suspicion_mult` above 4 also turn fast detection off.",
+    };
+
     public static readonly TextSetting SnapshotPath = new("snapshot_path", Joining)
     {
         Flag = "snapshot=PATH",

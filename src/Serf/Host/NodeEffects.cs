@@ -168,11 +168,6 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
     void IStreamOwner.Failed(StreamDriver stream, string reason, Instant now)
     {
         _streams.Remove(stream.Id);
-        if (stream.IsRefused)
-        {
-            _node!.Refused(stream.Remote, now);
-        }
-
-        _node!.StreamFailed(stream.Id, reason, now);
+        _node!.StreamFailed(stream.Id, reason, now, stream.IsRefused);
     }
 }

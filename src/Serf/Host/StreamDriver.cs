@@ -88,7 +88,7 @@ internal sealed class StreamDriver
 
     public bool IsClosed => _socket is null;
 
-    /// <summary>The dial has failed because no process listens at the address.</summary>
+    /// <summary>The dial has failed with "connection refused".</summary>
     public bool IsRefused { get; private set; }
 
     /// <summary>

@@ -9,7 +9,8 @@ namespace Serf.Net;
 /// <summary>
 /// Finds out which datagrams of a socket were refused. A host without a process on the port answers with
 /// "port unreachable" (ICMP), and the kernel keeps such answers in the socket's error queue
-/// (<c>IP_RECVERR</c>).
+/// (<c>IP_RECVERR</c>). A firewall on this host or on a router gives the same answer, but from its own
+/// address, so only answers from the datagram's target count.
 /// </summary>
 internal static unsafe class RefusedPackets
 {
@@ -22,8 +23,10 @@ internal static unsafe class RefusedPackets
 
     private const int ControlSize = 256;
 
-    /// <summary>Makes the kernel keep the answers. Without it, only connections show that no process
-    /// listens.</summary>
+    // struct sock_extended_err begins with the error number. The sender of the answer follows it.
+    private const int ExtendedErrorSize = 16;
+
+    /// <summary>Makes the kernel keep the answers.</summary>
     public static void Enable(Socket socket)
     {
         _ = Libc.SetSocketOption(socket.SafeHandle, LevelIPv4, ReceiveErrorsIPv4, 1);
@@ -54,32 +57,40 @@ internal static unsafe class RefusedPackets
             return false;
         }
 
-        if (header.AddressSize > 0 && IsRefusal(new ReadOnlySpan<byte>(control, (int)header.ControlSize)))
+        if (header.AddressSize > 0)
         {
-            target = RawEndPoint.Read(new ReadOnlySpan<byte>(address, RawEndPoint.SizeMax));
+            NodeAddress sentTo = RawEndPoint.Read(new ReadOnlySpan<byte>(address, RawEndPoint.SizeMax));
+            NodeAddress refuser = ReadRefuser(new ReadOnlySpan<byte>(control, (int)header.ControlSize));
+            target = !refuser.IsNone && refuser.HasSameIp(sentTo) ? sentTo : default;
         }
 
         return true;
     }
 
-    // struct cmsghdr: size, level, type. The error number follows it.
-    private static bool IsRefusal(ReadOnlySpan<byte> control)
+    /// <param name="control">The control messages of one entry of the error queue.</param>
+    /// <returns>The host that has answered "port unreachable"; none for any other error.</returns>
+    private static NodeAddress ReadRefuser(ReadOnlySpan<byte> control)
     {
+        // struct cmsghdr: size, level, type.
         int headSize = sizeof(nuint) + (2 * sizeof(int));
-        while (control.Length >= headSize + sizeof(int))
+        Span<byte> sender = stackalloc byte[RawEndPoint.SizeMax];
+        while (control.Length >= headSize + ExtendedErrorSize)
         {
             int size = (int)MemoryMarshal.Read<nuint>(control);
             int level = MemoryMarshal.Read<int>(control[sizeof(nuint)..]);
             int type = MemoryMarshal.Read<int>(control[(sizeof(nuint) + sizeof(int))..]);
             if ((level, type) is (LevelIPv4, ReceiveErrorsIPv4) or (LevelIPv6, ReceiveErrorsIPv6))
             {
-                return MemoryMarshal.Read<int>(control[headSize..]) == Libc.ErrorRefused;
+                ReadOnlySpan<byte> rest = control[(headSize + ExtendedErrorSize)..];
+                rest[..Math.Min(rest.Length, sender.Length)].CopyTo(sender);
+                bool isRefusal = MemoryMarshal.Read<int>(control[headSize..]) == Libc.ErrorRefused;
+                return isRefusal ? RawEndPoint.Read(sender) : default;
             }
 
             int step = (size + sizeof(nuint) - 1) & -sizeof(nuint);
             control = step >= headSize && step < control.Length ? control[step..] : default;
         }
 
-        return false;
+        return default;
     }
 }

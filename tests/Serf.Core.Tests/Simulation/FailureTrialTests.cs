@@ -1,6 +1,7 @@
 using System;
 using System.Linq;
 using Serf.Simulation.Failures;
+using Serf.Swim;
 using Xunit;
 
 namespace Serf.Tests.Simulation;
@@ -29,8 +30,27 @@ public sealed class FailureTrialTests
     [InlineData(FailureKind.Restarts)]
     [InlineData(FailureKind.Firewall)]
     [InlineData(FailureKind.LinkDown)]
+    [InlineData(FailureKind.UdpRejected)]
+    [InlineData(FailureKind.OwnFirewall)]
     public void Nobody_is_taken_for_dead_who_only_seems_to_be(FailureKind kind) =>
         Assert.All(Run(kind, 8, 4), trial => Assert.Equal(0, trial.AlarmCount));
+
+    [Theory]
+    [InlineData("wan", 30)]
+    [InlineData("multiplier", 8)]
+    [InlineData("off", 4)]
+    public void Slow_settings_give_a_refusing_member_the_whole_suspicion_time(string setting, double seconds)
+    {
+        FailureTrial trial = new(FailureKind.Killed, 5, 1, setting switch
+        {
+            "wan" => SwimOptions.Wan,
+            "multiplier" => SwimOptions.Lan with { SuspicionMultiplier = 8 },
+            _ => SwimOptions.Lan with { FastDetection = false },
+        });
+        trial.Run();
+
+        Assert.InRange(trial.First.TotalSeconds, seconds, 6 * seconds);
+    }
 
     private static FailureTrial[] Run(FailureKind kind, int nodeCount, int count)
     {

@@ -74,6 +74,39 @@ public sealed class SwimRefusalTests
         Assert.NotEqual(first.Target, second.Target);
     }
 
+    [Theory]
+    [InlineData(true, MemberState.Dead)]
+    [InlineData(false, MemberState.Suspect)]
+    public void Refused_packets_are_a_death_only_if_the_TCP_ping_is_refused_too(bool isRefused, MemberState state)
+    {
+        (SwimWorld world, SwimHost host, NodeAddress gone) = Refused(options: Options with { DisableTcpPings = false });
+        SentPacket request = Requests(host)[0];
+        host.Node.Refused(gone, world.Now);
+        host.Node.Receive(request.Target, Nack(NumberOf(request), isRefused: true), world.Now);
+        Assert.Equal(MemberState.Alive, host.StateOf("m1"));
+
+        host.Node.StreamFailed(new StreamId(1), "dial tcp", world.Now, isRefused);
+        world.Run(TimeSpan.FromSeconds(2));
+        Assert.Equal(state, host.StateOf("m1"));
+    }
+
+    [Fact]
+    public void Members_that_all_refuse_are_not_probed_in_a_loop()
+    {
+        (SwimWorld world, SwimHost host, _) = Joined();
+        while (!host.Sent.Exists(packet => packet.Has(MessageType.Ping)))
+        {
+            world.Run(TimeSpan.FromMilliseconds(100));
+        }
+
+        for (int index = 0; index < Math.Min(host.Sent.Count, 100); index++)
+        {
+            host.Node.Refused(host.Sent[index].Target, world.Now);
+        }
+
+        Assert.InRange(host.Sent.Count(packet => packet.Has(MessageType.Ping)), 2, 10);
+    }
+
     [Fact]
     public void An_answer_through_a_relay_shows_a_firewall_and_ends_the_second_look()
     {
@@ -129,9 +162,9 @@ public sealed class SwimRefusalTests
     }
 
     /// <summary>The host of <c>m1</c> has refused a ping a second ago.</summary>
-    private static (SwimWorld World, SwimHost Host, NodeAddress Gone) Refused(int count = 5)
+    private static (SwimWorld World, SwimHost Host, NodeAddress Gone) Refused(int count = 5, SwimOptions? options = null)
     {
-        (SwimWorld world, SwimHost host, NodeAddress gone) = Joined(count);
+        (SwimWorld world, SwimHost host, NodeAddress gone) = Joined(count, options);
         while (!host.Sent.Exists(packet => packet.Has(MessageType.Ping) && packet.Target == gone))
         {
             AnswerPings(world, host);
@@ -142,15 +175,15 @@ public sealed class SwimRefusalTests
         AnswerPings(world, host);
         world.Run(TimeSpan.FromMilliseconds(990));
         Assert.Empty(Requests(host));
-        world.Run(TimeSpan.FromMilliseconds(20));
+        world.Run(TimeSpan.FromMilliseconds(10));
         Assert.Equal(3, Requests(host).Count);
         return (world, host, gone);
     }
 
-    private static (SwimWorld World, SwimHost Host, NodeAddress Gone) Joined(int count = 5)
+    private static (SwimWorld World, SwimHost Host, NodeAddress Gone) Joined(int count = 5, SwimOptions? options = null)
     {
         SwimWorld world = new(1);
-        SwimHost host = world.Add("n0", Options);
+        SwimHost host = world.Add("n0", options ?? Options);
         host.Records = true;
         host.KnowsSerfNodes = true;
         byte[] meta = EagerMark.AddTo([0xFF, 0x80]);

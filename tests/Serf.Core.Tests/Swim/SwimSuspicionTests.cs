@@ -71,22 +71,24 @@ public sealed class SwimSuspicionTests
     }
 
     [Fact]
-    public void A_confirmation_whose_time_is_already_over_ends_the_suspicion_at_once()
+    public void A_confirmation_whose_time_is_already_over_leaves_a_last_chance_to_refute()
     {
-        SwimHost host = WithMembers(5, out SwimWorld world);
+        SwimHost host = WithMembers(5, out SwimWorld world, Options with { ProbeTimeout = TimeSpan.FromMilliseconds(50) });
         host.Node.Receive(Peer, SwimMessage.Suspect("m1", 1, "n0"), world.Now);
         world.Run(TimeSpan.FromMilliseconds(900));
         Assert.Equal(MemberState.Suspect, host.StateOf("m1"));
         host.Node.Receive(Peer, SwimMessage.Suspect("m1", 1, "second"), world.Now);
-        host.Node.Advance(world.Now);
+        world.Run(TimeSpan.FromMilliseconds(40));
+        Assert.Equal(MemberState.Suspect, host.StateOf("m1"));
+        world.Run(TimeSpan.FromMilliseconds(20));
         Assert.Equal(MemberState.Dead, host.StateOf("m1"));
         Assert.Contains(host.Lines, line => line.Contains("(1 peer confirmations)"));
     }
 
-    private static SwimHost WithMembers(int nodeCount, out SwimWorld world)
+    private static SwimHost WithMembers(int nodeCount, out SwimWorld world, SwimOptions? options = null)
     {
         world = new SwimWorld(1);
-        SwimHost host = world.Add("n0", Options);
+        SwimHost host = world.Add("n0", options ?? Options);
         for (int number = 1; number < nodeCount; number++)
         {
             NodeAddress address = NodeAddress.FromIPv4(0x0A000100 + (uint)number, 7946);

@@ -32,4 +32,10 @@ public enum FailureKind
 
     /// <summary>Hosts lose their network for three seconds, one at a time. Their sends fail at once.</summary>
     LinkDown,
+
+    /// <summary>One host rejects all UDP and accepts TCP. Now and then its agent pauses for two seconds.</summary>
+    UdpRejected,
+
+    /// <summary>A firewall in front of one host rejects all that the host sends, for three seconds at a time.</summary>
+    OwnFirewall,
 }

@@ -154,7 +154,17 @@ public sealed class FailureTrial
                 Restart(0);
                 break;
             case FailureKind.LinkDown:
-                Disconnect();
+                Interrupt((slot, other, until) =>
+                {
+                    _world.Network.Cut(slot, other, until);
+                    _world.Network.Cut(other, slot, until);
+                });
+                break;
+            case FailureKind.OwnFirewall:
+                Interrupt((slot, other, until) => _world.Network.Reject(slot, other, until, Rejected.Both | Rejected.OnTheWay));
+                break;
+            case FailureKind.UdpRejected:
+                RejectPackets(_world.DrawRunning());
                 break;
             default:
                 Reject();
@@ -182,16 +192,31 @@ public sealed class FailureTrial
         _world.Schedule(_world.Chance.Between(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(8)), Pause);
     }
 
-    private void Disconnect()
+    // Applies a fault to all links of one host after another.
+    private void Interrupt(Action<int, int, Instant> fault)
     {
         int slot = _world.DrawRunning().Slot;
         for (int other = 0; other < _nodeCount; other++)
         {
-            _world.Network.Cut(slot, other, _world.Now + _outage);
-            _world.Network.Cut(other, slot, _world.Now + _outage);
+            fault(slot, other, _world.Now + _outage);
         }
 
-        _world.Schedule(_outage + _world.Chance.Between(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(12)), Disconnect);
+        TimeSpan calm = _world.Chance.Between(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(12));
+        _world.Schedule(_outage + calm, () => Interrupt(fault));
+    }
+
+    private void RejectPackets(SimHost host)
+    {
+        for (int other = 0; other < _nodeCount; other++)
+        {
+            _world.Network.Reject(other, host.Slot, _begun + _trouble, Rejected.Packets);
+        }
+
+        for (TimeSpan at = _trouble / 4; at < _trouble; at += _trouble / 4)
+        {
+            _world.Schedule(at, host.Pause);
+            _world.Schedule(at + TimeSpan.FromSeconds(2), host.Resume);
+        }
     }
 
     private void Restart(int slot)

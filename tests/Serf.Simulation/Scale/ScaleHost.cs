@@ -90,6 +90,12 @@ internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, IL
         }
     }
 
+    public void RefuseDial(StreamId stream)
+    {
+        _streams.Remove(stream.Value);
+        Node.StreamFailed(stream, "dial tcp: connect: connection refused", _world.Now, isRefused: true);
+    }
+
     public void Accept(ScaleStream stream, int source)
     {
         StreamId id = Node.StreamAccepted(AddressOf(source), _world.Now);

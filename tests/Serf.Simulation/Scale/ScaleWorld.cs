@@ -211,7 +211,8 @@ internal sealed class ScaleWorld
         else if (Options.AreHostsAlive && arrived.Kind is ScaleEventKind.Packet or ScaleEventKind.Dial)
         {
             Post(Now + Latency(), new ScaleEvent(
-                ScaleEventKind.Refused, arrived.Source, arrived.Target, default, [], 0, null));
+                ScaleEventKind.Refused, arrived.Source, arrived.Target,
+                arrived.Dialled?.DiallerId ?? StreamId.None, [], 0, null));
         }
 
         if (arrived.Kind == ScaleEventKind.Packet && arrived.Bytes.Length == PacketRoom)
@@ -226,6 +227,9 @@ internal sealed class ScaleWorld
         {
             case ScaleEventKind.Packet:
                 host.Node.Receive(ScaleHost.AddressOf(arrived.Source), bytes, Now);
+                break;
+            case ScaleEventKind.Refused when arrived.Stream != StreamId.None:
+                host.RefuseDial(arrived.Stream);
                 break;
             case ScaleEventKind.Refused:
                 host.Node.Refused(ScaleHost.AddressOf(arrived.Source), Now);

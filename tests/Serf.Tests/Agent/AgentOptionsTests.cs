@@ -6,6 +6,7 @@ using System.Text.Json;
 using Serf.Agent;
 using Serf.Cli.Commands;
 using Serf.Cluster;
+using Serf.Host;
 using Serf.Primitives;
 using Serf.Swim;
 using Serf.Vectors;
@@ -265,6 +266,20 @@ public sealed class AgentOptionsTests : IDisposable
         AgentOptions options = Load("-config-file", file);
         Assert.Equal(
             (false, 100_000, 12 << 20), (!options.Get(Settings.DisableEagerGossip), options.Get(Settings.GossipRate), options.Get(Settings.GossipPeerRate)));
+    }
+
+    [Theory]
+    [InlineData("{}", true)]
+    [InlineData("{\"profile\":\"local\"}", true)]
+    [InlineData("{\"suspicion_mult\":2}", true)]
+    [InlineData("{\"suspicion_mult\":5}", false)]
+    [InlineData("{\"profile\":\"wan\"}", false)]
+    [InlineData("{\"disable_fast_detection\":true}", false)]
+    public void Slow_settings_turn_fast_detection_off(string json, bool isFast)
+    {
+        AgentOptions options = Load("-config-file", Write("slow.json", json));
+        SwimOptions swim = options.ToSwimOptions(default, 7946, null, new SystemEntropy());
+        Assert.Equal(isFast, swim.ActsOnRefusals);
     }
 
     [Fact]

@@ -187,6 +187,6 @@ public sealed class PacketIntakeTests : IDisposable
 
         public void StreamEnded(StreamId stream, Instant now) => Happened.Add("ended");
 
-        public void StreamFailed(StreamId stream, string reason, Instant now) => Happened.Add("failed");
+        public void StreamFailed(StreamId stream, string reason, Instant now, bool isRefused) => Happened.Add("failed");
     }
 }

@@ -83,7 +83,7 @@ internal sealed class Accusations(
         if (Node.Members.Find(name.Span)!.Suspicion is { } suspicion)
         {
             suspicion.Rival = claimed;
-            _suspicions.Set(suspicion, suspicion.Due);
+            _suspicions.Set(suspicion, suspicion.NextAt);
         }
     }
 
@@ -92,6 +92,18 @@ internal sealed class Accusations(
     /// to refute, which this node may be unable to do.
     /// </summary>
     public void Forward(Member suspect, in NodeAddress relay) => doubts.ProvokeRefutation(suspect, relay);
+
+    /// <summary>
+    /// A member has answered over TCP only. If it is suspect, gossip will neither tell it nor bring its
+    /// refutation, but a state exchange does.
+    /// </summary>
+    public void NotifyOverStream(ByteString name, Instant now)
+    {
+        if (Node.Members.Find(name.Span) is { State: MemberState.Suspect } suspect && exchanges.CanBegin)
+        {
+            exchanges.BeginRegular(suspect, now);
+        }
+    }
 
     /// <summary>Declares a member dead because its host refuses packets.</summary>
     /// <returns>False if the member has refuted the suspicion.</returns>
@@ -138,9 +150,13 @@ internal sealed class Accusations(
     {
         while (_suspicions.First is { } suspicion && suspicion.Deadline <= now)
         {
-            if (suspicion.Extend())
+            if (suspicion.NoticeEnd is null)
             {
-                _suspicions.Set(suspicion, suspicion.Due);
+                GiveNotice(suspicion, now);
+            }
+            else if (suspicion.Extend())
+            {
+                _suspicions.Set(suspicion, suspicion.NextAt);
             }
             else
             {
@@ -176,7 +192,7 @@ internal sealed class Accusations(
         {
             if (suspicion.Confirm(suspect.From))
             {
-                _suspicions.Set(suspicion, suspicion.Due);
+                _suspicions.Set(suspicion, suspicion.NextAt);
                 accepted.PassOn(member, suspect);
             }
         }
@@ -189,7 +205,7 @@ internal sealed class Accusations(
             member = accepted.AcceptSuspect(member, suspect, now);
             member.Suspicion = new Suspicion(
                 member, suspect.From, Node.Members.Count, Node.Options, Node.Lag, now);
-            _suspicions.Set(member.Suspicion, member.Suspicion.Due);
+            _suspicions.Set(member.Suspicion, member.Suspicion.NextAt);
 
             // The accuser may not reach the member, and gossip is slow to find a member that does.
             if (!suspect.From.SequenceEqual(Node.Self.Name.Span)
@@ -217,6 +233,18 @@ internal sealed class Accusations(
             Forget(member);
             bool isDelayed = isAnnounced && verdicts.TryDelay(member, now);
             accepted.AcceptDead(member, dead, now, isGossiped: !isDelayed);
+        }
+    }
+
+    // The suspect or this node may have been cut off while the suspicion was gossiped.
+    private void GiveNotice(Suspicion suspicion, Instant now)
+    {
+        suspicion.BeginNotice(now);
+        _suspicions.Set(suspicion, suspicion.NextAt);
+        Member member = suspicion.Member;
+        if (suspicion.Includes(Node.Self.Name.Span))
+        {
+            packet.Send(member, Node.Encode(Node.Accuse(member.Name.Span, member.Incarnation)));
         }
     }
 

@@ -9,6 +9,8 @@ public sealed class Member(ByteString name)
     // Further in the past than any interval, but far enough from the lowest instant that subtraction is safe.
     internal static readonly Instant LongAgo = new(long.MinValue / 2);
 
+    private static readonly TimeSpan RefusalTime = TimeSpan.FromSeconds(2);
+
     private static readonly SipHash Public = new(0, 0);
 
     public ByteString Name { get; } = name;
@@ -90,6 +92,9 @@ public sealed class Member(ByteString name)
 
     /// <summary>Several nodes of a simulation have this very object, and none may change it.</summary>
     internal bool IsShared { get; set; }
+
+    /// <summary>The member's host has just refused a packet, so more packets would be wasted.</summary>
+    internal bool IsRefusing(Instant now) => now - RefusedAt < RefusalTime;
 
     /// <returns>A copy that one node may change.</returns>
     internal Member Clone()

@@ -24,9 +24,6 @@ internal enum PickRule : byte
 /// <summary>Draws members at random. This node is never among them.</summary>
 internal sealed class MemberDraws(SwimContext node)
 {
-    // A member whose host refuses packets is not sent any more packets for this long.
-    private static readonly TimeSpan RefusalTime = TimeSpan.FromSeconds(2);
-
     private readonly List<Member> _shuffled = [];
 
     /// <summary>Replaces the content of a list with up to <paramref name="count"/> members.</summary>
@@ -147,7 +144,7 @@ internal sealed class MemberDraws(SwimContext node)
 
     private bool MayPick(Member member, PickRule rule, Instant now, Member? except) =>
         !ReferenceEquals(member, node.Self) && !ReferenceEquals(member, except)
-        && now - member.RefusedAt >= RefusalTime && rule switch
+        && !member.IsRefusing(now) && rule switch
         {
             PickRule.Alive => member.State == MemberState.Alive,
             PickRule.Eager => member.IsEager && !member.IsGone,

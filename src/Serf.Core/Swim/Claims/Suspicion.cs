@@ -12,6 +12,7 @@ internal sealed class Suspicion : DeadlineEntry
     private readonly int _confirmationCountMax;
     private readonly TimeSpan _min;
     private readonly TimeSpan _max;
+    private readonly TimeSpan _noticeTime;
     private Instant _start;
     private LagAllowance _allowance;
 
@@ -22,6 +23,8 @@ internal sealed class Suspicion : DeadlineEntry
         _confirmationCountMax = ConfirmationsExpected(options.SuspicionMultiplier, nodeCount);
         _min = MinTimeout(options.SuspicionMultiplier, nodeCount, options.ProbeInterval);
         _max = _min * Math.Max(1, options.SuspicionMaxTimeoutMultiplier);
+        _noticeTime = options.WatchesNeighbour ? options.ProbeTimeout : TimeSpan.Zero;
+        NoticeEnd = _noticeTime > TimeSpan.Zero ? null : now;
         _start = now;
         _allowance = new LagAllowance(lag, _max);
         _accusers.Add(ByteString.Copy(from));
@@ -43,6 +46,17 @@ internal sealed class Suspicion : DeadlineEntry
     public Instant Due => _confirmationCountMax < 1 || !Rival.IsNone
         ? _start + _min
         : _start + Remaining(ConfirmationCount, _confirmationCountMax, TimeSpan.Zero, _min, _max);
+
+    /// <summary>
+    /// The end of the suspect's last chance to refute; null until that has begun. Without it, a late
+    /// confirmation would end the suspicion at once, even while the refutation is on its way.
+    /// </summary>
+    public Instant? NoticeEnd { get; private set; }
+
+    /// <summary>When the last chance begins, and after that, when the timer expires.</summary>
+    public Instant NextAt => NoticeEnd is { } end ? Instant.Max(Due, end) : Due + -_noticeTime;
+
+    public void BeginNotice(Instant now) => NoticeEnd = now + _noticeTime;
 
     /// <summary>Called when the timer expires.</summary>
     /// <returns>True if the suspect gets more time, because this node may have missed its

@@ -105,10 +105,11 @@ internal sealed class Streams(SwimContext node) : SwimPart(node)
     }
 
     /// <summary>The host has closed the stream.</summary>
-    public void Failed(StreamId id, string reason, Instant now)
+    public void Failed(StreamId id, string reason, bool isRefused, Instant now)
     {
         if (_all.TryGetValue(id.Value, out SwimStream? stream))
         {
+            stream.IsRefused = isRefused;
             Forget(stream);
             UserOf(stream).Ended(stream, reason, now);
         }

@@ -57,6 +57,9 @@ internal sealed class SwimStream : DeadlineEntry
 
     public bool IsConnected { get; set; }
 
+    /// <summary>The dial has failed with "connection refused".</summary>
+    public bool IsRefused { get; set; }
+
     /// <summary>This node has sent a message, and the label with it.</summary>
     public bool HasSent { get; set; }
 

@@ -87,8 +87,20 @@ internal sealed class Probe : DeadlineEntry
 
     public bool HasStreamContact { get; set; }
 
-    /// <summary>The host has refused a packet or a connection of this node.</summary>
+    /// <summary>The member's host has refused a packet of this probe.</summary>
     public bool IsRefused { get; set; }
+
+    /// <summary>The member takes pings over TCP, so one of them must be refused too.</summary>
+    public bool NeedsStream { get; set; }
+
+    public bool IsStreamRefused { get; set; }
+
+    /// <summary>
+    /// The port was closed to this node a second time, for TCP too. A second refused packet is not needed,
+    /// because hosts limit the rate of ICMP. If this node cannot send, its own firewall may be refusing.
+    /// </summary>
+    public bool IsPortClosed =>
+        IsSecondLook && !WasSendRefused && (NeedsStream ? IsStreamRefused : IsRefused);
 
     /// <summary>The relay whose packet the host refused too; empty for none.</summary>
     public ByteString Witness { get; set; }
@@ -117,6 +129,8 @@ internal sealed class Probe : DeadlineEntry
         Stream = StreamId.None;
         HasStreamContact = false;
         IsRefused = false;
+        NeedsStream = false;
+        IsStreamRefused = false;
         Witness = default;
         HasAccused = false;
     }

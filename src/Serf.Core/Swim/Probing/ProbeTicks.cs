@@ -21,24 +21,25 @@ internal sealed class ProbeTicks(SwimContext node, Probes probes, Watch watch) :
     {
         Instant next = _nextAt + Node.Options.ProbeInterval;
         _nextAt = next > now ? next : now + Node.Options.ProbeInterval;
-        BeginNext(now);
+        BeginNext(now, skipsRefusing: false);
         watch.Begin(now);
     }
 
-    // The next probe waits for its tick, unless that has passed. A refusal has cost no time.
+    // The next probe waits for its tick, unless that has passed. A refusal has cost no time, but
+    // members that all refuse must not be probed in a tight loop.
     void IProbeUser.Ended(Probe probe, ProbeEnd end, Instant now)
     {
         _isUnderWay = false;
         if (_isNextWaiting || end == ProbeEnd.Refused)
         {
-            BeginNext(now);
+            BeginNext(now, skipsRefusing: end == ProbeEnd.Refused);
         }
     }
 
-    private void BeginNext(Instant now)
+    private void BeginNext(Instant now, bool skipsRefusing)
     {
         _isNextWaiting = _isUnderWay;
-        if (!_isUnderWay && NextTarget(now) is { } target)
+        if (!_isUnderWay && NextTarget(now, skipsRefusing) is { } target)
         {
             _isUnderWay = true;
             probes.Begin(this, target, now);
@@ -46,7 +47,7 @@ internal sealed class ProbeTicks(SwimContext node, Probes probes, Watch watch) :
     }
 
     // Members are probed in the order of their list. It is shuffled after each pass.
-    private Member? NextTarget(Instant now)
+    private Member? NextTarget(Instant now, bool skipsRefusing)
     {
         for (int skipped = 0; skipped < Node.Members.Count; skipped++)
         {
@@ -59,7 +60,8 @@ internal sealed class ProbeTicks(SwimContext node, Probes probes, Watch watch) :
             }
 
             Member member = Node.Members[_nextIndex++];
-            if (!ReferenceEquals(member, Node.Self) && !member.IsGone)
+            if (!ReferenceEquals(member, Node.Self) && !member.IsGone
+                && !(skipsRefusing && member.IsRefusing(now)))
             {
                 return member;
             }

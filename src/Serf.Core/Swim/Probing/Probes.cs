@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Microsoft.Extensions.ObjectPool;
 using Serf.Primitives;
 using Serf.Wire;
 
@@ -29,8 +30,9 @@ internal sealed class Probes(
 
     private readonly List<Probe> _all = [];
     private readonly List<Member> _relays = [];
-    private readonly Stack<Probe> _free = new();
     private readonly DeadlineIndex<Probe> _deadlines = new();
+    private readonly DefaultObjectPool<Probe> _pool =
+        new(new DefaultPooledObjectPolicy<Probe>(), Limits.ProbeCountMax);
 
     public override Instant Deadline => _deadlines.Earliest;
 
@@ -56,7 +58,7 @@ internal sealed class Probes(
     /// <param name="isSecondLook">The host has refused a packet.</param>
     public void Begin(IProbeUser user, Member target, Instant now, bool isSecondLook = false)
     {
-        Probe probe = _free.TryPop(out Probe? used) ? used : new Probe();
+        Probe probe = _pool.Get();
         LagAllowance allowance = new(
             Node.Lag, Node.Options.ProbeInterval * Math.Max(1, Node.Options.AwarenessMaxMultiplier));
         probe.Begin(user, target, sender.NextNumber(), isSecondLook, allowance, now);
@@ -130,7 +132,7 @@ internal sealed class Probes(
         Judge(probe, now);
     }
 
-    /// <summary>The host at the address has refused a packet or a connection of this node.</summary>
+    /// <summary>The host at the address has refused a packet of this node.</summary>
     /// <param name="isLookedAt">
     /// The member at the address gets a second look, so the first probe can end.
     /// </param>
@@ -208,6 +210,7 @@ internal sealed class Probes(
         else if (probe is not null)
         {
             probe.HasStreamContact |= now <= probe.End;
+            accusations.NotifyOverStream(probe.Name, now);
         }
 
         streams.Close(stream, error, now);
@@ -219,6 +222,12 @@ internal sealed class Probes(
 
     void IStreamUser.Ended(SwimStream stream, string? error, Instant now)
     {
+        if (stream.IsRefused && Find(stream.PingNumber) is { } probe)
+        {
+            probe.IsStreamRefused = true;
+            Judge(probe, now);
+        }
+
         // A dial that fails is an ordinary sign of a failed member.
         if (error is not null && stream.IsConnected)
         {
@@ -255,8 +264,8 @@ internal sealed class Probes(
             AskAnother(probe, now);
         }
 
-        if (!Node.Options.DisableTcpPings && probe.Versions.ProtocolMax >= ProtocolStreamPing
-            && now < probe.End && streams.CanDial)
+        probe.NeedsStream = !Node.Options.DisableTcpPings && probe.Versions.ProtocolMax >= ProtocolStreamPing;
+        if (probe.NeedsStream && now < probe.End && streams.CanDial)
         {
             SwimStream stream = new(StreamKind.Ping, probe.Address, Node.Options)
             {
@@ -325,7 +334,7 @@ internal sealed class Probes(
                     "network may be misconfigured");
                 Succeed(probe, now);
                 break;
-            case Probe.Step.Indirect when probe.IsRefused:
+            case Probe.Step.Indirect when probe.IsPortClosed:
                 BeginVerdict(probe, now);
                 break;
             default:
@@ -334,10 +343,10 @@ internal sealed class Probes(
         }
     }
 
-    // Two checks by this node were refused, and so was one check by a witness, if there is a witness.
+    // A witness must have been refused too, if there is one.
     private void Judge(Probe probe, Instant now)
     {
-        if (probe.Phase == Probe.Step.Indirect && probe.IsRefused
+        if (probe.Phase == Probe.Step.Indirect && probe.IsPortClosed
             && (probe.Witnesses.Count == 0 || !probe.Witness.IsEmpty))
         {
             BeginVerdict(probe, now);
@@ -401,6 +410,6 @@ internal sealed class Probes(
         _all.Remove(probe);
         _deadlines.Remove(probe);
         probe.User.Ended(probe, end, now);
-        _free.Push(probe);
+        _pool.Return(probe);
     }
 }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Microsoft.Extensions.ObjectPool;
 using Serf.Primitives;
 using Serf.Wire;
 
@@ -10,8 +11,9 @@ internal sealed class Relays(SwimContext node, Audience audience, PingSender sen
 {
     private readonly Dictionary<uint, RelayedPing> _pings = [];
     private readonly DeadlineIndex<RelayedPing> _deadlines = new();
-    private readonly Stack<RelayedPing> _free = new();
     private readonly List<RelayedPing> _refused = [];
+    private readonly DefaultObjectPool<RelayedPing> _pool =
+        new(new DefaultPooledObjectPolicy<RelayedPing>(), Limits.RelayCountMax);
 
     public override Instant Deadline => _deadlines.Earliest;
 
@@ -37,7 +39,7 @@ internal sealed class Relays(SwimContext node, Audience audience, PingSender sen
             return ReadStatus.Ok;
         }
 
-        RelayedPing ping = _free.TryPop(out RelayedPing? used) ? used : new RelayedPing();
+        RelayedPing ping = _pool.Get();
         ping.Number = sender.NextNumber();
         ping.RequestNumber = request.SequenceNumber;
         ping.Target = target;
@@ -123,7 +125,7 @@ internal sealed class Relays(SwimContext node, Audience audience, PingSender sen
     {
         _pings.Remove(ping.Number);
         _deadlines.Remove(ping);
-        _free.Push(ping);
+        _pool.Return(ping);
     }
 
     private sealed class RelayedPing : DeadlineEntry

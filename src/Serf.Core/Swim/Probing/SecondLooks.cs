@@ -5,9 +5,9 @@ using Serf.Primitives;
 namespace Serf.Swim;
 
 /// <summary>
-/// A host whose agent is gone refuses packets and connections. Silence may just be a pause, whereas a refusal
-/// is firm evidence. However, the agent may only be restarting, or a firewall may have refused the packet.
-/// The member therefore gets a second look (another probe) one second later
+/// A host whose agent is gone refuses packets and connections. A refused packet is evidence, but no proof: the
+/// agent may be restarting, or the host's firewall may reject UDP. The member therefore gets a second look
+/// (another probe, over TCP too) one second later
 /// (<c>docs/protocol/extensions.md#refused-packets</c>).
 /// </summary>
 internal sealed class SecondLooks(SwimContext node, Probes probes) : SwimPart(node), IProbeUser
@@ -23,7 +23,7 @@ internal sealed class SecondLooks(SwimContext node, Probes probes) : SwimPart(no
 
     public override Instant Deadline => _deadlines.Earliest;
 
-    /// <summary>The host at the address has refused a packet or a connection.</summary>
+    /// <summary>The host at the address has refused a packet.</summary>
     public void HearRefusal(in NodeAddress address, Instant now)
     {
         bool isLookedAt = false;
