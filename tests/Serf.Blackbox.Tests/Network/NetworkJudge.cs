@@ -105,10 +105,13 @@ public sealed class NetworkJudge
             return (outage.Fault.Reach == Reach.Refusing && !_cluster.IsWan) || (isLong && age >= Suspicion);
         }
 
-        // Nobody confirms the suspicions of the host that is cut off. Once one expires, the others may believe it.
+        // Nobody confirms the suspicions of the host that is cut off, unless a later fault cuts off the suspect too.
+        // Once one expires, the others may believe it.
+        bool isConfirmed = _outages.Any(later => later.Host == alarm.Member && later.Fault.Reach != Reach.Reachable
+            && later.Start > outage.Start && later.Start < alarm.At);
+        double earliest = outage.Start + ((isConfirmed ? 1 : UnconfirmedFactor - 1) * Suspicion);
         string verdict = $"Marking {NetworkTopology.Name(alarm.Member)} as failed";
         return isLong && _cluster.Agents[outage.Host].Log.Any(line =>
-            line.At >= outage.Start + ((UnconfirmedFactor - 1) * Suspicion) && line.At <= alarm.At + 1
-            && line.Text.Contains(verdict, StringComparison.Ordinal));
+            line.At >= earliest && line.At <= alarm.At + 1 && line.Text.Contains(verdict, StringComparison.Ordinal));
     }
 }
