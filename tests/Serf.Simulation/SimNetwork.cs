@@ -48,7 +48,7 @@ public sealed class SimNetwork(SimWorld world)
 
     /// <summary>A firewall answers such traffic between the two with a refusal.</summary>
     public bool Rejects(SimHost from, SimHost to, Rejected what) =>
-        _rejects[from.Slot, to.Slot] is var (rejected, until) && until > world.Now && (rejected & what) == what;
+        _rejects[from.Slot, to.Slot] is (Rejected rejected, Instant until) && until > world.Now && (rejected & what) == what;
 
     public void Reject(int from, int to, Instant until, Rejected what = Rejected.Both) => _rejects[from, to] = (what, until);
 

@@ -38,14 +38,31 @@ public sealed class SwimPingTests
     }
 
     [Fact]
-    public void Calls_are_bounded_and_a_refused_packet_is_none()
+    public void A_member_that_is_taken_for_left_but_pings_is_asked_to_refute()
+    {
+        SwimWorld world = new(3);
+        SwimOptions options = SwimOptions.Lan with { PushPullInterval = TimeSpan.Zero };
+        SwimHost first = world.Add("a", options);
+        SwimHost second = world.Add("b", options);
+        second.Node.PushPull(first.Address, join: true, world.Now);
+        world.Run(TimeSpan.FromSeconds(5));
+
+        // The leave of an earlier life of "b" arrives late.
+        first.Node.Receive(first.Address, SwimMessage.Dead("b", second.Node.Self.Incarnation, "b"), world.Now);
+        Assert.Equal(MemberState.Left, first.StateOf("b"));
+        world.Run(TimeSpan.FromSeconds(2));
+        Assert.Equal(MemberState.Alive, first.StateOf("b"));
+    }
+
+    [Fact]
+    public void Calls_are_bounded_and_a_refused_packet_counts_as_lost()
     {
         SwimWorld world = new(3);
         SwimHost host = world.Add("a", Options);
         host.RefusesPackets = true;
-        Assert.False(host.Ping("b"u8, host.Address));
+        Assert.True(host.Ping("b"u8, host.Address));
         host.RefusesPackets = false;
-        for (int count = 0; count < Limits.PingCallCountMax; count++)
+        for (int count = 1; count < Limits.PingCallCountMax; count++)
         {
             Assert.True(host.Ping("b"u8, host.Address));
         }

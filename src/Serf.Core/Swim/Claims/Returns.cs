@@ -41,11 +41,12 @@ internal sealed class Returns(
 
     /// <summary>
     /// A dead member pings this node, and does not know that the cluster considers it dead. A node at another
-    /// address may be a forger's victim, and is sent only a packet no larger than the ping.
+    /// address may be a forger's victim, and is sent only a packet no larger than the ping. So is a member
+    /// that has left: it ignores the packet, unless it has restarted and the leave was of its earlier life.
     /// </summary>
     public void TakeBack(Member member, in NodeAddress address, Instant now)
     {
-        bool isThere = member.Address == address;
+        bool isThere = member.Address == address && member.State == MemberState.Dead;
         if (!(isThere ? exchanges.CanBegin : address.HasSameIp(node.Packet.Source))
             || !_takenBack.Allows(member.Name, now))
         {

@@ -29,7 +29,7 @@ internal sealed class PingAnswers(
             ping.SequenceNumber,
             audience.WaitsForTicks(ping.SourceNode, reply),
             size == 0 ? default : payload[..size]);
-        if (source is { State: MemberState.Dead })
+        if (source is { IsGone: true })
         {
             returns.TakeBack(source, reply, now);
         }

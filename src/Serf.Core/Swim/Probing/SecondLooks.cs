@@ -5,9 +5,9 @@ using Serf.Primitives;
 namespace Serf.Swim;
 
 /// <summary>
-/// A host whose agent is gone refuses packets and connections. A refused packet is evidence, but no proof: the
-/// agent may be restarting, or the host's firewall may reject UDP. The member therefore gets a second look
-/// (another probe, over TCP too) one second later
+/// A host whose agent is gone refuses packets and connections. A refused packet is evidence, but no proof:
+/// the agent may be restarting, or the host's firewall may reject UDP. The member therefore gets a second
+/// look (another probe, over TCP too) one second later
 /// (<c>docs/protocol/extensions.md#refused-packets</c>).
 /// </summary>
 internal sealed class SecondLooks(SwimContext node, Probes probes) : SwimPart(node), IProbeUser
