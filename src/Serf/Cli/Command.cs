@@ -46,14 +46,29 @@ internal abstract class Command(FlagSet flags)
     /// <summary>The command line after the name of the command.</summary>
     protected string[] Words { get; private set; } = [];
 
+    /// <summary>The arguments are the command line of another program, which has its own flags.</summary>
+    protected virtual bool TakesProgram => false;
+
     /// <summary>Override this method to parse the arguments differently.</summary>
     /// <returns>The exit code.</returns>
     public virtual int Run(ReadOnlySpan<string> arguments, CliContext context)
     {
         Words = [.. arguments];
+        string? error = Flags.Parse(arguments);
+        string? misplaced = TakesProgram ? null : Flags.Misplaced;
+        if (misplaced is not null)
+        {
+            Hint.Write(context, $"-{misplaced} is taken as an argument; put flags before the arguments");
+        }
+
         try
         {
-            return Flags.Parse(arguments) is { } error ? throw Misuse(error) : Run(context);
+            return error is not null ? throw Misuse(error) : Run(context);
+        }
+        catch (CommandException failure) when (failure.IsUsage && misplaced is not null)
+        {
+            // The help would push the hint off the screen.
+            context.Error.Write(VisibleText.Of(failure.Message, hasLines: true) + "\n");
         }
         catch (CommandException failure) when (failure.IsUsage)
         {

@@ -44,11 +44,18 @@ internal static class CommandTable
     {
         int end = arguments.IndexOf("--");
         string[] words = arguments[..(end < 0 ? arguments.Length : end)].ToArray();
-        int place = Array.FindIndex(words, static word => word.Length > 0 && word[0] != '-');
+        int place = Array.FindIndex(words, IsName);
         string name = place < 0 ? "" : words[place];
         string? unknownFlag = Array.Find(
             place < 0 ? words : words[..place],
             static word => word.Length > 0 && word != "-version" && !IsHelp(word));
+        bool wantsHelp = Array.Exists(words, IsHelp);
+        if (name == "help")
+        {
+            name = Array.Find(words[(place + 1)..], IsName) ?? "";
+            wantsHelp |= name.Length > 0;
+        }
+
         CommandEntry? entry = Find(table, name);
 
         // A version flag is recognized anywhere before a command's "--". HashiCorp Serf also recognizes it
@@ -61,7 +68,6 @@ internal static class CommandTable
             place = -1;
         }
 
-        bool wantsHelp = Array.Exists(words, IsHelp);
         if (entry is null)
         {
             bool isAsked = wantsHelp && name.Length == 0;
@@ -107,9 +113,7 @@ internal static class CommandTable
     {
         if (name.Length > 0)
         {
-            string question = name == "help"
-                ? "; did you mean \"--help\"?"
-                : Hint.Meant(name, Array.ConvertAll(table, static entry => entry.Name));
+            string question = Hint.Meant(name, Array.ConvertAll(table, static entry => entry.Name));
             return $"unknown command {GoText.Quote(name)}{question}";
         }
 
@@ -118,6 +122,8 @@ internal static class CommandTable
             : $"unknown flag {GoText.Quote(unknownFlag)}"
                 + Hint.Meant(unknownFlag.TrimStart('-'), _topFlags, "--");
     }
+
+    private static bool IsName(string word) => word.Length > 0 && word[0] != '-';
 
     private static bool IsHelp(string word) => word is "-h" or "-help" or "--help";
 

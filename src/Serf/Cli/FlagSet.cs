@@ -17,6 +17,12 @@ internal sealed class FlagSet
     public ReadOnlySpan<string> Arguments => _arguments;
 
     /// <summary>
+    /// The name of the first known flag that follows an argument, and so became an argument itself. Null if
+    /// there is none before <c>--</c>.
+    /// </summary>
+    public string? Misplaced { get; private set; }
+
+    /// <summary>
     /// Prints the help and then the error to stderr. The error comes last because the help may be longer than
     /// the screen.
     /// </summary>
@@ -83,11 +89,13 @@ internal sealed class FlagSet
     {
         int index = 0;
         string? error = null;
+        bool isEnded = false;
         while (error is null && index < arguments.Length && arguments[index] is ['-', _, ..] argument)
         {
             index++;
             if (argument == "--")
             {
+                isEnded = true;
                 break;
             }
 
@@ -95,7 +103,23 @@ internal sealed class FlagSet
         }
 
         _arguments = arguments[index..].ToArray();
+        Misplaced = error is null && !isEnded ? FindFlag(_arguments) : null;
         return error;
+    }
+
+    private string? FindFlag(ReadOnlySpan<string> words)
+    {
+        int end = words.IndexOf("--");
+        foreach (string word in end < 0 ? words : words[..end])
+        {
+            if (word is ['-', _, ..] && word[(word[1] == '-' ? 2 : 1)..].Split('=', 2)[0] is var name
+                && _flags.ContainsKey(name))
+            {
+                return name;
+            }
+        }
+
+        return null;
     }
 
     private static FormatException Invalid(string name, string text, string reason) =>

@@ -182,6 +182,7 @@ public sealed class CrossClusterTests : CrossTest
             "the original's JSON begins with this line and is none; ours has it on standard error"),
         AllowedDifference.Hint("members .*=[[(]", "the reason, where the agent does not tell it"),
         AllowedDifference.Hint("(members|query) -.*", "why nobody is listed, or has answered"),
+        AllowedDifference.Hint("event x -coalesce=false", "a flag after the arguments is named"),
         new("query .*", Side.Cli,
             "(?m)" + Additions.Silence + "\n"
             + @"|^ *(""(Silent|Node|Reason|Detail)"": .*|[{}\]]),?\n",

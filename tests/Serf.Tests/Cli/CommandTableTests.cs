@@ -23,7 +23,8 @@ public sealed class CommandTableTests : IDisposable
     [Theory]
     [InlineData("", "a command is missing")]
     [InlineData("bogus", "unknown command \"bogus\"")]
-    [InlineData("help", "unknown command \"help\"; did you mean \"--help\"?")]
+    [InlineData("help", "a command is missing")]
+    [InlineData("help|even", "unknown command \"even\"; did you mean \"event\"?")]
     [InlineData("-version", "a command is missing")]
     [InlineData("-x", "unknown flag \"-x\"")]
     [InlineData("--hepl", "unknown flag \"--hepl\"; did you mean \"--help\"?")]
@@ -68,6 +69,8 @@ public sealed class CommandTableTests : IDisposable
     [InlineData("event", "-h")]
     [InlineData("event", "x", "--help")]
     [InlineData("-help", "event")]
+    [InlineData("help", "event")]
+    [InlineData("help", "-x", "event", "members")]
     [InlineData("-x", "event", "-h")]
     [InlineData("event", "-coalesce=maybe", "-h", "--", "y")]
     public void A_help_flag_beside_a_command_gives_its_help_and_0(params string[] arguments)

@@ -106,4 +106,20 @@ public sealed class HintTests : IDisposable
             CliRun.Of(_server, "monitor").Output,
             StringComparison.Ordinal);
     }
+
+    [Theory]
+    [InlineData("event deploy v1 -wait", "wait", "Too many command line arguments. Only a name and payload must be specified.")]
+    [InlineData("query load x --rpc-auth=secret", "rpc-auth", "Too many command line arguments. Only a name and payload must be specified.")]
+    [InlineData("force-leave m2 -prune", "prune", "A node name must be specified to force leave.")]
+    [InlineData("once backup -every=1m -- true", "every", "Expected KEY -- COMMAND after the options.")]
+    public void A_flag_after_the_arguments_gets_a_hint_instead_of_the_help(string line, string flag, string error) => Assert.Equal(
+        new CliRun(1, "", $"Hint: -{flag} is taken as an argument; put flags before the arguments\n{error}\n"),
+        CliRun.Of(_server, line.Split(' ')));
+
+    [Theory]
+    [InlineData("event deploy -wait", "Hint: -wait is taken as an argument; put flags before the arguments\n")]
+    [InlineData("event -- deploy -wait", "")]
+    [InlineData("event deploy -5", "")]
+    public void A_flag_in_place_of_the_payload_is_still_sent(string line, string hint) => Assert.Equal(
+        new CliRun(0, "Event 'deploy' dispatched! Coalescing enabled: true\n", hint), CliRun.Of(_server, line.Split(' ')));
 }

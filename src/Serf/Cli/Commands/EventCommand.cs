@@ -39,8 +39,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
           -coalesce=true|false      Let nodes skip all but the last of several events
                                     with this name; applies to events that arrive close
-                                    together. Turn it off when every event matters, as
-                                    with queue items. Default: true.
+                                    together. Turn it off when every event matters.
+                                    Queue items are never skipped. Default: true.
           -expect=NUMBER            How many nodes must succeed with -wait: a number or
                                     a percentage, such as 5 or 90%. "alive" ignores
                                     nodes that were already down. Default: 100%.
@@ -74,7 +74,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
           Add an item to a queue, then send a payload that looks like a flag:
 
-          $ serf event -coalesce=false queue-item 4711
+          $ serf event queue-item 4711
           $ serf event -- queue-item -v
         """;
 
@@ -205,20 +205,38 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
     private int Send(CliContext context, EventTarget target)
     {
-        using RpcClient client = Connect(context, "Error sending event: ");
-        if (target.IsEverybody)
-        {
-            client.Call(RpcCommands.Event, _sign.Sign(Request(target)));
-        }
-        else
-        {
-            client.Publish(_sign.Sign(Request(target)));
-        }
-
+        string? id = Send(context, Request(target), wantsId: context.IsTerminal);
         string merged = _coalesce.Value ? "true" : "false";
         context.Output.Write(
             "Event '" + Flags.Arguments[0] + "' dispatched! Coalescing enabled: " + merged + "\n");
+        if (id is not null && context.IsTerminal)
+        {
+            Hint.Write(context, $"to see the results, run: serf history -id={VisibleText.Of(id)}");
+        }
+
         return 0;
+    }
+
+    /// <returns>The ID of the event; null if the agent did not report it.</returns>
+    private string? Send(CliContext context, EventRequest request, bool wantsId)
+    {
+        using RpcClient client = Connect(context, "Error sending event: ");
+        if (!wantsId && request.Target is null)
+        {
+            client.Call(RpcCommands.Event, _sign.Sign(request));
+            return null;
+        }
+
+        try
+        {
+            return client.Publish(_sign.Sign(request));
+        }
+        catch (RpcClientException refusal)
+            when (refusal.Message == RpcNames.UnsupportedCommand && request.Target is null)
+        {
+            // An agent of HashiCorp Serf has sent nothing, and has closed the connection.
+            return Send(context, request, wantsId: false);
+        }
     }
 
     private EventRequest Request(EventTarget target) => new(

@@ -20,6 +20,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<bool> _follow = flags.AddBool("follow");
     private readonly Flag<string> _id = flags.AddText("id");
     private readonly Flag<string> _format = flags.AddText("format", "text");
+    private readonly JobNames _jobs = new();
 
     private bool _isJson;
 
@@ -129,15 +130,21 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
 
     private bool TakeEntry(HistoryRecord record, HistoryView view, CliContext context)
     {
-        if (!record.IsEnd && view.Takes(record.Entry))
+        if (record.IsEnd)
+        {
+            return false;
+        }
+
+        _jobs.Note(record.Entry);
+        if (view.Takes(record.Entry))
         {
             context.Output.Write(_isJson ? view.Json(record.Entry) : Text(record.Entry, view) + "\n");
         }
 
-        return !record.IsEnd;
+        return true;
     }
 
-    private static string Text(HistoryEntry entry, HistoryView view)
+    private string Text(HistoryEntry entry, HistoryView view)
     {
         string at = WorkerLine.TimeOf(entry.At).ToString(
             "yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
@@ -154,7 +161,8 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             HistoryEntry.Query =>
                 $"{entry.Name}{payload}{sender}{(entry.Detail.Length > 0 ? $" ({entry.Detail})" : "")}",
             HistoryEntry.QueryRun => $"{entry.Command}: {status} ({entry.Name}{sender})",
-            HistoryEntry.Done => $"by {(name.Length > 0 ? name : "a former member")}: {entry.Detail}"
+            HistoryEntry.Done => (_jobs.Of(entry.Id) is { } job ? job + ", " : "")
+                + $"by {(name.Length > 0 ? name : "a former member")}: {entry.Detail}"
                 + $"{(entry.IsAgain ? ", done twice" : "")} ({entry.Id})",
             _ => entry.Detail.Length == 0 ? entry.Name : $"{entry.Name}: {entry.Detail}",
         };

@@ -63,6 +63,8 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
           $ serf watch -tag=role=web -settle=500ms -keep=50% -- ./write-proxy-config
         """;
 
+    protected override bool TakesProgram => true;
+
     protected override int Run(CliContext context)
     {
         bool isJson = IsJson(_format);
