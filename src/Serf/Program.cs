@@ -1,4 +1,5 @@
 using System;
+using Serf.Agent;
 using Serf.Cli;
 using Serf.Cli.Commands;
 using Serf.Posix;
@@ -70,7 +71,12 @@ internal static class Program
             ProgramImage.Prepare();
         }
 
-        using DescriptorWriter output = new(DescriptorStream.StandardOutput);
+        // JSON in a pipe has the bytes of HashiCorp Serf, which include characters that a terminal obeys.
+        bool isTerminal = Libc.IsTerminal(1);
+        using DescriptorWriter output = new(DescriptorStream.StandardOutput)
+        {
+            Filter = isTerminal ? JsonBytes.EscapeControls : null,
+        };
         using DescriptorWriter error = new(DescriptorStream.StandardError);
         using DescriptorStream input = new(DescriptorStream.StandardInput);
         CliContext context = new()
@@ -78,7 +84,7 @@ internal static class Program
             Input = input,
             Output = output,
             Error = error,
-            IsTerminal = Libc.IsTerminal(1),
+            IsTerminal = isTerminal,
             Environment = Environment.GetEnvironmentVariable,
         };
         return CommandTable.Run(ProgramArguments.Restore(arguments), context, Commands);

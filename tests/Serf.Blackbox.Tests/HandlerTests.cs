@@ -93,7 +93,7 @@ public sealed class HandlerTests : BlackboxTest
             "-event-handler=user:much=head -c 20000 /dev/zero | tr '\\0' x; printf END");
 
         agent.Run("event", "-coalesce=false", "say");
-        agent.Process.WaitForOutput("[DEBUG] agent: Event 'user' script output: to out\nto err\n");
+        agent.Process.WaitForOutput("[DEBUG] agent: Event 'user' script output: to out\\nto err\n");
         agent.Run("event", "-coalesce=false", "fail");
         agent.Process.WaitForOutput("[ERR] agent: Error invoking script 'exit 3': exit status 3\n");
         agent.Run("event", "-coalesce=false", "die");

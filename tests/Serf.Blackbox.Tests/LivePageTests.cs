@@ -43,6 +43,29 @@ public sealed class LivePageTests : BlackboxTest
     }
 
     [BrowserFact]
+    public void With_the_read_only_token_the_page_offers_no_action()
+    {
+        string token = "-rpc-auth-file=" + Write("token", "secret");
+        Agent agent = StartServing("first", token, "-rpc-read-auth-file=" + Write("reader", "look"), "-event-handler=user=false");
+        agent.Cli("event", token, "-wait", "-coalesce=false", "deploy");
+        Browser browser = Open(agent);
+        browser.AwaitText("#login", "Token");
+
+        Enter(browser, "look");
+        browser.AwaitText("#access", "This token is read-only.");
+        browser.AwaitText("#handlers", "deploy");
+        browser.Click("#handlers button");
+        browser.AwaitText("#results", "exit status 1");
+        Assert.Equal(("", ""), (browser.Text("#retry"), browser.Text("#compose")));
+
+        browser.Click("#sign-out");
+        browser.AwaitText("#login", "Token");
+        Enter(browser, "secret");
+        browser.AwaitText("#retry", "Retry");
+        Assert.Equal("", browser.Text("#access"));
+    }
+
+    [BrowserFact]
     public void The_page_asks_for_the_token_until_it_is_right()
     {
         string token = Write("token", "open sesame\n");
@@ -275,7 +298,7 @@ public sealed class LivePageTests : BlackboxTest
         string path = Path.Combine(Binaries.RepositoryRoot(), "src", "Serf", "Agent", "Http", "page.html");
         string page = File.ReadAllText(path);
 
-        Assert.InRange(new FileInfo(path).Length, 1, 64_000);
+        Assert.InRange(new FileInfo(path).Length, 1, 70_000);
         string[] outside = ["://", "url(", "@import", "src=", "innerHTML", "style=\"", "onclick=\""];
         Assert.All(outside, text => Assert.DoesNotContain(text, page, StringComparison.Ordinal));
     }

@@ -123,6 +123,52 @@ public sealed class SigningTests : MixedTest
         Assert.DoesNotContain("refused", hub.Run("history"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("store")]
+    [InlineData("snapshot")]
+    public void A_retry_is_credited_to_its_own_signer(string kind)
+    {
+        Write("signers.json", $$"""{"signers": {"deploy": ["anna:{{_keys["anna"]}}", "Bob M\u00fcller:{{_keys["bob"]}}"]} }""");
+        Write("run.sh", """echo "$SERF_SIGNER/$SERF_RETRY_SIGNER"; [ -n "$SERF_RETRY_SIGNER" ]""");
+        Agent[] agents = Nodes(kind, "web1", "web2");
+        string id = agents[0].Cli("event", "-wait", "-coalesce=false", Sign("anna"), "deploy").Output.Split('\n')[0][6..];
+
+        string output = agents[0].Run("event", $"-retry={id}", Sign("bob"));
+
+        Assert.Equal(2, Regex.Count(output, "signed by anna, retry signed by Bob M\u00fcller .*: anna/Bob M\u00fcller"));
+        agents[1].Process.WaitForOutput($"for deploy {id} is signed by Bob M\u00fcller\n");
+        Eventually.True("the history", Patience, () =>
+            agents[1].Run("history").Contains($", retry signed by Bob M\u00fcller ({id})", StringComparison.Ordinal));
+        Assert.Contains("\"retry_signer\":\"Bob", agents[0].Run("history", "-format=json", $"-id={id}"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_client_that_resumes_learns_that_a_key_was_removed()
+    {
+        Agent hub = Nodes("snapshot", "hub")[0];
+        hub.Run("event", "-wait", "-coalesce=false", Sign("anna"), "deploy", "v1");
+        using HttpPort before = new(hub.Address);
+        Assert.DoesNotContain("refused", before.Follow("/v1/events?type=user&recent=1").Await("anna"), StringComparison.Ordinal);
+        Configure("bob");
+        hub.Process.Send(Signal.Hangup);
+
+        Eventually.True("the refusal", Patience, () =>
+        {
+            using HttpPort after = new(hub.Address);
+            return after.Follow("/v1/events?type=user&recent=1").Await("anna")
+                .Contains("\"refused\":\"the key of anna was removed\"", StringComparison.Ordinal);
+        });
+    }
+
+    [Fact]
+    public void A_refused_item_has_failed_and_not_expired()
+    {
+        Agent hub = Node("hub", null, "store", "-event-handler=one:job=cat");
+        hub.Cli("event", "-wait", "job", "7");
+
+        Eventually.True("the done entry", Patience, () => hub.Run("history").Contains("job 7, by hub: failed (", StringComparison.Ordinal));
+    }
+
     [Fact]
     public void The_retry_of_an_open_name_does_not_run_a_handler_that_is_now_for_a_covered_one()
     {

@@ -60,7 +60,8 @@ internal sealed class SignatureTarget : FuzzTarget, ISignatureFile
                 FuzzException.Check(!IsAdmitted(_signed), "admitted twice");
                 break;
             default:
-                FuzzException.Check(Signer.Parse(content.ToString()) is null or { Key.Length: 32 }, "a key of another size");
+                FuzzException.Check(
+                    Signer.Parse(content.ToString(), out _) is null or { Key.Length: 32 }, "a key of another size");
                 break;
         }
     }

@@ -16,6 +16,9 @@ public static partial class Limits
     /// </summary>
     public const int RpcTokenMissCountMax = 16;
 
+    /// <summary>Wrong tokens that are remembered, so that their repetitions do not count.</summary>
+    public const int RpcWrongTokenCountMax = 64;
+
     /// <summary>
     /// Addresses, tags or names in one RPC request: above what fits into a node's metadata or a sane join.
     /// </summary>

@@ -26,6 +26,9 @@ public interface IClientAgent
     /// <summary>The token that clients must send; empty for none.</summary>
     ByteString AuthKey { get; }
 
+    /// <summary>The token of clients that may only read; empty for none.</summary>
+    ByteString ReadAuthKey => default;
+
     /// <summary>Ordered by name.</summary>
     IReadOnlyList<MemberInfo> Members();
 

@@ -28,6 +28,9 @@ public class RpcCommand(string name, RpcAnswerForm answer = RpcAnswerForm.Plain,
     public RpcAnswerForm Answer => answer;
 
     public bool HasBody => hasBody;
+
+    /// <summary>The read-only token permits it: it sends nothing, changes nothing and shows no key.</summary>
+    public bool IsReadOnly { get; init; }
 }
 
 /// <summary>A command whose request has the body <typeparamref name="TRequest"/>.</summary>
@@ -38,37 +41,42 @@ public sealed class RpcCommand<TRequest>(string name, RpcAnswerForm answer = Rpc
 /// <summary>All commands (<c>docs/protocol/rpc.md#commands</c>).</summary>
 public static class RpcCommands
 {
-    public static readonly RpcCommand<HandshakeRequest> Handshake = new("handshake");
-    public static readonly RpcCommand<AuthRequest> Auth = new("auth");
+    public static readonly RpcCommand<HandshakeRequest> Handshake = new("handshake") { IsReadOnly = true };
+    public static readonly RpcCommand<AuthRequest> Auth = new("auth") { IsReadOnly = true };
     public static readonly RpcCommand<EventRequest> Event = new("event");
     public static readonly RpcCommand<ForceLeaveRequest> ForceLeave = new("force-leave");
     public static readonly RpcCommand<JoinRequest> Join = new("join", RpcAnswerForm.Body);
-    public static readonly RpcCommand Members = new("members", RpcAnswerForm.Body);
+    public static readonly RpcCommand Members = new("members", RpcAnswerForm.Body) { IsReadOnly = true };
     public static readonly RpcCommand<MembersFilteredRequest> MembersFiltered =
-        new("members-filtered", RpcAnswerForm.Body);
+        new("members-filtered", RpcAnswerForm.Body) { IsReadOnly = true };
     public static readonly RpcCommand<TagsRequest> Tags = new("tags");
-    public static readonly RpcCommand<StreamRequest> Stream = new("stream", RpcAnswerForm.Opening);
+    public static readonly RpcCommand<StreamRequest> Stream =
+        new("stream", RpcAnswerForm.Opening) { IsReadOnly = true };
+
+    /// <summary>Not read-only, because the log quotes configuration files and the input of clients.</summary>
     public static readonly RpcCommand<MonitorRequest> Monitor = new("monitor", RpcAnswerForm.Opening);
-    public static readonly RpcCommand<StopRequest> Stop = new("stop");
+    public static readonly RpcCommand<StopRequest> Stop = new("stop") { IsReadOnly = true };
     public static readonly RpcCommand Leave = new("leave");
     public static readonly RpcCommand<RespondRequest> Respond = new("respond");
-    public static readonly RpcCommand Stats = new("stats", RpcAnswerForm.Body);
+    public static readonly RpcCommand Stats = new("stats", RpcAnswerForm.Body) { IsReadOnly = true };
     public static readonly RpcCommand<QueryRequest> Query = new("query", RpcAnswerForm.Opening);
     public static readonly RpcCommand<ChangeKeysRequest> InstallKey = new("install-key", RpcAnswerForm.Body);
     public static readonly RpcCommand<ChangeKeysRequest> UseKey = new("use-key", RpcAnswerForm.Body);
     public static readonly RpcCommand<ChangeKeysRequest> RemoveKey = new("remove-key", RpcAnswerForm.Body);
     public static readonly RpcCommand ListKeys = new("list-keys", RpcAnswerForm.Body);
     public static readonly RpcCommand<CoordinateRequest> GetCoordinate =
-        new("get-coordinate", RpcAnswerForm.Body);
-    public static readonly RpcCommand Handlers = new("handlers", RpcAnswerForm.Body);
+        new("get-coordinate", RpcAnswerForm.Body) { IsReadOnly = true };
+    public static readonly RpcCommand Handlers = new("handlers", RpcAnswerForm.Body) { IsReadOnly = true };
     public static readonly RpcCommand<SkipHandlerRequest> SkipHandler =
         new("skip-handler", RpcAnswerForm.Body);
 
     /// <summary>Sends an event. The answer has its ID.</summary>
     public static readonly RpcCommand<EventRequest> Publish = new("publish", RpcAnswerForm.Body);
     public static readonly RpcCommand<PublishToRequest> PublishTo = new("publish-to", RpcAnswerForm.Body);
-    public static readonly RpcCommand<FollowRunsRequest> Runs = new("runs", RpcAnswerForm.Opening);
-    public static readonly RpcCommand<HistoryRequest> History = new("history", RpcAnswerForm.Opening);
+    public static readonly RpcCommand<FollowRunsRequest> Runs =
+        new("runs", RpcAnswerForm.Opening) { IsReadOnly = true };
+    public static readonly RpcCommand<HistoryRequest> History =
+        new("history", RpcAnswerForm.Opening) { IsReadOnly = true };
     public static readonly RpcCommand<RotateKeysRequest> RotateKeys = new("rotate-keys", RpcAnswerForm.Body);
     public static readonly RpcCommand<OnceRequest> Once = new("once", RpcAnswerForm.Body);
 }

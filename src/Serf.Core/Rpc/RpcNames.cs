@@ -27,6 +27,8 @@ public static class RpcNames
     public const string HandshakeRequired = "Handshake required";
     public const string AuthenticationRequired = "Authentication required";
     public const string InvalidToken = "Invalid authentication token";
+    public const string ReadOnlyToken = "Permission denied: the token is read-only";
+    public const string RequestTooLarge = "Request too large or too deeply nested";
     public const string InvalidFilter = "Invalid event filter";
     public const string RespondFailed = "failed to respond to key query: ";
     public const string ReservedQueryName = "Queries cannot contain the '_serf_' prefix";

@@ -435,6 +435,9 @@ public record struct ResultRecord(HandlerResult Result) : IRecord
             Failure = fields.Text(2, "Failure"u8, result.Failure),
             Output = fields.Bytes(5, "Output"u8, result.Output) ?? [],
             IsOver = fields.Flag(6, "Over"u8, result.IsOver),
+            RetrySigner = fields.Includes(result.RetrySigner.Length > 0)
+                ? fields.Text(7, "RetrySigner"u8, result.RetrySigner)
+                : "",
         };
     }
 }

@@ -72,6 +72,12 @@ public sealed partial class RpcSession
 
     private void FollowRuns(FollowRunsRequest request)
     {
+        if (request.Retry && Access != ClientAccess.Full)
+        {
+            RefuseReader();
+            return;
+        }
+
         if (!EventId.TryParse(request.Id, out EventId id))
         {
             Reply("invalid event ID");

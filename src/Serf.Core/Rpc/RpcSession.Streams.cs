@@ -22,7 +22,7 @@ public sealed partial class RpcSession
     private bool _isDroppingLogs;
     private bool _isAttached;
 
-    /// <returns>Whether a stream of the client received the event.</returns>
+    /// <returns>Whether a stream of the client received the event, and the client may respond.</returns>
     public bool Deliver(SerfEvent happened, Instant now)
     {
         // An event in the middle of this client's own command shows that the agent has accepted the command.
@@ -36,7 +36,8 @@ public sealed partial class RpcSession
             return false;
         }
 
-        return SendToAll(happened, now);
+        // Nobody must wait for the answer of a client that may not respond.
+        return SendToAll(happened, now) && Access == ClientAccess.Full;
     }
 
     /// <summary>

@@ -32,7 +32,7 @@ public sealed partial class RpcSession : IClientSession
     private bool _isBodyNext;
     private bool _isRefused;
     private bool _isShaken;
-    private bool _isAuthenticated;
+    private ClientAccess _granted;
     private bool _isClosed;
     private bool _isLeft;
     private bool _isProcessing;
@@ -66,7 +66,9 @@ public sealed partial class RpcSession : IClientSession
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
     /// <summary>Whether the client has made the handshake, and has sent the token if there is one.</summary>
-    public bool IsGreeted => _isShaken && (_isAuthenticated || _agent.AuthKey.IsEmpty);
+    public bool IsGreeted => _isShaken && Access != ClientAccess.None;
+
+    private ClientAccess Access => _agent.AuthKey.IsEmpty ? ClientAccess.Full : _granted;
 
     public void Receive(ReadOnlySpan<byte> bytes, Instant now)
     {
@@ -179,7 +181,7 @@ public sealed partial class RpcSession : IClientSession
         _agent.Metrics.Add(Metric.RpcCommand, 1);
 
         // The body of a refused command is read and discarded, or it would be mistaken for the next header.
-        _isRefused = _isShaken && !_isAuthenticated && !_agent.AuthKey.IsEmpty
+        _isRefused = _isShaken && Access == ClientAccess.None
             && command != RpcCommands.Auth && command != RpcCommands.Handshake;
         if (_isRefused)
         {
@@ -191,6 +193,11 @@ public sealed partial class RpcSession : IClientSession
             Reply(RpcNames.UnsupportedCommand);
             Fail("Failed to evaluate request: command '" + _header.Command + "' not recognized");
             return;
+        }
+        else if (Access == ClientAccess.ReadOnly && !command.IsReadOnly)
+        {
+            _isRefused = true;
+            RefuseReader();
         }
 
         _isBodyNext = command is { HasBody: true };
@@ -207,7 +214,7 @@ public sealed partial class RpcSession : IClientSession
         ReadStatus status = _isRefused ? ReadStatus.Ok : _command.Run!(this, body);
         if (status != ReadStatus.Ok)
         {
-            Fail("Failed to evaluate request: decode failed: " + Describe(status));
+            FailBody(status);
         }
     }
 
@@ -221,9 +228,8 @@ public sealed partial class RpcSession : IClientSession
 
     private void Authenticate(ByteString token)
     {
-        // An authenticated client has nothing to guess, and neither does any client if no token is
-        // configured.
-        Instant admission = IsGreeted ? _now : _guard.Admission(_now);
+        // A client with full access has nothing to guess.
+        Instant admission = Access == ClientAccess.Full ? _now : _guard.Admission(_now);
         if (admission <= _now)
         {
             Compare(token, _now);
@@ -236,15 +242,36 @@ public sealed partial class RpcSession : IClientSession
 
     private void Compare(ByteString token, Instant now)
     {
-        bool right = TokenGuard.IsRight(token.Span, _agent.AuthKey.Span);
-        if (!right && !IsGreeted && _guard.Missed(now))
+        ClientAccess found = TokenGuard.AccessOf(token.Span, _agent.AuthKey, _agent.ReadAuthKey);
+        if (found == ClientAccess.None && Access != ClientAccess.Full && _guard.Missed(token.Span, now))
         {
             _agent.Log.Write(
                 LogLevel.Warn, "agent.ipc: Many invalid authentication tokens: delaying further attempts");
         }
 
-        _isAuthenticated |= right;
-        Reply(right ? "" : RpcNames.InvalidToken);
+        _granted = found > _granted ? found : _granted;
+        Reply(found == ClientAccess.None ? RpcNames.InvalidToken : "");
+    }
+
+    private void RefuseReader()
+    {
+        _agent.Log.Write(
+            LogLevel.Warn,
+            $"agent.ipc: Refused '{_header.Command}' from {_output.ClientText}: the token is read-only");
+        Refuse(RpcNames.ReadOnlyToken);
+    }
+
+    // Existing clients expect the command's body after any error that they do not know.
+    private void Refuse(string error)
+    {
+        if (_command.Command?.Answer == RpcAnswerForm.Body)
+        {
+            Reply(error, default(EmptyReply));
+        }
+        else
+        {
+            Reply(error);
+        }
     }
 
     /// <summary>Begins an asynchronous command. Later commands wait for it.</summary>
@@ -303,9 +330,28 @@ public sealed partial class RpcSession : IClientSession
         }
     }
 
-    private void FailDecoding(ReadStatus status) => Fail(
-        (_isBodyNext ? "Failed to evaluate request: decode failed: " : "failed to decode request header: ")
-        + Describe(status));
+    private void FailDecoding(ReadStatus status)
+    {
+        if (_isBodyNext)
+        {
+            FailBody(status);
+        }
+        else
+        {
+            Fail("failed to decode request header: " + Describe(status));
+        }
+    }
+
+    private void FailBody(ReadStatus status)
+    {
+        // The original has no such limit, so its clients cannot guess why the connection ends.
+        if (status == ReadStatus.TooLarge && !_isRefused)
+        {
+            Refuse(RpcNames.RequestTooLarge);
+        }
+
+        Fail("Failed to evaluate request: decode failed: " + Describe(status));
+    }
 
     private void Fail(string reason)
     {
@@ -325,4 +371,11 @@ public sealed partial class RpcSession : IClientSession
         ReadStatus.NeedMore => "unexpected end of value",
         _ => "unexpected kind of value",
     };
+
+    private readonly struct EmptyReply : IRecord
+    {
+        void IRecord.Visit<TFields>(ref TFields fields)
+        {
+        }
+    }
 }

@@ -4,6 +4,14 @@ using Serf.Primitives;
 
 namespace Serf.Rpc;
 
+/// <summary>What a token permits. Each value includes the lower ones.</summary>
+public enum ClientAccess : byte
+{
+    None,
+    ReadOnly,
+    Full,
+}
+
 /// <summary>
 /// Slows down token guessing. After a few wrong tokens, every token waits before it is checked, right or
 /// wrong. A guesser that does not wait learns nothing, and the number of its connections is limited. The
@@ -16,6 +24,7 @@ public sealed class TokenGuard
     // Time after which one wrong token is forgotten.
     private static readonly TimeSpan ForgetInterval = TimeSpan.FromSeconds(1);
 
+    private readonly RecentSet<string> _wrongTokens = new(Limits.RpcWrongTokenCountMax);
     private int _missCount;
     private Instant _forgottenNext = Instant.Never;
 
@@ -26,10 +35,18 @@ public sealed class TokenGuard
         return _missCount < Limits.RpcTokenMissCountMax ? now : now + Pause;
     }
 
-    /// <summary>Counts a wrong token.</summary>
+    /// <summary>
+    /// Counts a wrong token, unless it was tried recently. A repetition is no guess: it comes from a client
+    /// with an outdated token, which must not slow down the others.
+    /// </summary>
     /// <returns>True if tokens are delayed from now on.</returns>
-    public bool Missed(Instant now)
+    public bool Missed(ReadOnlySpan<byte> token, Instant now)
     {
+        if (token.Length <= Limits.SecretFileSizeMax && !_wrongTokens.Add(ByteText.FromBytes(token)))
+        {
+            return false;
+        }
+
         Forget(now);
         if (_missCount == 0)
         {
@@ -42,6 +59,12 @@ public sealed class TokenGuard
         _missCount += hadRoom ? 1 : 0;
         return hadRoom && _missCount == Limits.RpcTokenMissCountMax;
     }
+
+    /// <param name="readOnly">Empty for none.</param>
+    public static ClientAccess AccessOf(ReadOnlySpan<byte> given, ByteString full, ByteString readOnly) =>
+        IsRight(given, full.Span) ? ClientAccess.Full
+        : !readOnly.IsEmpty && IsRight(given, readOnly.Span) ? ClientAccess.ReadOnly
+        : ClientAccess.None;
 
     /// <summary>
     /// Compares a token with the right one. Surrounding whitespace is ignored, because files and shells may

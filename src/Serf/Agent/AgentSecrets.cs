@@ -16,6 +16,9 @@ internal static class AgentSecrets
     /// <summary>The variable with the token that RPC clients must send.</summary>
     public const string RpcAuthVariable = "SERF_AGENT_RPC_AUTH";
 
+    /// <summary>The variable with the token of clients that may only read.</summary>
+    public const string RpcReadAuthVariable = "SERF_AGENT_RPC_READ_AUTH";
+
     private const uint ReadableByAll = 4;
 
     /// <summary>Adds the secrets to the settings. A setting overrides a variable.</summary>
@@ -26,6 +29,9 @@ internal static class AgentSecrets
         string? variable = config.Has(Settings.KeyringFile) ? null : machine.Variable(KeyVariable);
         Fill("encryption key", Settings.EncryptKey, Settings.EncryptKeyFile, variable);
         Fill("RPC token", Settings.RpcAuth, Settings.RpcAuthFile, machine.Variable(RpcAuthVariable));
+        variable = machine.Variable(RpcReadAuthVariable);
+        Fill("read-only token", Settings.RpcReadAuth, Settings.RpcReadAuthFile, variable);
+        CheckTokens(config.Get(Settings.RpcAuth), config.Get(Settings.RpcReadAuth));
 
         void Fill(string kind, TextSetting secret, TextSetting file, string? variable)
         {
@@ -39,6 +45,17 @@ internal static class AgentSecrets
             {
                 config.Add(secret, variable ?? "");
             }
+        }
+    }
+
+    // In both cases the holder of the read-only token could do everything.
+    private static void CheckTokens(string full, string readOnly)
+    {
+        if (readOnly.Length > 0 && (full.Length == 0 || full.Trim() == readOnly.Trim()))
+        {
+            throw new SerfException(full.Length == 0
+                ? "Error: A read-only token needs an RPC token too: set rpc_auth or rpc_auth_file"
+                : "Error: The read-only token must differ from the RPC token");
         }
     }
 

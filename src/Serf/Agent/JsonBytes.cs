@@ -58,6 +58,28 @@ internal sealed class JsonBytes(bool isIndented = false) : IDisposable
         return target.Append('"').ToString();
     }
 
+    /// <summary>
+    /// Escapes the control characters that the original leaves in JSON: DEL, and U+0080 to U+009F. The result
+    /// has the same value, and is safe for a terminal.
+    /// </summary>
+    public static string EscapeControls(string json)
+    {
+        if (!json.AsSpan().ContainsAnyInRange('\x7F', '\x9F'))
+        {
+            return json;
+        }
+
+        StringBuilder target = new();
+        foreach (char unit in json)
+        {
+            _ = unit is >= '\x7F' and <= '\x9F'
+                ? target.Append(CultureInfo.InvariantCulture, $"\\u{(int)unit:x4}")
+                : target.Append(unit);
+        }
+
+        return target.ToString();
+    }
+
     /// <summary>Empties the buffer, and frees it after an unusually long line.</summary>
     public void Clear()
     {

@@ -26,6 +26,7 @@ internal static class RunJson
             json.Text("failure"u8, result.Failure);
             json.Number("milliseconds"u8, (long)result.Duration.TotalMilliseconds);
             json.Text("output"u8, result.Output);
+            _ = result.RetrySigner.Length > 0 ? json.Text("retry_signer"u8, result.RetrySigner) : json;
             json.EndObject();
         }
 

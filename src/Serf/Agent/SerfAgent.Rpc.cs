@@ -41,6 +41,9 @@ internal sealed partial class SerfAgent : IClientAgent
     /// <summary>The token that clients must send; empty for none.</summary>
     public ByteString AuthKey { get; }
 
+    /// <inheritdoc/>
+    public ByteString ReadAuthKey { get; }
+
     IReadOnlyList<MemberInfo> IClientAgent.Members()
     {
         _node.NoteListed();

@@ -137,6 +137,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
 
         ConfigureHandlers(options);
         AuthKey = ByteString.FromText(options.Get(Settings.RpcAuth));
+        ReadAuthKey = ByteString.FromText(options.Get(Settings.RpcReadAuth));
     }
 
     /// <summary>The bind address with the port that is actually bound.</summary>
@@ -398,8 +399,6 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         Metric.HandlerTimes, command.AsSpan(0, command.Length - 1), time.TotalMilliseconds);
 
     void IHandlerObserver.Report(LogLevel level, string text) => _log.Write(level, text);
-
-    void IHandlerObserver.ReportLines(LogLevel level, string text) => _log.WriteLines(level, text);
 
     void IHandlerObserver.ReadStored(StoredQueue queue, ulong position) =>
         _store!.Read(position, (events, next, lostCount) =>

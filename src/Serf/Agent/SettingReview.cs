@@ -125,18 +125,23 @@ internal sealed class SettingReview(AgentConfig config)
         }
     }
 
-    private void ReviewSecrets(bool hasKey)
+    private void ReviewToken(TextSetting setting, string kind)
     {
-        string token = config.Get(Settings.RpcAuth);
+        string token = config.Get(setting);
         if (token == Masked)
         {
-            Warn(Settings.RpcAuth, "the RPC token is \"***\", the placeholder that -check prints");
+            Warn(setting, $"the {kind} is \"***\", the placeholder that -check prints");
         }
         else if (token.Length > 0 && string.IsNullOrWhiteSpace(token))
         {
-            Warn(Settings.RpcAuth, "the RPC token is only whitespace");
+            Warn(setting, $"the {kind} is only whitespace");
         }
+    }
 
+    private void ReviewSecrets(bool hasKey)
+    {
+        ReviewToken(Settings.RpcAuth, "RPC token");
+        ReviewToken(Settings.RpcReadAuth, "read-only token");
         foreach (BoolSetting setting in (BoolSetting[])
             [Settings.EncryptVerifyIncoming, Settings.EncryptVerifyOutgoing])
         {
@@ -259,7 +264,7 @@ internal sealed class SettingReview(AgentConfig config)
         foreach (TextSetting setting in (TextSetting[])
             [
                 Settings.SnapshotPath, Settings.TagsFile, Settings.KeyringFile, Settings.EncryptKeyFile,
-                Settings.RpcAuthFile,
+                Settings.RpcAuthFile, Settings.RpcReadAuthFile,
             ])
         {
             string path = config.Get(setting);

@@ -1,3 +1,4 @@
+// Longer than 600 lines: it is one table, whose order would be undefined across several files.
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Signing;
@@ -195,6 +196,21 @@ internal static class Settings
     {
         Flag = "rpc-auth-file=PATH",
         Help = "File that contains only the RPC token.",
+    };
+
+    public static readonly TextSetting RpcReadAuth = new("rpc_read_auth", Commands)
+    {
+        Help = "Second token, for RPC and HTTP clients that may only read. It needs `rpc_auth`. You can also "
+            + "set it with the `SERF_AGENT_RPC_READ_AUTH` environment variable. See "
+            + "[Read-only token](security.md#read-only-token).",
+        IsSecret = true,
+        WrongNames = ["read_token", "read_only_token"],
+    };
+
+    public static readonly TextSetting RpcReadAuthFile = new("rpc_read_auth_file", Commands)
+    {
+        Flag = "rpc-read-auth-file=PATH",
+        Help = "File that contains only the read-only token.",
     };
 
     public static readonly TextSetting HttpAddress = new("http_addr", Commands)

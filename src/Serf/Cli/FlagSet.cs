@@ -112,8 +112,8 @@ internal sealed class FlagSet
         int end = words.IndexOf("--");
         foreach (string word in end < 0 ? words : words[..end])
         {
-            if (word is ['-', _, ..] && word[(word[1] == '-' ? 2 : 1)..].Split('=', 2)[0] is var name
-                && _flags.ContainsKey(name))
+            string name = word is ['-', _, ..] ? word[(word[1] == '-' ? 2 : 1)..].Split('=', 2)[0] : "";
+            if (_flags.ContainsKey(name))
             {
                 return name;
             }

@@ -302,7 +302,11 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         }
         catch (Exception refusal) when (refusal is SocketException or ObjectDisposedException)
         {
-            throw Explain("write", refusal);
+            // An agent that has closed the connection may have said why. Otherwise the next read fails.
+            if (IsTimeout(refusal))
+            {
+                throw Timeout("write");
+            }
         }
 
         _calls.Sent();
@@ -328,7 +332,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
             }
             catch (Exception refusal) when (refusal is SocketException or ObjectDisposedException)
             {
-                throw Explain("read", refusal);
+                // As in HashiCorp Serf, only a timeout has its own message.
+                throw IsTimeout(refusal) ? Timeout("read") : new(ConnectionEnded, isAway: true);
             }
 
             if (size == 0)
@@ -342,11 +347,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         return answer!;
     }
 
-    // As in HashiCorp Serf, only a timeout has its own message.
-    private RpcClientException Explain(string operation, Exception refusal) =>
-        refusal is SocketException { SocketErrorCode: SocketError.TimedOut or SocketError.WouldBlock }
-            ? Timeout(operation)
-            : new(ConnectionEnded, isAway: true);
+    private static bool IsTimeout(Exception refusal) =>
+        refusal is SocketException { SocketErrorCode: SocketError.TimedOut or SocketError.WouldBlock };
 
     private RpcClientException Timeout(string operation)
     {

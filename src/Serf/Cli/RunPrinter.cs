@@ -74,6 +74,7 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
             string status = Status(result.Failure, result.Duration);
             string attempt = result.Attempt > 1 ? $", run {result.Attempt}" : "";
             string signer = report.Signer.Length > 0 ? $", signed by {report.Signer}" : "";
+            signer += result.RetrySigner.Length > 0 ? $", retry signed by {result.RetrySigner}" : "";
             string last = ByteText.FromBytes(HandlerText.LastLine(result.Output));
             string text = last.Length > 0 ? $": {last}" : "";
             yield return $"{node}: {status}{attempt}{signer} ({result.Command}){text}";

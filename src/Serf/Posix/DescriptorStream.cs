@@ -76,6 +76,9 @@ internal sealed class DescriptorWriter(int descriptor) : TextWriter
 
     public override Encoding Encoding => Encoding.UTF8;
 
+    /// <summary>Changes each text before it is written; null for no change.</summary>
+    public Func<string, string>? Filter { get; init; }
+
     /// <exception cref="IOException">An earlier write has failed.</exception>
     public override void Flush()
     {
@@ -89,7 +92,8 @@ internal sealed class DescriptorWriter(int descriptor) : TextWriter
     {
         try
         {
-            _stream.Write(ByteText.ToBytes(value ?? ""));
+            value ??= "";
+            _stream.Write(ByteText.ToBytes(Filter?.Invoke(value) ?? value));
         }
         catch (IOException exception)
         {

@@ -40,4 +40,19 @@ public class RunsAnswerTests
         Assert.False(watch.Take(node, new EventReport(RunState.Waiting, [first])));
         Assert.True(watch.Take(node, new EventReport(RunState.Waiting, [second])));
     }
+
+    [Theory]
+    [InlineData("", "000100")]
+    [InlineData("bob", "030003626F62")]
+    public void The_signer_of_a_retry_follows_the_output_of_its_run(string signer, string end)
+    {
+        HandlerResult result = new("a", 2, "", default, 0, [], IsOver: true) { RetrySigner = signer };
+        using ByteBuffer answer = new();
+        RunsAnswer.Write(7, "n1"u8, new EventReport(RunState.Ended, [result, result]), 100, answer);
+
+        Assert.EndsWith(end, Convert.ToHexString(answer.Written), StringComparison.Ordinal);
+        Assert.Equal(
+            [(true, signer), (true, signer)],
+            RunsAnswer.Read(answer.Written, out _, out _)!.Results.Select(read => (read.IsOver, read.RetrySigner)));
+    }
 }

@@ -58,6 +58,8 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public ByteString AuthKey { get; set; }
 
+    public ByteString ReadAuthKey { get; set; }
+
     public void Write(LogLevel level, string text) => Lines.Add(level + " " + text);
 
     public IReadOnlyList<MemberInfo> Members() => MemberList;

@@ -24,7 +24,7 @@ public sealed class RpcLimitTests
         for (int index = 0; index < Limits.RpcTokenMissCountMax; index++)
         {
             Assert.True(_session.WantsInput);
-            Authenticate("guess", default);
+            Authenticate($"guess{index}", default);
             Assert.Equal("{'Error':'Invalid authentication token','Seq':2}", _output.TakeAll());
         }
 
@@ -50,7 +50,7 @@ public sealed class RpcLimitTests
     {
         for (int index = 0; index < Limits.RpcTokenMissCountMax; index++)
         {
-            _guard.Missed(default);
+            _guard.Missed([(byte)index], default);
         }
 
         Shake();
@@ -80,7 +80,7 @@ public sealed class RpcLimitTests
     {
         for (int index = 0; index < Limits.RpcTokenMissCountMax; index++)
         {
-            _guard.Missed(default);
+            _guard.Missed([(byte)index], default);
         }
 
         Shake();
@@ -121,6 +121,20 @@ public sealed class RpcLimitTests
         byte[] payload = new byte[Limits.RpcRequestSizeMax - 200];
         Send("event", 3, output => output.Record(new EventRequest(default, payload, false)));
         Assert.Equal("{'Error':'','Seq':3}", _output.TakeAll());
+    }
+
+    [Theory]
+    [InlineData("event", "")]
+    [InlineData("publish", " | {}")]
+    public void A_request_above_the_limit_is_told_why_the_connection_ends(string command, string body)
+    {
+        Shake();
+        Authenticate("secret", default);
+        _output.TakeAll();
+        Send(command, 3, output => output.Record(new EventRequest(default, new byte[Limits.RpcRequestSizeMax], false)));
+
+        Assert.Equal("{'Error':'Request too large or too deeply nested','Seq':3}" + body, _output.TakeAll());
+        Assert.True(_output.IsClosed);
     }
 
     [Fact]

@@ -104,6 +104,20 @@ public sealed class AgentSecretsTests : IDisposable
             RefusalOf("-encrypt-file", _folder));
     }
 
+    [Fact]
+    public void The_read_only_token_needs_another_token_and_is_never_printed()
+    {
+        string reader = "-rpc-read-auth-file=" + Write("reader", "look\n");
+        Assert.Equal("Error: A read-only token needs an RPC token too: set rpc_auth or rpc_auth_file", RefusalOf(reader));
+        _variables[AgentSecrets.RpcAuthVariable] = " look";
+        Assert.Equal("Error: The read-only token must differ from the RPC token", RefusalOf(reader));
+
+        _variables[AgentSecrets.RpcAuthVariable] = "secret";
+        _variables[AgentSecrets.RpcReadAuthVariable] = "peek";
+        Assert.Equal(("look", "peek"), (Load(reader).Get(Settings.RpcReadAuth), Load().Get(Settings.RpcReadAuth)));
+        Assert.DoesNotContain("peek", Load().Config.ToJson(), StringComparison.Ordinal);
+    }
+
     private AgentOptions Load(params string[] arguments)
     {
         AgentMachine machine = new(() => "host1", _ => false) { Variable = name => _variables.GetValueOrDefault(name) };

@@ -62,6 +62,8 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
 
     public ByteString AuthKey { get; set; }
 
+    public ByteString ReadAuthKey { get; set; }
+
     public ILog Log => this;
 
     public void Dispose()

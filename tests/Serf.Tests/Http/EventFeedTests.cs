@@ -210,6 +210,28 @@ public sealed class EventFeedTests
         Assert.False(bed.Output.IsClosed);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_slow_client_learns_how_many_results_it_has_lost(bool isIdle)
+    {
+        HttpBed bed = new();
+        bed.Get("/v1/events?type=run,done");
+        bed.Output.PendingSize = Limits.RpcStreamSizeKept;
+        bed.Feeds.Take(new HistoryEntry(5, HistoryEntry.Run, "", Command: "lost"));
+        bed.Feeds.Take(new HistoryEntry(5, HistoryEntry.Done, ""));
+        Assert.False(bed.Session.SendLate(bed.Now));
+
+        bed.Output.PendingSize = 0;
+        Assert.True(!isIdle || bed.Session.SendLate(bed.Now));
+        string early = bed.Take();
+        Assert.Equal(isIdle, early.Length > 0);
+        bed.Feeds.Take(new HistoryEntry(5, HistoryEntry.Run, "", Command: "next"));
+        string text = early + bed.Take();
+        Assert.Contains("""{"event":"gap","lost_results":2}""", text, StringComparison.Ordinal);
+        Assert.Equal(["gap", "run next"], Read(bed, text));
+    }
+
     // The kind of each record, with its name.
     private static List<string> Read(HttpBed bed, string begun = "")
     {

@@ -17,6 +17,9 @@ namespace Serf.Tests.Http;
 /// <summary>One connection of an HTTP port without sockets, connected to an agent that records its calls.</summary>
 internal sealed class HttpBed
 {
+    /// <summary>The read-only token, if the agent has a token.</summary>
+    public const string ReadToken = "look";
+
     public HttpBed(string token = "", bool isFile = false, bool allowsControl = false)
         : this((null, new RecentEvents()), token, isFile, allowsControl)
     {
@@ -36,7 +39,11 @@ internal sealed class HttpBed
         Feeds = events.Feeds ?? new EventFeeds(Past, node, Agent.Members);
         Feeds.Begin();
         MetricsPage metrics = new(Agent, node, Metrics, Runs);
-        HttpGate gate = new(Agent.AuthKey, ["web1", "cluster.example"], isFile) { AllowsControl = allowsControl };
+        HttpGate gate = new(Agent.AuthKey, ["web1", "cluster.example"], isFile)
+        {
+            AllowsControl = allowsControl,
+            ReadToken = ByteString.FromText(ReadToken),
+        };
         Site = new HttpSite(Agent, gate, new TokenGuard(), Feeds, metrics, new SystemEntropy());
         Session = new HttpSession(Site, Output, Now);
     }

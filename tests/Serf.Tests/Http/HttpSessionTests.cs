@@ -187,7 +187,7 @@ public sealed class HttpSessionTests
         HttpBed bed = new("secret");
         for (int number = 0; number < Limits.RpcTokenMissCountMax; number++)
         {
-            Assert.Equal(401, bed.Get("/v1/members", "Authorization: Bearer no\n").Status);
+            Assert.Equal(401, bed.Get("/v1/members", $"Authorization: Bearer no{number}\n").Status);
         }
 
         const string Right = "GET /v1/members HTTP/1.1\nHost: web1\nAuthorization: Bearer secret\n\n";

@@ -25,6 +25,13 @@ public sealed class MetricsPageTests
     }
 
     [Fact]
+    public void A_label_has_no_control_characters()
+    {
+        _bed.Runs.Add("a\u001b[2J\u009b\r\n\"\\", RunOutcome.Success);
+        Assert.Equal(["""{command="a\\x1b[2J\\x9b\\x0d\n\"\\"} 0"""], Series("serf_handler_failures_total"));
+    }
+
+    [Fact]
     public void Handlers_with_one_command_show_their_oldest_run()
     {
         long now = Environment.TickCount64;

@@ -169,6 +169,14 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
             return false;
         }
 
+        if (invocation.Retry?.Signer is { } signer)
+        {
+            observer.Report(
+                LogLevel.Info,
+                $"agent: Retry of script '{queue.Command}' for {Describe(invocation)} is signed by "
+                + signer.Name);
+        }
+
         queue.Repeat(invocation);
         Activate(queue);
         return true;

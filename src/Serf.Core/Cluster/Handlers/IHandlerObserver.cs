@@ -26,9 +26,6 @@ public interface IHandlerObserver
     /// <summary>Reports a log line: a slow run, its output or failure, dropped events.</summary>
     void Report(LogLevel level, string text);
 
-    /// <summary>Reports a multi-line log entry.</summary>
-    void ReportLines(LogLevel level, string text) => Report(level, text);
-
     /// <summary>
     /// Requests events from the store for a handler. Pass them to <see cref="HandlerRuns.Fill"/>.
     /// </summary>

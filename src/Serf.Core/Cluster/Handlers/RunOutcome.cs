@@ -13,7 +13,7 @@ public readonly record struct RunOutcome(string? Failure, bool IsAttempt = true)
     public static RunOutcome Success => new(null);
 
     /// <summary>The event was too old. No program ran for it.</summary>
-    public static RunOutcome Expired => new("expired") { IsFinal = true };
+    public static RunOutcome Expired => new("expired") { IsFinal = true, IsExpired = true };
 
     /// <summary>
     /// The agent has ended during the run, and nobody knows what the program has done. The run is retried
@@ -25,6 +25,9 @@ public readonly record struct RunOutcome(string? Failure, bool IsAttempt = true)
 
     /// <summary>The event is not retried.</summary>
     public bool IsFinal { get; init; }
+
+    /// <inheritdoc cref="Expired"/>
+    public bool IsExpired { get; private init; }
 
     /// <inheritdoc cref="Cut"/>
     public bool IsCut { get; private init; }

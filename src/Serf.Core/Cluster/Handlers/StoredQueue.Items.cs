@@ -177,7 +177,7 @@ public sealed partial class StoredQueue : IItemHandler
             Finish(
                 (UserEvent)invocation.Event,
                 outcome.IsSuccess ? ItemOutcome.Ok
-                    : outcome.IsFinal ? ItemOutcome.Expired
+                    : outcome.IsExpired ? ItemOutcome.Expired
                     : ItemOutcome.Failed);
         }
 

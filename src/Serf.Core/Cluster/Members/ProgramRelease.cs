@@ -27,6 +27,9 @@ public readonly record struct ProgramRelease(byte Major, byte Minor, byte Patch)
     /// <summary>The node reads signers in results, and signatures in retries.</summary>
     public bool KnowsSignatures => (Major, Minor, Patch) is ( > 1, _, _) or (1, > 11, _) or (1, 11, >= 68);
 
+    /// <summary>The node reads the signer of a retry in results.</summary>
+    public bool KnowsRetrySigners => (Major, Minor) is ( > 1, _) or (1, >= 13);
+
     /// <param name="version">Such as <c>1.8.51</c>. Only the first three numbers count.</param>
     public static ProgramRelease Parse(string version)
     {

@@ -12,7 +12,13 @@ namespace Serf.Cluster;
 public sealed record HandlerResult(
     string Command, int Attempt, string Failure, TimeSpan Duration, long EndedAt, byte[] Output, bool IsOver)
 {
+    private const byte OverFlag = 1;
+    private const byte RetrySignerFlag = 2;
+
     public bool IsSuccess => Failure.Length == 0;
+
+    /// <summary>Who signed the retry that caused this run; empty for none.</summary>
+    public string RetrySigner { get; init; } = "";
 
     internal void Write(ByteBuffer output, int outputSizeMax = int.MaxValue)
     {
@@ -21,17 +27,28 @@ public sealed record HandlerResult(
         Varint.WriteText(ByteText.ToBytes(Failure), output);
         Varint.Write((ulong)Duration.TotalMilliseconds, output);
         Varint.Write((ulong)EndedAt, output);
-        output.WriteByte(IsOver ? (byte)1 : (byte)0);
+        output.WriteByte((byte)((IsOver ? OverFlag : 0) | (RetrySigner.Length > 0 ? RetrySignerFlag : 0)));
         Varint.WriteText(Output.AsSpan(Math.Max(Output.Length - outputSizeMax, 0)), output);
+        if (RetrySigner.Length > 0)
+        {
+            Varint.WriteText(ByteText.ToBytes(RetrySigner), output);
+        }
     }
 
     /// <summary>Reads what <see cref="Write"/> has written.</summary>
-    internal static HandlerResult Read(ref VarintReader parts) => new(
-        ByteText.FromBytes(parts.Text()),
-        (int)Math.Min(parts.Number(), int.MaxValue),
-        ByteText.FromBytes(parts.Text()),
-        TimeSpan.FromMilliseconds(Math.Min(parts.Number(), uint.MaxValue)),
-        (long)Math.Min(parts.Number(), long.MaxValue),
-        IsOver: parts.Fixed(sizeof(byte)) != 0,
-        Output: parts.Text().ToArray());
+    internal static HandlerResult Read(ref VarintReader parts)
+    {
+        ulong flags;
+        return new(
+            ByteText.FromBytes(parts.Text()),
+            (int)Math.Min(parts.Number(), int.MaxValue),
+            ByteText.FromBytes(parts.Text()),
+            TimeSpan.FromMilliseconds(Math.Min(parts.Number(), uint.MaxValue)),
+            (long)Math.Min(parts.Number(), long.MaxValue),
+            IsOver: ((flags = parts.Fixed(sizeof(byte))) & OverFlag) != 0,
+            Output: parts.Text().ToArray())
+        {
+            RetrySigner = (flags & RetrySignerFlag) != 0 ? ByteText.FromBytes(parts.Text()) : "",
+        };
+    }
 }

@@ -39,7 +39,7 @@ public sealed record HistoryEntry(
     /// <summary>The node that has sent an event or a query; empty if it is not known.</summary>
     public string SenderName { get; init; } = "";
 
-    /// <summary>The signer of an event or a query; empty for none.</summary>
+    /// <summary>The signer of an event, of a query, or of the retry behind a run; empty for none.</summary>
     public string Signer { get; init; } = "";
 
     /// <summary>A signed event whose <see cref="Signer"/> is still to be found; otherwise null.</summary>
@@ -81,5 +81,8 @@ public sealed record HistoryEntry(
         id,
         Detail: result.Failure,
         Command: result.Command,
-        Duration: result.Duration);
+        Duration: result.Duration)
+    {
+        Signer = result.RetrySigner,
+    };
 }

@@ -94,6 +94,11 @@ internal sealed class RunAnswers(
         message.WriteByte((byte)SerfMessageType.RunsAnswer);
         report = asker.Member.Release.SharesWork ? report : report.ForEarlierRelease;
         report = asker.Member.Release.KnowsSignatures ? report : report with { Signer = "" };
+        report = asker.Member.Release.KnowsRetrySigners ? report : report with
+        {
+            Results = new List<HandlerResult>(report.Results).ConvertAll(
+                static result => result with { RetrySigner = "" }),
+        };
         RunsAnswer.Write(asker.Token, Node.Name.Span, report, asker.OutputSizeMax, message);
         NodeAddress address = asker.Member.Address;
         if (message.Length <= Node.Options.QueryResponseSizeMax)

@@ -65,15 +65,19 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
     public static SignedContent RetryOf(EventId id) =>
         new(SignedKind.Retry, ByteString.FromText(id.ToString()));
 
-    /// <summary>Describes a past event for a client. It records nothing.</summary>
+    /// <summary>Tells a client whether a handler could run for an event now. It records nothing.</summary>
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
     public Admission? Review(UserEvent happened, long wallTime)
     {
-        if (happened.Admission is not null || _signers.Of(happened.Name) is not { } signers)
-        {
-            return happened.Admission;
-        }
+        List<Signer>? signers = _signers.Of(happened.Name);
+        Admission? found = happened.Admission;
+        found ??= signers is null ? null : Recall(signers, happened, wallTime);
+        return found is null ? null : found with { Refusal = RefusalOf(found, signers, wallTime) };
+    }
 
+    // An event from the store has no admission.
+    private Admission Recall(List<Signer> signers, UserEvent happened, long wallTime)
+    {
         Admission found = Verify(signers, happened.Signature, happened.Content);
         return found.Refusal is not null ? found
             : used.Find(happened.Signature!) is not { } first
@@ -104,8 +108,7 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
     /// from any thread.
     /// </summary>
     public bool IsUnsaved(HandlerInvocation invocation) =>
-        (invocation.Retry ?? invocation.Event.Admission) is { } admission
-        && admission.Number > file?.SavedCount;
+        invocation.Retry?.Number > file?.SavedCount || invocation.Event.Admission?.Number > file?.SavedCount;
 
     /// <inheritdoc cref="ISignatureFile.Save"/>
     public string? Save() => file?.Save();

@@ -9,31 +9,54 @@ public sealed record Signer(string Name, ByteString Key)
 {
     private const int KeySize = 32;
     private const int NameSizeMax = 64;
+    private const string SshType = "ssh-ed25519";
 
     // An OpenSSH public key is prefixed with its type and two lengths.
     private static ReadOnlySpan<byte> SshPrefix => "\0\0\0\vssh-ed25519\0\0\0 "u8;
 
     /// <summary>Parses <c>NAME:BASE64</c> or <c>NAME:ssh-ed25519 BASE64 [COMMENT]</c>.</summary>
+    /// <param name="fault">What is wrong. It never quotes the key, which may be a private one.</param>
     /// <returns>Null if the text is neither.</returns>
-    public static Signer? Parse(string text)
+    public static Signer? Parse(string text, out string fault)
     {
         int colon = text.IndexOf(':', StringComparison.Ordinal);
-        if (colon is < 1 or > NameSizeMax || text.AsSpan(0, colon).ContainsAnyExceptInRange('!', '~'))
+        string name = text[..Math.Max(colon, 0)];
+        fault = name.Length == 0 ? "expected \"NAME:KEY\""
+            : ByteText.ToBytes(name).Length > NameSizeMax
+                ? $"the name before the colon is longer than {NameSizeMax} bytes"
+            : name.Trim() != name || VisibleText.Of(name) != name
+                ? $"the name {GoText.Quote(name)} has surrounding whitespace or control characters"
+            : "";
+        if (fault.Length > 0)
         {
             return null;
         }
 
         string[] words =
             text[(colon + 1)..].Trim().Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
-        bool isSsh = words is ["ssh-ed25519", _, ..];
+        bool isSsh = words is [SshType, _, ..];
         Span<byte> key = stackalloc byte[2 * KeySize];
         int start = isSsh ? SshPrefix.Length : 0;
-        return (isSsh || words.Length == 1)
+        if ((isSsh || words.Length == 1)
             && Convert.TryFromBase64String(words[isSsh ? 1 : 0], key, out int size) && size == start + KeySize
-            && (!isSsh || key.StartsWith(SshPrefix))
-            ? new(text[..colon], ByteString.Copy(key[start..size]))
-            : null;
+            && (!isSsh || key.StartsWith(SshPrefix)))
+        {
+            return new(name, ByteString.Copy(key[start..size]));
+        }
+
+        string problem = Array.FindIndex(words, IsSshType) switch
+        {
+            0 when words[0] != SshType => $"has the unsupported type {GoText.Quote(words[0])}",
+            > 0 => "has options before its type",
+            _ => "is not valid",
+        };
+        fault = $"the key of {name} {problem}: expected the public key from serf keygen -sign, or an "
+            + $"{SshType} key";
+        return null;
     }
+
+    private static bool IsSshType(string word) =>
+        word.Length <= NameSizeMax && word.Split('-') is ["ssh" or "ecdsa" or "sk", _, ..];
 }
 
 /// <summary>
@@ -53,7 +76,7 @@ public sealed class Signers
         foreach ((string name, List<string> texts) in entries)
         {
             List<Signer> signers = texts.ConvertAll(static text =>
-                Signer.Parse(text) ?? throw new SerfException($"Invalid signer: '{text}'"));
+                Signer.Parse(text, out string fault) ?? throw new SerfException("Invalid signer: " + fault));
             if (name.EndsWith('*'))
             {
                 _prefixes.Add((ByteString.FromText(name[..^1]), signers));
@@ -83,8 +106,8 @@ public sealed class Signers
             return signers;
         }
 
-        // A shell drops this byte, so a worker could mistake the name for one that needs a signature.
-        if (!IsEmpty && name.Span.Contains((byte)0))
+        // A shell drops these bytes, so a worker could mistake the name for one that needs a signature.
+        if (!IsEmpty && name.Span.ContainsAny((byte)0, (byte)'\n'))
         {
             return [];
         }

@@ -28,7 +28,7 @@ internal sealed unsafe class HandlerEnvironment
         "SERF_USER_EVENT"u8.ToArray(), "SERF_USER_LTIME"u8.ToArray(),
         "SERF_EVENT_ID"u8.ToArray(), "SERF_EVENT_ATTEMPT"u8.ToArray(), "SERF_EVENT_TIME"u8.ToArray(),
         "SERF_QUERY_NAME"u8.ToArray(), "SERF_QUERY_LTIME"u8.ToArray(), "SERF_SENDER"u8.ToArray(),
-        "SERF_SIGNER"u8.ToArray(),
+        "SERF_SIGNER"u8.ToArray(), "SERF_RETRY_SIGNER"u8.ToArray(),
         "NOTIFY_SOCKET"u8.ToArray(), "WATCHDOG_USEC"u8.ToArray(), "WATCHDOG_PID"u8.ToArray(),
 
         Encoding.ASCII.GetBytes(AgentOptions.EventStoreVariable),
@@ -36,6 +36,7 @@ internal sealed unsafe class HandlerEnvironment
         // Secrets of the agent.
         Encoding.ASCII.GetBytes(AgentSecrets.KeyVariable),
         Encoding.ASCII.GetBytes(AgentSecrets.RpcAuthVariable),
+        Encoding.ASCII.GetBytes(AgentSecrets.RpcReadAuthVariable),
         "SERF_SIGN_PASSPHRASE"u8.ToArray(),
     ];
 
@@ -121,7 +122,9 @@ internal sealed unsafe class HandlerEnvironment
             && Add("SERF_SELF_ROLE="u8, invocation.SelfTags["role"u8].Span)
             && (!withEvent || AddEvent(invocation))
             && (!withEvent || invocation.Event.Admission?.Signer is not { } signer
-                || AddText("SERF_SIGNER="u8, signer.Name));
+                || AddText("SERF_SIGNER="u8, signer.Name))
+            && (!withEvent || invocation.Retry?.Signer is not { } retrier
+                || AddText("SERF_RETRY_SIGNER="u8, retrier.Name));
         int firstTag = _ownOffsets.Count;
         foreach (KeyValuePair<ByteString, ByteString> tag in invocation.SelfTags.Entries)
         {

@@ -150,7 +150,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
 
         byte[] output = _output.ToArray();
         string label = _invocation!.Event.Kind.Label();
-        observer.ReportLines(
+        observer.Report(
             LogLevel.Debug, $"agent: Event '{label}' script output: {ByteText.FromBytes(output)}");
         string? failure = LimitError ?? _waitError ?? (_status.IsSuccess ? null : _status.ToString());
         if (failure is not null)

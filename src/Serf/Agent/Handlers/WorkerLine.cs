@@ -40,6 +40,7 @@ internal static class WorkerLine
         }
 
         WriteSigner(invocation.Event.Admission, json);
+        _ = invocation.Retry?.Signer is { } retrier ? json.Text("retry_signer"u8, retrier.Name) : json;
         json.EndObject();
     }
 

@@ -41,7 +41,8 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
         if (refusal is null)
         {
             EventFeed feed = new(request.Session, feeds, filters, results);
-            if (request.Session.Begin(EventStreamType, feed))
+            string access = request.IsReadOnly ? "Serf-Access: read-only\r\n" : "";
+            if (request.Session.Begin(EventStreamType, feed, access))
             {
                 feed.Start(isResumed ? last : null, withMembers, recentCount);
             }

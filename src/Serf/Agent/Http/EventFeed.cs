@@ -31,6 +31,9 @@ internal sealed class EventFeed(
     private bool _isGone;
     private Instant _beatAt;
 
+    // Records of runs and finished items that the client was too slow for, and has not been told of.
+    private ulong _lostResultCount;
+
     // The last event that the client received before it disconnected, and its position; null where it is not
     // known.
     private EventId? _last;
@@ -112,9 +115,20 @@ internal sealed class EventFeed(
 
     public void Take(HistoryEntry run)
     {
-        if (results.Contains(run.Kind) && session.HasRoom)
+        if (!results.Contains(run.Kind))
         {
+            return;
+        }
+
+        if (session.HasRoom)
+        {
+            ReportLostResults();
             session.Send(feeds.PieceOf(run));
+        }
+        else
+        {
+            _lostResultCount++;
+            session.AwaitRoom();
         }
     }
 
@@ -136,6 +150,7 @@ internal sealed class EventFeed(
             return false;
         }
 
+        ReportLostResults();
         if (_needsMembers)
         {
             _needsMembers = false;
@@ -154,6 +169,15 @@ internal sealed class EventFeed(
     {
         _isGone = true;
         feeds.Remove(this);
+    }
+
+    private void ReportLostResults()
+    {
+        if (_lostResultCount > 0)
+        {
+            session.Send(feeds.ResultGap(_lostResultCount));
+            _lostResultCount = 0;
+        }
     }
 
     private void Resume(ulong? position)

@@ -126,6 +126,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         _json.Text("command"u8, run.Command);
         _json.Text("failure"u8, run.Detail);
         _json.Number("milliseconds"u8, (long)run.Duration.TotalMilliseconds);
+        _ = run.Signer.Length > 0 ? _json.Text("retry_signer"u8, run.Signer) : _json;
         return EndPiece(default);
     }
 
@@ -145,11 +146,20 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         return EndPiece(default);
     }
 
+    /// <summary>A record about dropped records of runs and items. Valid until the next call.</summary>
+    public ReadOnlySpan<byte> ResultGap(ulong lostCount)
+    {
+        BeginPiece("gap", 0);
+        _json.Number("lost_results"u8, lostCount);
+        return EndPiece(default);
+    }
+
     /// <summary>A record with a user event. Valid until the next call.</summary>
     /// <param name="cameAt">Time of arrival if the event has no time: milliseconds since 1970, or 0.</param>
     public ReadOnlySpan<byte> PieceOf(UserEvent happened, long cameAt)
     {
-        if (ReferenceEquals(happened, _written))
+        // A past event is described anew, because its signature may no longer be valid.
+        if (cameAt != 0 && ReferenceEquals(happened, _written))
         {
             return _piece.Written;
         }

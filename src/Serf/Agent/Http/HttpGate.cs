@@ -22,6 +22,9 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
 
     public bool HasToken => !token.IsEmpty;
 
+    /// <inheritdoc cref="IClientAgent.ReadAuthKey"/>
+    public ByteString ReadToken { get; init; }
+
     /// <summary>
     /// The setting <c>http_control</c>. Without it, a port opened for events and queries does not expose the
     /// keys or control of the agent.
@@ -60,8 +63,9 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
     public static bool HasBearer(ReadOnlySpan<byte> authorization) =>
         authorization.Length > WordSize && Ascii.EqualsIgnoreCase(authorization[..WordSize], "bearer "u8);
 
-    public bool IsRight(ReadOnlySpan<byte> authorization) => !HasToken
-        || (HasBearer(authorization) && TokenGuard.IsRight(authorization[WordSize..], token.Span));
+    public ClientAccess AccessOf(ReadOnlySpan<byte> authorization) => !HasToken ? ClientAccess.Full
+        : HasBearer(authorization) ? TokenGuard.AccessOf(authorization[WordSize..], token, ReadToken)
+        : ClientAccess.None;
 
     private bool IsOwn(ReadOnlySpan<byte> host)
     {

@@ -20,6 +20,9 @@ internal sealed class HttpRequest(HttpSession session, HttpParameters parameters
 
     public Instant Now { get; init; }
 
+    /// <summary>The client has sent the read-only token.</summary>
+    public bool IsReadOnly { get; init; }
+
     /// <summary>The client has not waited for the answer.</summary>
     public bool IsGone { get; private set; }
 

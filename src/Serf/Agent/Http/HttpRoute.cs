@@ -8,7 +8,10 @@ internal enum HttpRight : byte
 {
     None,
 
-    /// <summary>The token, if the agent has one.</summary>
+    /// <summary>Either token. The route sends nothing, changes nothing and shows no key.</summary>
+    Read,
+
+    /// <summary>The token for full access, if the agent has one.</summary>
     Token,
 
     /// <summary>The token, and the setting <c>http_control</c>.</summary>
@@ -22,6 +25,8 @@ internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, 
 {
     private readonly byte[] _path = Encoding.ASCII.GetBytes(line[line.IndexOf('/')..]);
     private readonly bool _isPost = line.StartsWith("POST", StringComparison.Ordinal);
+
+    public string Line => line;
 
     public HttpRight Right => right;
 

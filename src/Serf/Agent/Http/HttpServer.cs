@@ -56,6 +56,7 @@ internal sealed class HttpServer(
             UnixEndPoint.HasScheme(address))
         {
             AllowsControl = options.Get(Settings.HttpControl),
+            ReadToken = agent.ReadAuthKey,
         };
         EventFeeds feeds = new(past, node, agent.Members);
         RunTotals runs = new();
@@ -76,7 +77,12 @@ internal sealed class HttpServer(
         if (address.Length > 0)
         {
             ClientListener.Check(address);
-            if (OpenPort.WarningOf(options, address, RightsOf(options)) is { } warning)
+            string? warning = OpenPort.WarningOf(options, address, RightsOf(options));
+            warning ??= IsOpenByMistake(options, address)
+                ? $"Every user on this machine can {RightsOf(options)}: set a token (rpc_auth) or use a Unix "
+                    + "socket for http_addr"
+                : null;
+            if (warning is not null)
             {
                 log.Write(LogLevel.Warn, warning);
             }
@@ -90,6 +96,11 @@ internal sealed class HttpServer(
     {
         // Most clients make only one request. A line for each would fill the log.
     }
+
+    // A loopback port without a token is usual, unless it gives away the keys or defeats the RPC socket.
+    private static bool IsOpenByMistake(AgentOptions options, string address) =>
+        !options.Config.Has(Settings.RpcAuth) && !UnixEndPoint.HasScheme(address)
+        && (options.Get(Settings.HttpControl) || UnixEndPoint.HasScheme(options.Get(Settings.RpcAddress)));
 
     private static string RightsOf(AgentOptions options) => options.Get(Settings.HttpControl)
         ? "control this agent and read the gossip keys over HTTP"

@@ -151,8 +151,9 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
     }
 
     /// <summary>Begins a streaming response, until <see cref="End"/>.</summary>
+    /// <param name="headers">More headers, each with its line ending.</param>
     /// <returns>False if the client wants the head only.</returns>
-    public bool Begin(string type, IHttpFeed feed)
+    public bool Begin(string type, IHttpFeed feed, string headers = "")
     {
         ByteBuffer answer = site.Scratch;
         _keepsOpen &= !_isOld;
@@ -162,7 +163,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
             answer,
             200,
             type,
-            "X-Accel-Buffering: no\r\n" + (_isOld ? "" : "Transfer-Encoding: chunked\r\n"));
+            "X-Accel-Buffering: no\r\n" + headers + (_isOld ? "" : "Transfer-Encoding: chunked\r\n"));
         output.Send(answer.Written, record: false);
         if (IsHead)
         {

@@ -32,7 +32,7 @@ internal sealed class HttpSite(
 
     public Instant Now => agent.Clock;
 
-    private HttpRoute[] Routes => field ??= NewRoutes();
+    public HttpRoute[] Routes => field ??= NewRoutes();
 
     /// <summary>Looks at the head only, so that nothing is read for an unauthorized client.</summary>
     /// <param name="client">The address of the client.</param>
@@ -45,9 +45,10 @@ internal sealed class HttpSite(
         }
 
         HttpRoute? route = Find(head.Path, out _);
-        if (route?.Right != HttpRight.None && !gate.IsRight(head.Authorization))
+        ClientAccess access = AccessOf(route, head);
+        if (access == ClientAccess.None)
         {
-            if (!head.Authorization.IsEmpty && guard.Missed(now))
+            if (!head.Authorization.IsEmpty && guard.Missed(head.Authorization, now))
             {
                 agent.Log.Write(
                     LogLevel.Warn,
@@ -65,8 +66,11 @@ internal sealed class HttpSite(
             return head.IsForServer ? null : new HttpRefusal(404, "nothing is here: see docs/http.md");
         }
 
-        return route.CheckMethod(head)
-            ?? (route.Right == HttpRight.Control && !head.IsOptions ? gate.CheckControl("this") : null);
+        return route.CheckMethod(head) ?? (head.IsOptions ? null
+            : access == ClientAccess.ReadOnly && route.Right != HttpRight.Read
+                ? new HttpRefusal(403, "the token is read-only")
+            : route.Right == HttpRight.Control ? gate.CheckControl("this")
+            : null);
     }
 
     /// <summary>Answers a request that has passed <see cref="Check"/>.</summary>
@@ -92,12 +96,17 @@ internal sealed class HttpSite(
             Body = body.IsEmpty ? null : body.ToArray(),
             LastEventId = ByteText.FromBytes(head.LastEventId),
             Now = now,
+            IsReadOnly = AccessOf(route, head) == ClientAccess.ReadOnly,
         });
         if (refusal is not null)
         {
             session.Refuse(refusal);
         }
     }
+
+    // An open route does not look at the token, or it would let clients guess without a delay.
+    private ClientAccess AccessOf(HttpRoute? route, in HttpHead head) =>
+        route?.Right == HttpRight.None ? ClientAccess.Full : gate.AccessOf(head.Authorization);
 
     private HttpRoute[] NewRoutes()
     {
@@ -111,17 +120,17 @@ internal sealed class HttpSite(
             new("GET /readyz", HttpRight.None, request => agent.Obstacle is { } reason
                 ? AnswerText(request, 503, reason)
                 : AnswerText(request, 200, "ready")),
-            new("GET /metrics", HttpRight.Token, request =>
+            new("GET /metrics", HttpRight.Read, request =>
                 request.Parameters.Rest() ?? AnswerMetrics(request)),
-            new("GET /v1/members", HttpRight.Token, members.List),
-            new("GET /v1/members/*", HttpRight.Token, members.Show),
-            new("GET /v1/coordinates", HttpRight.Token, members.ListCoordinates),
-            new("GET /v1/targets", HttpRight.Token, members.ListTargets),
-            new("GET /v1/events", HttpRight.Token, events.Follow),
-            new("GET /v1/events/*", HttpRight.Token, request => events.FollowRuns(request, isRetry: false)),
-            new("GET /v1/history", HttpRight.Token, request => HistoryFeed.Begin(request, agent, feeds)),
-            new("GET /v1/info", HttpRight.Token, control.Info),
-            new("GET /v1/handlers", HttpRight.Token, control.ListHandlers),
+            new("GET /v1/members", HttpRight.Read, members.List),
+            new("GET /v1/members/*", HttpRight.Read, members.Show),
+            new("GET /v1/coordinates", HttpRight.Read, members.ListCoordinates),
+            new("GET /v1/targets", HttpRight.Read, members.ListTargets),
+            new("GET /v1/events", HttpRight.Read, events.Follow),
+            new("GET /v1/events/*", HttpRight.Read, request => events.FollowRuns(request, isRetry: false)),
+            new("GET /v1/history", HttpRight.Read, request => HistoryFeed.Begin(request, agent, feeds)),
+            new("GET /v1/info", HttpRight.Read, control.Info),
+            new("GET /v1/handlers", HttpRight.Read, control.ListHandlers),
             new("POST /v1/event/*", HttpRight.Token, events.SendEvent) { TakesBody = true },
             new("POST /v1/query/*", HttpRight.Token, events.SendQuery) { TakesBody = true },
             new("POST /v1/events/*/retry", HttpRight.Token, request => events.FollowRuns(request, true)),

@@ -272,9 +272,15 @@ internal sealed class MetricsPage(
         foreach ((string name, string text) in labels)
         {
             _text.Append(before).Append(name).Append("=\"");
-            _text.Append(text.Replace("\\", "\\\\", StringComparison.Ordinal)
-                .Replace("\n", "\\n", StringComparison.Ordinal)
-                .Replace("\"", "\\\"", StringComparison.Ordinal));
+            foreach (char unit in text)
+            {
+                // The format has no escape for other control characters. Their value becomes text: \x1b.
+                _ = unit is '\\' or '"' ? _text.Append('\\').Append(unit)
+                    : unit == '\n' ? _text.Append("\\n")
+                    : unit == '\t' || !char.IsControl(unit) ? _text.Append(unit)
+                    : _text.Append(CultureInfo.InvariantCulture, $"\\\\x{(int)unit:x2}");
+            }
+
             _text.Append('"');
             before = ',';
         }

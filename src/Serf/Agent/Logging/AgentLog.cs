@@ -77,7 +77,7 @@ internal sealed class AgentLog : ILog
     }
 
     /// <summary>
-    /// Writes multi-line text, such as the output of a handler. A line that looks like a line of the log is
+    /// Writes multi-line text, such as the errors of a join. A line that looks like a line of the log is
     /// joined to the line before.
     /// </summary>
     public void WriteLines(LogLevel level, string text) => Write(level, text, hasLines: true);

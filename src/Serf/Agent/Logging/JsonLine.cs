@@ -40,7 +40,7 @@ internal static class JsonLine
         line.Append(JsonBytes.Quote(subsystem));
         line.Append(",\"message\":");
         line.Append(JsonBytes.Quote(message.TrimEnd('\n')));
-        return line.Append('}').ToString();
+        return JsonBytes.EscapeControls(line.Append('}').ToString());
     }
 }
 

@@ -90,7 +90,8 @@ internal sealed class HistoryView
             json.Text("sender"u8, entry.SenderName);
         }
 
-        _ = entry.Signer.Length > 0 ? json.Text("signer"u8, entry.Signer) : json;
+        ReadOnlySpan<byte> signerKey = entry.Kind == HistoryEntry.Run ? "retry_signer"u8 : "signer"u8;
+        _ = entry.Signer.Length > 0 ? json.Text(signerKey, entry.Signer) : json;
         switch (entry.Kind)
         {
             case HistoryEntry.Query:

@@ -48,7 +48,10 @@ internal sealed class RunBook(
             outcome.Duration,
             DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
             output.Length > Limits.RunOutputSizeMax ? output[^Limits.RunOutputSizeMax..] : output,
-            isOver);
+            isOver)
+        {
+            RetrySigner = run.Retry?.Signer?.Name ?? "",
+        };
     }
 
     /// <summary>An event may be coalesced with other events of the same name.</summary>
@@ -184,9 +187,9 @@ internal sealed class RunBook(
                 return;
             }
 
-            if (entry.Event.Admission is { Signer: null })
+            if (entry.Event.Admission is { Refusal: not null })
             {
-                // The key may have been added since.
+                // The key may have been added since, or the clock may have caught up.
                 entry.Event.Admission = gate.Admit(entry.Event, now);
             }
 

@@ -32,16 +32,13 @@ internal sealed class SignersSetting(string key, string topic)
             decoding.NotePlace(this, entry, entry.Name);
             foreach (JsonValue item in entry.Items)
             {
-                if (item.Kind == JsonKind.Text && Signer.Parse(item.Text) is not null)
+                if (Signer.Parse(item.Kind == JsonKind.Text ? item.Text : "", out string fault) is not null)
                 {
                     signers.Add(item.Text);
                 }
                 else
                 {
-                    decoding.AddFault(
-                        $"{place}: expected \"NAME:KEY\", with the public key from serf keygen -sign, or "
-                        + "an ssh-ed25519 key without options (not RSA, not a certificate)",
-                        item.Line);
+                    decoding.AddFault($"{place}: {fault}", item.Line);
                 }
             }
         }

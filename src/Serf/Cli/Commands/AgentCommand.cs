@@ -18,9 +18,8 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
     private const string HelpBegin = """
         Usage: serf agent [options]
 
-          Runs a cluster node until it leaves or is interrupted. Flags override
-          configuration files, unless their value is empty, 0 or false. For details on
-          every setting, including those without a flag, run "serf settings".
+          Runs a cluster node. Flags override configuration files, unless their value is
+          empty, 0 or false. For details and more settings, run "serf settings".
 
         Options:
 

@@ -157,7 +157,8 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         string text = entry.Kind switch
         {
             HistoryEntry.Event => $"{entry.Name}{payload}{sender}{target} ({entry.Id})",
-            HistoryEntry.Run => $"{entry.Command}: {status} ({entry.Id})",
+            HistoryEntry.Run => $"{entry.Command}: {status}"
+                + $"{(entry.Signer.Length > 0 ? ", retry signed by " + entry.Signer : "")} ({entry.Id})",
             HistoryEntry.Query =>
                 $"{entry.Name}{payload}{sender}{(entry.Detail.Length > 0 ? $" ({entry.Detail})" : "")}",
             HistoryEntry.QueryRun => $"{entry.Command}: {status} ({entry.Name}{sender})",

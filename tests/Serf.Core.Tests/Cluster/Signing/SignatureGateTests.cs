@@ -55,9 +55,42 @@ public sealed class SignatureGateTests : ISignatureFile
         Assert.Null(_gate.Admit(signed, Start)!.Refusal);
     }
 
+    [Theory]
+    [InlineData("dep\0loy")]
+    [InlineData("deploy\n")]
+    [InlineData("deploy\nx")]
+    public void A_name_that_a_shell_could_take_for_another_is_refused(string name)
+    {
+        Assert.NotNull(_gate.Admit(new UserEvent(1, Text(name), null, false), Start)!.Refusal);
+        _gate.Signers = Of(("deploy", _bob), ("*", _anna));
+        Assert.NotNull(_gate.Admit(Event(name), Start)!.Refusal);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_client_learns_that_an_admitted_event_is_no_longer_valid(bool isInMemory)
+    {
+        UserEvent happened = Event("deploy", position: 5);
+        Admission? admission = _gate.Admit(happened, Start);
+        happened.Admission = isInMemory ? admission : null;
+
+        Assert.Null(_gate.Review(happened, Start)!.Refusal);
+        Assert.Equal("the signature has expired", _gate.Review(happened, Start + (8 * 24 * 60 * Minute))!.Refusal);
+        _gate.Signers = Of(("deploy", _bob));
+        Assert.NotNull(_gate.Review(happened, Start)!.Refusal);
+    }
+
     [Fact]
-    public void A_name_that_differs_only_by_a_zero_byte_is_refused() =>
-        Assert.NotNull(_gate.Admit(new UserEvent(1, Text("dep\0loy"), null, false), Start)!.Refusal);
+    public void A_retry_waits_for_the_disk_if_its_event_was_admitted_after_it()
+    {
+        Admission? retry = _gate.Admit(Event("deploy"), Start);
+        _gate.Save();
+        UserEvent happened = Event("deploy");
+        happened.Admission = _gate.Admit(happened, Start);
+
+        Assert.True(_gate.IsUnsaved(new(happened, default, Tags.Empty) { IsRepeat = true, Retry = retry }));
+    }
 
     [Fact]
     public void A_client_that_reads_the_store_learns_of_an_expired_copy()
@@ -151,13 +184,32 @@ public sealed class SignatureGateTests : ISignatureFile
     [InlineData("anna:AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=", true)]
     [InlineData("anna:ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB anna@host", true)]
     [InlineData("AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=", false)]
-    [InlineData("an na:AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=", false)]
     [InlineData("anna:ssh-ed25519\t AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB\tanna", true)]
     [InlineData("anna:restrict ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEB", false)]
     [InlineData("anna: ", false)]
     [InlineData("anna:AQEB", false)]
     public void A_signer_has_a_name_and_a_plain_or_an_OpenSSH_key(string text, bool isValid) =>
-        Assert.Equal(isValid ? new Signer("anna", new ByteString(_anna)) : null, Signer.Parse(text));
+        Assert.Equal(isValid ? new Signer("anna", new ByteString(_anna)) : null, Signer.Parse(text, out _));
+
+    [Theory]
+    [InlineData("Zo\u00eb:KEY", "")]
+    [InlineData("Anna Smith:KEY", "")]
+    [InlineData("KEY", "expected \"NAME:KEY\"")]
+    [InlineData("anna :KEY", "the name \"anna \" has surrounding whitespace or control characters")]
+    [InlineData("an\u202ena:KEY", "the name \"an\\u202ena\" has surrounding whitespace or control characters")]
+    [InlineData("KEYKEY:KEY", "the name before the colon is longer than 64 bytes")]
+    [InlineData("bob:ssh-rsa KEY bob@desk", "the key of bob has the unsupported type \"ssh-rsa\"")]
+    [InlineData("bob:sk-ssh-ed25519@openssh.com KEY", "the key of bob has the unsupported type \"sk-ssh-ed25519@openssh.com\"")]
+    [InlineData("bob:restrict ssh-ed25519 KEY", "the key of bob has options before its type")]
+    [InlineData("bob:KEYKEY", "the key of bob is not valid")]
+    public void A_wrong_signer_is_explained_without_its_key(string text, string expected)
+    {
+        string key = Convert.ToBase64String(_anna);
+        Signer? signer = Signer.Parse(text.Replace("KEY", key, StringComparison.Ordinal), out string fault);
+
+        Assert.Equal((expected.Length == 0, expected), (signer is not null, fault.Split(": ")[0]));
+        Assert.DoesNotContain(key, fault, StringComparison.Ordinal);
+    }
 
     long ISignatureFile.Add(ReadOnlySpan<byte> bytes, bool replaces)
     {

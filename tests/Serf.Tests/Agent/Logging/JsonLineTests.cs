@@ -102,4 +102,10 @@ public sealed class JsonLineTests
 
         public void Accept(LogLevel level, string line) => Last = line;
     }
+
+    [Fact]
+    public void No_control_character_reaches_a_terminal() => Assert.EndsWith(
+        "\"a\\u001b\\u007f\\u009b\u00a0\"}",
+        JsonLine.OfLog(_time, LogLevel.Info, "a\u001b\u007f\u009b\u00a0"),
+        StringComparison.Ordinal);
 }
