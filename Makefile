@@ -21,6 +21,7 @@ REAP ?=
 MINUTES ?= 30
 FAULTS ?=
 RATE ?= 10
+COUNT ?= 500
 FILTER ?= *
 PEER ?= /usr/bin/serf
 PEERS ?= 100
@@ -50,7 +51,7 @@ QUIET := --nologo -v quiet
 # Includes directories, whose modification time changes when a file is added or removed.
 SOURCES := $(shell find src rd.xml build/cipher.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
-.PHONY: all help run demo build test lint aot order blackbox partition soak endure network balancer deb sim simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
+.PHONY: all help run demo build test lint aot order blackbox partition soak endure network outcomes balancer deb sim simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
 
 all: out/serf texts ## build the program: out/serf
 
@@ -70,6 +71,7 @@ help: ## list the targets
 	@echo '  MINUTES=30         duration of `make soak`, at least 20 for the memory check; SEED=1 selects the workload'
 	@echo '  FAULTS=kill,cut RATE=10   for `make endure`: kinds of faults, or none; events per node and second'
 	@echo '  FAULTS=link,nat SERF_BINARY=   for `make network`: kinds of faults; the program to test, if not out/serf'
+	@echo '  COUNT=500 SEED=1 SERF_BINARY=   for `make outcomes`: how many exit codes 0 to check, the seed, and the program'
 	@echo '  TARGET= SECONDS=60 SEED=1   for `make fuzz`: target, duration and seed'
 
 run: out/serf ## build if needed and start an agent; pass flags in ARGS
@@ -126,6 +128,11 @@ network: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/ser
 	dotnet build tests/Serf.Blackbox.Tests $(QUIET)
 	@SERF_BINARY="$(abspath $(or $(SERF_BINARY),out/serf))" SERF_PEER='$(PEER)' SERF_MINUTES="$(MINUTES)" SERF_SEED="$(SEED)" \
 	  SERF_FAULTS="$(FAULTS)" sh build/endure.sh NetworkReport "$(CURDIR)/artifacts/network.md"
+
+outcomes: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## compare exit codes with what the handlers did, under random faults: COUNT=500 SEED=1
+	dotnet build tests/Serf.Blackbox.Tests $(QUIET)
+	@SERF_BINARY="$(abspath $(or $(SERF_BINARY),out/serf))" SERF_COUNT="$(COUNT)" SERF_SEED="$(SEED)" \
+	  sh build/endure.sh OutcomeReport "$(CURDIR)/artifacts/outcomes.md"
 
 balancer: prerequisites-partition out/serf ## test twelve web servers behind HAProxy through deploys, restarts and kills
 	sh build/isolated.sh python3 tests/balancer/scenario.py out/serf

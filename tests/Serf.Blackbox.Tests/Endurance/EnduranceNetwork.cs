@@ -18,15 +18,19 @@ public sealed class EnduranceNetwork : IDisposable
     // How many cuts there are from one node to another.
     private readonly int[,] _cuts;
 
-    public EnduranceNetwork(int count)
+    /// <param name="count">The number of nodes in a cluster.</param>
+    /// <param name="clusterCount">The number of clusters. Their nodes are numbered one cluster after another.</param>
+    public EnduranceNetwork(int count, int clusterCount = 1)
     {
-        _bridge = new Bridge(count);
-        _cuts = new int[count, count];
+        int all = count * clusterCount;
+        _bridge = new Bridge(all);
+        _cuts = new int[all, all];
         try
         {
-            foreach ((int from, int to) in Pairs(count))
+            for (int from = 0; from < all; from++)
             {
-                Connect(from, to, Bridge.Hardware(to));
+                IEnumerable<int> others = Enumerable.Range(from - (from % count), count).Except([from]);
+                _bridge.Hosts[from].Ip([.. others.Select(to => Neighbour(to, Bridge.Hardware(to)))]);
             }
         }
         catch
@@ -69,12 +73,8 @@ public sealed class EnduranceNetwork : IDisposable
 
     public void Dispose() => _bridge.Dispose();
 
-    private static IEnumerable<(int From, int To)> Pairs(int count) =>
-        from one in Enumerable.Range(0, count)
-        from other in Enumerable.Range(0, count)
-        where one != other
-        select (one, other);
+    private static string Neighbour(int to, string hardware) =>
+        $"neighbour replace {Address(to)} lladdr {hardware} dev {NetworkHost.Link} nud permanent";
 
-    private void Connect(int from, int to, string hardware) =>
-        _bridge.Hosts[from].Ip($"neighbour replace {Address(to)} lladdr {hardware} dev {NetworkHost.Link} nud permanent");
+    private void Connect(int from, int to, string hardware) => _bridge.Hosts[from].Ip(Neighbour(to, hardware));
 }
