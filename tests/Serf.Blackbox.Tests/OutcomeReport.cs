@@ -33,7 +33,7 @@ public sealed class OutcomeReport
         Assert.True(
             Environment.GetEnvironmentVariable("SERF_COMPARE_ISOLATED") == "1",
             "This test needs namespaces of its own: make outcomes");
-        int clusterCount = Math.Clamp(_count / 4, 4, 8);
+        int clusterCount = OutcomeScenario.Openings.Length;
         using EnduranceNetwork network = new(OutcomeCluster.HostCount, clusterCount);
         OutcomeAccount account = new(Path.Combine(Logs, "progress"));
         await Task.WhenAll(Enumerable.Range(0, clusterCount).Select(

@@ -29,13 +29,6 @@ public sealed class OutcomeRound
         _faults = new OutcomeFaults(cluster, _chance, text => Story.Add((EnduranceClock.Now, text)));
     }
 
-    private enum Moment
-    {
-        Before,
-        During,
-        After,
-    }
-
     public OutcomeCluster Cluster { get; }
 
     public int Number { get; }
@@ -53,23 +46,18 @@ public sealed class OutcomeRound
     /// <summary>The command of the second operator, if there is one.</summary>
     public OutcomeCall? Rival { get; private set; }
 
+    /// <summary>An opening has no options and no failing handlers that could hide what its scenario is about.</summary>
+    private bool IsOpening => Number == 1;
+
     private bool IsCalm => Faults.Count == 0 && !_hasBadPlan && !_changesTags;
 
     public void Play()
     {
-        FaultKind[] faults = OutcomeFaults.Draw(_chance);
-        ILookup<Moment, FaultKind> moments = faults.ToLookup(
-            _ => _chance.Pick([Moment.Before, Moment.Before, Moment.Before, Moment.During, Moment.During, Moment.After]));
-        RequestKind kind = _chance.Pick(
-        [
-            RequestKind.Event, RequestKind.Event, RequestKind.Event, RequestKind.Event, RequestKind.Rollout,
-            RequestKind.Rollout, RequestKind.Rollout, RequestKind.Query, RequestKind.Job,
-        ]);
-        bool hasRival = kind != RequestKind.Query && _chance.Next(faults.Length == 0 ? 2 : 5) == 0;
-        bool hasSignal = !hasRival && _chance.Next(kind is RequestKind.Rollout or RequestKind.Query ? 4 : 12) == 0;
+        OutcomeScenario scenario = IsOpening ? OutcomeScenario.Openings[Cluster.Number] : OutcomeScenario.Draw(_chance);
+        ILookup<Moment, FaultKind> moments = scenario.Faults.ToLookup(fault => fault.Moment, fault => fault.Kind);
         OutcomeRequest request = Draw(
-            kind, "a", isShort: faults.Length > 0, mayChangeTags: !hasRival, mustFail: moments.Contains(Moment.After));
-        OutcomeRequest? rival = hasRival ? DrawRival(request) : null;
+            scenario.Kind, "a", isShort: moments.Count > 0, mayChangeTags: !scenario.HasRival, moments.Contains(Moment.After));
+        OutcomeRequest? rival = scenario.HasRival ? DrawRival(request) : null;
         foreach (FaultKind fault in moments[Moment.Before])
         {
             _faults.Begin(fault);
@@ -83,7 +71,7 @@ public sealed class OutcomeRound
         {
             StartRival(call, rival);
         }
-        else if (hasSignal)
+        else if (scenario.HasSignal)
         {
             Await(10, () => call.HasEnded || HasBegun(request));
             _chance.Pause(0, 0.4);
@@ -115,14 +103,15 @@ public sealed class OutcomeRound
     private OutcomeRequest Draw(RequestKind kind, string letter, bool isShort, bool mayChangeTags, bool mustFail)
     {
         OutcomeRequest request = OutcomeRequest.Draw(_chance, Cluster, kind, $"{letter}{Number}");
-        bool isLate = _chance.Next(12) == 0;
-        bool fails = mustFail || _chance.Next(4) == 0;
+        request = IsOpening ? new OutcomeRequest(kind, request.Payload) { Batch = request.Batch is null ? null : "1" } : request;
+        bool isLate = !IsOpening && _chance.Next(12) == 0;
+        bool fails = mustFail || (!IsOpening && _chance.Next(4) == 0);
         bool changesTags = mayChangeTags && _chance.Next(4) == 0;
         OutcomeMachine[] machines = [.. Cluster.Machines.Where(machine => machine.HasHandlers && request.Selects(machine))];
         OutcomeMachine worst = _chance.Pick(machines);
         foreach (OutcomeMachine machine in machines)
         {
-            bool isBad = machine == worst || kind == RequestKind.Job || _chance.Next(4) == 0;
+            bool isBad = machine == worst || kind == RequestKind.Job || IsOpening || _chance.Next(4) == 0;
             double seconds = isLate && isBad ? 3 : _chance.Pick([0, 0.1, 0.3, 0.3, 0.8]);
             Cluster.Ledger.Plan(machine.Name, request.Input, seconds, fails && isBad, changesTags && isBad);
         }
@@ -135,7 +124,10 @@ public sealed class OutcomeRound
     private OutcomeRequest DrawRival(OutcomeRequest first)
     {
         RequestKind kind = first.Kind == RequestKind.Rollout && _chance.Next(3) == 0 ? RequestKind.Event : first.Kind;
-        return Draw(kind, "b", first.Timeout != OutcomeRequest.LongTimeout, mayChangeTags: false, mustFail: false);
+        OutcomeRequest rival = Draw(kind, "b", first.Timeout != OutcomeRequest.LongTimeout, mayChangeTags: false, mustFail: false);
+
+        // With larger batches, it overtakes the first rollout.
+        return rival.Batch is not null && (IsOpening || _chance.Next(2) == 0) ? rival with { Batch = "100%" } : rival;
     }
 
     /// <summary>An event follows within the time of coalescing. A rollout is overtaken after its first run has begun.</summary>
