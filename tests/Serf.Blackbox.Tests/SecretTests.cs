@@ -45,6 +45,7 @@ public sealed class SecretTests : BlackboxTest
     public void Secrets_from_files_take_effect_and_a_file_that_all_can_read_is_warned_of()
     {
         string token = Secret("token", Token);
+        File.SetUnixFileMode(Folder, File.GetUnixFileMode(Folder) | UnixFileMode.OtherExecute);
         File.SetUnixFileMode(token, File.GetUnixFileMode(token) | UnixFileMode.OtherRead);
 
         Agent agent = Launch([], $"-rpc-auth-file={token}", $"-encrypt-file={Secret("key", Keys.First)}");

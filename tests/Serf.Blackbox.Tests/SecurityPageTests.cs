@@ -9,7 +9,7 @@ using Xunit;
 namespace Serf.Blackbox;
 
 /// <summary>
-/// Changes the key of a cluster as docs/encryption.md says, while one of three nodes is down. Then the node comes back.
+/// Follows the procedures of docs/encryption.md and docs/operations.md that change the key of a cluster.
 /// </summary>
 public sealed class SecurityPageTests : BlackboxTest
 {
@@ -21,19 +21,8 @@ public sealed class SecurityPageTests : BlackboxTest
     [Fact]
     public void The_key_is_changed_while_a_node_is_down_and_the_node_comes_back()
     {
-        WriteTools();
-        Node web1 = Create("web1");
-        Shell(web1, _page["keyring"]);
-        Node web2 = Create("web2");
-        Node web3 = Create("web3");
+        (Node web1, Node web2, Node web3) = StartThree();
         Node[] nodes = [web1, web2, web3];
-        foreach (Node node in nodes)
-        {
-            File.Copy(PathOf("keyring.json"), node.Keyring);
-            node.Service.Start();
-        }
-
-        AwaitStatuses(web1, "alive alive alive");
         web3.Service.Process.Send(Signal.Kill);
         AwaitStatuses(web1, "alive alive failed");
         string old = File.ReadAllText(PathOf("keyring.json"));
@@ -61,11 +50,91 @@ public sealed class SecurityPageTests : BlackboxTest
         AssertHeard(true, () => Shell(web3, "serf keys -list").Output.EndsWith("=  [3/3]\n", StringComparison.Ordinal));
     }
 
+    [Fact]
+    public void A_removed_machine_is_switched_on_again_and_stays_out()
+    {
+        Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "operations.md"));
+        (Node web1, Node web2, Node web3) = StartThree();
+        string old = File.ReadAllText(web3.Keyring);
+
+        Succeed(web3, page["retire"]);
+        AwaitStatuses(web1, "alive alive left");
+        AwaitStatuses(web2, "alive alive left");
+        Succeed(web1, page["remove"]);
+        web3.Service.Start();
+
+        web3.Service.Process.WaitForOutput("no installed keys could decrypt the message");
+        Assert.Equal(old, File.ReadAllText(web3.Keyring));
+        Assert.Equal("alive", Statuses(web3));
+        foreach (Node node in new[] { web1, web2 })
+        {
+            AwaitStatuses(node, "alive alive");
+            Assert.DoesNotContain(
+                JsonSerializer.Deserialize<string[]>(old)![0], File.ReadAllText(node.Keyring), StringComparison.Ordinal);
+        }
+
+        // The store has the records, so a restart keeps them.
+        web2.Service.Process.WaitForOutput("agent: Audit: force-leave web3: requested by web1, with prune\n");
+        web2.Service.Stop();
+        web2.Service.Start();
+        string history = Succeed(web2, "serf history");
+        Assert.Matches(@"force-leave +web3: requested by web1, with prune\n", history);
+        Assert.All(
+            ["install-key", "use-key", "remove-key"],
+            kind => Assert.Matches($@"{kind} +web1: requested from {_contact}\n", history));
+    }
+
+    [Fact]
+    public void A_member_that_was_forced_out_but_runs_gets_no_new_key_until_it_is_allowed()
+    {
+        (Node web1, Node web2, Node web3) = StartThree();
+        string old = File.ReadAllText(web3.Keyring);
+        Succeed(web1, "serf force-leave -prune web3");
+
+        // A restart makes web2 forget the forced leave.
+        web2.Service.Stop();
+        web2.Service.Start();
+        Node[] nodes = [web1, web2, web3];
+        Array.ForEach(nodes, node => AwaitStatuses(node, "alive alive alive"));
+        foreach (Node node in nodes)
+        {
+            CliResult refused = Shell(node, "serf keys -rotate -force -allow=web2");
+            Assert.Contains("are running and would get the new key: web3.", refused.Output, StringComparison.Ordinal);
+            Assert.Equal(1, refused.ExitCode);
+        }
+
+        Assert.All(nodes, node => Assert.Equal(old, File.ReadAllText(node.Keyring)));
+        Succeed(web2, "serf keys -rotate -allow=web3");
+        Assert.NotEqual(old, File.ReadAllText(web3.Keyring));
+    }
+
+    private (Node, Node, Node) StartThree()
+    {
+        WriteTools();
+        Node[] nodes = [Create("web1"), Create("web2"), Create("web3")];
+        Shell(nodes[0], _page["keyring"]);
+        foreach (Node node in nodes)
+        {
+            File.Copy(PathOf("keyring.json"), node.Keyring);
+            node.Service.Start();
+        }
+
+        Array.ForEach(nodes, node => AwaitStatuses(node, "alive alive alive"));
+        return (nodes[0], nodes[1], nodes[2]);
+    }
+
+    private string Succeed(Node node, string script)
+    {
+        CliResult result = Shell(node, script);
+        Assert.True(result.ExitCode == 0, result.Output + result.Error);
+        return result.Output;
+    }
+
     private void WriteTools()
     {
         Directory.CreateDirectory(PathOf("bin"));
         File.CreateSymbolicLink(PathOf("bin/serf"), Binaries.Ours);
-        WriteTool("systemctl", "exec sh \"$FILES/service/$1\"");
+        WriteTool("systemctl", "[ \"$1 $2\" != 'disable --now' ] || set -- stop\nexec sh \"$FILES/service/$1\"");
         WriteTool("scp", $"cp '{Folder}'/\"${{1%%:*}}/${{1##*/}}\" \"$FILES/${{2##*/}}\"");
     }
 
@@ -80,6 +149,7 @@ public sealed class SecurityPageTests : BlackboxTest
         [
             "agent", $"-node={name}", $"-bind={address}:{Agent.GossipPort}", $"-rpc-addr={address}:{Agent.RpcPort}",
             "-profile=local", $"-keyring-file={PathOf(name)}/keyring.json", $"-snapshot={PathOf(name)}/snapshot",
+            $"-event-store={PathOf(name)}/events",
         ];
         _contact ??= $"{address}:{Agent.GossipPort}";
         Service service = Keep(new Service(

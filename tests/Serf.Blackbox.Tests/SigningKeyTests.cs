@@ -92,7 +92,7 @@ public sealed class SigningKeyTests : BlackboxTest
         string shown = Shell($$"""
             : >screen
             after() { for try in $(seq 200); do grep -q "$1" screen && break; sleep 0.1; done; }
-            { after New; printf '{{first}}'; after again; printf '{{second}}'; after speed; } |
+            { after New; printf '{{first}}'; after Repeat; printf '{{second}}'; after speed; } |
                 SHELL=/bin/sh script -qc '"$SERF" keygen -sign key -passphrase; stty -a' /dev/null >screen
             cat screen
             """).Output;

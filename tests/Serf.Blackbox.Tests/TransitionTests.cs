@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.IO;
 using System.Linq;
 using Serf.Blackbox.Harness;
 using Xunit;
@@ -63,6 +64,63 @@ public sealed class TransitionTests : BlackboxTest
         Round([], names);
         AssertWhole();
         IsRefused([$"-encrypt={Keys.First}"], "encryption is configured but remote state is not encrypted");
+    }
+
+    [Fact]
+    public void Encryption_is_shown_as_partial_until_the_last_round_and_ends_with_a_rotation()
+    {
+        string[] names = ["a", "b"];
+        foreach (string name in names)
+        {
+            Write(name + ".keys", $"[\"{Keys.First}\"]");
+            Begin(Binaries.Ours, name);
+        }
+
+        Restart("a", "-encrypt-verify-incoming=false", "-encrypt-verify-outgoing=false");
+        AssertPartial(_running["a"], outgoing: "false");
+        Agent keyless = _running["b"];
+        CliResult listed = keyless.Cli("keys", "-list", "-format=json");
+        Assert.Contains("Key operations are refused", listed.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain(Keys.First, listed.Output, StringComparison.Ordinal);
+        Restart("b", "-encrypt-verify-incoming=false", "-encrypt-verify-outgoing=false");
+
+        // It has logged an error for its own empty keyring.
+        _all.Remove(keyless);
+        Array.ForEach(names, name => Restart(name, "-encrypt-verify-incoming=false"));
+        AssertPartial(_running["b"], outgoing: "true");
+
+        // A rotation that comes too early leaves no spare key behind.
+        Restart("a");
+        Assert.Contains("b (Key operations are refused", _running["a"].Cli("keys", "-rotate").Output, StringComparison.Ordinal);
+        Assert.Equal($"[\"{Keys.First}\"]", File.ReadAllText(PathOf("a.keys")));
+
+        Restart("b");
+        _running["a"].Run("keys", "-rotate");
+        Assert.Contains("\tencrypted = true\n", _running["b"].Run("info"), StringComparison.Ordinal);
+        Assert.DoesNotContain("partial", _running["b"].Process.Output, StringComparison.Ordinal);
+        Assert.Contains("\nserf_encrypted 1\n", Metrics(_running["b"]), StringComparison.Ordinal);
+        AssertWhole();
+        IsRefused([$"-encrypt={Keys.First}"], "no installed keys could decrypt the message");
+
+        void Restart(string name, params string[] flags) => Round(
+            [$"-keyring-file={PathOf(name)}.keys", HttpPort.Flag(_running[name].Address), .. flags], name);
+    }
+
+    private static void AssertPartial(Agent agent, string outgoing)
+    {
+        Assert.Contains(
+            $"\tencrypt_verify_incoming = false\n\tencrypt_verify_outgoing = {outgoing}\n\tencrypted = partial\n",
+            agent.Run("info"),
+            StringComparison.Ordinal);
+        Assert.Contains("  Encrypted: partial\n", agent.Process.Output, StringComparison.Ordinal);
+        agent.Process.WaitForOutput("[WARN] agent: Encryption is partial: encrypt_verify_incoming is false");
+        Assert.Contains("\nserf_encrypted 0\n", Metrics(agent), StringComparison.Ordinal);
+    }
+
+    private static string Metrics(Agent agent)
+    {
+        using HttpPort port = new(agent.Address);
+        return port.Get("/metrics").Body;
     }
 
     [Theory]

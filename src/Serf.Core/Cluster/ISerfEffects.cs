@@ -76,6 +76,11 @@ public interface ISerfEffects
     {
     }
 
+    /// <summary>A node has changed the keys of this one, or has forced a member to leave.</summary>
+    void Audit(HistoryEntry entry)
+    {
+    }
+
     /// <summary>A member has changed. <see cref="Deliver"/> comes later, when changes are merged.</summary>
     void MemberChanged(SerfEventKind kind, MemberInfo member)
     {

@@ -22,6 +22,7 @@ internal sealed class NodeContext
         Log = swimEffects.Log;
         Metrics = swimEffects.Metrics;
         Refusals = new RefusalLog(Log, "serf");
+        ForcedLeaves = new ForcedLeaves(this);
         _chance = new Prng(seed);
     }
 
@@ -35,6 +36,8 @@ internal sealed class NodeContext
 
     /// <summary>For log lines that peers can cause.</summary>
     public RefusalLog Refusals { get; }
+
+    public ForcedLeaves ForcedLeaves { get; }
 
     public ref Prng Chance => ref _chance;
 

@@ -336,7 +336,7 @@ public sealed partial class SerfNode
             return;
         }
 
-        ReadOnlySpan<byte> message = _intents.MakeLeave(name, prune, now);
+        ReadOnlySpan<byte> message = _intents.MakeLeave(name, prune, now, isForced: true);
         if (_members.HasOtherAlive)
         {
             _outbox.AddIntent(message, (isSent, _) => _forceLeaves.End(waiting, isSent));
@@ -498,7 +498,7 @@ public sealed partial class SerfNode
         int failedBefore = FailedBefore(now).Count;
         List<KeyValuePair<string, string>> stats =
         [
-            new("encrypted", Swim.Options.Encryption is null ? "false" : "true"),
+            .. EncryptionState.Stats(Swim.Options.Encryption),
             new("event_queue", Text((ulong)(_outbox.EventCount + _early.Count))),
             new("event_time", Text(_history.Clock.Time)),
             new("failed", Text((ulong)(_members.Failed.Count + failedBefore))),

@@ -448,6 +448,9 @@ public static partial class Limits
     /// <summary>Keys on a ring that peers add to: a forged packet is tried with each of them.</summary>
     public const int KeyringCountMax = 256;
 
+    /// <summary>Forced leaves that a node remembers. The oldest makes room for a new one.</summary>
+    public const int ForcedLeaveCountMax = 1024;
+
     /// <summary>
     /// Expressions in one filter of members, or in one query: one for each tag that a request can contain.
     /// </summary>

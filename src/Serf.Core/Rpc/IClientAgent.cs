@@ -60,11 +60,10 @@ public interface IClientAgent
     void ChangeKeys(CallEnded ended, KeyOperation operation, ByteString key, KeyReport report);
 
     /// <summary>Rotates the whole cluster to a new key.</summary>
-    /// <param name="isForced">Does not wait for members that are away, and so locks them out.</param>
     /// <param name="ended">
     /// Called with null or why the rotation is not finished, and the steps that were done.
     /// </param>
-    void RotateKeys(bool isForced, Action<string?, List<string>> ended);
+    void RotateKeys(RotateKeysRequest request, Action<string?, List<string>> ended);
 
     /// <returns>
     /// Null, or the reason why the query was refused. The sink and the streams then receive nothing.

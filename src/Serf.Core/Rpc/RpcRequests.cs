@@ -201,9 +201,14 @@ public record struct ChangeKeysRequest(ByteString Key) : IRecord
 
 /// <summary>Body of <c>rotate-keys</c>.</summary>
 /// <param name="IsForced">Does not wait for members that are away, and so locks them out.</param>
-public record struct RotateKeysRequest(bool IsForced) : IRecord
+/// <param name="Allowed">Members that may get the new key although they were forced to leave.</param>
+public record struct RotateKeysRequest(bool IsForced, IReadOnlyList<ByteString> Allowed) : IRecord
 {
-    void IRecord.Visit<TFields>(ref TFields fields) => IsForced = fields.Flag(0, "Force"u8, IsForced);
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Allowed = fields.Includes(Allowed is { Count: > 0 }) ? fields.Texts(1, "Allow"u8, Allowed) : [];
+        IsForced = fields.Flag(0, "Force"u8, IsForced);
+    }
 }
 
 /// <summary>Body of <c>once</c>. The fields are those of <see cref="Cluster.OnceOrder"/>.</summary>

@@ -72,7 +72,7 @@ public sealed partial class RpcSession
         { RpcCommands.PublishTo, static (session, request) => session.Publish(request.Event) },
         { RpcCommands.Runs, static (session, request) => session.FollowRuns(request) },
         { RpcCommands.History, static (session, request) => session.ReadHistory(request) },
-        { RpcCommands.RotateKeys, static (session, request) => session.RotateKeys(request.IsForced) },
+        { RpcCommands.RotateKeys, static (session, request) => session.RotateKeys(request) },
         { RpcCommands.Once, static (session, request) => session.Once(request) },
     };
 
@@ -130,10 +130,10 @@ public sealed partial class RpcSession
             report);
     }
 
-    private void RotateKeys(bool isForced)
+    private void RotateKeys(RotateKeysRequest request)
     {
         ulong sequence = _header.Sequence;
-        _agent.RotateKeys(isForced, (error, lines) => Send(
+        _agent.RotateKeys(request, (error, lines) => Send(
             error, sequence, new RotateKeysReply(lines.ConvertAll(ByteString.FromText))));
     }
 

@@ -67,6 +67,9 @@ public sealed class Encryption
     /// <summary>Received packets must be sealed.</summary>
     public bool RefusesClear => IsOn && VerifyIncoming;
 
+    /// <summary>The node sends or accepts plaintext, as while a cluster turns encryption on.</summary>
+    public bool IsPartial => !VerifyIncoming || !VerifyOutgoing;
+
     /// <summary>The maximum number of bytes that the seal adds to a packet.</summary>
     public int Overhead => Seals ? OverheadOf(Version) : 0;
 

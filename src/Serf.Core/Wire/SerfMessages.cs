@@ -14,6 +14,9 @@ public ref struct LeaveIntent : IRecord
     public ReadOnlySpan<byte> Node;
     public bool Prune;
 
+    /// <summary>The node that forces the leave; empty for a node's own leave, and from originals.</summary>
+    public ReadOnlySpan<byte> Sender;
+
     public static byte? TypeByte => (byte)SerfMessageType.Leave;
 
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -21,6 +24,10 @@ public ref struct LeaveIntent : IRecord
         fields.Number(0, "LTime"u8, ref LamportTime);
         fields.Text(1, "Node"u8, ref Node);
         fields.Flag(2, "Prune"u8, ref Prune);
+        if (fields.IncludesOwn(!Sender.IsEmpty))
+        {
+            fields.Text(3, "S"u8, ref Sender);
+        }
     }
 }
 
@@ -225,6 +232,9 @@ public ref struct KeyResponse : IRecord
 
     public ReadOnlySpan<byte> PrimaryKey;
 
+    /// <summary>For a list: members that were forced to leave, but are running. Null for none.</summary>
+    public IReadOnlyList<ByteString>? Returned;
+
     public static byte? TypeByte => (byte)SerfMessageType.KeyResponse;
 
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -233,6 +243,10 @@ public ref struct KeyResponse : IRecord
         fields.Text(1, "Message"u8, ref Message);
         fields.Text(3, "PrimaryKey"u8, ref PrimaryKey);
         fields.Flag(0, "Result"u8, ref Result);
+        if (fields.IncludesOwn(Returned is not null))
+        {
+            fields.Texts(4, "Returned"u8, ref Returned);
+        }
     }
 }
 

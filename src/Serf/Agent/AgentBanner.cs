@@ -14,7 +14,8 @@ internal static class AgentBanner
         // The original does not align this line either.
         .. LineIf(!network.Advertise.IsNone, $"Advertise addr: '{network.Advertise}'"),
         $"                   RPC addr: '{options.Get(Settings.RpcAddress)}'",
-        "                  Encrypted: " + Text(isEncrypted),
+        "                  Encrypted: "
+            + (isEncrypted && options.AllowsPlaintext ? "partial" : Text(isEncrypted)),
         "                   Snapshot: " + Text(options.Config.Has(Settings.SnapshotPath)),
         "                    Profile: " + options.Get(Settings.Profile),
         "Message Compression Enabled: " + Text(options.Get(Settings.EnableCompression)),

@@ -50,6 +50,10 @@ internal sealed record AgentOptions
     public bool TakesItems =>
         new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Filter.IsForItems);
 
+    /// <summary>With a key, the node would still send or accept plaintext.</summary>
+    public bool AllowsPlaintext =>
+        !Get(Settings.EncryptVerifyIncoming) || !Get(Settings.EncryptVerifyOutgoing);
+
     public Signers Signers => field ??= new(Get(Settings.Signers));
 
     public HandlerRetries HandlerRetries => new(

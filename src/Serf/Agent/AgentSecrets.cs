@@ -1,5 +1,4 @@
 using System.Collections.Generic;
-using Serf.Posix;
 using Serf.Primitives;
 
 namespace Serf.Agent;
@@ -19,12 +18,12 @@ internal static class AgentSecrets
     /// <summary>The variable with the token of clients that may only read.</summary>
     public const string RpcReadAuthVariable = "SERF_AGENT_RPC_READ_AUTH";
 
-    private const uint ReadableByAll = 4;
-
     /// <summary>Adds the secrets to the settings. A setting overrides a variable.</summary>
     /// <exception cref="SerfException">A file cannot be used, or a secret is given twice.</exception>
     public static void Fill(AgentConfig config, AgentMachine machine, List<string> warnings)
     {
+        warnings.AddRange(SecretFile.Warnings("encryption keys", config.Get(Settings.KeyringFile)));
+
         // A keyring file replaces the key.
         string? variable = config.Has(Settings.KeyringFile) ? null : machine.Variable(KeyVariable);
         Fill("encryption key", Settings.EncryptKey, Settings.EncryptKeyFile, variable);
@@ -62,13 +61,9 @@ internal static class AgentSecrets
     private static string Read(string kind, string path, List<string> warnings)
     {
         string fault = $"Error reading the {kind} file: ";
-        byte[] content = TextFile.Read(path, fault, Limits.SecretFileSizeMax);
-        if (Libc.TryGetFacts(path, out FileFacts facts) && facts.IsRegular
-            && (facts.Permissions & ReadableByAll) != 0)
-        {
-            warnings.Add($"Warning: Every user on this machine can read the {kind} in '{path}'");
-        }
-
-        return new StartStep(fault).Run(() => TextFile.Secret(content, path));
+        byte[] content = TextFile.Read(path, fault, Limits.SecretFileSizeMax, SecretMask.PathOfSecret(path));
+        string secret = new StartStep(fault).Run(() => TextFile.Secret(content, path));
+        warnings.AddRange(SecretFile.Warnings(kind, path, secret));
+        return secret;
     }
 }

@@ -97,9 +97,28 @@ internal static class AgentSetup
     /// <exception cref="SerfException">
     /// The keyring file cannot be read, or the configuration has a key, too.
     /// </exception>
-    public static GossipKeys LoadKeys(AgentOptions options, byte[] encryptKey, ILog log) =>
-        StartStep.Keyring.Run(() =>
+    public static GossipKeys LoadKeys(AgentOptions options, byte[] encryptKey, ILog log)
+    {
+        GossipKeys keys = StartStep.Keyring.Run(() =>
             GossipKeys.Load(encryptKey, options.Get(Settings.KeyringFile), log));
+        if (keys.Exist && !options.Get(Settings.EncryptVerifyIncoming))
+        {
+            log.Write(
+                LogLevel.Warn,
+                "agent: Encryption is partial: encrypt_verify_incoming is false, so anyone who can reach the "
+                + "gossip port can trigger handlers without the key");
+        }
+
+        if (keys.Exist && !options.Get(Settings.EncryptVerifyOutgoing))
+        {
+            log.Write(
+                LogLevel.Warn,
+                "agent: Encryption is partial: encrypt_verify_outgoing is false, so gossip is sent as "
+                + "plaintext");
+        }
+
+        return keys;
+    }
 
     private static void CheckRpc(AgentOptions options, WarningLog log)
     {

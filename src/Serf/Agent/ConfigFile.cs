@@ -78,9 +78,20 @@ internal static class ConfigFile
 
     private static AgentConfig LoadOne(string path, ConfigNotes notes)
     {
-        byte[] json = TextFile.Read(path, $"Error reading '{path}': ");
+        string shown = SecretMask.Text(path);
+        byte[] json = TextFile.Read(path, $"Error reading '{shown}': ", shown: shown);
         notes.Path = path;
-        return new StartStep($"Error decoding '{path}': ").Run(() => Decode(json, notes));
+        AgentConfig config = new StartStep($"Error decoding '{path}': ").Run(() => Decode(json, notes));
+        foreach (Setting setting in Settings.All)
+        {
+            if (setting is TextSetting { IsSecret: true } && config.Has(setting)
+                && SecretFile.IsReadableByAll(path))
+            {
+                notes.Warn($"every user on this machine can read the secret '{setting.Key}'");
+            }
+        }
+
+        return config;
     }
 
     private static List<string> NamesIn(string path, ConfigNotes notes)

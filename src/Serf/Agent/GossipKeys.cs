@@ -35,7 +35,7 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
         // The original looks for the file first, and reports a missing file with a different message.
         if (Libc.CheckAccess(keyringFile) is > 0 and int error)
         {
-            throw new SerfException($"stat {keyringFile}: {Spawn.ErrorText(error)}");
+            throw new SerfException($"stat {SecretMask.PathOfSecret(keyringFile)}: {Spawn.ErrorText(error)}");
         }
 
         List<string> entries = Decode(_file.Read(keyringFile, log), keyringFile);

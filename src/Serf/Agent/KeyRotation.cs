@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Host;
 using Serf.Primitives;
+using Serf.Rpc;
 
 namespace Serf.Agent;
 
@@ -13,7 +14,7 @@ namespace Serf.Agent;
 /// newer one, so the next rotation replaces them all. On the node's thread.
 /// </summary>
 internal sealed class KeyRotation(
-    SerfNode node, IEntropy entropy, bool isForced, Action<string?, List<string>> ended)
+    SerfNode node, IEntropy entropy, RotateKeysRequest request, Action<string?, List<string>> ended)
 {
     private const int KeySize = 32;
 
@@ -34,6 +35,22 @@ internal sealed class KeyRotation(
 
     private void Choose(KeyReport report)
     {
+        // They would refuse the new key too, and each attempt would leave one more key on the others.
+        List<string> refusals = [];
+        foreach ((ByteString name, ByteString reason) in report.Messages)
+        {
+            if (!report.Succeeded.Contains(name))
+            {
+                refusals.Add($"{name} ({reason})");
+            }
+        }
+
+        if (refusals.Count > 0)
+        {
+            End("these members do not list their keys: " + string.Join(", ", refusals));
+            return;
+        }
+
         _old = [.. report.Keys.Keys];
 
         // A key that no member has as its primary one is left from a rotation that waits for members. One
@@ -113,7 +130,7 @@ internal sealed class KeyRotation(
     private bool EndsForAbsent(string state)
     {
         string away = NamesOf(member => member.Status == MemberStatus.Failed);
-        if (away.Length == 0 || isForced)
+        if (away.Length == 0 || request.IsForced)
         {
             return false;
         }
@@ -154,7 +171,7 @@ internal sealed class KeyRotation(
         }
 
         string losers = string.Join(", ", unsaved);
-        if (open.Count == 0 && (unsaved.Count == 0 || isForced))
+        if (open.Count == 0 && (unsaved.Count == 0 || request.IsForced))
         {
             EndStep(losers);
             return false;
@@ -235,9 +252,19 @@ internal sealed class KeyRotation(
 
     private void List(Action<KeyReport> next) => Call(KeyOperation.List, "", (error, report) =>
     {
+        report.Returned.ExceptWith(request.Allowed ?? []);
         if (report.Holders.Count == 0)
         {
             End(error ?? "no member has listed its keys");
+        }
+        else if (report.Returned.Count > 0)
+        {
+            // Gossip carries the key to every running member, so none can be left out. One may also return in
+            // the middle of the rotation.
+            string risk = _new.Length == 0 ? "would get" : "may have got";
+            End($"these members were forced to leave, but are running and {risk} the new key: "
+                + $"{string.Join(", ", report.Returned)}. Stop or block them and run this again, "
+                + "or keep them with -allow=NAME");
         }
         else
         {

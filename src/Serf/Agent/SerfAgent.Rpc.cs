@@ -137,10 +137,16 @@ internal sealed partial class SerfAgent : IClientAgent
         _node.BeginKeyOperation(operation, bytes, report, ended, MonotonicClock.Now);
     }
 
-    void IClientAgent.RotateKeys(bool isForced, Action<string?, List<string>> ended)
+    void IClientAgent.RotateKeys(RotateKeysRequest request, Action<string?, List<string>> ended)
     {
         _log.Write(LogLevel.Info, "agent: Initiating key rotation");
-        new KeyRotation(_node, _entropy, isForced, ended).Begin();
+        new KeyRotation(_node, _entropy, request, ended).Begin();
+    }
+
+    void ISerfEffects.Audit(HistoryEntry entry)
+    {
+        _log.Write(LogLevel.Info, $"agent: Audit: {entry.Kind} {entry.Name}: {entry.Detail}");
+        NoteEntry(entry);
     }
 
     EventRefusal? IClientAgent.Query(QueryParameters parameters, IQuerySink sink)

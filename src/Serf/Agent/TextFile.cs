@@ -13,10 +13,12 @@ internal static class TextFile
     /// Other encodings are left as they are, for <see cref="EncodingFault"/> to find.
     /// </summary>
     /// <param name="fault">Prefix of the message if the file cannot be read.</param>
+    /// <param name="shown">Replaces the path in the message; null for the path itself.</param>
     /// <exception cref="SerfException">
     /// <c>FAULTopen PATH: permission denied</c>, or the file is larger than the limit.
     /// </exception>
-    public static byte[] Read(string path, string fault, int sizeMax = Limits.ConfigFileSizeMax)
+    public static byte[] Read(
+        string path, string fault, int sizeMax = Limits.ConfigFileSizeMax, string? shown = null)
     {
         int descriptor = path.Length == 0 ? -Libc.ErrorNotFound : Libc.OpenFile(path, 0);
         int error = Math.Max(-descriptor, 0);
@@ -37,7 +39,7 @@ internal static class TextFile
         }
 
         Spawn.Close(ref descriptor);
-        return error != 0 ? throw new SerfException($"{fault}open {path}: {Spawn.ErrorText(error)}")
+        return error != 0 ? throw new SerfException($"{fault}open {shown ?? path}: {Spawn.ErrorText(error)}")
             : length > sizeMax ? throw new SerfException(
                 $"Error reading '{path}': larger than {sizeMax} bytes")
             : TextDecoder.Decode(buffer.AsSpan(0, length)).ToArray();

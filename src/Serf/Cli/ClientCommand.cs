@@ -1,4 +1,5 @@
 using System;
+using System.IO;
 
 namespace Serf.Cli;
 
@@ -24,6 +25,9 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
     private readonly Flag<string> _token = flags.AddText("rpc-auth");
     private readonly Flag<string> _tokenFile = flags.AddText("rpc-auth-file");
 
+    // Some commands connect many times. They warn of the token file once.
+    private bool _hasReadFile;
+
     /// <param name="failure">The next <see cref="Command.Failure"/>.</param>
     /// <param name="answerTimeout">Null for the default.</param>
     protected RpcClient Connect(CliContext context, string failure, TimeSpan? answerTimeout = null)
@@ -48,6 +52,12 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
 
         string token = _tokenFile.IsSet ? "" : context.Environment("SERF_RPC_AUTH") ?? "";
         string path = _tokenFile.IsSet ? _tokenFile.Value : context.Environment("SERF_RPC_AUTH_FILE") ?? "";
-        return token.Length > 0 || path.Length == 0 ? token : SecretText.ReadFile(path);
+        if (token.Length == 0 && path.Length > 0)
+        {
+            token = SecretText.ReadFile("RPC token", path, _hasReadFile ? TextWriter.Null : context.Error);
+            _hasReadFile = true;
+        }
+
+        return token;
     }
 }

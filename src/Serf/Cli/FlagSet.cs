@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Agent;
 using Serf.Primitives;
 
 namespace Serf.Cli;
@@ -45,7 +46,8 @@ internal sealed class FlagSet
     public Flag<string> AddOptionalText(string name) =>
         Add(name, "", static (_, text) => text == "true" ? "" : text, isBool: true);
 
-    public Flag<bool> AddBool(string name, bool value = false) => Add(
+    /// <param name="hidesValue">The name of the flag invites a secret as its value.</param>
+    public Flag<bool> AddBool(string name, bool value = false, bool hidesValue = false) => Add(
         name,
         value,
         (_, text) => text switch
@@ -53,7 +55,9 @@ internal sealed class FlagSet
             "1" or "t" or "T" or "true" or "TRUE" or "True" => true,
             "0" or "f" or "F" or "false" or "FALSE" or "False" => false,
             _ => throw new FormatException(
-                $"invalid boolean value {GoText.Quote(text)} for -{name}: parse error"),
+                "invalid boolean value "
+                + GoText.Quote(hidesValue ? SecretMask.Hidden : SecretMask.Text(text))
+                + $" for -{name}: parse error"),
         },
         isBool: true);
 
@@ -143,7 +147,7 @@ internal sealed class FlagSet
         string name = argument[(argument[1] == '-' ? 2 : 1)..];
         if (name[0] is '-' or '=')
         {
-            return "bad flag syntax: " + argument;
+            return "bad flag syntax: " + SecretMask.Text(argument);
         }
 
         string[] parts = name.Split('=', 2);

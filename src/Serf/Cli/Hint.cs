@@ -38,7 +38,8 @@ internal static class Hint
     {
         if (!arguments.IsEmpty)
         {
-            string[] quoted = Array.ConvertAll(arguments.ToArray(), GoText.Quote);
+            string[] quoted =
+                Array.ConvertAll(arguments.ToArray(), static text => GoText.Quote(SecretMask.Text(text)));
             Write(context, "Extra arguments are ignored: " + string.Join(" ", quoted));
         }
     }

@@ -145,10 +145,10 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
 
     /// <param name="lines">The steps that were done.</param>
     /// <returns>Null, or why the rotation is not finished.</returns>
-    public string? RotateKeys(bool isForced, out List<string> lines)
+    public string? RotateKeys(RotateKeysRequest request, out List<string> lines)
     {
         RpcAnswer answer = AnswerTo(
-            RpcCommands.RotateKeys, _calls.Send(RpcCommands.RotateKeys, new(isForced)));
+            RpcCommands.RotateKeys, _calls.Send(RpcCommands.RotateKeys, request));
         lines = [];
         foreach (ByteString line in answer.Body.Length > 0 ? Read<RotateKeysReply>(answer).Lines : [])
         {

@@ -17,26 +17,30 @@ internal static class SecretText
     /// neither character. Whitespace around the key is dropped.
     /// </summary>
     /// <exception cref="SerfException">The key cannot be read.</exception>
-    public static string Resolve(string value, Stream input) => value switch
+    public static string Resolve(string value, CliContext context) => value switch
     {
-        StandardInput => Read(input, "standard input"),
-        [FileMark, .. string path] => ReadFile(path),
+        StandardInput => Read(context.Input, "standard input"),
+        [FileMark, .. string path] => ReadFile("encryption key", path, context.Error),
         _ => TextFile.Bare(value),
     };
 
+    /// <param name="kind">The name of the secret in warnings.</param>
+    /// <param name="warnings">Receives the warnings about the file.</param>
     /// <exception cref="SerfException"><c>open PATH: no such file or directory</c></exception>
-    public static string ReadFile(string path)
+    public static string ReadFile(string kind, string path, TextWriter warnings)
     {
         int descriptor = Libc.OpenFile(path, 0);
         if (descriptor < 0)
         {
-            throw new SerfException($"open {path}: {Spawn.ErrorText(-descriptor)}");
+            throw new SerfException($"open {SecretMask.PathOfSecret(path)}: {Spawn.ErrorText(-descriptor)}");
         }
 
         try
         {
             using DescriptorStream file = new(descriptor);
-            return Read(file, path);
+            string secret = Read(file, path);
+            SecretFile.Warnings(kind, path, secret).ForEach(warning => warnings.Write(warning + "\n"));
+            return secret;
         }
         finally
         {

@@ -1,5 +1,6 @@
 using System;
 using System.Globalization;
+using Serf.Agent;
 using Serf.Posix;
 using Serf.Primitives;
 
@@ -49,7 +50,11 @@ internal sealed class SigningKey : IDisposable
         }
         catch (SerfException refusal)
         {
-            throw new CommandException($"Error reading signing key '{source}': {refusal.Message}");
+            bool isName = source == AgentSource
+                || (source.StartsWith(DescriptorPrefix, StringComparison.Ordinal)
+                    && !source.AsSpan(DescriptorPrefix.Length).ContainsAnyExceptInRange('0', '9'));
+            string shown = isName ? source : SecretMask.PathOfSecret(source);
+            throw new CommandException($"Error reading signing key '{shown}': {refusal.Message}");
         }
         finally
         {

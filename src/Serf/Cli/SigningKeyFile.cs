@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Globalization;
 using Serf.Posix;
 using Serf.Primitives;
@@ -46,10 +47,11 @@ internal static class SigningKeyFile
     }
 
     /// <param name="text">Without whitespace around it.</param>
-    /// <param name="passphrase">Called only for a well-formed file that needs one.</param>
+    /// <param name="passphrase">Returns the spellings to try. Called only for a well-formed file that needs
+    /// a passphrase.</param>
     /// <returns>The private key.</returns>
     /// <exception cref="SerfException">The reason. It never quotes the file.</exception>
-    public static byte[] Parse(string text, Func<byte[]> passphrase) => text.Split(' ') switch
+    public static byte[] Parse(string text, Func<List<byte[]>> passphrase) => text.Split(' ') switch
     {
         [Mark, Version, Plain, string data] => Check(Decode(data, Sodium.PrivateKeySize)),
         [Mark, Version, Encrypted, string passes, string kibibytes, string data] => Decrypt(
@@ -71,14 +73,19 @@ internal static class SigningKeyFile
         return isWhole ? key : throw Damaged();
     }
 
-    private static byte[] Decrypt(byte[] data, int passes, int kibibytes, byte[] passphrase)
+    private static byte[] Decrypt(byte[] data, int passes, int kibibytes, List<byte[]> spellings)
     {
-        byte[] key = Derive(passphrase, data, passes, kibibytes);
         byte[] seed = new byte[Sodium.SeedSize];
-        bool isOpen = Sodium.TryOpen(seed, data.AsSpan(BoxOffset), data.AsSpan(Sodium.SaltSize), key);
+        bool isOpen = false;
+        for (int index = 0; index < spellings.Count && !isOpen; index++)
+        {
+            byte[] key = Derive(spellings[index], data, passes, kibibytes);
+            isOpen = Sodium.TryOpen(seed, data.AsSpan(BoxOffset), data.AsSpan(Sodium.SaltSize), key);
+            Array.Clear(key);
+        }
+
         byte[] privateKey = Sodium.PrivateKeyOf(seed);
-        Array.Clear(passphrase);
-        Array.Clear(key);
+        spellings.ForEach(Array.Clear);
         Array.Clear(seed);
         return isOpen ? privateKey : throw new SerfException("wrong passphrase, or the file is damaged");
     }

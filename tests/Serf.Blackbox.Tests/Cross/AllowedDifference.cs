@@ -18,6 +18,10 @@ public sealed record AllowedDifference(
         ".*", Side.Agent, @"(?m)^.*\[INFO\] agent: Query '[^']*' from .*\n", string.Empty,
         "the log has the sender and the result of a query");
 
+    public static AllowedDifference AuditLines { get; } = new(
+        ".*", Side.Agent, @"(?m)^.*\[INFO\] agent: Audit: .*\n", string.Empty,
+        "the log says who changed a key or forced a member to leave");
+
     /// <summary>Our command line prints a line on standard error where the original says nothing.</summary>
     public static AllowedDifference Hint(string cases, string reason) =>
         new(cases, Side.Cli, @"(?m)^Hint: .*\n", string.Empty, reason);

@@ -25,6 +25,7 @@ public sealed class CrossLogTests : CrossTest
 
     private static readonly AllowedDifference[] _both =
     [
+        AllowedDifference.AuditLines,
         new("the log.*", Side.Agent, @"TIME \[DEBUG\] serf: message\w+Type: .*\n", string.Empty,
             "names of the original's insides, a line for every packet"),
     ];

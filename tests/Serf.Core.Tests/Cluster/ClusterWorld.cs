@@ -182,6 +182,10 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
 
     public void Deliver(SerfEvent happened) => Delivered.Add(happened);
 
+    public List<string> Audited { get; } = [];
+
+    public void Audit(HistoryEntry entry) => Audited.Add($"{entry.Kind} {entry.Name}: {entry.Detail}");
+
     public List<string> SavedKeys { get; } = [];
 
     public Action WhenKeysSaved { get; set; } = () => { };

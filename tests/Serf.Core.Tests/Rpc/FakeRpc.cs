@@ -145,9 +145,9 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public void AbandonRecords(object sink) => Calls.Add("abandon records");
 
-    public void RotateKeys(bool isForced, Action<string?, List<string>> ended)
+    public void RotateKeys(RotateKeysRequest request, Action<string?, List<string>> ended)
     {
-        Calls.Add($"rotate-keys {isForced}");
+        Calls.Add($"rotate-keys {request.IsForced} {string.Join(',', request.Allowed ?? [])}".TrimEnd());
         ended(Refusal, ["All have the new key"]);
     }
 

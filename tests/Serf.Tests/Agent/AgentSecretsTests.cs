@@ -34,6 +34,7 @@ public sealed class AgentSecretsTests : IDisposable
     {
         string path = Write("secret", "x");
         File.SetUnixFileMode(path, UnixFileMode.UserRead | UnixFileMode.OtherRead);
+        File.SetUnixFileMode(_folder, File.GetUnixFileMode(_folder) | UnixFileMode.OtherExecute);
 
         Assert.Equal(
             [

@@ -208,9 +208,9 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
     {
     }
 
-    public void RotateKeys(bool isForced, Action<string?, List<string>> ended)
+    public void RotateKeys(RotateKeysRequest request, Action<string?, List<string>> ended)
     {
-        Calls.Add($"rotate-keys {isForced}");
+        Calls.Add($"rotate-keys {request.IsForced} {string.Join(',', request.Allowed ?? [])}".TrimEnd());
         ended(Refusal, ["All have the new key"]);
     }
 

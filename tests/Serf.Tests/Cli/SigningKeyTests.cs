@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Diagnostics;
 using System.IO;
 using System.Net.Sockets;
+using System.Text;
 using System.Threading.Tasks;
 using Microsoft.Win32.SafeHandles;
 using Serf.Cli;
@@ -60,6 +61,37 @@ public sealed class SigningKeyTests : IDisposable
 
         _environment["SERF_SIGN_PASSPHRASE"] = "correct horse u";
         Assert.Equal("wrong passphrase, or the file is damaged", Refusal(KeyPath));
+    }
+
+    // Earlier releases encrypted with the passphrase as it was given.
+    [Theory]
+    [InlineData("sesame", "\ufeffsesame\r")]
+    [InlineData("sesame\r", "sesame")]
+    [InlineData("\ufeffsesame", "sesame")]
+    [InlineData("\ufeffsesame\r", "sesame")]
+    [InlineData("sesame\r\n", "sesame\r\n")]
+    [InlineData("\r", "\r")]
+    public void A_key_opens_with_or_without_the_marks_of_a_Windows_file(string stored, string given)
+    {
+        byte[] privateKey = Convert.FromBase64String(PlainFile.Split(' ')[3]);
+        _environment["SERF_SIGN_PASSPHRASE"] = given;
+
+        using SigningKey key = Open(Write(SigningKeyFile.Format(privateKey, Encoding.UTF8.GetBytes(stored))));
+
+        Assert.Equal(PlainPublicKey, Convert.ToHexStringLower(key.PublicKey));
+    }
+
+    [Fact]
+    public void A_new_key_has_the_passphrase_without_the_marks_of_a_Windows_file()
+    {
+        _environment["SERF_SIGN_PASSPHRASE"] = "\r";
+        Assert.Equal(1, Keygen("-passphrase", "-sign", KeyPath).Status);
+        _environment["SERF_SIGN_PASSPHRASE"] = "\ufeffsesame\r";
+        string made = Keygen("-passphrase", "-sign", KeyPath).Output;
+
+        byte[] key = SigningKeyFile.Parse(File.ReadAllText(KeyPath).Trim(), () => ["sesame"u8.ToArray()]);
+
+        Assert.Equal(made, Convert.ToBase64String(key[Sodium.SeedSize..]) + "\n");
     }
 
     [Theory]

@@ -26,6 +26,7 @@ public sealed class HttpCallTests
         { "POST /v1/tags?set=a=b=c&delete=d", "", "tags a=b=c -d", true },
         { "GET /v1/keys", "", "List ", true },
         { "POST /v1/keys/rotate?force=true", "", "rotate-keys True", true },
+        { "POST /v1/keys/rotate?allow=a&allow=b", "", "rotate-keys False a,b", true },
         { "POST /v1/keys/install", Key + " ", "Install " + Key, true },
         { "POST /v1/keys/use", Key, "Use " + Key, true },
         { "POST /v1/keys/remove", Key, "Remove " + Key, true },

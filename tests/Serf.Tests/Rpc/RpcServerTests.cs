@@ -600,7 +600,7 @@ public sealed class RpcServerTests : IDisposable
         {
         }
 
-        public void RotateKeys(bool isForced, Action<string?, List<string>> ended) => ended(null, []);
+        public void RotateKeys(RotateKeysRequest request, Action<string?, List<string>> ended) => ended(null, []);
 
         public HandlerList Handlers() => new([], 0);
 

@@ -40,6 +40,13 @@ internal sealed class IntentBook(
     {
         bool isNews = IsNews(
             IntentKind.Leave, intent.Node, intent.LamportTime, now, out ClusterMember? record);
+
+        // The clock has passed the time of every intent that was not refused.
+        if (intent.LamportTime < clock.Time)
+        {
+            Node.ForcedLeaves.Hear(intent, now);
+        }
+
         if (!isNews || record is null)
         {
             return isNews;
@@ -87,9 +94,16 @@ internal sealed class IntentBook(
 
     /// <summary>Applies a leave of this or another node here, and encodes it for the other members.</summary>
     /// <returns>The message. It is valid until the scratch memory is used again.</returns>
-    public ReadOnlySpan<byte> MakeLeave(ReadOnlySpan<byte> name, bool prune, Instant now)
+    public ReadOnlySpan<byte> MakeLeave(
+        ReadOnlySpan<byte> name, bool prune, Instant now, bool isForced = false)
     {
-        LeaveIntent intent = new() { LamportTime = clock.Take(), Node = name, Prune = prune };
+        LeaveIntent intent = new()
+        {
+            LamportTime = clock.Take(),
+            Node = name,
+            Prune = prune,
+            Sender = isForced ? ForcedLeaves.Shortened(Node.Name.Span) : default,
+        };
         _ = Hear(intent, now);
         return Node.Encode(intent);
     }

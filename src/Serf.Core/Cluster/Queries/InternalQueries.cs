@@ -12,6 +12,10 @@ namespace Serf.Cluster;
 /// </summary>
 internal sealed class InternalQueries(NodeContext node, IMemberView members, AnswerDesk answers)
 {
+    /// <summary>The error for every key operation on a node with partial encryption.</summary>
+    public const string PlaintextRefusal = "Key operations are refused while this node sends or accepts "
+        + "plaintext: set encrypt_verify_incoming and encrypt_verify_outgoing to true";
+
     private const string NoKeyring = "No keyring to modify (encryption not enabled)";
     private const string EmptyKeyring = "Keyring is empty (encryption not enabled)";
     private const string NoKeyringFile = "No keyring file is set: the next start undoes this change";
@@ -19,8 +23,27 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
     // The size of the shortest key in an answer. It determines how many keys the first attempt includes.
     private const int ListedKeySizeMin = 25;
 
+    /// <summary>
+    /// Whether the query is about keys, and this node's encryption is partial. The node then neither obeys
+    /// nor forwards it. The sender may have no key: it could read the answer, or install a key of its own
+    /// first. Forwarding would encrypt such a query for nodes that trust it, or send a new key as plaintext.
+    /// </summary>
+    public bool Refuses(ReadOnlySpan<byte> name) =>
+        node.Swim.Options.Encryption is { IsPartial: true }
+        && (name.SequenceEqual("_serf_list-keys"u8) || name.SequenceEqual("_serf_install-key"u8)
+            || name.SequenceEqual("_serf_use-key"u8) || name.SequenceEqual("_serf_remove-key"u8));
+
     public void Handle(QueryEvent query, Instant now)
     {
+        if (Refuses(query.Name.Span))
+        {
+            node.Refusals.Write(
+                now, LogLevel.Warn, $"serf: {PlaintextRefusal} ({query.Name} from {query.Source})");
+            KeyResponse refusal = new() { Message = Encoding.UTF8.GetBytes(PlaintextRefusal) };
+            Respond(query, node.Encode(refusal).ToArray(), now);
+            return;
+        }
+
         switch (query.Name.ToString())
         {
             case "_serf_ping":
@@ -95,7 +118,7 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
         if (!payload.IsEmpty && WireCodec.TryRead(payload[1..], out KeyRequest request) == ReadStatus.Ok)
         {
             refusal = node.Swim.Options.Encryption is { Keyring: Keyring keyring }
-                ? ChangeKeyring(keyring, query.Name.ToString()["_serf_".Length..], request.Key)
+                ? ChangeKeyring(keyring, query, request.Key)
                 : NoKeyring;
         }
 
@@ -115,8 +138,9 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
     }
 
     /// <returns>Null, or the error.</returns>
-    private string? ChangeKeyring(Keyring keyring, string change, ReadOnlySpan<byte> key)
+    private string? ChangeKeyring(Keyring keyring, QueryEvent query, ReadOnlySpan<byte> key)
     {
+        string change = query.Name.ToString()["_serf_".Length..];
         node.Log.Write(LogLevel.Info, $"serf: Received {change} query");
         (string purpose, string? refusal) = change switch
         {
@@ -134,6 +158,11 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
             return refusal;
         }
 
+        node.Effects.Audit(new HistoryEntry(
+            node.Effects.WallTime,
+            change,
+            ByteText.FromBytes(ForcedLeaves.Shortened(query.SourceNode.Span)),
+            Detail: $"requested from {query.Source}"));
         string? fault = node.Effects.SaveKeyring(keyring);
         if (fault is not null)
         {
@@ -165,8 +194,11 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
         }
 
         KeyResponse response = new() { Result = true, Keys = keys, PrimaryKey = keys[0].Span };
-        byte[] answer = node.Encode(response).ToArray();
         int sizeMax = answers.SizeMaxFor(query);
+
+        // An original has no use for the names, and they would take the room of keys.
+        response.Returned = query.WantsReport ? node.ForcedLeaves.Returned(members, now) : null;
+        byte[] answer = node.Encode(response).ToArray();
         int count = Math.Min(keys.Count, sizeMax / ListedKeySizeMin);
         while (answers.SizeOf(query, answer) > sizeMax && count > 0)
         {

@@ -15,6 +15,12 @@ internal sealed class KeyOperations(NodeContext node, IMemberView members, Query
     public void Begin(
         KeyOperation operation, ReadOnlySpan<byte> key, KeyReport report, CallEnded ended, Instant now)
     {
+        if (node.Swim.Options.Encryption is { IsPartial: true })
+        {
+            ended(InternalQueries.PlaintextRefusal, 0, now);
+            return;
+        }
+
         // A request for a list carries an empty key, not nil.
         KeyRequest request = new() { Key = key.IsEmpty ? new byte[1].AsSpan(0, 0) : key };
         QueryParameters parameters = new()
@@ -79,6 +85,7 @@ internal sealed class KeyOperations(NodeContext node, IMemberView members, Query
                 report.Messages[name] = ByteString.Copy(response.Message);
             }
 
+            report.Returned.UnionWith(response.Returned ?? []);
             List<string> keys = [];
             foreach (ByteString key in response.Keys ?? [])
             {

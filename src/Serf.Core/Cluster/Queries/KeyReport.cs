@@ -19,6 +19,9 @@ public sealed class KeyReport
     /// <summary>The nodes that have succeeded, including those with a warning.</summary>
     public SortedSet<ByteString> Succeeded { get; } = [];
 
+    /// <summary>For a list: members that were forced to leave, but that some node sees running.</summary>
+    public SortedSet<ByteString> Returned { get; } = [];
+
     /// <summary>Nodes that were alive when the operation began.</summary>
     public int NodeCount { get; set; }
 

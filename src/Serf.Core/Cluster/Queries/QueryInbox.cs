@@ -34,7 +34,7 @@ internal sealed class QueryInbox(
             Receive(query, now);
         }
 
-        return (query.Flags & QueryMessage.FlagNoBroadcast) == 0;
+        return (query.Flags & QueryMessage.FlagNoBroadcast) == 0 && !internals.Refuses(query.Name);
     }
 
     private bool IsNews(in QueryMessage query, Instant now)

@@ -123,11 +123,12 @@ internal sealed class ControlCalls(IClientAgent agent, HttpGate gate)
     public HttpRefusal? RotateKeys(HttpRequest request)
     {
         bool force = false;
+        List<ByteString> allowed = request.Parameters.TakeAll("allow");
         HttpRefusal? refusal = request.Parameters.Take("force", ref force) ?? request.Parameters.Rest();
         if (refusal is null)
         {
             request.Hold();
-            agent.RotateKeys(force, (error, steps) => request.Reply(
+            agent.RotateKeys(new(force, allowed), (error, steps) => request.Reply(
                 ReportJson.Rotation(new JsonBytes(), steps, error), error is null ? 200 : Conflict));
         }
 

@@ -110,6 +110,8 @@ internal sealed class MetricsPage(
             }
         }
 
+        Begin("serf_encrypted", Gauge, "1 if the node encrypts all gossip and refuses plaintext.");
+        Add("serf_encrypted", stats.GetValueOrDefault("serf.encrypted") == "true" ? 1 : 0);
         Begin("serf_health_score", Gauge, "0 is healthy. Probe timeouts are multiplied by 1 + score.");
         Add("serf_health_score", Number(stats, "serf.health_score"));
         Begin("serf_queue_messages", Gauge, "Messages queued for gossip to other members.");

@@ -136,7 +136,7 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
 
         if (!flags.Set.Arguments.IsEmpty)
         {
-            WarnOfArgument(flags.Set.Arguments[0], context);
+            WarnOfArgument(SecretMask.Text(flags.Set.Arguments[0]), context);
         }
 
         AgentArguments arguments = flags.Read();

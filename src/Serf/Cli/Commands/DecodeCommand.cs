@@ -78,7 +78,7 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
 
         bool isJson = IsJson(_format);
         Failure = "Error reading key: ";
-        Encryption encryption = new(ReadKeys(_keys.Value), new SystemEntropy(), version: 1)
+        Encryption encryption = new(ReadKeys(_keys.Value, context), new SystemEntropy(), version: 1)
         {
             VerifyIncoming = false,
         };
@@ -90,13 +90,15 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
             _stream.Value ? dissector.ReadStream : dissector.ReadPacket, _stream.Value, printer, context);
     }
 
-    private static Keyring ReadKeys(List<string> texts)
+    private static Keyring ReadKeys(List<string> texts, CliContext context)
     {
         Keyring ring = new();
         foreach (string text in texts)
         {
             // Unlike in "serf keys", "-" is not accepted: stdin carries the packets.
-            string base64 = text is ['@', .. string path] ? SecretText.ReadFile(path) : text.Trim();
+            string base64 = text is ['@', .. string path]
+                ? SecretText.ReadFile("encryption key", path, context.Error)
+                : text.Trim();
             string? fault = Base64Text.TryDecode(base64, out byte[] key)
                 ?? (ring.Add(key) ? null : "key size must be 16, 24 or 32 bytes");
             if (fault is not null)

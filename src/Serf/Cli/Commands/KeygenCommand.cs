@@ -1,5 +1,6 @@
 using System;
 using System.Text;
+using Serf.Agent;
 using Serf.Posix;
 using Serf.Primitives;
 
@@ -13,7 +14,7 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
     private const uint OwnerOnly = 0b110_000_000;
 
     private readonly Flag<string> _sign = flags.AddText("sign");
-    private readonly Flag<bool> _passphrase = flags.AddBool("passphrase");
+    private readonly Flag<bool> _passphrase = flags.AddBool("passphrase", hidesValue: true);
     private readonly Flag<string> _public = flags.AddText("public");
 
     public override string Help => """
@@ -67,7 +68,8 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
     protected override int Run(CliContext context)
     {
         string? mistake =
-            !Flags.Arguments.IsEmpty ? "Unexpected argument: " + Flags.Arguments[0]
+            !Flags.Arguments.IsEmpty ? "Unexpected argument: "
+                + (_passphrase.IsSet ? SecretMask.Hidden : SecretMask.Text(Flags.Arguments[0]))
             : _sign.IsSet && _public.IsSet ? "-sign cannot be used with -public."
             : _passphrase.Value && !_sign.IsSet ? "-passphrase needs -sign."
             : _sign is { IsSet: true, Value: "" or ['-', ..] } ? "-sign needs a file name."
@@ -118,7 +120,7 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
     /// <returns>The public key.</returns>
     private byte[] MakeSigningKey(string path, CliContext context)
     {
-        Failure = $"Error creating signing key '{path}': ";
+        Failure = $"Error creating signing key '{SecretMask.Text(path)}': ";
 
         // Fail before prompting for a passphrase. The exclusive open is what protects an existing file.
         if (Libc.CheckAccess(path) == 0)

@@ -16,6 +16,7 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<bool> _list = flags.AddBool("list");
     private readonly Flag<bool> _rotate = flags.AddBool("rotate");
     private readonly Flag<bool> _force = flags.AddBool("force");
+    private readonly Flag<List<string>> _allow = flags.AddList("allow");
     private readonly Flag<string> _format = flags.AddText("format", "text");
 
     public override string Help => $$"""
@@ -56,6 +57,9 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
           -force                    Finish -rotate even if members are down or cannot
                                     save the key. This locks those members out.
                                     Default: false.
+          -allow=NODE               Let -rotate give the new key to this member,
+                                    although it was forced to leave in the last 24
+                                    hours. May be repeated. Default: none.
           -format=text|json         Output format. Default: text.
         {{ConnectionHelp}}
 
@@ -86,6 +90,11 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
             throw new CommandException("Only one of -install, -use, -remove, or -list allowed");
         }
 
+        if (_allow.IsSet && !_rotate.Value)
+        {
+            throw Misuse("-allow needs -rotate.");
+        }
+
         bool isJson = IsJson(_format);
         Hint.IgnoredArguments(context, Flags.Arguments);
         if (_rotate.Value)
@@ -96,7 +105,7 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
 
         KeyOperation operation = _list.Value ? KeyOperation.List : changes[0].Operation;
         Failure = "Error reading key: ";
-        string key = _list.Value ? "" : SecretText.Resolve(changes[0].Key.Value, context.Input);
+        string key = _list.Value ? "" : SecretText.Resolve(changes[0].Key.Value, context);
         using RpcClient client = Connect(context, "");
         if (operation == KeyOperation.Remove)
         {
@@ -108,7 +117,8 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
 
     private int Rotate(RpcClient client, bool isJson, CliContext context)
     {
-        string? fault = client.RotateKeys(_force.Value, out List<string> lines);
+        RotateKeysRequest request = new(_force.Value, _allow.Value.ConvertAll(ByteString.FromText));
+        string? fault = client.RotateKeys(request, out List<string> lines);
         if (isJson)
         {
             context.Output.Write(ReportJson.Rotation(new JsonBytes(isIndented: true), lines, fault) + "\n");

@@ -1,0 +1,74 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Wire;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Records who forced which member to leave, and remembers it for a day
+/// (<c>docs/protocol/extensions.md#forced-leaves</c>). A running member refutes the leave, and its record
+/// then shows nothing of it.
+/// </summary>
+internal sealed class ForcedLeaves(NodeContext node)
+{
+    private static readonly TimeSpan _lifetime = TimeSpan.FromHours(24);
+
+    private readonly Queue<Entry> _entries = new();
+
+    /// <summary>The sender's name as a leave carries it. Both names must fit into one packet.</summary>
+    public static ReadOnlySpan<byte> Shortened(ReadOnlySpan<byte> sender) =>
+        sender[..Math.Min(sender.Length, Limits.RecordedQueryTextSizeMax)];
+
+    /// <param name="intent">Any leave, also an outdated one: its refutation may have arrived first.</param>
+    public void Hear(in LeaveIntent intent, Instant now)
+    {
+        // Originals and earlier releases name no sender. But no node prunes itself.
+        if ((intent.Sender.IsEmpty && !intent.Prune) || intent.Node.Length is 0 or > Limits.NameSizeMax)
+        {
+            return;
+        }
+
+        ReadOnlySpan<byte> sender = Shortened(intent.Sender);
+        foreach (Entry known in _entries)
+        {
+            if (known.Time == intent.LamportTime && known.Name.Equals(intent.Node)
+                && known.Sender.Equals(sender))
+            {
+                return;
+            }
+        }
+
+        if (_entries.Count == Limits.ForcedLeaveCountMax)
+        {
+            _entries.Dequeue();
+        }
+
+        Entry entry = new(ByteString.Copy(intent.Node), ByteString.Copy(sender), intent.LamportTime, now);
+        _entries.Enqueue(entry);
+        string origin = sender.IsEmpty ? "an unknown node" : entry.Sender.ToString();
+        node.Effects.Audit(new HistoryEntry(
+            node.Effects.WallTime,
+            HistoryEntry.ForceLeave,
+            entry.Name.ToString(),
+            Detail: $"requested by {origin}{(intent.Prune ? ", with prune" : "")}"));
+    }
+
+    /// <returns>Members that were forced to leave and still get gossip; null for none.</returns>
+    public List<ByteString>? Returned(IMemberView members, Instant now)
+    {
+        SortedSet<ByteString> names = [];
+        foreach (Entry entry in _entries)
+        {
+            if (now - entry.At <= _lifetime && members.Find(entry.Name.Span) is { } member
+                && node.IsHeard(member))
+            {
+                names.Add(entry.Name);
+            }
+        }
+
+        return names.Count == 0 ? null : [.. names];
+    }
+
+    private sealed record Entry(ByteString Name, ByteString Sender, ulong Time, Instant At);
+}

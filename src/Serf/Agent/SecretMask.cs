@@ -1,0 +1,71 @@
+using System;
+using System.Buffers;
+using System.IO;
+using Serf.Posix;
+
+namespace Serf.Agent;
+
+/// <summary>
+/// Keeps a secret out of messages when it was passed in place of a path or of another argument
+/// (<c>docs/security.md#files</c>).
+/// </summary>
+internal static class SecretMask
+{
+    public const string Hidden = "(not shown: it may be a secret)";
+
+    // The characters of the shortest gossip key, without its padding.
+    private const int KeyLengthMin = 22;
+
+    private static readonly SearchValues<char> _base64 =
+        SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
+
+    /// <summary>Hides text that has the form of a key, or of a file with keys.</summary>
+    public static string Text(string text) => HasKey(text) && Libc.CheckAccess(text) != 0 ? Hidden : text;
+
+    /// <summary>
+    /// For the path of a secret. A token or a passphrase can be any text, so this shows only what is
+    /// evidently a path.
+    /// </summary>
+    public static string PathOfSecret(string path) =>
+        path.Length == 0 || Libc.CheckAccess(path) == 0 || (IsPath(path) && !HasKey(path)) ? path : Hidden;
+
+    private static bool IsPath(string text) =>
+        text is ['/', ..] or ['~', '/', ..] || BeginsWithFolder(text)
+        || Path.GetExtension(text) is ".json" or ".key" or ".keys" or ".pub" or ".token" or ".txt";
+
+    private static bool BeginsWithFolder(string text) =>
+        text.Length > 1 && text.IndexOf('/', 1) is > 0 and int end && ConfigFile.IsFolder(text[..end]);
+
+    private static bool HasKey(string text)
+    {
+        if (text.Contains("serf-signing-key ", StringComparison.Ordinal)
+            || text.Contains("PRIVATE KEY", StringComparison.Ordinal)
+            || text.Contains("\":", StringComparison.Ordinal)
+            || text.Contains("[\"", StringComparison.Ordinal))
+        {
+            return true;
+        }
+
+        // Base64 has slashes, so a key without padding differs from a path only by its first directory.
+        ReadOnlySpan<char> rest = TextFile.Bare(text);
+        if (!rest.ContainsAnyExcept(_base64))
+        {
+            return IsRandom(rest) && !BeginsWithFolder(text);
+        }
+
+        for (int end; (end = rest.IndexOfAnyExcept(_base64)) >= 0; rest = rest[(end + 1)..])
+        {
+            if (rest[end] is '=' or '"' && IsRandom(rest[..end]))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    // Long base64 has letters of both cases. Hexadecimal digits have no letter after F.
+    private static bool IsRandom(ReadOnlySpan<char> text) => text.Length >= KeyLengthMin
+        && ((text.ContainsAnyInRange('a', 'z') && text.ContainsAnyInRange('A', 'Z'))
+            || !(text.ContainsAnyInRange('g', 'z') || text.ContainsAnyInRange('G', 'Z')));
+}
