@@ -37,8 +37,8 @@ public sealed partial class HandlerPageTests : BlackboxTest
         AwaitRecorded("runs", 3);
         IEnumerable<string> listed = Variable().Matches(File.ReadAllText(_path)).Select(match => match.Groups["name"].Value);
 
-        // Only signed events have SERF_SIGNER. SigningTests covers it.
-        Assert.Equal(Recorded("names").Append("SERF_SIGNER").Distinct().Order(), listed.Order());
+        // Only signed events have the signers. SigningTests covers them.
+        Assert.Equal(Recorded("names").Concat(["SERF_SIGNER", "SERF_RETRY_SIGNER"]).Distinct().Order(), listed.Order());
     }
 
     [Fact]

@@ -122,9 +122,9 @@ internal sealed unsafe class HandlerEnvironment
             && Add("SERF_SELF_ROLE="u8, invocation.SelfTags["role"u8].Span)
             && (!withEvent || AddEvent(invocation))
             && (!withEvent || invocation.Event.Admission?.Signer is not { } signer
-                || AddText("SERF_SIGNER="u8, signer.Name))
+                || Add("SERF_SIGNER="u8, ByteText.ToBytes(signer.Name)))
             && (!withEvent || invocation.Retry?.Signer is not { } retrier
-                || AddText("SERF_RETRY_SIGNER="u8, retrier.Name));
+                || Add("SERF_RETRY_SIGNER="u8, ByteText.ToBytes(retrier.Name)));
         int firstTag = _ownOffsets.Count;
         foreach (KeyValuePair<ByteString, ByteString> tag in invocation.SelfTags.Entries)
         {
