@@ -25,8 +25,8 @@ VOLUME /data
 EXPOSE 7946/tcp 7946/udp
 # SIGINT makes the agent leave the cluster, even when it runs as PID 1.
 STOPSIGNAL SIGINT
-# This check does not need the RPC token.
-HEALTHCHECK CMD ["/serf", "wait", "-alive=0", "-timeout=1s"]
+# Healthy means that the node has joined its cluster. This check does not need the RPC token.
+HEALTHCHECK --start-period=1m CMD ["/serf", "wait", "-ready", "-timeout=1s"]
 ENTRYPOINT ["/serf"]
 CMD ["agent"]
 
@@ -39,6 +39,6 @@ WORKDIR /data
 VOLUME /data
 EXPOSE 7946/tcp 7946/udp
 STOPSIGNAL SIGINT
-HEALTHCHECK CMD ["/usr/bin/serf", "wait", "-alive=0", "-timeout=1s"]
+HEALTHCHECK --start-period=1m CMD ["/usr/bin/serf", "wait", "-ready", "-timeout=1s"]
 ENTRYPOINT ["/usr/bin/serf"]
 CMD ["agent"]

@@ -40,6 +40,7 @@ internal static class Program
         new(
             "reachability", "Test that every live member is reachable",
             static flags => new ReachabilityCommand(flags)),
+        new("reload", "Reload the agent's configuration", static flags => new ReloadCommand(flags)),
         new("rtt", "Estimate the round-trip time between two members", static flags => new RttCommand(flags)),
         new("settings", "Describe the agent's settings", static flags => new SettingsCommand(flags)),
         new("tags", "Change the local node's tags", static flags => new TagsCommand(flags)),

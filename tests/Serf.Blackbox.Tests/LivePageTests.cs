@@ -66,6 +66,18 @@ public sealed class LivePageTests : BlackboxTest
     }
 
     [BrowserFact]
+    public void The_page_says_why_the_node_has_not_joined()
+    {
+        string late = NextAddress();
+        Browser browser = Open(StartServing("first", $"-retry-join={late}:{Agent.GossipPort}", "-retry-interval=1s"));
+        browser.AwaitText("#verdict", "first has not joined its cluster");
+        browser.AwaitText("#newest", "connection refused");
+
+        StartAt(late, "second");
+        browser.AwaitText("#verdict", "All 2 members alive");
+    }
+
+    [BrowserFact]
     public void The_page_asks_for_the_token_until_it_is_right()
     {
         string token = Write("token", "open sesame\n");

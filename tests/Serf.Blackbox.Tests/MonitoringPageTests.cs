@@ -30,6 +30,9 @@ public sealed class MonitoringPageTests : BlackboxTest
         - { series: 'serf_handler_oldest_run_seconds{instance="good",command="deploy"}', values: 0x20 0+60x9 }
         - { series: 'serf_lost_events_total{instance="bad",reason="missed"}', values: 0x25 7x5 }
         - { series: 'serf_lost_events_total{instance="good",reason="missed"}', values: 7x30 }
+        - { series: 'serf_last_reload_successful{instance="bad"}', values: 1x10 0x20 }
+        - { series: 'serf_last_reload_successful{instance="good"}', values: 1x30 }
+        - { series: 'serf_last_reload_successful{instance="brief"}', values: 1x27 0x2 }
         - { series: 'serf_probe_seconds_count{instance="bad"}', values: 0+60x30 }
         - { series: 'serf_probe_seconds_count{instance="good"}', values: 0+60x30 }
         - { series: 'serf_probe_seconds_count{instance="brief"}', values: 0+60x30 }
@@ -48,6 +51,7 @@ public sealed class MonitoringPageTests : BlackboxTest
         ("SerfHandlerFailed", "instance: bad, command: deploy", "Handler deploy failed on bad"),
         ("SerfHandlerHangs", "instance: bad, command: deploy", "Handler deploy has been running for over 10 minutes on bad"),
         ("SerfEventsLost", "instance: bad, reason: missed", "Events were lost on bad (missed)"),
+        ("SerfReloadFailed", "instance: bad", "The configuration of bad is not in effect"),
         ("SerfPingsLost", "instance: bad", "Over 10% of the pings from bad are lost"),
     ];
 

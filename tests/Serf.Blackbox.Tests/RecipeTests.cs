@@ -44,6 +44,15 @@ public sealed partial class RecipeTests : BlackboxTest
         // Its application still responds, so only Serf can remove this server.
         Run("kill -KILL $agent2");
         AwaitServers("web3 v1", "web6 v1");
+
+        // The same servers need no reload, unless the last run was interrupted.
+        const string Rewrite = "printf 'web3 127.0.0.3:1\\nweb6 127.0.0.6:1\\n' | write-haproxy 2>/dev/null";
+        const string ProcessId = "cat run/serf-haproxy/haproxy.pid";
+        string before = _shell.Run(ProcessId);
+        Run(Rewrite);
+        Assert.Equal(before, _shell.Run(ProcessId));
+        Run("touch run/serf-haproxy/new.cfg; " + Rewrite);
+        Assert.NotEqual(before, _shell.Run(ProcessId));
     }
 
     [IsolatedFact("haproxy", "curl", "pgrep", "python3")]

@@ -15,6 +15,15 @@ public static partial class Limits
     /// <summary>Failed members that the metrics name. Every node reports each of them.</summary>
     public const int MetricMemberCountMax = 20;
 
+    /// <summary>Protected names in the log, and names and keys of signers in the metrics.</summary>
+    public const int ShownSignerCountMax = 200;
+
+    /// <summary>Files of a configuration directory that are not loaded, but searched for signers.</summary>
+    public const int SkippedFileCountMax = 100;
+
+    /// <summary>A larger file that is not loaded is not searched either.</summary>
+    public const int SkippedFileSizeMax = 1024 * 1024;
+
     /// <summary>A name in the key of a metric: one line for a sink must fit into a packet.</summary>
     public const int MetricNameSizeMax = 256;
 

@@ -43,6 +43,13 @@ public interface IClientAgent
     /// <summary>Leaves the cluster. The agent shuts down after the answer.</summary>
     void Leave(CallEnded ended);
 
+    /// <summary>Rereads the configuration. The files are read after this call has begun.</summary>
+    void Reload(Action<ReloadReply, Instant> ended) =>
+        ended(ReloadReply.Of(ReloadReply.Failed, ["this agent has no configuration"], []), Clock);
+
+    /// <summary>The protected names in effect, in order, each with its signers as <c>NAME:KEY</c>.</summary>
+    IReadOnlyList<KeyValuePair<string, List<string>>> ProtectedNames => [];
+
     void ForceLeave(CallEnded ended, ReadOnlySpan<byte> node, bool prune);
 
     void SetTags(CallEnded ended, Tags set, IReadOnlyList<ByteString> delete);

@@ -57,6 +57,10 @@ public static class RpcCommands
     public static readonly RpcCommand<MonitorRequest> Monitor = new("monitor", RpcAnswerForm.Opening);
     public static readonly RpcCommand<StopRequest> Stop = new("stop") { IsReadOnly = true };
     public static readonly RpcCommand Leave = new("leave");
+    public static readonly RpcCommand Reload = new("reload", RpcAnswerForm.Body);
+
+    /// <summary>Fails, with the reason, unless the node has joined. Needs no token.</summary>
+    public static readonly RpcCommand Ready = new("ready") { IsReadOnly = true };
     public static readonly RpcCommand<RespondRequest> Respond = new("respond");
     public static readonly RpcCommand Stats = new("stats", RpcAnswerForm.Body) { IsReadOnly = true };
     public static readonly RpcCommand<QueryRequest> Query = new("query", RpcAnswerForm.Opening);

@@ -37,6 +37,12 @@ public static class RpcNames
     /// <summary>The prefix of the reason why an agent has not joined.</summary>
     public const string NotJoined = "the agent has not joined its cluster yet: ";
 
+    /// <summary>The prefix of the error of <c>ready</c>.</summary>
+    public const string NotReady = "the agent is not ready: ";
+
+    /// <summary>The reason why a node that has joined is no longer ready.</summary>
+    public const string Leaving = "leaving";
+
     /// <summary>The one version of the protocol.</summary>
     public const int Version = 1;
 

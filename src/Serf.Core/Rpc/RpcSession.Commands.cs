@@ -40,6 +40,12 @@ public sealed partial class RpcSession
         { RpcCommands.Monitor, static (session, request) => session.OpenMonitor(request.Level) },
         { RpcCommands.Stop, static (session, request) => session.Stop(request.Sequence) },
         { RpcCommands.Leave, static session => session.Leave() },
+        { RpcCommands.Reload, static session => session.Reload() },
+        {
+            RpcCommands.Ready,
+            static session =>
+                session.Reply(session._agent.Obstacle is { } reason ? RpcNames.NotReady + reason : "")
+        },
         { RpcCommands.Respond, static (session, request) => session.Respond(request) },
         { RpcCommands.Stats, static session => session.Reply("", new StatsReply(session._agent.Stats())) },
         { RpcCommands.Query, static (session, request) => session.StartQuery(request) },
@@ -91,6 +97,17 @@ public sealed partial class RpcSession
 
             Reply(error);
         }));
+    }
+
+    private void Reload()
+    {
+        ReloadReply result = default;
+        CallEnded ended = Begin((_, _) => Reply("", result));
+        _agent.Reload((reply, now) =>
+        {
+            result = reply;
+            ended(null, 0, now);
+        });
     }
 
     private void SendEvent(EventRequest request)

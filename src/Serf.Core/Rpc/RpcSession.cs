@@ -62,13 +62,16 @@ public sealed partial class RpcSession : IClientSession
     public bool WantsInput =>
         !_isClosed && !_isLeft && !_isRunning && NextDeadline == Instant.Never && _output.HasRoom;
 
+    /// <summary>The client may only reload the agent, and needs no token for that.</summary>
+    public bool IsForReload { get; init; }
+
     /// <summary>When <see cref="Advance"/> has something to do.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
     /// <summary>Whether the client has made the handshake, and has sent the token if there is one.</summary>
     public bool IsGreeted => _isShaken && Access != ClientAccess.None;
 
-    private ClientAccess Access => _agent.AuthKey.IsEmpty ? ClientAccess.Full : _granted;
+    private ClientAccess Access => _agent.AuthKey.IsEmpty || IsForReload ? ClientAccess.Full : _granted;
 
     public void Receive(ReadOnlySpan<byte> bytes, Instant now)
     {
@@ -170,6 +173,12 @@ public sealed partial class RpcSession : IClientSession
         }
 
         _command = _commands.GetValueOrDefault(_header.Command);
+        if (IsForReload && _command.Command != RpcCommands.Handshake
+            && _command.Command != RpcCommands.Reload)
+        {
+            _command = default;
+        }
+
         RpcCommand? command = _command.Command;
         if (!_isShaken && command != RpcCommands.Handshake)
         {
@@ -182,7 +191,8 @@ public sealed partial class RpcSession : IClientSession
 
         // The body of a refused command is read and discarded, or it would be mistaken for the next header.
         _isRefused = _isShaken && Access == ClientAccess.None
-            && command != RpcCommands.Auth && command != RpcCommands.Handshake;
+            && command != RpcCommands.Auth && command != RpcCommands.Handshake
+            && command != RpcCommands.Ready;
         if (_isRefused)
         {
             _agent.Log.Write(LogLevel.Warn, "agent.ipc: Client sending commands before auth");

@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Host;
 using Serf.Net;
 using Serf.Primitives;
+using Serf.Rpc;
 
 namespace Serf.Agent;
 
@@ -45,7 +46,7 @@ internal sealed class AgentJoins(
     /// has. Names that do not exist, or resolve only to this node, are ignored: the first node of a cluster
     /// has no peers. The node is also considered joined once another node has joined it.
     /// </summary>
-    public string? Obstacle => !MayJoin ? "leaving" : !IsAlone ? null : _obstacle ?? RejoinObstacle;
+    public string? Obstacle => !MayJoin ? RpcNames.Leaving : !IsAlone ? null : _obstacle ?? RejoinObstacle;
 
     public ILog Log { get; } = log;
 

@@ -12,6 +12,9 @@ internal enum AgentNoticeKind : byte
     Terminate,
     Hangup,
 
+    /// <summary>A client has asked for a reload.</summary>
+    Reload,
+
     /// <summary>The node has been shut down, through RPC or by itself.</summary>
     Shutdown,
 

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
+using Serf.Agent.Signing;
 using Serf.Cluster;
 using Serf.Posix;
 using Serf.Primitives;
@@ -56,6 +57,9 @@ internal sealed record AgentOptions
 
     public Signers Signers => field ??= new(Get(Settings.Signers));
 
+    /// <summary>The keys in <see cref="Signers"/>, with the files that list them.</summary>
+    public List<SignerListing> SignerListings { get; init; } = [];
+
     public HandlerRetries HandlerRetries => new(
         Get(Settings.HandlerRetries), Get(Settings.HandlerRetryOrder), Get(Settings.HandlerAgeMax));
 
@@ -82,10 +86,12 @@ internal sealed record AgentOptions
     {
         AgentConfig config = new();
         ConfigNotes notes = new(arguments.IsCheck);
+        List<SignerListing> listings = [];
         foreach (string path in arguments.ConfigPaths)
         {
             foreach (AgentConfig file in ConfigFile.Load(path, notes))
             {
+                listings.AddRange(SignerListing.In(file));
                 config.Merge(file);
             }
         }
@@ -110,7 +116,7 @@ internal sealed record AgentOptions
 
         try
         {
-            return Complete(config, handlers, machine, notes.Warnings);
+            return Complete(config, handlers, machine, notes.Warnings) with { SignerListings = listings };
         }
         catch (SerfException refusal)
         {

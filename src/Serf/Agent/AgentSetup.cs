@@ -4,6 +4,7 @@ using Serf.Agent.Logging;
 using Serf.Agent.Clients;
 using Serf.Agent.Http;
 using Serf.Agent.Rpc;
+using Serf.Agent.Signing;
 using Serf.Agent.Telemetry;
 using Serf.Primitives;
 
@@ -59,6 +60,7 @@ internal static class AgentSetup
         StartStep.Http.Run(() => HttpServer.Check(loaded, log));
         WarnOfLateFaults(options, log);
         List<string> review = SettingReview.Of(options.Config, keys.Exist);
+        review.AddRange(SignerReview.Of(options).ConvertAll(static text => "Warning: " + text));
         return options with { Warnings = [.. options.Warnings, .. log.Warnings, .. review] };
     }
 

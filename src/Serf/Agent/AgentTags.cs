@@ -17,21 +17,36 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
     private Tags _configured = options.Tags;
     private TagChanges? _changes;
 
-    public void Reload(Tags configured, Instant now, Action<string> failed) =>
-        Set(() => Reloaded(configured), now, (error, _, _) =>
-        {
-            if (error is not null)
+    /// <param name="failed">Called if the tags are refused, or if their announcement times out.</param>
+    /// <param name="applied">Called with null once this node has the tags, or with why it has not.</param>
+    public void Reload(Tags configured, Instant now, Action<string> failed, Action<string?> applied)
+    {
+        string? refusal = null;
+        Set(
+            () => Reloaded(configured),
+            now,
+            (error, _, _) =>
             {
-                failed(error);
-            }
-        });
+                if (error is not null)
+                {
+                    refusal = error;
+                    failed(error);
+                }
+            },
+            () => applied(refusal));
+    }
 
     /// <param name="change">Returns the new tags. Called after all earlier changes.</param>
-    public void Set(Func<Tags> change, Instant now, CallEnded ended)
+    /// <param name="decided">
+    /// Called when the node has the tags, before others know them; or after <paramref name="ended"/> has
+    /// received a refusal.
+    /// </param>
+    public void Set(Func<Tags> change, Instant now, CallEnded ended, Action? decided = null)
     {
         if (_file.Length == 0)
         {
             node.BeginSetTags(change(), ended, now);
+            decided?.Invoke();
             return;
         }
 
@@ -43,11 +58,14 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
                 if (error is null)
                 {
                     node.BeginSetTags(tags, ended, end);
-                    return;
+                }
+                else
+                {
+                    log.Write(LogLevel.Err, "agent: " + error);
+                    ended(error, 0, end);
                 }
 
-                log.Write(LogLevel.Err, "agent: " + error);
-                ended(error, 0, end);
+                decided?.Invoke();
             },
             now);
     }
@@ -63,16 +81,8 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
             return tags;
         }
 
-        if (configured.Entries.IsEmpty)
-        {
-            // Tags that clients have set stay in the file. The original removes them.
-            return node.Tags;
-        }
-
-        log.Write(
-            LogLevel.Warn,
-            "agent: The configuration sets both tags and a tags file: the next start will fail");
-        return configured;
+        // Tags that clients have set stay in the file. The original removes them.
+        return configured.Entries.IsEmpty ? node.Tags : configured;
     }
 
     private bool Fits(Tags tags) =>

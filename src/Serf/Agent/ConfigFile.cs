@@ -91,6 +91,12 @@ internal static class ConfigFile
             }
         }
 
+        if (!config.Has(Settings.Signers)
+            && Path.GetFileName(path).Contains(Settings.Signers.Key, StringComparison.OrdinalIgnoreCase))
+        {
+            notes.Warn("the file sets no signers, so it protects no handler");
+        }
+
         return config;
     }
 
@@ -109,6 +115,7 @@ internal static class ConfigFile
             WarnOfUnread(path, names, notes);
         }
 
+        WarnOfUnreadSigners(path, names, notes);
         found.Sort(static (left, right) => ByteString.FromText(left).CompareTo(ByteString.FromText(right)));
         return found;
     }
@@ -149,6 +156,41 @@ internal static class ConfigFile
         else
         {
             notes.Advise("no file name ends in \".json\"");
+        }
+    }
+
+    // A file that was renamed, as by a package upgrade, leaves its handlers unprotected. A backup next to the
+    // file itself does not.
+    private static void WarnOfUnreadSigners(string path, List<string> names, ConfigNotes notes)
+    {
+        notes.Path = path;
+        HashSet<string> all = [.. names];
+        List<string> skipped = names.FindAll(name => !name.EndsWith(".json", StringComparison.Ordinal)
+            && !(name.LastIndexOf(".json", StringComparison.Ordinal) is > 0 and int end
+                && all.Contains(name[..end].TrimStart('.', '#') + ".json")));
+        skipped.Sort(StringComparer.Ordinal);
+        foreach (string name in skipped[..Math.Min(skipped.Count, Limits.SkippedFileCountMax)])
+        {
+            if (MentionsSigners(path + "/" + name))
+            {
+                notes.Warn(
+                    $"the signers in {GoText.Quote(name)} are not in effect: "
+                    + "its name does not end in \".json\"");
+            }
+        }
+    }
+
+    private static bool MentionsSigners(string path)
+    {
+        try
+        {
+            return Libc.TryGetFacts(path, out FileFacts facts) && facts.IsRegular
+                && TextFile.Read(path, "", Limits.SkippedFileSizeMax).AsSpan().IndexOf("\"signers\""u8) >= 0;
+        }
+        catch (SerfException)
+        {
+            // Such as a key file that only another user may read.
+            return false;
         }
     }
 

@@ -194,8 +194,10 @@ internal sealed partial class SerfAgent : IClientAgent
         new("event_handlers", HandlerStats()),
         .. _store is null ? (Section[])[] : [new("event_store", AgentOptions.ToTags(_node.StoreStats()))],
         .. LossStats(),
+        .. ReloadStats(),
         new("runtime", RuntimeStats()),
         new("serf", AgentOptions.ToTags(_node.Stats(MonotonicClock.Now))),
+        .. SignerStats(),
         new("tags", _node.LocalMember.Tags),
     ];
 

@@ -64,6 +64,9 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     private readonly HistoryBook _history;
     private readonly RpcPort _rpcPort;
     private RpcServer? _rpc;
+    private RpcServer? _reloadServer;
+    private Protection _protection;
+    private Tags? _lastReload;
     private volatile HttpServer? _http;
     private int _leavingCount;
     private bool _isStopped;
@@ -136,6 +139,8 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         }
 
         ConfigureHandlers(options);
+        _protection = new Protection(options);
+        ReloadRequests = new ReloadRequests(notices, work => _loop.Post(work));
         AuthKey = ByteString.FromText(options.Get(Settings.RpcAuth));
         ReadAuthKey = ByteString.FromText(options.Get(Settings.RpcReadAuth));
     }
@@ -173,6 +178,8 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     public void Start()
     {
         _address.Warn(_advertise);
+        _protection.WriteTo(_log);
+        SignerReview.Of(_options).ForEach(warning => _log.Write(LogLevel.Warn, "agent: " + warning));
         if (_grantedBufferSize < GossipSockets.ReceiveBufferSize)
         {
             _log.Write(
@@ -285,23 +292,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         ? new AgentNotice(AgentNoticeKind.LeaveFinished)
         : new AgentNotice(AgentNoticeKind.LeaveFailed, error))));
 
-    /// <summary>
-    /// Main thread: applies the handlers, tags and retry join of a new configuration.
-    /// </summary>
-    /// <param name="failed">Called on the node thread if the new tags are refused.</param>
-    public void Reload(AgentOptions options, Action<string> failed)
-    {
-        using ManualResetEventSlim done = new(false);
-        _loop.Post(now =>
-        {
-            ConfigureHandlers(options);
-            _handlerList = options.EventHandlers;
-            _joins.Reload(options);
-            _tags.Reload(options.Tags, now, failed);
-            done.Set();
-        });
-        done.Wait();
-    }
+    public ReloadRequests ReloadRequests { get; }
 
     /// <summary>Whether an event store keeps user events, including those that wait for a handler.</summary>
     public bool HasStore => _store is not null;
@@ -329,9 +320,10 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         }
 
         _isStopped = true;
+        ReloadRequests.Close();
         _rpcPort.CloseUnused();
         _joins.StopResolving();
-        foreach (ClientServer? server in (ClientServer?[])[_http, _rpc])
+        foreach (ClientServer? server in (ClientServer?[])[_http, _rpc, _reloadServer])
         {
             if (server is not null)
             {

@@ -303,7 +303,7 @@ internal sealed class SettingReview(AgentConfig config)
             string? fault = command.Length == 0 ? "has no command"
                 : HandlerHint.IsEventAlone(specification)
                     ? "has no command: add one after the event and \"=\""
-                : !seen.Add(specification) ? "is listed twice, so it runs twice for each event"
+                : !seen.Add(specification) ? "is listed twice, " + EffectOfRepeating(specification)
                 : Array.Exists(events.Split(','), HasLooseName)
                     ? "matches a name that begins or ends with whitespace"
                 : FaultInCommand(command);
@@ -315,32 +315,22 @@ internal sealed class SettingReview(AgentConfig config)
         }
     }
 
+    // With an event store, a command runs once for each user event, however many of its filters match.
+    private string EffectOfRepeating(string specification) =>
+        !config.Has(Settings.EventStore) ? "so it runs twice for each event"
+        : new List<HandlerRule>(HandlerRule.Parse(specification))
+            .TrueForAll(static rule => rule.Filter.Type == "user" || rule.Filter.IsForItems)
+            ? "but runs only once for each event"
+        : "so it runs twice for each query or member event that it matches";
+
     private void ReviewSigners()
     {
-        Signers signers = new(config.Get(Settings.Signers));
-        if (!signers.IsEmpty && SignatureFile.PathOf(config).Length == 0)
+        if (config.Has(Settings.Signers) && SignatureFile.PathOf(config).Length == 0)
         {
             Warn(
                 Settings.Signers,
                 "signers is set without event_store or snapshot_path: "
                 + "after a restart, only timestamps prevent a replay");
-        }
-
-        foreach (ListSetting setting in (ListSetting[])[Settings.EventHandlers, Settings.EventWorkers])
-        {
-            foreach (string specification in signers.IsEmpty || signers.CoversAll ? [] : config.Get(setting))
-            {
-                if (new List<HandlerRule>(HandlerRule.Parse(specification)).Exists(rule =>
-                    !rule.Filter.Type.StartsWith("member-", StringComparison.Ordinal)
-                    && signers.Of(rule.Filter.Name) is null))
-                {
-                    Warn(
-                        setting,
-                        $"The event handler {GoText.Quote(specification)} accepts unsigned events: "
-                        + "signers does not cover its events",
-                        specification);
-                }
-            }
         }
     }
 

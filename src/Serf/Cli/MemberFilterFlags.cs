@@ -19,6 +19,8 @@ internal sealed class MemberFilterFlags(FlagSet flags)
     private readonly Flag<string> _name = flags.AddText("name");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
 
+    public bool IsSet => _name.IsSet || _tags.Value.Count > 0;
+
     /// <exception cref="CommandException">An expression is invalid or matches no status.</exception>
     public MembersFilteredRequest Request(string status)
     {

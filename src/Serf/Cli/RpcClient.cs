@@ -170,6 +170,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
 
     public OnceReply Once(OnceRequest request) => Read<OnceReply>(Call(RpcCommands.Once, request));
 
+    public ReloadReply Reload() => Read<ReloadReply>(Call(RpcCommands.Reload));
+
     public HandlerList Handlers() => Read<HandlerList>(Call(RpcCommands.Handlers));
 
     /// <returns>The number of skipped events.</returns>

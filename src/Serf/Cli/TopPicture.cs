@@ -18,6 +18,9 @@ internal sealed record TopState(
     /// <summary>The last user events, the newest first. Only a terminal shows them.</summary>
     public List<TopEvent> Events { get; init; } = [];
 
+    /// <summary>Why the node is not ready; null if it is, or if the agent does not report it.</summary>
+    public string? Obstacle { get; init; }
+
     public long WaitingCount
     {
         get
@@ -72,10 +75,17 @@ internal static class TopPicture
         TopState state, long now, string filter = "", int fieldWidth = int.MaxValue)
     {
         List<RpcMember> gone = state.Gone;
-        bool isBad = gone.Exists(static member => member.Status == "failed");
+        bool isBad = state.Obstacle is not null
+            || gone.Exists(static member => member.Status == "failed");
         List<ScreenRow> rows =
             [new($"{VisibleText.Of(state.Node)}: {Summary(state)}", isBad ? Colour.Bad : Colour.Good)];
         Table table = new(rows, filter, fieldWidth);
+        if (state.Obstacle is not (null or RpcNames.Leaving))
+        {
+            table.Add(Colour.Bad, state.Obstacle);
+            table.End("NOT JOINED");
+        }
+
         foreach (RpcMember member in gone)
         {
             table.Add(
@@ -130,7 +140,12 @@ internal static class TopPicture
 
     private static string Summary(TopState state)
     {
-        StringBuilder text = new();
+        StringBuilder text = new(state.Obstacle switch
+        {
+            null => "",
+            RpcNames.Leaving => "leaving the cluster",
+            _ => "not joined",
+        });
         foreach ((string status, int count) in state.Counts)
         {
             text.Append(text.Length == 0 ? "" : ", ");

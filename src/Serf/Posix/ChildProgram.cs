@@ -1,20 +1,92 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
+using System.Runtime.InteropServices;
+using System.Threading;
+using Serf.Primitives;
 
 namespace Serf.Posix;
 
-/// <summary>Runs a program without a shell, and waits for its end.</summary>
-internal static unsafe class ChildProgram
+/// <summary>
+/// Runs a program without a shell, one run at a time. Each run leads a process group. The group is terminated
+/// when the run times out, and before a signal ends this process.
+/// </summary>
+internal sealed unsafe class ChildProgram : IDisposable
 {
     private const uint OwnerOnly = 0b110_000_000;
+    private const int SignalStatusBase = 128;
+    private const int PollMilliseconds = 10;
+
+    // The time from SIGTERM to SIGKILL, and the wait after SIGKILL.
+    private const int GraceMilliseconds = 2000;
+
+    private readonly string[] _words;
+    private readonly TimeSpan _timeout;
+    private readonly List<PosixSignalRegistration> _registrations;
+
+    // Guards _process: signals arrive on other threads.
+    private readonly Lock _gate = new();
+
+    // The run that has not been reaped yet, or 0.
+    private int _process;
+
+    /// <param name="words">The program, looked up in PATH if it has no slash, and its arguments.</param>
+    /// <param name="timeout">Zero for none.</param>
+    public ChildProgram(ReadOnlySpan<string> words, TimeSpan timeout)
+    {
+        _words = [.. words];
+        _timeout = timeout;
+        Spawn.KeepExitStatuses();
+
+        // A signal that is ignored, as by nohup, stays ignored.
+        _registrations = Libc.FatalSignals().ConvertAll(signal =>
+            PosixSignalRegistration.Create((PosixSignal)signal, _ => Exit(signal)));
+    }
+
+    public void Dispose() => _registrations.ForEach(static registration => registration.Dispose());
 
     /// <summary>Output and errors of the program go to this process's stdout and stderr.</summary>
-    /// <param name="words">The program, looked up in PATH if it has no slash, and its arguments.</param>
     /// <param name="input">Its stdin: an unlinked file, so that the program need not read it.</param>
     /// <returns>Null, or why it failed.</returns>
-    public static string? Run(ReadOnlySpan<string> words, ReadOnlySpan<byte> input)
+    public string? Run(ReadOnlySpan<byte> input)
     {
-        Spawn.KeepExitStatuses();
+        long started = Environment.TickCount64;
+        lock (_gate)
+        {
+            // A process may survive SIGKILL: it waits for a disk, or it belongs to another user.
+            if (_process != 0 && Reap() is null)
+            {
+                return $"its previous run (process {_process}) could not be killed and is still running";
+            }
+
+            if (Start(input) is { } fault)
+            {
+                return fault;
+            }
+        }
+
+        while (true)
+        {
+            Thread.Sleep(PollMilliseconds);
+            lock (_gate)
+            {
+                if (Reap() is { } exit)
+                {
+                    return exit.IsSuccess ? null : exit.ToString();
+                }
+
+                if (_timeout > TimeSpan.Zero
+                    && Environment.TickCount64 - started >= _timeout.TotalMilliseconds)
+                {
+                    Terminate();
+                    return $"not finished within {GoDuration.ToText(_timeout)}";
+                }
+            }
+        }
+    }
+
+    private string? Start(ReadOnlySpan<byte> input)
+    {
         int file = Libc.MakeMemoryFile();
         string place = file < 0 ? Path.GetTempPath() : "memory";
         file = file < 0 ? MakeTemporaryFile(place) : file;
@@ -26,22 +98,61 @@ internal static unsafe class ChildProgram
         }
 
         byte** environment = Libc.GetEnvironment();
-        error = Spawn.Program(words, environment, file, output: 1, ownGroup: false, out int process);
+        error = Spawn.Program(_words, environment, file, output: 1, ownGroup: true, out _process);
         Libc.FreeEnvironment(environment);
         Spawn.Close(ref file);
-        if (error != 0)
-        {
-            return Spawn.ErrorText(error);
-        }
+        return error == 0 ? null : Spawn.ErrorText(error);
+    }
 
+    /// <returns>Null if the run has not ended.</returns>
+    private ExitStatus? Reap()
+    {
         int status = 0;
-        while (Libc.WaitProcess(process, &status, 0) < 0)
+        if (Libc.WaitProcess(_process, &status, Libc.WaitNoHang) != _process)
         {
-            // A signal has interrupted the call.
+            return null;
         }
 
-        ExitStatus exit = new(status);
-        return exit.IsSuccess ? null : exit.ToString();
+        _process = 0;
+        return new ExitStatus(status);
+    }
+
+    // The ID of a group is not reused while the group has a member, even after its leader was reaped.
+    private void Terminate()
+    {
+        int group = -_process;
+        foreach (int signal in (ReadOnlySpan<int>)[Libc.SignalTerminate, Libc.SignalKill])
+        {
+            _ = Libc.SendSignal(group, signal);
+
+            // A stopped process receives SIGTERM only after it continues.
+            _ = Libc.SendSignal(group, Libc.SignalContinue);
+            for (long end = Environment.TickCount64 + GraceMilliseconds; Environment.TickCount64 < end;)
+            {
+                Thread.Sleep(PollMilliseconds);
+                if ((_process == 0 || Reap() is not null) && Libc.SendSignal(group, 0) != 0)
+                {
+                    return;
+                }
+            }
+        }
+    }
+
+    // The lock is held until the process has ended, so no further run starts.
+    private void Exit(int signal)
+    {
+        lock (_gate)
+        {
+            if (_process != 0)
+            {
+                Terminate();
+            }
+
+            // The parent must see that the signal was the cause. Process 1 cannot signal itself.
+            Libc.ResetSignal(signal);
+            _ = Libc.SendSignal(Environment.ProcessId, signal);
+            Libc.EndProcess(SignalStatusBase + signal);
+        }
     }
 
     // For Linux before 3.17, and for sandboxes without memfd_create. Returns the descriptor, or the negated

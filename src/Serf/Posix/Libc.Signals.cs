@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using System.Runtime.InteropServices;
 
 namespace Serf.Posix;
@@ -8,12 +9,15 @@ internal static partial class Libc
     public const int SignalHangup = 1;
     public const int SignalInterrupt = 2;
     public const int SignalQuit = 3;
+    public const int SignalTrap = 5;
+    public const int SignalAbort = 6;
     public const int SignalKill = 9;
     public const int SignalUser1 = 10;
     public const int SignalUser2 = 12;
     public const int SignalBrokenPipe = 13;
     public const int SignalAlarm = 14;
     public const int SignalTerminate = 15;
+    public const int SignalStackFault = 16;
     public const int SignalChild = 17;
     public const int SignalContinue = 18;
     public const int SignalTerminalStop = 20;
@@ -23,12 +27,37 @@ internal static partial class Libc
     public const int SignalProfile = 27;
     public const int SignalInputOutput = 29;
     public const int SignalPower = 30;
+    public const int SignalSystemCall = 31;
+
+    // The C library and the runtime use the real-time signals before this one.
+    private const int SignalRealTimeFirst = 35;
+    private const int SignalRealTimeLast = 64;
 
     // More than struct sigaction, which is 152 bytes on 64-bit Linux.
     private const int SignalActionCount = 32;
 
     private const nint SignalDefault = 0;
     private const nint SignalIgnored = 1;
+
+    /// <summary>
+    /// The signals that end a process unless it handles them. Processor faults belong to the runtime.
+    /// </summary>
+    public static List<int> FatalSignals()
+    {
+        List<int> signals =
+        [
+            SignalHangup, SignalInterrupt, SignalQuit, SignalTrap, SignalAbort, SignalUser1, SignalUser2,
+            SignalBrokenPipe, SignalAlarm, SignalTerminate, SignalStackFault, SignalProcessorLimit,
+            SignalFileLimit, SignalVirtualAlarm, SignalProfile, SignalInputOutput, SignalPower,
+            SignalSystemCall,
+        ];
+        for (int signal = SignalRealTimeFirst; signal <= SignalRealTimeLast; signal++)
+        {
+            signals.Add(signal);
+        }
+
+        return signals;
+    }
 
     /// <summary>
     /// Resets an ignored signal to its default action. A signal with a handler stays as it is, because the

@@ -99,6 +99,8 @@ public sealed class CrossConsoleTests : CrossTest
         RunMatrix(corners, script, new DifferenceTable(
         [
             AllowedDifference.Places("reload: .*"),
+            new("reload: .*", Side.Agent, @"(?m)^    TIME \[\w+\] agent: Reload (complete|incomplete|failed).*\n",
+                string.Empty, "the original does not log the result"),
             new("reload: unknown key", Side.Agent,
                 @"(1 error\(s\) decoding|decoding failed .*):\n\n(\* ''|'agent.Config')",
                 "ERRORS", "words of 0.10.2-dev"),

@@ -27,6 +27,8 @@ public sealed class SettingReviewTests : IDisposable
     [InlineData("\"event_handlers\": [\"/tmp\"]", "cannot run: /tmp: is a directory")]
     [InlineData("\"event_handlers\": [\"user: x=true\"]", "a name that begins or ends with whitespace")]
     [InlineData("\"event_handlers\": [\"true\", \"true\"]", "is listed twice, so it runs twice for each event")]
+    [InlineData("\"event_store\": \"@\", \"event_handlers\": [\"user:a=true\", \"user:a=true\"]", "but runs only once")]
+    [InlineData("\"event_store\": \"@\", \"event_handlers\": [\"true\", \"true\"]", "twice for each query or member event")]
     [InlineData("\"start_join\": [\"10.0.0.0/24\"]", "cannot join \"10.0.0.0/24\": it is a network")]
     [InlineData("\"retry_join\": [\"a:99999\"]", "cannot join \"a:99999\": address 99999: invalid port")]
     [InlineData("\"start_join\": [\"http://a\"]", "expected a host name or IP address, not a URL")]

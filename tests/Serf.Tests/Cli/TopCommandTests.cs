@@ -153,4 +153,17 @@ public sealed class TopCommandTests
         Since = since,
         Reason = reason,
     };
+
+    [Theory]
+    [InlineData("wrong\e key", "web1: not joined, 1 alive", "NOT JOINED|wrong\\x1b key")]
+    [InlineData("leaving", "web1: leaving the cluster, 1 alive", "ALIVE  ADDRESS         TAGS|web1")]
+    public void A_node_that_is_not_ready_says_so_first(string obstacle, string summary, string table)
+    {
+        TopState state = new("web1", [Member("web1", "alive")], null, null) { Obstacle = obstacle };
+
+        List<ScreenRow> rows = TopPicture.Draw(state, Now);
+
+        Assert.Equal((summary, Colour.Bad), (rows[0].Text, rows[0].Colour));
+        Assert.StartsWith(table, $"{rows[2].Text}|{rows[3].Text}", StringComparison.Ordinal);
+    }
 }

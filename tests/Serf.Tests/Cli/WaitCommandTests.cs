@@ -58,4 +58,27 @@ public sealed class WaitCommandTests : IDisposable
     [InlineData("-format=xml", "Encoding error: Invalid output format \"xml\"\n")]
     public void A_wrong_flag_is_refused_at_once(string flag, string error) =>
         Assert.Equal((1, error), CliRun.Of(_server, "wait", flag).Result);
+
+    [Fact]
+    public void Readiness_needs_no_token_and_its_failure_has_the_reason()
+    {
+        using CliServer guarded = new() { AuthKey = ByteString.FromText("token"), Obstacle = "no route" };
+        CliRun run = CliRun.Of(guarded, "wait", "-ready", "-timeout=1ms");
+        Assert.Equal((1, "", "Error: after 1ms, the agent is not ready: no route\n"), (run.Status, run.Output, run.Error));
+
+        guarded.Obstacle = null;
+        Assert.Equal((0, ""), CliRun.Of(guarded, "wait", "-ready").Result);
+    }
+
+    [Theory]
+    [InlineData("-alive=3", null, 0)]
+    [InlineData("-alive=3", "leaving", 1)]
+    [InlineData("-alive=4", null, 1)]
+    [InlineData("-name=db3", null, 1)]
+    [InlineData("-tag=role=cache", null, 1)]
+    public void Readiness_and_members_are_both_required(string flag, string? obstacle, int status)
+    {
+        _server.Obstacle = obstacle;
+        Assert.Equal(status, CliRun.Of(_server, "wait", "-ready", flag, "-timeout=1ms").Status);
+    }
 }

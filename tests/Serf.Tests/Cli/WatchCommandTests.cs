@@ -13,6 +13,8 @@ public sealed class WatchCommandTests
     [InlineData("-settle=-1s", "-settle must be 0 or more.")]
     [InlineData("-keep-time=0", "-keep-time must be more than 0.")]
     [InlineData("-keep-time=5s", "-keep-time needs -keep.")]
+    [InlineData("-timeout=-1s", "-timeout must be 0 or more.")]
+    [InlineData("-timeout=5s", "-timeout needs a command.")]
     [InlineData("-status=alvie", "Error: there is no status \"alvie\": members are alive, ")]
     [InlineData("-status=(", "missing closing )")]
     public void A_wrong_flag_ends_it_before_it_looks_for_an_agent(string flag, string expected)

@@ -37,6 +37,7 @@ internal sealed class MetricsPage(
             _text.Clear();
             WriteCluster();
             WriteStatistics();
+            WriteSigners();
             WriteTotals(metrics.Totals(out (Metric Metric, ByteString Name)[] names), names);
             WriteHandlers();
             WriteProcess();
@@ -104,7 +105,8 @@ internal sealed class MetricsPage(
         Dictionary<string, string> stats = [];
         foreach ((string section, Tags list) in agent.Stats())
         {
-            foreach ((ByteString key, ByteString value) in list.Entries)
+            // The signers may be many, and have their own metrics.
+            foreach ((ByteString key, ByteString value) in section == "signers" ? [] : list.Entries)
             {
                 stats[$"{section}.{key}"] = value.ToString();
             }
@@ -112,6 +114,7 @@ internal sealed class MetricsPage(
 
         Begin("serf_encrypted", Gauge, "1 if the node encrypts all gossip and refuses plaintext.");
         Add("serf_encrypted", stats.GetValueOrDefault("serf.encrypted") == "true" ? 1 : 0);
+        WriteReload(stats.GetValueOrDefault("reload.result"), stats.GetValueOrDefault("reload.time"));
         Begin("serf_health_score", Gauge, "0 is healthy. Probe timeouts are multiplied by 1 + score.");
         Add("serf_health_score", Number(stats, "serf.health_score"));
         Begin("serf_queue_messages", Gauge, "Messages queued for gossip to other members.");
@@ -130,6 +133,45 @@ internal sealed class MetricsPage(
         foreach (string reason in (string[])["handler", "late", "missed", "refused"])
         {
             Add("serf_lost_events_total", Number(stats, $"loss.{reason}_events"), ("reason", reason));
+        }
+    }
+
+    private void WriteReload(string? result, string? time)
+    {
+        Begin("serf_last_reload_successful", Gauge, "0 if the last reload failed or was incomplete.");
+        Add("serf_last_reload_successful", result is null or ReloadReply.Ok ? 1 : 0);
+        Begin("serf_last_reload_timestamp_seconds", Gauge, "Time of the last reload; 0 before the first.");
+        Add(
+            "serf_last_reload_timestamp_seconds",
+            time is null ? 0 : DateTimeOffset.Parse(time, CultureInfo.InvariantCulture).ToUnixTimeSeconds());
+    }
+
+    private void WriteSigners()
+    {
+        Begin("serf_protected_names", Gauge, "Entries in the setting signers.");
+        Add("serf_protected_names", agent.ProtectedNames.Count);
+        Begin("serf_signer_info", Gauge, "1 for each key that may sign a protected name.");
+
+        // Two names may look alike.
+        HashSet<(string, string)> shown = [];
+        foreach ((string name, List<string> signers) in agent.ProtectedNames)
+        {
+            foreach (string signer in signers.Count > 0 ? signers : [":"])
+            {
+                if (shown.Count == Limits.ShownSignerCountMax)
+                {
+                    return;
+                }
+
+                (string Name, string Signer) series = (VisibleText.Of(name), VisibleText.Of(signer));
+                if (shown.Add(series))
+                {
+                    string[] parts = series.Signer.Split(':', 2);
+                    Add(
+                        "serf_signer_info", 1, ("name", series.Name),
+                        ("signer", parts[0]), ("key", parts[1]));
+                }
+            }
         }
     }
 

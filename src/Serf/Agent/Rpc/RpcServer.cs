@@ -16,10 +16,13 @@ internal sealed class RpcServer(ClientListener listener, IClientAgent agent, Inb
     /// <summary>Slows down token guessing.</summary>
     public TokenGuard Guard { get; } = new();
 
+    /// <inheritdoc cref="RpcSession.IsForReload"/>
+    public bool IsForReload { get; init; }
+
     protected override string LogPrefix => "agent.ipc: ";
 
     internal override IClientSession NewSession(ClientConnection connection, Instant now) =>
-        new RpcSession(agent, connection, Guard);
+        new RpcSession(agent, connection, Guard) { IsForReload = IsForReload };
 
     protected override void Accepted(ClientConnection connection)
     {

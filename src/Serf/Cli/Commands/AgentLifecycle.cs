@@ -1,5 +1,4 @@
 using System;
-using System.Collections.Generic;
 using Serf.Agent;
 using Serf.Agent.Logging;
 using Serf.Agent.Telemetry;
@@ -79,6 +78,7 @@ internal sealed class AgentLifecycle(
         {
             StartStep.Discovery.Run(agent.StartDiscovery);
             StartStep.Rpc.Run(agent.StartRpc);
+            agent.StartReloadSocket(context.Environment(SerfAgent.ReloadSocketVariable));
             StartStep.Http.Run(() => agent.StartHttp(telemetry.Metrics));
             log.Console.Output("Starting Serf agent RPC...");
             log.Console.Output("Serf agent running!");
@@ -148,6 +148,7 @@ internal sealed class AgentLifecycle(
 
             if (notice.Kind is AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate)
             {
+                agent.ReloadRequests.Close();
                 agent.Handlers.LeaveStored();
                 if (!TryFinishItems(agent))
                 {
@@ -163,8 +164,9 @@ internal sealed class AgentLifecycle(
                 case AgentNoticeKind.JoinGivenUp:
                     return Failure;
                 case AgentNoticeKind.Hangup:
+                case AgentNoticeKind.Reload when !agent.ReloadRequests.IsEmpty:
                     _manager?.Reloading(MonotonicClock.Now);
-                    options = Reload(agent, options, started);
+                    options = new AgentReload(agent, log).Run(arguments, options, started);
                     ReportReady(agent, options);
                     break;
                 case AgentNoticeKind.Interrupt when !options.Get(Settings.SkipLeaveOnInterrupt):
@@ -298,52 +300,4 @@ internal sealed class AgentLifecycle(
 
     private bool TryTakeUntil(Instant end, out AgentNotice notice) =>
         _notices.TryTake(end - MonotonicClock.Now, out notice);
-
-    /// <param name="started">The settings that the agent was started with.</param>
-    /// <returns>The configuration in effect: the current one if the new one has an error.</returns>
-    private AgentOptions Reload(SerfAgent agent, AgentOptions current, AgentConfig started)
-    {
-        log.Console.Output("Reloading configuration...");
-        AgentOptions options;
-        try
-        {
-            options = AgentOptions.Load(arguments, AgentMachine.Local);
-        }
-        catch (SerfException exception)
-        {
-            log.Console.Error(exception.Message);
-            AgentCommand.LogHint(exception, log);
-            log.Console.Error("Failed to reload configs");
-            return current;
-        }
-
-        if (options.TakesItems && !agent.HasStore)
-        {
-            log.Console.Error(
-                "Failed to reload configs: one: handlers need an event store; set one and restart");
-            return current;
-        }
-
-        PrintWarnings(options);
-        if (LogLevels.TryParse(options.Get(Settings.LogLevel), out LogLevel level) is { } fault)
-        {
-            log.Console.Error(fault);
-        }
-        else
-        {
-            log.Level = level;
-        }
-
-        List<string> waiting = options.Config.NeedingRestart(started);
-        if (waiting.Count > 0)
-        {
-            log.Write(
-                LogLevel.Warn,
-                "agent: Changed settings that take effect at the next start only: "
-                + string.Join(", ", waiting));
-        }
-
-        agent.Reload(options, error => log.Console.Error("Failed to update tags: " + error));
-        return options;
-    }
 }

@@ -28,7 +28,7 @@ internal sealed class SettingsCommand(FlagSet flags) : Command(flags)
         - An empty string, 0 and false mean "not set", so you cannot use them to undo an
           earlier value. Settings that are on by default do accept false.
         - Write durations as strings, such as `"1m30s"`.
-        - To reload the configuration, send the agent SIGHUP. Settings marked
+        - To reload the configuration, run `serf reload`. Settings marked
           "reloadable" take effect immediately. All other settings need a restart.
         - A dot in a key means a nested object: `"mdns": { "interface": "eth0" }`.
 

@@ -49,7 +49,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
 
           Check in a script that all members are alive:
 
-          $ serf top -format=json | jq -e '.gone == []'
+          $ serf top -format=json | jq -e '.gone == [] and .not_ready == null'
         """;
 
     protected override int Run(CliContext context)
@@ -93,7 +93,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             _last = new TopEvents(client);
         }
 
-        List<RpcMember> members = client.FilterMembers(new() { Release = true }, out _);
+        List<RpcMember> members = client.FilterMembers(new() { Release = true }, out string? obstacle);
         members.Sort(static (left, right) => left.Name.CompareTo(right.Name));
         HandlerList? handlers = HandlersOf(client);
         long? count = handlers?.EventCount;
@@ -102,7 +102,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             ? (count - before.Count) / (now - before.At).TotalSeconds
             : null;
         _events = count is null ? null : (count.Value, now);
-        return new TopState(_node, members, handlers?.Handlers, rate);
+        return new TopState(_node, members, handlers?.Handlers, rate) { Obstacle = obstacle };
     }
 
     // HashiCorp Serf does not know the command.
@@ -121,7 +121,13 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
     private static string Json(TopState state)
     {
         JsonBytes json = new(isIndented: true);
-        json.BeginObject().Text("node"u8, state.Node).Key("members"u8).BeginObject();
+        json.BeginObject().Text("node"u8, state.Node);
+        if (state.Obstacle is { } obstacle)
+        {
+            json.Text("not_ready"u8, obstacle);
+        }
+
+        json.Key("members"u8).BeginObject();
         foreach ((string status, int count) in state.Counts)
         {
             json.Number(ByteText.ToBytes(status), count);

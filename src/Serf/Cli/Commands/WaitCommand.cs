@@ -6,11 +6,12 @@ using Serf.Rpc;
 
 namespace Serf.Cli.Commands;
 
-/// <summary><c>serf wait</c>: waits until enough members are alive.</summary>
+/// <summary><c>serf wait</c>: waits until the node is ready, or enough members are alive.</summary>
 internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
 {
     private readonly Flag<long> _alive = flags.AddInt("alive", 1);
     private readonly Flag<TimeSpan> _timeout = flags.AddDuration("timeout", TimeSpan.FromMinutes(1));
+    private readonly Flag<bool> _ready = flags.AddBool("ready");
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly MemberFilterFlags _filter = new(flags);
 
@@ -28,6 +29,9 @@ internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
                                     token. Default: 1.
           -format=text|json         Output format. Default: text.
         {{MemberFilterFlags.Help}}
+          -ready                    Wait until the node has joined its cluster. Without
+                                    -alive, -name or -tag, lists no members and does not
+                                    need a token. Default: false.
           -timeout=TIME             How long to wait, such as 90s. Default: 1m.
         {{ConnectionHelp}}
 
@@ -43,7 +47,7 @@ internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
 
           Run a health check, which works without the RPC token:
 
-          $ serf wait -alive=0 -timeout=1s
+          $ serf wait -ready -timeout=1s
         """;
 
     protected override int Run(CliContext context)
@@ -63,13 +67,20 @@ internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
 
         // A handshake is enough to check the agent: the thread that answers it also keeps the node in the
         // cluster.
-        bool isForAgent = _alive.Value == 0;
+        bool isForAgent = _alive.Value == 0 || (_ready.Value && !_alive.IsSet && !_filter.IsSet);
+        long wanted = isForAgent ? 0 : _alive.Value;
+        string? obstacle = null;
         MembersFilteredRequest request = isForAgent ? default : _filter.Request("alive");
         using AgentPoll<List<RpcMember>> poll = new(
             () => Connect(context, "Error waiting for members: ", patience),
-            client => isForAgent ? [] : client.FilterMembers(request, out _));
+            client =>
+            {
+                obstacle = _ready.Value ? ObstacleOf(client) : null;
+                return isForAgent ? [] : client.FilterMembers(request, out _);
+            });
         List<RpcMember>? members = poll.Look();
-        while ((members is null || members.Count < _alive.Value) && Environment.TickCount64 < end)
+        while ((members is null || members.Count < wanted || obstacle is not null)
+            && Environment.TickCount64 < end)
         {
             Thread.Sleep(PollInterval);
             members = poll.Look();
@@ -81,13 +92,37 @@ internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         context.Output.Write(isForAgent ? "" : MemberList.Format(members, isJson));
-        if (members.Count >= _alive.Value)
+        if (members.Count >= wanted && obstacle is null)
         {
             return 0;
         }
 
         string time = GoDuration.ToText(_timeout.Value);
-        context.Error.Write($"Error: {members.Count} of {_alive.Value} members are alive after {time}\n");
+        context.Error.Write(obstacle is null
+            ? $"Error: {members.Count} of {wanted} members are alive after {time}\n"
+            : $"Error: after {time}, {obstacle}\n");
         return 1;
+    }
+
+    /// <returns>Null if the node is ready.</returns>
+    private static string? ObstacleOf(RpcClient client)
+    {
+        try
+        {
+            client.Call(RpcCommands.Ready);
+            return null;
+        }
+        catch (RpcClientException refusal)
+            when (refusal.Message.StartsWith(RpcNames.NotReady, StringComparison.Ordinal))
+        {
+            return refusal.Message;
+        }
+        catch (RpcClientException refusal)
+            when (refusal.Message is RpcNames.UnsupportedCommand or RpcNames.AuthenticationRequired)
+        {
+            throw new CommandException(
+                "Error: the agent does not support -ready, because it is HashiCorp Serf or an older "
+                + "Serf.Native. Use -alive=2 instead");
+        }
     }
 }

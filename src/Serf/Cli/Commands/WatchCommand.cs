@@ -16,6 +16,7 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<TimeSpan> _settle = flags.AddDuration("settle");
     private readonly Flag<string> _keep = flags.AddText("keep", "100%");
     private readonly Flag<TimeSpan> _keepTime = flags.AddDuration("keep-time", TimeSpan.FromMinutes(1));
+    private readonly Flag<TimeSpan> _timeout = flags.AddDuration("timeout", TimeSpan.FromSeconds(30));
     private readonly Flag<bool> _changes = flags.AddBool("changes");
     private readonly MemberFilterFlags _filter = new(flags);
     private bool _isFirst = true;
@@ -29,7 +30,8 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
 
           With COMMAND, runs the command after each change instead and passes it the
           list on stdin. The command runs without a shell. If it fails, it is retried
-          after one second, then at longer intervals.
+          after one second, then at longer intervals. The command and its child
+          processes are terminated after -timeout, or when the watch is stopped.
 
           The watch survives agent restarts. It does not report a list until the agent
           has joined its cluster.
@@ -49,6 +51,8 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
                                     such as 5s. New members are added immediately.
                                     Default: 0.
           -status=EXPRESSION        Filter by status. Default: alive.
+          -timeout=TIME             Time limit for each run of COMMAND; 0 for none.
+                                    Default: 30s.
         {{ConnectionHelp}}
 
         Examples:
@@ -72,7 +76,8 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
         MemberChanges? changes = WantsChanges(context, isJson) ? new MemberChanges() : null;
         List<RpcMember> known = [];
         string? lastHint = null;
-        ListOutlet outlet = new(list => Show(context, list), () => Environment.TickCount64);
+        using ChildProgram? program = Flags.Arguments.IsEmpty ? null : new(Flags.Arguments, _timeout.Value);
+        ListOutlet outlet = new(list => Show(context, program, list), () => Environment.TickCount64);
         string? obstacle = null;
         MembersFilteredRequest request = _filter.Request(_status.Value) with { Release = true };
         using AgentPoll<List<RpcMember>> poll = new(
@@ -151,6 +156,8 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
         string? mistake = _settle.Value < TimeSpan.Zero ? "-settle must be 0 or more."
             : _keepTime.Value <= TimeSpan.Zero ? "-keep-time must be more than 0."
             : _keepTime.IsSet && !_keep.IsSet ? "-keep-time needs -keep."
+            : _timeout.Value < TimeSpan.Zero ? "-timeout must be 0 or more."
+            : _timeout.IsSet && Flags.Arguments.IsEmpty ? "-timeout needs a command."
             : null;
         return mistake is not null ? throw Misuse(mistake) : new SteadyList(
             (long)_settle.Value.TotalMilliseconds,
@@ -159,9 +166,9 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
             text => Hint.Write(context, text));
     }
 
-    private bool Show(CliContext context, string list)
+    private bool Show(CliContext context, ChildProgram? program, string list)
     {
-        if (Flags.Arguments.IsEmpty)
+        if (program is null)
         {
             context.Output.Write(_isFirst ? list : "\n" + list);
             context.Output.Flush();
@@ -169,7 +176,7 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
             return true;
         }
 
-        string? fault = ChildProgram.Run(Flags.Arguments, Encoding.UTF8.GetBytes(list));
+        string? fault = program.Run(Encoding.UTF8.GetBytes(list));
         if (fault is not null)
         {
             Hint.Write(context, $"{Flags.Arguments[0]}: {fault}, retrying soon");

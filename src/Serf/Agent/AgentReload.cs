@@ -1,0 +1,117 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Logging;
+using Serf.Agent.Signing;
+using Serf.Primitives;
+using Serf.Rpc;
+
+namespace Serf.Agent;
+
+/// <summary>
+/// One reload of the configuration (docs/operations.md#reload). It begins on the main thread. The node thread
+/// reports the result, which may have to wait for the tags file.
+/// </summary>
+internal sealed class AgentReload(SerfAgent agent, AgentLog log)
+{
+    private const string Failure = "Failed to reload configs";
+    private const string WarningPrefix = "Warning: ";
+    private const string TagsFailure = "Failed to update tags: ";
+
+    private readonly List<string> _errors = [];
+    private readonly List<string> _warnings = [];
+
+    /// <param name="started">The settings that the agent was started with.</param>
+    /// <returns>The configuration in effect: the current one if the new one has an error.</returns>
+    public AgentOptions Run(AgentArguments arguments, AgentOptions current, AgentConfig started)
+    {
+        Action<ReloadReply, Instant> answer = agent.ReloadRequests.Take();
+        log.Console.Output("Reloading configuration...");
+        if (Load(arguments) is not { } options)
+        {
+            agent.RefuseReload(ReloadReply.Of(ReloadReply.Failed, _errors, _warnings), answer);
+            return current;
+        }
+
+        foreach (string warning in options.Warnings)
+        {
+            log.Console.Warning(warning);
+            _warnings.Add(warning.StartsWith(WarningPrefix, StringComparison.Ordinal)
+                ? warning[WarningPrefix.Length..]
+                : warning);
+        }
+
+        // Before the log level changes: the same reload may raise it.
+        SignerReview.Of(options, current).ForEach(warning => Warn(_warnings, warning));
+        SetLogLevel(options);
+        if (options.Config.NeedingRestart(started) is { Count: > 0 } keys)
+        {
+            string list = string.Join(", ", keys);
+            Warn(_errors, "Changed settings that take effect at the next start only: " + list);
+        }
+
+        if (started.Has(Settings.TagsFile) && !options.Tags.Entries.IsEmpty)
+        {
+            Warn(_warnings, "The configuration sets both tags and a tags file: the next start will fail");
+        }
+
+        agent.Reload(
+            options,
+            error => log.Console.Error(TagsFailure + error),
+            refusal =>
+            {
+                List<string> errors = refusal is null ? _errors : [.. _errors, TagsFailure + refusal];
+                string result = errors.Count == 0 ? ReloadReply.Ok : ReloadReply.Partial;
+                agent.EndReload(ReloadReply.Of(result, errors, _warnings), answer);
+            });
+        return options;
+    }
+
+    /// <returns>Null if the configuration cannot be used.</returns>
+    private AgentOptions? Load(AgentArguments arguments)
+    {
+        try
+        {
+            AgentOptions options = AgentOptions.Load(arguments, AgentMachine.Local);
+            if (!options.TakesItems || agent.HasStore)
+            {
+                return options;
+            }
+
+            _errors.Add("one: handlers need an event store; set one and restart");
+            log.Console.Error($"{Failure}: {_errors[0]}");
+        }
+        catch (SerfException exception)
+        {
+            _errors.Add(exception.Message);
+            log.Console.Error(exception.Message);
+            if (exception.Hint is { } hint)
+            {
+                _errors.Add(hint);
+                log.Write(LogLevel.Err, "agent: " + hint);
+            }
+
+            log.Console.Error(Failure);
+        }
+
+        return null;
+    }
+
+    private void SetLogLevel(AgentOptions options)
+    {
+        if (LogLevels.TryParse(options.Get(Settings.LogLevel), out LogLevel level) is { } fault)
+        {
+            _errors.Add(fault);
+            log.Console.Error(fault);
+        }
+        else
+        {
+            log.Level = level;
+        }
+    }
+
+    private void Warn(List<string> list, string text)
+    {
+        list.Add(text);
+        log.Write(LogLevel.Warn, "agent: " + text);
+    }
+}

@@ -1,0 +1,140 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Primitives;
+
+namespace Serf.Agent.Signing;
+
+/// <summary>
+/// Finds signers that protect less than their author probably intends, for a check, a start and a reload.
+/// </summary>
+internal sealed class SignerReview(AgentOptions options)
+{
+    private readonly List<string> _warnings = [];
+    private readonly Signers _signers = options.Signers;
+
+    /// <param name="previous">The configuration that a reload replaces; null if this is no reload.</param>
+    /// <returns>Warnings without a prefix. Those about lost protection come first.</returns>
+    public static List<string> Of(AgentOptions options, AgentOptions? previous = null)
+    {
+        SignerReview review = new(options);
+        if (previous is not null)
+        {
+            review.ReviewRemovedNames(previous);
+            review.ReviewRemovedKeys(previous);
+        }
+
+        review.ReviewNames();
+        review.ReviewRepeatedKeys();
+        review.ReviewHandlers();
+        int more = review._warnings.Count - Limits.ConfigFaultCountMax;
+        return more > 0
+            ? [.. review._warnings[..Limits.ConfigFaultCountMax], $"and {more} more about signers"]
+            : review._warnings;
+    }
+
+    // A name that ends in a star is found under the prefixes that cover all of its events.
+    private void ReviewRemovedNames(AgentOptions previous)
+    {
+        foreach (string name in previous.Get(Settings.Signers).Keys)
+        {
+            if (options.Get(Settings.Signers).ContainsKey(name))
+            {
+                continue;
+            }
+
+            string shown = GoText.Quote(name);
+            _warnings.Add(_signers.Of(ByteString.FromText(name)) is null
+                ? $"{shown} was removed from signers: its handlers now run without a signature"
+                : $"{shown} was removed from signers: a wider entry now decides who may sign it");
+        }
+    }
+
+    private void ReviewRemovedKeys(AgentOptions previous)
+    {
+        // The number of files that no longer list a key under a name.
+        Dictionary<(string, ByteString), int> removed = [];
+        previous.SignerListings.ForEach(listing => Count(listing, 1));
+        options.SignerListings.ForEach(listing => Count(listing, -1));
+        HashSet<ByteString> keys = new(ByteString.Comparer);
+        foreach (SignerListing listing in previous.SignerListings)
+        {
+            if (removed[(listing.Name, listing.Signer.Key)] > 0)
+            {
+                keys.Add(listing.Signer.Key);
+            }
+        }
+
+        foreach (SignerListing listing in options.SignerListings)
+        {
+            if (keys.Contains(listing.Signer.Key))
+            {
+                _warnings.Add(
+                    $"The key of {listing.Signer.Name} was removed in one place, but can still sign "
+                    + GoText.Quote(listing.Name) + listing.Place);
+            }
+        }
+
+        void Count(SignerListing listing, int step)
+        {
+            (string, ByteString) key = (listing.Name, listing.Signer.Key);
+            removed[key] = removed.GetValueOrDefault(key) + step;
+        }
+    }
+
+    // "user:deploy" and "deploy " are valid names, but they do not protect "deploy".
+    private void ReviewNames()
+    {
+        foreach (string name in options.Get(Settings.Signers).Keys)
+        {
+            string meant = name.Trim().Split(':', 2) is ["user" or "query" or "one", string rest]
+                ? rest.Trim()
+                : name.Trim();
+            if (meant != name && !options.Get(Settings.Signers).ContainsKey(meant))
+            {
+                _warnings.Add(
+                    $"The signers of {GoText.Quote(name)} do not apply to events named {GoText.Quote(meant)}"
+                    + options.Config.PlaceOf(Settings.Signers, name));
+            }
+        }
+    }
+
+    private void ReviewRepeatedKeys()
+    {
+        Dictionary<(string, ByteString), SignerListing> first = [];
+        foreach (SignerListing listing in options.SignerListings)
+        {
+            (string, ByteString) key = (listing.Name, listing.Signer.Key);
+            if (!first.TryAdd(key, listing))
+            {
+                _warnings.Add(
+                    $"Two files list the key of {listing.Signer.Name} for {GoText.Quote(listing.Name)}; "
+                    + $"to revoke it, remove it from both{first[key].Place}{listing.Place}");
+            }
+        }
+    }
+
+    private void ReviewHandlers()
+    {
+        if (_signers.IsEmpty || _signers.CoversAll)
+        {
+            return;
+        }
+
+        foreach (ListSetting setting in (ListSetting[])[Settings.EventHandlers, Settings.EventWorkers])
+        {
+            foreach (string specification in options.Get(setting))
+            {
+                if (new List<HandlerRule>(HandlerRule.Parse(specification)).Exists(rule =>
+                    !rule.Filter.Type.StartsWith("member-", StringComparison.Ordinal)
+                    && _signers.Of(rule.Filter.Name) is null))
+                {
+                    _warnings.Add(
+                        $"The event handler {GoText.Quote(specification)} accepts unsigned events: "
+                        + "signers does not cover its events"
+                        + options.Config.PlaceOf(setting, specification));
+                }
+            }
+        }
+    }
+}

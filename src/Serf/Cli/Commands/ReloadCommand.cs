@@ -1,0 +1,75 @@
+using Serf.Primitives;
+using Serf.Rpc;
+
+namespace Serf.Cli.Commands;
+
+/// <summary><c>serf reload</c>: makes the agent reread its configuration, and reports the result.</summary>
+internal sealed class ReloadCommand(FlagSet flags) : ClientCommand(flags)
+{
+    private const int PartialStatus = 2;
+
+    public override string Help => $$"""
+        Usage: serf reload [options]
+
+          Makes the agent reread its configuration, as SIGHUP does, and waits for the
+          result. Exits with 0 if the whole configuration is in effect, with 1 if the
+          reload failed, or with 2 if some settings were refused or need a restart.
+
+        Options:
+
+        {{ConnectionHelp}}
+
+        Examples:
+
+          Apply a changed configuration:
+
+          $ serf reload
+
+          After you remove a signing key, see which keys are left:
+
+          $ serf reload && serf info -format=json | jq .signers
+        """;
+
+    protected override int Run(CliContext context)
+    {
+        Hint.IgnoredArguments(context, Flags.Arguments);
+        using RpcClient client = Connect(context, "Error reloading: ");
+        ReloadReply reply = Ask(client);
+        foreach (ByteString warning in reply.Warnings)
+        {
+            context.Error.Write($"Warning: {VisibleText.Of(warning.ToString())}\n");
+        }
+
+        (int status, string text) = reply.Result switch
+        {
+            ReloadReply.Ok => (0, "Reload complete"),
+            ReloadReply.Partial => (PartialStatus, "Reload incomplete. Everything is in effect, except:"),
+            _ => (1, "Reload failed. The previous configuration stays in effect."),
+        };
+        context.Output.Write(text + "\n");
+        foreach (ByteString error in reply.Errors)
+        {
+            context.Output.Write(VisibleText.Of(error.ToString(), hasLines: true) + "\n");
+        }
+
+        return status;
+    }
+
+    private static ReloadReply Ask(RpcClient client)
+    {
+        try
+        {
+            return client.Reload();
+        }
+        catch (RpcClientException refusal) when (refusal.Message == RpcNames.UnsupportedCommand)
+        {
+            throw new RpcClientException(
+                "the agent does not support this command, because it is HashiCorp Serf or an older "
+                + "Serf.Native. Send it SIGHUP instead, and read its log");
+        }
+        catch (RpcClientException refusal) when (refusal.IsAway)
+        {
+            throw new RpcClientException(refusal.Message + ". The result is unknown; see serf info");
+        }
+    }
+}
