@@ -30,11 +30,11 @@ public sealed class HttpControlTests : BlackboxTest
         using HttpPort port = new(a.Address);
 
         string[] sent = Lines(port.Post("/v1/event/deploy?coalesce=false&wait=30s&counts=true", "v1"));
-        Assert.Equal("""{"kind":"done","counted":2,"succeeded":1,"failed":1}""", sent[^1]);
+        Assert.Equal("""{"kind":"done","counted":2,"succeeded":1,"failed":1,"success":false}""", sent[^1]);
         string id = JsonNode.Parse(sent[0])!["id"]!.GetValue<string>();
         Write("mended", "");
         string[] again = Lines(port.Post($"/v1/events/{id}/retry?wait=30s&counts=true", ""));
-        Assert.Equal("""{"kind":"done","counted":2,"succeeded":2,"failed":0}""", again[^1]);
+        Assert.Equal("""{"kind":"done","counted":2,"succeeded":2,"failed":0,"success":true}""", again[^1]);
         Assert.Equal(3, Lines(port.Get($"/v1/events/{id}")).Length);
 
         Assert.Equal(404, port.Get("/v1/events/99-0000000000000001").Status);

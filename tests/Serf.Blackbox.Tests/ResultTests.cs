@@ -44,7 +44,7 @@ public sealed class ResultTests : MixedTest
         command.WaitForExit();
         string[] lines = command.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(1, command.ExitCode);
-        Assert.Equal("2 of 5 nodes succeeded", lines[^1]);
+        Assert.Equal("2 of 6 nodes succeeded", lines[^1]);
         Expect(lines, "first", "ok after ", ": deployed v7");
         Expect(lines, "wordy", "ok after ", ": deployed v7");
         Expect(lines, "broken", "failed: exit status 3 after ", ": no room on /srv");
@@ -57,7 +57,7 @@ public sealed class ResultTests : MixedTest
         string id = lines[0]["Event ".Length..];
         CliResult retry = others[2].Cli("event", $"-retry={id}");
         string[] repeated = retry.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
-        Assert.Equal((1, 5, "3 of 5 nodes succeeded"), (retry.ExitCode, repeated.Length, repeated[^1]));
+        Assert.Equal((1, 6, "3 of 6 nodes succeeded"), (retry.ExitCode, repeated.Length, repeated[^1]));
         Expect(repeated, "broken", "ok after ", ": deployed v7");
         Assert.Equal(["1", "2"], Recorded("runs-broken"));
         Assert.Equal(["1"], Recorded("runs-wordy"));

@@ -50,8 +50,119 @@ public sealed class RolloutTests : MixedTest
 
         CliResult result = db.Cli("event", "-tag=role=web", "-batch=1", "-failures=1", "deploy");
 
-        Assert.Equal(0, result.ExitCode);
+        Assert.Equal(1, result.ExitCode);
         Assert.Equal(["web1", "web2"], Begun());
+        Assert.Equal(0, db.Cli("event", "-tag=role=web", "-batch=1", "-expect=50%", "deploy").ExitCode);
+    }
+
+    [Theory]
+    [InlineData("-node=web3", 1)]
+    [InlineData("-node=db", 0)]
+    public void A_newer_event_for_one_of_its_nodes_stops_a_rollout(string target, int exitCode)
+    {
+        Agent[] agents = Nodes("web1", "web2", "web3");
+        SerfProcess rollout = PausedRollout(agents[0]);
+        agents[0].Run("event", "-coalesce=false", target, "deploy", "rollback");
+        AwaitRecorded("runs", 4);
+
+        Write("resume", "");
+
+        Assert.Equal(exitCode, rollout.WaitForExit(Patience));
+        Assert.Equal(exitCode == 1, rollout.Error.Contains("stopped by a newer 'deploy' event from db", StringComparison.Ordinal));
+        Assert.Equal(exitCode == 0, Begun().Contains("web2"));
+    }
+
+    [Theory]
+    [InlineData(Signal.Terminate, false)]
+    [InlineData(Signal.Hangup, false)]
+    [InlineData(Signal.User1, false)]
+    [InlineData(Signal.Kill, true)]
+    public void Every_end_prints_the_summary_and_the_command_to_resume(Signal signal, bool isForAgent)
+    {
+        Agent db = Nodes("web1", "web2")[0];
+        SerfProcess rollout = PausedRollout(db);
+
+        (isForAgent ? db.Process : rollout).Send(signal);
+
+        Assert.Equal(1, rollout.WaitForExit(Patience));
+        Assert.Contains("0 of 1 nodes succeeded, 1 not begun\n", rollout.Error, StringComparison.Ordinal);
+        Assert.EndsWith("-after=web1 -also=web1 deploy\n", rollout.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_node_that_still_runs_keeps_its_place_and_a_share_counts_only_nodes_with_a_handler()
+    {
+        Agent db = Nodes("web1", "web2")[0];
+        Start("idle", $"-join={db.Gossip}");
+        db.AwaitStatuses("db=alive idle=alive web1=alive web2=alive", Patience);
+        File.AppendAllText(PathOf("deploy.sh"), "\nsleep 60\n");
+
+        CliResult result = db.Cli("event", "-batch=50%", "-failures=100%", "-wait=1s", "deploy");
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("while these may still run: db\n", result.Error, StringComparison.Ordinal);
+        Assert.Equal("db", AwaitRecorded("runs", 2)[0].Split(' ')[1]);
+        Assert.Equal(["db"], Begun());
+    }
+
+    [Fact]
+    public void A_new_agent_counts_the_selected_nodes_that_crashed_before_its_start()
+    {
+        Agent[] agents = Nodes(hasStore: true, "web1", "web2", "web3", "log");
+        Array.ForEach(agents[2..], agent => agent.Process.Send(Signal.Kill));
+        Array.ForEach(agents[..2], agent => agent.AwaitStatuses("db=alive log=failed web1=alive web2=failed web3=failed", Patience));
+        Agent runner = Node("ci", agents[0], hasStore: false);
+
+        CliResult refused = runner.Cli("event", "-tag=role=web", "-batch=1", "deploy", "v1");
+        CliResult waited = runner.Cli("event", "-tag=role=web", "-wait", "-coalesce=false", "deploy", "v2");
+        CliResult allowed = runner.Cli("event", "-tag=role=web", "-batch=1", "-expect=alive", "deploy", "v3");
+
+        Assert.Equal((1, 1, 0), (refused.ExitCode, waited.ExitCode, allowed.ExitCode));
+        Assert.Contains("2 of 3 nodes are down, more than one batch: web2, web3.", refused.Output, StringComparison.Ordinal);
+        Assert.EndsWith("\nweb2: down\nweb3: down\n1 of 3 nodes succeeded\n", waited.Output, StringComparison.Ordinal);
+        Node("web3", agents[0], hasStore: true);
+        Assert.Equal(
+            ["begin web3 deploy v2", "begin web3 deploy v3"],
+            AwaitRecorded("runs", 8).Where(line => line.StartsWith("begin web3", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public void A_retry_counts_the_nodes_that_failed_whatever_has_changed_since()
+    {
+        Agent[] agents = Nodes(hasStore: true, "web1", "web2", "web3");
+        Write("broken-web2", "");
+        Write("broken-web3", "");
+        string id = agents[0].Cli("event", "-wait", "-coalesce=false", "-tag=role=web", "deploy").Output.Split('\n', ' ')[1];
+        File.Delete(PathOf("broken-web2"));
+        File.Delete(PathOf("broken-web3"));
+        agents[2].Run("tags", "-set=role=drained");
+        agents[3].Run("leave");
+        Node("web4", agents[0], hasStore: true);
+        agents[0].AwaitStatuses("db=alive web1=alive web2=alive web3=left web4=alive", Patience);
+
+        CliResult first = agents[0].Cli("event", $"-retry={id}");
+        Node("web3", agents[0], hasStore: true);
+        agents[0].AwaitStatuses("db=alive web1=alive web2=alive web3=alive web4=alive", Patience);
+        CliResult second = agents[0].Cli("event", $"-retry={id}");
+
+        Assert.Matches(@"^Event \S+\nweb2: ok .*\nweb3: down, cannot retry now\n2 of 3 nodes succeeded\n$", first.Output);
+        Assert.Equal((1, 0), (first.ExitCode, second.ExitCode));
+    }
+
+    [Theory]
+    [InlineData("good", 0)]
+    [InlineData("bad", 1)]
+    public void A_coalesced_event_has_the_result_of_the_event_that_replaced_it(string payload, int exitCode)
+    {
+        Agent agent = Start("n0", "-event-handler=user:deploy=[ $(cat) = good ]");
+        using RpcConnection client = agent.Connect();
+        SerfProcess first = Keep(new SerfProcess(Binaries.Ours, ["event", $"-rpc-addr={agent.Rpc}", "-wait", "deploy", "first"]));
+        first.WaitForOutput("Event ", Patience);
+
+        client.Call("event", new() { ["Name"] = "deploy", ["Payload"] = payload, ["Coalesce"] = true });
+
+        Assert.Equal(exitCode, first.WaitForExit(Patience));
+        Assert.Contains("n0: merged into the newer event ", first.Output, StringComparison.Ordinal);
     }
 
     [Theory]

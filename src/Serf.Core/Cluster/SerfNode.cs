@@ -85,7 +85,7 @@ public sealed partial class SerfNode
         _outbox = new Outbox(_node, _members, longEvents);
         _outlet = new EventOutlet(_node, memberClock);
         RecentNews news = new(_node);
-        _book = new MemberBook(_node, _members, _earlyIntents, _lost, news, _outlet, _outbox);
+        _book = new(_node, _members, _earlyIntents, _lost, news, _outlet, _outbox, _history);
         _intents = new IntentBook(_node, memberClock, _members, _earlyIntents, _lost, news, _book, _outbox);
         Introductions introductions = new(_node, _members, _intents, news, _history);
         _moves = new MoveWatch(_node, _peers);
@@ -108,7 +108,7 @@ public sealed partial class SerfNode
             _node, _queryClock, _answers, new InternalQueries(_node, _members, _answers), _outlet);
         _queries = new QueryDesk(_node, _queryClock, _members, _openQueries, _queryInbox, _outbox);
         _keys = new KeyOperations(_node, _members, _queries);
-        _runs = new RunDesk(_node, _members, _earlyIntents, _lost, _peers);
+        _runs = new(_node, _members, new(_node, _members, _earlyIntents, _lost, _history), _history, _peers);
         _once = new OnceDesk(_node, _members, _earlyIntents);
         _vote = new NameVote(_node, _members, _queries, _peers, Shutdown);
 
@@ -449,28 +449,6 @@ public sealed partial class SerfNode
         foreach (ClusterMember member in all)
         {
             members.Add(member.Info);
-        }
-
-        return members;
-    }
-
-    /// <summary>
-    /// Members that failed before this node's start. Other members list them, and the snapshot has their
-    /// addresses, but not their tags.
-    /// </summary>
-    public List<MemberInfo> FailedBefore(Instant now)
-    {
-        List<MemberInfo> members = [];
-        foreach (ByteString name in _earlyIntents.Strangers(now + -RunDesk.JoinTime))
-        {
-            if (_lost.Find(name.Span) is { } peer && !_members.HasAliveAt(peer.Address)
-                && now - peer.LeaveTime <= Options.ReconnectTimeout)
-            {
-                members.Add(new MemberInfo(name, peer.Address, Tags.Empty, MemberStatus.Failed, default)
-                {
-                    Reason = "failed before the start of this agent",
-                });
-            }
         }
 
         return members;

@@ -32,6 +32,9 @@ public interface IClientAgent
     /// <summary>Ordered by name.</summary>
     IReadOnlyList<MemberInfo> Members();
 
+    /// <inheritdoc cref="SerfNode.MembersOfCluster"/>
+    IReadOnlyList<MemberInfo> MembersOfCluster() => Members();
+
     /// <param name="ended">
     /// Called with null, or why the event was refused. A refused event is not sent to any stream.
     /// </param>

@@ -57,7 +57,9 @@ public static class MemberFilter
             ? null
             : Add(static member => ByteString.FromText(member.Status.Label()), request.Status);
         error ??= request.Name.IsEmpty ? null : Add(static member => member.Name, request.Name);
-        foreach (MemberInfo member in error is null ? agent.Members() : [])
+        IReadOnlyList<MemberInfo> members =
+            error is not null ? [] : request.Unseen ? agent.MembersOfCluster() : agent.Members();
+        foreach (MemberInfo member in members)
         {
             error = Lateness();
             if (error is not null)

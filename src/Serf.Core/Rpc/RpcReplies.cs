@@ -63,6 +63,7 @@ public record struct RpcMember(
             Release = member.Release.ToString();
             Since = member.Since;
             Reason = member.Reason;
+            HasUnknownTags = member.HasUnknownTags;
         }
     }
 
@@ -77,6 +78,9 @@ public record struct RpcMember(
 
     /// <inheritdoc cref="MemberInfo.Reason"/>
     public string Reason { get; set; } = "";
+
+    /// <inheritdoc cref="MemberInfo.HasUnknownTags"/>
+    public bool HasUnknownTags { get; set; }
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -103,6 +107,7 @@ public record struct RpcMember(
         Tags? tags = Tags ?? Tags.Empty;
         fields.Tags(3, "Tags"u8, ref tags);
         Tags = tags ?? Tags.Empty;
+        HasUnknownTags = fields.Flag(14, "UnknownTags"u8, HasUnknownTags, isOptional: true);
 
         // Bytes that are not a valid address are treated as no address, as in the original's client.
         Address = NodeAddress.TryFromBytes(ip, port, out NodeAddress address)
@@ -375,6 +380,7 @@ public record struct RunsRecord(
         (RunState.Waiting, "waiting"), (RunState.Ended, "ended"), (RunState.Silent, "silent"),
         (RunState.Down, "down"), (RunState.Foreign, "foreign"), (RunState.NotRun, "not-run"),
         (RunState.Queued, "queued"), (RunState.Elsewhere, "elsewhere"), (RunState.Taken, "taken"),
+        (RunState.JoinedLater, "joined-later"),
     ];
 
     public RunsRecord(ByteString node, EventReport report)
@@ -384,9 +390,13 @@ public record struct RunsRecord(
             report.KeepsEvents,
             new List<HandlerResult>(report.Results).ConvertAll(static result => new ResultRecord(result)),
             report.Nearest,
-            report.Signer)
-    {
-    }
+            report.Signer) => (IsItem, ReplacedBy) = (report.IsItem, report.ReplacedBy?.ToString());
+
+    /// <inheritdoc cref="EventReport.IsItem"/>
+    public bool IsItem { get; set; }
+
+    /// <inheritdoc cref="EventReport.ReplacedBy"/>
+    public string? ReplacedBy { get; set; }
 
     public static string NameOf(RunState state) =>
         Array.Find(_states, entry => entry.State == state).Name ?? "unknown";
@@ -400,11 +410,18 @@ public record struct RunsRecord(
             : new EventReport(
                 Array.Find(_states, entry => entry.Name == name).State,
                 new List<ResultRecord>(Results).ConvertAll(static record => record.Result),
-                KeepsEvents) { Nearest = Nearest ?? "", Signer = Signer ?? "" };
+                KeepsEvents)
+            {
+                Nearest = Nearest ?? "",
+                Signer = Signer ?? "",
+                IsItem = IsItem,
+                ReplacedBy = EventId.TryParse(ReplacedBy, out EventId newer) ? newer : null,
+            };
     }
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
+        IsItem = fields.Flag(6, "Item"u8, IsItem, isOptional: true);
         KeepsEvents = fields.Flag(2, "KeepsEvents"u8, KeepsEvents);
         if (fields.Includes(Nearest is { Length: > 0 }))
         {
@@ -412,6 +429,11 @@ public record struct RunsRecord(
         }
 
         Node = fields.Text(0, "Node"u8, Node);
+        if (fields.Includes(ReplacedBy is { Length: > 0 }))
+        {
+            ReplacedBy = fields.Text(7, "ReplacedBy"u8, ReplacedBy ?? "");
+        }
+
         Results = fields.Records(3, "Results"u8, Results);
         Signer = fields.Includes(Signer is { Length: > 0 }) ? fields.Text(5, "Signer"u8, Signer ?? "") : "";
         State = fields.Text(1, "State"u8, State);

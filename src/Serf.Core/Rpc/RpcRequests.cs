@@ -102,8 +102,9 @@ public record struct JoinRequest(IReadOnlyList<ByteString> Existing, bool Replay
 
 /// <summary>Body of <c>members-filtered</c>: regular expressions.</summary>
 /// <param name="Release">An extension: asks for the fields of <see cref="RpcMember.IsDetailed"/>.</param>
+/// <param name="Unseen">An extension: also lists the nodes that only peers know.</param>
 public record struct MembersFilteredRequest(
-    Tags Tags, ByteString Status, ByteString Name, bool Release = false) : IRecord
+    Tags Tags, ByteString Status, ByteString Name, bool Release = false, bool Unseen = false) : IRecord
 {
     public static int EntryCountMax => Limits.RpcListCountMax;
 
@@ -113,6 +114,7 @@ public record struct MembersFilteredRequest(
         Release = fields.Flag(3, "Release"u8, Release, isOptional: true);
         Status = fields.Text(1, "Status"u8, Status);
         Tags = fields.Tags(0, "Tags"u8, Tags);
+        Unseen = fields.Flag(4, "Unseen"u8, Unseen, isOptional: true);
     }
 }
 
@@ -130,9 +132,14 @@ public record struct TagsRequest(Tags Set, IReadOnlyList<ByteString> Delete) : I
 
 /// <summary>Body of <c>stream</c>.</summary>
 /// <param name="Filters">Event filters, separated by commas.</param>
-public record struct StreamRequest(ByteString Filters) : IRecord
+/// <param name="IsPassive">An extension: the client responds to no query, so nobody waits for it.</param>
+public record struct StreamRequest(ByteString Filters, bool IsPassive = false) : IRecord
 {
-    void IRecord.Visit<TFields>(ref TFields fields) => Filters = fields.Text(0, "Type"u8, Filters);
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        IsPassive = fields.Flag(1, "Passive"u8, IsPassive, isOptional: true);
+        Filters = fields.Text(0, "Type"u8, Filters);
+    }
 }
 
 /// <summary>Body of <c>monitor</c>.</summary>

@@ -36,7 +36,7 @@ public sealed partial class RpcSession
             static (session, request) =>
                 session._agent.SetTags(session.Begin(), request.Set, request.Delete)
         },
-        { RpcCommands.Stream, static (session, request) => session.OpenStream(request.Filters) },
+        { RpcCommands.Stream, static (session, request) => session.OpenStream(request) },
         { RpcCommands.Monitor, static (session, request) => session.OpenMonitor(request.Level) },
         { RpcCommands.Stop, static (session, request) => session.Stop(request.Sequence) },
         { RpcCommands.Leave, static session => session.Leave() },

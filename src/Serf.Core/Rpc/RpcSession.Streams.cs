@@ -108,8 +108,8 @@ public sealed partial class RpcSession
             }
 
             ulong id = happened is QueryEvent query ? Register(query, now) : 0;
+            isSent |= !_streams[index].IsPassive;
             Send("", _streams[index].Sequence, new StreamRecord(happened, id), isRecord: true);
-            isSent = true;
         }
 
         return isSent;
@@ -140,8 +140,9 @@ public sealed partial class RpcSession
         }
     }
 
-    private void OpenStream(ByteString text)
+    private void OpenStream(StreamRequest request)
     {
+        ByteString text = request.Filters;
         bool isShort = text.Length <= Limits.RpcFilterSizeMax;
         List<EventFilter> filters = isShort ? [.. EventFilter.ParseList(text.Span)] : [];
         if (!isShort || filters.Exists(static filter => !filter.IsValid))
@@ -160,7 +161,7 @@ public sealed partial class RpcSession
         {
             // The reply first, so that no record comes before it.
             Reply("");
-            _streams.Add(new EventStream(_header.Sequence, filters));
+            _streams.Add(new EventStream(_header.Sequence, filters, request.IsPassive));
             if (!_isAttached)
             {
                 _isAttached = true;
@@ -283,7 +284,7 @@ public sealed partial class RpcSession
     private readonly record struct QueryToAnswer(ulong Id, QueryEvent Query);
 
     /// <summary>An open stream. It gets the events that at least one filter matches.</summary>
-    private sealed record EventStream(ulong Sequence, List<EventFilter> Filters)
+    private sealed record EventStream(ulong Sequence, List<EventFilter> Filters, bool IsPassive)
     {
         public bool Matches(SerfEvent happened) =>
             happened.Admission?.Refusal is null && Filters.Exists(filter => filter.Matches(happened));

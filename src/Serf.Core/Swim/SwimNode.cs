@@ -381,6 +381,16 @@ public sealed class SwimNode : IGossipNode
     /// <summary>Begins a state exchange like those that come regularly.</summary>
     internal void BeginRegularExchange(Member member, Instant now) => _exchanges.BeginRegular(member, now);
 
+    /// <summary>Begins such exchanges with up to <paramref name="count"/> random live members.</summary>
+    /// <returns>How often <paramref name="ended"/> will be called.</returns>
+    internal int ExchangeWithSome(int count, Instant now, Action<PeerOutcome> ended)
+    {
+        bool mayBegin = IsRunningAt(now) && _exchanges.CanBegin;
+        List<Member> drawn = mayBegin ? _node.Draws.Pick([], count, PickRule.Alive, now) : [];
+        drawn.ForEach(member => _exchanges.BeginRegular(member, now, ended));
+        return drawn.Count;
+    }
+
     /// <summary>Messages that are queued from now on also go to the sender of the packet being
     /// handled.</summary>
     internal void ForgetSource() => _node.Packet.ForgetSource();

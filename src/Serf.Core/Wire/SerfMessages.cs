@@ -156,6 +156,9 @@ public ref struct QueryResponseMessage : IRecord
     /// it.</summary>
     public byte Report;
 
+    /// <summary>In an ack: the live members that the node knows. 0 for nodes that want no reports.</summary>
+    public uint AliveCount;
+
     public readonly bool IsAck => (Flags & FlagAck) != 0;
 
     public static byte? TypeByte => (byte)SerfMessageType.QueryResponse;
@@ -166,6 +169,11 @@ public ref struct QueryResponseMessage : IRecord
         fields.Text(2, "From"u8, ref From);
         fields.Number(1, "ID"u8, ref Id);
         fields.Number(0, "LTime"u8, ref LamportTime);
+        if (fields.IncludesOwn(AliveCount != 0))
+        {
+            fields.Number(6, "N"u8, ref AliveCount);
+        }
+
         fields.Bytes(4, "Payload"u8, ref Payload);
         if (fields.IncludesOwn(Report != 0))
         {
@@ -351,6 +359,9 @@ public ref struct SerfPushPull
 
     public ulong QueryTime;
 
+    /// <summary>The names and tags of failed members; empty for none.</summary>
+    public ReadOnlySpan<byte> Failed;
+
     /// <summary>The content of the node's event store; empty without one.</summary>
     public ReadOnlySpan<byte> Store;
 }
@@ -387,6 +398,7 @@ public ref struct SerfPushPullView : IRecord
 
     public ulong QueryTime;
     public ReadOnlySpan<byte> Store;
+    public ReadOnlySpan<byte> Failed;
 
     public static byte? TypeByte => (byte)SerfMessageType.PushPull;
 
@@ -394,6 +406,11 @@ public ref struct SerfPushPullView : IRecord
     {
         fields.Number(3, "EventLTime"u8, ref EventTime);
         fields.List<EventBucketElement>(4, "Events"u8, ref Events);
+        if (fields.IncludesOwn(!Failed.IsEmpty))
+        {
+            fields.Bytes(7, "Failed"u8, ref Failed);
+        }
+
         fields.Number(0, "LTime"u8, ref LamportTime);
         fields.List<TextElement>(2, "LeftMembers"u8, ref LeftMembers);
         fields.Number(5, "QueryLTime"u8, ref QueryTime);

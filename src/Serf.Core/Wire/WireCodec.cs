@@ -75,11 +75,17 @@ public static class WireCodec
     private static int Put(in SerfPushPull message, MsgpackWriter writer)
     {
         writer.WriteByte((byte)SerfMessageType.PushPull);
-        writer.WriteMapHeader(message.Store.IsEmpty ? 6 : 7);
+        writer.WriteMapHeader(6 + (message.Store.IsEmpty ? 0 : 1) + (message.Failed.IsEmpty ? 0 : 1));
         writer.WriteText("EventLTime"u8);
         writer.WriteUnsigned(message.EventTime);
         writer.WriteText("Events"u8);
         PutEvents(message.Events, ref writer);
+        if (!message.Failed.IsEmpty)
+        {
+            writer.WriteText("Failed"u8);
+            writer.WriteBytes(message.Failed);
+        }
+
         writer.WriteText("LTime"u8);
         writer.WriteUnsigned(message.LamportTime);
         writer.WriteText("LeftMembers"u8);

@@ -15,6 +15,8 @@ internal static class RunJson
         json.Text("node"u8, node);
         json.Text("state"u8, RunsRecord.NameOf(report.State));
         json.Key("success"u8).Bool(report.IsSuccess);
+        json.Key("counted"u8).Bool(report.IsCounted);
+        _ = report.ReplacedBy is { } newer ? json.Text("replaced_by"u8, newer.ToString()) : json;
         _ = report.Signer.Length > 0 ? json.Text("signer"u8, report.Signer) : json;
         json.Key("results"u8);
         json.BeginArray();

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Agent.Runs;
 using Serf.Cluster;
 using Serf.Host;
@@ -56,14 +57,15 @@ internal sealed partial class SerfAgent
 
     void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member) => _http?.Feeds.Take(kind, member);
 
+    IReadOnlyList<MemberInfo> IClientAgent.MembersOfCluster() => _node.MembersOfCluster(MonotonicClock.Now);
+
     void IClientAgent.Publish(EventRequest request, Action<EventId, EventRefusal?> sent)
     {
         if (request.Target is { } target)
         {
             EventRefusal? unfit = _joins.Obstacle is { } obstacle
                 ? new EventRefusal(EventRefusalKind.Overload, RpcNames.NotJoined + obstacle)
-                : EventRefusal.Invalid(
-                    target.Check([.. _node.Members(), .. _node.FailedBefore(MonotonicClock.Now)]));
+                : EventRefusal.Invalid(target.Check(_node.MembersOfCluster(MonotonicClock.Now)));
             if (unfit is not null)
             {
                 sent(default, unfit);

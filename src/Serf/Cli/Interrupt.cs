@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using System.Threading;
 using Serf.Posix;
@@ -14,17 +15,31 @@ internal sealed class Interrupt : IDisposable
     // treated as one.
     private const int LaterMilliseconds = 500;
 
-    private readonly PosixSignalRegistration _registration;
+    // The other signals that end a process by default and can be caught. Inherited as ignored, as with nohup,
+    // they stay ignored.
+    private static readonly int[] _fatal =
+    [
+        Libc.SignalHangup, Libc.SignalQuit, Libc.SignalTerminate, Libc.SignalUser1, Libc.SignalUser2,
+        Libc.SignalBrokenPipe, Libc.SignalAlarm, Libc.SignalProcessorLimit, Libc.SignalFileLimit,
+        Libc.SignalVirtualAlarm, Libc.SignalProfile, Libc.SignalInputOutput, Libc.SignalPower,
+    ];
+
+    private readonly List<PosixSignalRegistration> _registrations = [];
     private readonly Action _action;
     private long _first;
 
-    public Interrupt(Action action)
+    /// <param name="onAnySignal">Treats every signal that would end the program like SIGINT.</param>
+    public Interrupt(Action action, bool onAnySignal = false)
     {
         _action = action;
 
         // A shell ignores SIGINT for a command in the background, and the runtime would keep that.
         Libc.ResetIgnoredSignal(Libc.SignalInterrupt);
-        _registration = PosixSignalRegistration.Create(PosixSignal.SIGINT, Handle);
+        _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGINT, Handle));
+        foreach (int signal in onAnySignal ? _fatal : [])
+        {
+            _registrations.Add(PosixSignalRegistration.Create((PosixSignal)signal, Handle));
+        }
     }
 
     /// <summary>
@@ -35,7 +50,7 @@ internal sealed class Interrupt : IDisposable
     {
         if (Interlocked.Read(ref _first) == 0)
         {
-            _registration.Dispose();
+            _registrations.ForEach(static registration => registration.Dispose());
         }
     }
 

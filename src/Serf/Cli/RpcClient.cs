@@ -234,6 +234,37 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         return false;
     }
 
+    /// <summary>Asks for the results of an event, and passes on each report until the last one.</summary>
+    public void ReadReports(FollowRunsRequest request, Action<string, EventReport> take)
+    {
+        Call(RpcCommands.Runs, request);
+        bool isOver = Follow<RunsRecord>(record =>
+        {
+            EventReport? report = record.ToReport();
+            if (report is not null)
+            {
+                take(record.Node.ToString(), report);
+            }
+
+            return report is not null;
+        });
+        if (!isOver)
+        {
+            throw new RpcClientException(ConnectionEnded, isAway: true);
+        }
+    }
+
+    /// <summary>Takes the records of the only stream that the agent has sent so far.</summary>
+    public List<TRecord> TakeSent<TRecord>()
+        where TRecord : struct, IRecord
+    {
+        // The reply to any command comes after them.
+        Call(RpcCommands.Stats);
+        List<TRecord> records = new List<RpcAnswer>(_records).ConvertAll(one => Read<TRecord>(Accepted(one)));
+        _records.Clear();
+        return records;
+    }
+
     /// <summary>Reads the records of a query; see docs/protocol/rpc.md#query-records.</summary>
     /// <param name="take">Receives each ack and each answer.</param>
     public QueryEnd FollowQuery(Action<QueryRecord> take)

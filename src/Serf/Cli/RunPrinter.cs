@@ -11,7 +11,7 @@ namespace Serf.Cli;
 
 /// <summary>Prints each node's handler results for one event.</summary>
 /// <param name="isRetry">If true, text output omits the nodes that had nothing to retry.</param>
-internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, string id)
+internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, Expectation expectation)
 {
     /// <summary>Bytes of handler output to request: enough for the last line.</summary>
     public const int OutputSizeMax = 1024;
@@ -22,53 +22,66 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
     // Erases the progress line, which is shown only in a terminal.
     private readonly string _erase = context.IsTerminal ? "\r\x1b[K" : "";
 
-    private readonly SortedDictionary<string, EventReport> _reports = new(StringComparer.Ordinal);
+    private readonly EventOutcome _outcome = new(expectation);
     private readonly HashSet<string> _printed = [];
-
-    // Nodes that went down before they received the event.
-    private readonly HashSet<string> _absent = [];
 
     // Nodes that share one line at the end.
     private readonly List<string> _folded = [];
-    private bool _isItem;
-
-    /// <summary>The name of the event; null if it is not known.</summary>
-    public string? Name { get; init; }
 
     /// <summary>Nodes that should respond, for the progress line.</summary>
     public List<string> Expected { get; init; } = [];
 
-    /// <summary>Reads records until the end.</summary>
+    private IReadOnlyDictionary<string, EventReport> Reports => _outcome.Reports;
+
+    /// <summary>Asks for the results, prints them as they come, and prints the total.</summary>
+    /// <param name="name">The name of the event; null if it is not known.</param>
     /// <returns>The exit code.</returns>
-    public int Follow(RpcClient client, Expectation expectation)
+    public int Run(RpcClient client, FollowRunsRequest request, string? name)
     {
-        context.Output.Write(isJson ? "" : $"Event {id}\n");
-        bool isOver = client.Follow<RunsRecord>(Take);
-        return Total(expectation, isInterrupted: !isOver);
+        bool isOver = true;
+        try
+        {
+            Follow(client, request, static (_, _) => { });
+        }
+        catch (RpcClientException) when (client.IsInterrupted)
+        {
+            isOver = false;
+        }
+
+        context.Output.Write(
+            isJson ? "" : $"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded\n");
+        return isOver ? ExpectFlag.Conclude(context, _outcome, name) : 1;
     }
 
-    /// <summary>Reads records until the end, and prints no total.</summary>
-    /// <param name="names">The nodes of the batch. After an interrupt, some may not have reported.</param>
-    public BatchResult FollowBatch(RpcClient client, List<string> names)
+    /// <summary>Asks for the results, and prints them as they come.</summary>
+    /// <param name="take">Receives each report.</param>
+    /// <exception cref="RpcClientException">Also after an interrupt.</exception>
+    public void Follow(RpcClient client, FollowRunsRequest request, Action<string, EventReport> take)
     {
-        context.Output.Write(isJson ? "" : $"Event {id}\n");
-        bool isOver = client.Follow<RunsRecord>(Take);
-        PrintRest();
-        context.Output.Write(isJson ? "" : _erase);
-        List<string> unheard = isOver ? [] : names.FindAll(name => !_reports.ContainsKey(name));
-        return new BatchResult(
-            Count(static report => report.IsSuccess),
-            [.. Nodes(static report => report.IsCounted && !report.IsSuccess), .. unheard],
-            IsInterrupted: !isOver,
-            NoHandler())
+        context.Output.Write(isJson ? "" : $"Event {VisibleText.Of(request.Id)}\n");
+        try
         {
-            Unreached = [.. _absent, .. unheard, .. Nodes(static report => report.State == RunState.Unknown)],
-        };
+            client.ReadReports(request, (node, report) =>
+            {
+                Take(node, report);
+                take(node, report);
+            });
+        }
+        finally
+        {
+            PrintRest();
+            context.Output.Write(isJson ? "" : _erase);
+        }
     }
 
     /// <summary>A line for each run of a handler, or one for a node without any.</summary>
-    public static IEnumerable<string> Lines(string node, EventReport report)
+    public static IEnumerable<string> Lines(string node, EventReport report, bool isRetry = false)
     {
+        if (report.ReplacedBy is { } newer)
+        {
+            yield return $"{node}: merged into the newer event {newer}, whose result counts";
+        }
+
         foreach (HandlerResult result in report.Results)
         {
             string status = Status(result.Failure, result.Duration);
@@ -83,9 +96,11 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         string? state = report.State switch
         {
             RunState.NoHandler => "no handler for it",
-            RunState.Merged => "merged into a newer event",
+            RunState.Merged => "merged into a newer event, whose result is not known",
+            RunState.JoinedLater => "joined the cluster after the event",
             RunState.Foreign => "runs HashiCorp Serf or an old version, which cannot tell",
-            RunState.Down when report.KeepsEvents => "down, runs it when it is back",
+            RunState.Down when report.KeepsEvents => "down, receives it when it is back",
+            RunState.Down when isRetry => "down, cannot retry now",
             RunState.Down => "down",
             RunState.Silent => "no answer",
             RunState.Waiting => "not finished",
@@ -115,31 +130,19 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
     public static string Shown(TimeSpan duration) =>
         GoDuration.ToText(TimeSpan.FromMilliseconds(Math.Round(duration.TotalMilliseconds)));
 
-    private bool Take(RunsRecord record)
+    private void Take(string node, EventReport report)
     {
-        if (record.ToReport() is not { } report)
-        {
-            return false;
-        }
-
-        string node = record.Node.ToString();
-        if (report.State == RunState.Down && !_reports.ContainsKey(node))
-        {
-            _absent.Add(node);
-        }
-
-        _reports[node] = report;
+        _outcome.Add(node, report);
         if (report.IsFinal)
         {
             Print(node, report);
         }
 
-        _isItem |= report.State is RunState.Queued or RunState.Taken or RunState.Elsewhere;
         ShowCount();
-        return true;
     }
 
-    private void Print(string node, EventReport report)
+    /// <summary>Prints a node's result, once.</summary>
+    public void Print(string node, EventReport report)
     {
         if (!_printed.Add(node))
         {
@@ -152,15 +155,15 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
             return;
         }
 
-        bool isPlain = !report.IsCounted
-            || (report.IsSuccess && report.LastResults.TrueForAll(static result => result.Attempt <= 1));
+        bool isPlain = !report.IsCounted || (report is { IsSuccess: true, ReplacedBy: null }
+            && report.LastResults.TrueForAll(static result => result.Attempt <= 1));
         if (isPlain && context.IsTerminal && Expected.Count > UnfoldedCountMax)
         {
             _folded.Add(node);
             return;
         }
 
-        foreach (string line in Lines(node, isRetry ? NewsOf(report) : report))
+        foreach (string line in Lines(node, isRetry ? NewsOf(report) : report, isRetry))
         {
             context.Output.Write(_erase + VisibleText.Of(line) + "\n");
         }
@@ -170,12 +173,12 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
     {
         if (!isJson && context.IsTerminal)
         {
-            int ended = Count(static report => report.State == RunState.Ended);
-            int failed = ended - Count(static report => report.IsSuccess);
-            List<string> silent = Expected.FindAll(node => !_reports.ContainsKey(node));
-            int counted = Count(static report => report.IsCounted) + silent.Count;
-            List<string> missing =
-                [.. Nodes(static report => report.IsCounted && !report.IsFinal), .. silent];
+            int failed = _outcome.Count(NodeOutcome.Failed);
+            int ended = failed + _outcome.SucceededCount;
+            List<string> silent = Expected.FindAll(node => !Reports.ContainsKey(node));
+            int counted = _outcome.CountedCount + silent.Count;
+            List<string> open = _outcome.Nodes(static outcome => outcome != NodeOutcome.Excused);
+            List<string> missing = [.. open.FindAll(node => !Reports[node].IsFinal), .. silent];
             string names =
                 missing.Count == 0 ? "" : VisibleText.Of($"; waiting for {NameList.Of(missing, 3)}");
 
@@ -185,15 +188,9 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         }
     }
 
-    private int Count(Predicate<EventReport> isCounted) =>
-        new List<EventReport>(_reports.Values).FindAll(isCounted).Count;
-
-    private List<string> Nodes(Predicate<EventReport> isWanted) =>
-        new List<string>(_reports.Keys).FindAll(node => isWanted(_reports[node]));
-
     private void PrintRest()
     {
-        foreach ((string node, EventReport report) in _reports)
+        foreach ((string node, EventReport report) in Reports)
         {
             Print(node, report);
         }
@@ -201,9 +198,9 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         _folded.Sort(StringComparer.Ordinal);
         while (_folded.Count > 0)
         {
-            RunState state = _reports[_folded[0]].State;
-            PrintFolded(_folded.FindAll(node => _reports[node].State == state));
-            _folded.RemoveAll(node => _reports[node].State == state);
+            RunState state = Reports[_folded[0]].State;
+            PrintFolded(_folded.FindAll(node => Reports[node].State == state));
+            _folded.RemoveAll(node => Reports[node].State == state);
         }
     }
 
@@ -214,7 +211,7 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         TimeSpan longest = TimeSpan.Zero;
         foreach (string node in nodes)
         {
-            foreach (HandlerResult result in _reports[node].Results)
+            foreach (HandlerResult result in Reports[node].Results)
             {
                 shortest = result.Duration < shortest ? result.Duration : shortest;
                 longest = result.Duration > longest ? result.Duration : longest;
@@ -222,7 +219,7 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         }
 
         string names = NameList.Of(nodes, 3);
-        EventReport first = _reports[nodes[0]];
+        EventReport first = Reports[nodes[0]];
         IEnumerable<string> lines = first.IsSuccess && shortest <= longest
             ? [$"{names}: ok after {Shown(shortest)} to {Shown(longest)}"]
             : Lines(names, first with { Results = [] });
@@ -230,59 +227,5 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         {
             context.Output.Write(_erase + VisibleText.Of(line) + "\n");
         }
-    }
-
-    /// <returns>Null, or the error if every live node has answered that it has no handler.</returns>
-    private string? NoHandler()
-    {
-        List<EventReport> living = new List<EventReport>(_reports.Values).FindAll(
-            static report => report.State != RunState.Down);
-        if (living.Count == 0 || living.Exists(static report => report.State != RunState.NoHandler))
-        {
-            return null;
-        }
-
-        List<string> names = living.ConvertAll(static report => report.Nearest);
-        names.RemoveAll(static name => name.Length == 0);
-        string? nearest = Name is null ? null : NearestName.Of(Name, names);
-        string meant = nearest is null ? "" : $"; did you mean '{nearest}'?";
-        return VisibleText.Of(
-            $"no node has a handler for {(Name is null ? "this event" : $"'{Name}'")}{meant}");
-    }
-
-    private int Total(Expectation expectation, bool isInterrupted)
-    {
-        PrintRest();
-        int succeeded = Count(static report => report.IsSuccess);
-        int counted = Count(static report => report.IsCounted) - (expectation.IsOfLiving ? _absent.Count : 0);
-        string? shortfall = expectation.Check(succeeded, counted, "succeeded");
-        context.Output.Write(isJson ? "" : $"{_erase}{succeeded} of {counted} nodes succeeded\n");
-
-        if (shortfall is not null && expectation != Expectation.All)
-        {
-            context.Error.Write($"Error: {shortfall}\n");
-        }
-
-        if (counted == 0 && _isItem)
-        {
-            bool isQueued = Count(static report => report.State == RunState.Queued) > 0;
-            context.Error.Write(isQueued
-                ? "Error: the item is still waiting for a free node\n"
-                : "Error: no live node has a result for the item; see 'serf history'\n");
-            return 1;
-        }
-
-        if (!isInterrupted && expectation.Number > 0 && NoHandler() is { } error)
-        {
-            context.Error.Write($"Error: {error}\n");
-            return 1;
-        }
-
-        if (counted == 0 && !isInterrupted)
-        {
-            Hint.Write(context, "no node has run a handler for this event");
-        }
-
-        return shortfall is null && !isInterrupted ? 0 : 1;
     }
 }

@@ -73,7 +73,7 @@ internal sealed class TopEvents(RpcClient client)
     /// <summary>Counts the nodes by outcome and reports the first failure.</summary>
     public static TopEvent Judge(HistoryEntry entry, SortedDictionary<string, EventReport> reports)
     {
-        string[] words = ["failed", "ok", "running", "down", "silent"];
+        string[] words = ["failed", "ok", "running", "down", "silent", "unknown"];
         int[] counts = new int[words.Length];
         string failure = "";
         string other = "no handler";
@@ -85,7 +85,7 @@ internal sealed class TopEvents(RpcClient client)
                 RunState.Waiting or RunState.Taken => 2,
                 RunState.Down => 3,
                 RunState.Silent => 4,
-                _ => -1,
+                _ => report.IsCounted ? 5 : -1,
             };
             if (place >= 0)
             {
@@ -93,9 +93,7 @@ internal sealed class TopEvents(RpcClient client)
             }
             else if (report.State != RunState.NoHandler && other != "queued")
             {
-                other = report.State == RunState.Queued ? "queued"
-                    : report.State == RunState.Merged ? "merged"
-                    : "no result";
+                other = report.State == RunState.Queued ? "queued" : "no result";
             }
 
             if (failure.Length == 0 && report.LastResults.Find(static run => !run.IsSuccess) is { } failed)
@@ -106,7 +104,7 @@ internal sealed class TopEvents(RpcClient client)
         }
 
         // Nodes that are down or silent may well have a handler.
-        bool isUnanswered = reports.Count > 0 && counts[3] + counts[4] == reports.Count;
+        bool isUnanswered = reports.Count > 0 && counts[3] + counts[4] + counts[5] == reports.Count;
         List<string> parts = counts[0] + counts[1] + counts[2] == 0 && !isUnanswered ? [other] : [];
         for (int place = 0; place < words.Length; place++)
         {
@@ -114,7 +112,7 @@ internal sealed class TopEvents(RpcClient client)
         }
 
         Colour colour = failure.Length > 0 ? Colour.Bad
-            : counts[2] + counts[3] + counts[4] > 0 ? Colour.Warning
+            : counts[2] + counts[3] + counts[4] + counts[5] > 0 ? Colour.Warning
             : counts[1] > 0 ? Colour.Good
             : Colour.None;
         return new TopEvent(entry, string.Join(", ", parts) + failure, colour);

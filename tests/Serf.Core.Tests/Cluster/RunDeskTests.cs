@@ -66,6 +66,24 @@ public sealed class RunDeskTests
     }
 
     [Fact]
+    public void A_member_whose_gossip_the_asker_has_missed_is_asked()
+    {
+        ClusterWorld world = ClusterWorld.Joined(2, seed: 1, _ours);
+        SerfHost asker = world.Hosts[0];
+        world.Net.PacketPasses = (_, to) => to != asker;
+        world.Add("new", _ours).Join([world.Hosts[1]]);
+        world.Run(0.9);
+        Assert.DoesNotContain(asker.Serf.Members(), member => member.Name.ToString() == "new");
+
+        Sink sink = Watch(world, asker);
+        world.Run(0.05);
+        world.Net.PacketPasses = (_, _) => true;
+        world.Run(5);
+
+        Assert.Equal("n0=Ended n1=Ended new=Ended", sink.ToString());
+    }
+
+    [Fact]
     public void The_end_of_a_run_is_reported_without_a_further_question()
     {
         ClusterWorld world = ClusterWorld.Joined(2, seed: 1, _ours);

@@ -32,13 +32,13 @@ public class RunsAnswerTests
         {
             Follows = true, Retry = default, OutputSizeMax = 0, End = Instant.Never, NextAt = default,
         };
-        watch.Add(node);
+        watch.Select([node]);
         HandlerResult first = new("command", 1, "exit status 1", TimeSpan.Zero, EndedAt: 1, [], IsOver: false);
         HandlerResult second = first with { Attempt = 2, EndedAt = 2 };
 
-        Assert.True(watch.Take(node, new EventReport(RunState.Waiting, [first])));
-        Assert.False(watch.Take(node, new EventReport(RunState.Waiting, [first])));
-        Assert.True(watch.Take(node, new EventReport(RunState.Waiting, [second])));
+        Assert.True(watch.Take(node, new EventReport(RunState.Waiting, [first]), isFinal: false));
+        Assert.False(watch.Take(node, new EventReport(RunState.Waiting, [first]), isFinal: false));
+        Assert.True(watch.Take(node, new EventReport(RunState.Waiting, [second]), isFinal: false));
     }
 
     [Theory]
@@ -54,5 +54,17 @@ public class RunsAnswerTests
         Assert.Equal(
             [(true, signer), (true, signer)],
             RunsAnswer.Read(answer.Written, out _, out _)!.Results.Select(read => (read.IsOver, read.RetrySigner)));
+    }
+
+    [Fact]
+    public void A_replaced_event_is_only_merged_for_an_earlier_release()
+    {
+        EventReport report = new(RunState.Ended, []) { ReplacedBy = new EventId(7, ulong.MaxValue), Signer = "anna" };
+        using ByteBuffer output = new();
+        RunsAnswer.Write(1, "n"u8, report, 0, output);
+
+        EventReport read = RunsAnswer.Read(output.Written, out _, out _)!;
+        Assert.Equal((RunState.Ended, report.ReplacedBy, "anna"), (read.State, read.ReplacedBy, read.Signer));
+        Assert.Equal((RunState.Merged, null), (report.WithoutReplacement.State, report.WithoutReplacement.ReplacedBy));
     }
 }

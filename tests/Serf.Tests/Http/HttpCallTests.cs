@@ -90,7 +90,8 @@ public sealed class HttpCallTests
     [Fact]
     public void Counts_come_last_and_only_on_request()
     {
-        Assert.EndsWith("\n{\"kind\":\"done\",\"counted\":4,\"succeeded\":1,\"failed\":1}\n", Results("?counts=true"), StringComparison.Ordinal);
+        Assert.EndsWith("\n{\"kind\":\"done\",\"counted\":4,\"succeeded\":1,\"failed\":1,\"success\":false}\n", Results("?counts=true"), StringComparison.Ordinal);
+        Assert.EndsWith("\"success\":true}\n", Results("?expect=25%25"), StringComparison.Ordinal);
         Assert.DoesNotContain("kind", Results(""), StringComparison.Ordinal);
 
         static string Results(string parameters)

@@ -80,12 +80,14 @@ internal sealed class EventReplay(
         StoreDigest? digest = ReadDigest(view, now);
         bool isFirst = !history.IsContacted;
         history.IsContacted = true;
+        history.ContactedAt = isFirst ? history.Clock.Time : history.ContactedAt;
         history.MissedFrom ??= FindReturn(isFirst, before, clusterTime, digest);
         bool isNewcomer = isFirst && history.MissedFrom is null && !HasPast;
         if (isNewcomer)
         {
             bool replays = !(ignoresOld ?? !node.Options.ReplaysOnJoin);
             history.TimeMin = Math.Max(history.TimeMin, EventHistory.ArrivalTime(clusterTime, replays));
+            history.NewSince = history.TimeMin;
             node.Snapshot?.RecordArrival(Math.Max(history.TimeMin, 1) - 1, now);
         }
 

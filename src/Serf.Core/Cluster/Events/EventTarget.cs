@@ -112,7 +112,8 @@ public sealed class EventTarget
         return Fault ?? (others.Count > 0
             ? "an event for some nodes only needs Serf.Native 1.11 or later on all members, and "
                 + $"'{others[0].Name}'{more} not show that version. A query has no such limit"
-            : known.Exists(member => Selects(member.Name, member.Tags)) ? null
+            : known.Exists(member => Selects(member.Name, member.Tags)
+                || (member.HasUnknownTags && Names(member.Name))) ? null
             : $"no member matches {this}");
     }
 

@@ -35,6 +35,11 @@ internal sealed class PeerCalls(NodeContext node)
     public StreamId Exchange(in NodeAddress address, Instant now, Action<PeerOutcome, Instant> ended) =>
         node.Swim.PushPull(address, join: false, now, Later(ended));
 
+    /// <summary>Exchanges what differs with up to <paramref name="count"/> live members.</summary>
+    /// <returns>How often <paramref name="ended"/> will be called.</returns>
+    public int CompareWithSome(int count, Instant now, Action<PeerOutcome, Instant> ended) =>
+        node.Swim.ExchangeWithSome(count, now, Later(ended));
+
     /// <summary>Sends a message that is too long for a packet.</summary>
     /// <returns>As <see cref="Join"/>.</returns>
     public StreamId Send(

@@ -124,11 +124,20 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
                 handling.Count + 1,
                 handling.ItemCount + (queue.TakesItems ? 1 : 0),
                 handling.IsPending || isPending,
-                handling.IsTaken || (queue.TakesItems && queue.Stored?.Has(happened.Position) == true));
+                handling.IsTaken || (queue.TakesItems && queue.Stored?.Has(happened.Position) == true))
+            {
+                ItemCommands = queue.TakesItems
+                    ? [.. handling.ItemCommands ?? [], queue.Command]
+                    : handling.ItemCommands,
+            };
         }
 
         return handling.Count > 0 ? handling : handling with { Nearest = NearestTo(happened.Name) };
     }
+
+    /// <param name="probe">See <see cref="HandlerProbe"/>.</param>
+    public bool HasHandler(EventId probe) =>
+        _queues.Exists(queue => queue.Filters.Exists(filter => HandlerProbe.Matches(filter, probe)));
 
     private string? NearestTo(ByteString name)
     {
@@ -304,4 +313,8 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
 /// <param name="IsTaken">This node has the item.</param>
 /// <param name="Nearest">If no handler matches: a similar name that has a handler, or null.</param>
 public readonly record struct EventHandling(
-    int Count, int ItemCount, bool IsPending, bool IsTaken, string? Nearest = null);
+    int Count, int ItemCount, bool IsPending, bool IsTaken, string? Nearest = null)
+{
+    /// <summary>The commands of the matching <c>one:</c> handlers; null for none.</summary>
+    public List<string>? ItemCommands { get; init; }
+}

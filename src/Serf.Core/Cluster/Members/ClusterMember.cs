@@ -34,6 +34,15 @@ internal sealed class ClusterMember(ByteString name)
     /// </summary>
     public Instant ReturnsSince { get; set; } = Instant.Never;
 
+    /// <summary>The clock of user events when this node first heard of the member.</summary>
+    public ulong KnownAt { get; set; }
+
+    /// <summary>The same clock when its tags last changed.</summary>
+    public ulong TaggedAt { get; set; }
+
+    /// <summary>The same clock when it failed or began to leave; 0 if an operator has given it up.</summary>
+    public ulong GoneAt { get; set; }
+
     /// <summary>The member is known to have an event store.</summary>
     public bool KeepsEvents { get; set; }
 

@@ -24,6 +24,7 @@ internal sealed class IntentBook(
     private const int LeftTimesKept = 4096;
 
     private readonly List<StatusTime> _statuses = [];
+    private readonly ByteBuffer _failedTags = new();
     private readonly List<ByteString> _leftNames = [];
     private readonly Dictionary<ByteString, ulong> _leftTimes = new(ByteString.Comparer);
 
@@ -165,6 +166,16 @@ internal sealed class IntentBook(
             }
         }
 
+        _failedTags.Clear();
+        foreach (ClusterMember member in members.Failed)
+        {
+            if (Node.Options.Release.IsKnown && IsIn(buckets, member.Name))
+            {
+                FailedTags.Write(member, _failedTags);
+            }
+        }
+
+        state.Failed = _failedTags.Written;
         state.LamportTime = clock.Time;
         state.Statuses = CollectionsMarshal.AsSpan(_statuses);
         state.LeftMembers = CollectionsMarshal.AsSpan(_leftNames);
@@ -177,6 +188,7 @@ internal sealed class IntentBook(
         CollectLeft(view);
         MergeLeaves(view, now);
         MergeJoins(view, now);
+        FailedTags.Read(view.Failed, early);
         _leftTimes.Clear();
         if (_leftTimes.Capacity > LeftTimesKept)
         {

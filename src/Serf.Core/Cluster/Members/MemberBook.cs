@@ -13,7 +13,7 @@ namespace Serf.Cluster;
 /// </summary>
 internal sealed class MemberBook(
     NodeContext node, ClusterMembers members, RecentIntents early, LostPeers lost, RecentNews news,
-    EventOutlet outlet, Outbox outbox)
+    EventOutlet outlet, Outbox outbox, EventHistory events)
     : NodePart(node)
 {
     private readonly CommonTags _commonTags = new();
@@ -77,6 +77,7 @@ internal sealed class MemberBook(
 
         // If the gossip layer reports a leave, accept it even if the intent has not arrived.
         bool hasLeft = record.Status == MemberStatus.Leaving || member.State == MemberState.Left;
+        record.GoneAt = record.Status == MemberStatus.Alive ? events.Clock.Time : record.GoneAt;
         members.SetStatus(record, hasLeft ? MemberStatus.Left : MemberStatus.Failed);
         record.LeaveTime = now;
         record.TriedAt = now;
@@ -111,11 +112,13 @@ internal sealed class MemberBook(
         if (record.Status == MemberStatus.Alive)
         {
             members.SetStatus(record, MemberStatus.Leaving);
+            record.GoneAt = events.Clock.Time;
             record.LeaveTime = now;
         }
         else if (record.Status == MemberStatus.Failed)
         {
             members.SetStatus(record, MemberStatus.Left);
+            record.GoneAt = 0;
             record.Explain(Node.Effects.WallTime, "given up after it had failed");
             Announce("EventMemberLeave (forced)", SerfEventKind.MemberLeave, record, now);
         }
@@ -165,7 +168,8 @@ internal sealed class MemberBook(
 
     private ClusterMember NewRecord(ByteString name, Instant now)
     {
-        ClusterMember record = new(name);
+        // Peers knew a member that returns from a failure long before this node does.
+        ClusterMember record = new(name) { KnownAt = early.TagsOf(name) is null ? events.Clock.Time : 0 };
         record.SetStatus(MemberStatus.Alive);
         if (early.TryGet(name, IntentKind.Join, out ulong joinTime))
         {
@@ -202,6 +206,7 @@ internal sealed class MemberBook(
     {
         // A damaged map still yields the tags before the damage.
         _ = TagsCodec.Read(member.Meta, out Tags tags);
+        record.TaggedAt = tags.IsSameAs(record.Tags) ? record.TaggedAt : events.Clock.Time;
         record.Describe(
             member.Address,
             _commonTags.Share(tags, member.Meta, Node.Tags),

@@ -18,6 +18,9 @@ public sealed record MemberInfo(
     /// <summary>Why the member failed or left; empty for a living one.</summary>
     public string Reason { get; init; } = "";
 
+    /// <summary>This node has heard only the member's name, so any tag filter may select it.</summary>
+    public bool HasUnknownTags { get; init; }
+
     /// <summary>Address, tags and versions are the same. The status may differ.</summary>
     internal bool IsDescribedLike(MemberInfo other) =>
         Address == other.Address && Versions == other.Versions && Tags.IsSameAs(other.Tags);

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
+using Serf.Wire;
 
 namespace Serf.Cluster;
 
@@ -69,6 +70,19 @@ internal sealed class RecentIntents(int countMax)
         return true;
     }
 
+    /// <summary>A peer lists the node as failed, with these tags.</summary>
+    public void SetTags(ReadOnlySpan<byte> name, Tags tags)
+    {
+        if (_byName.GetAlternateLookup<ReadOnlySpan<byte>>()
+            .TryGetValue(name, out LinkedListNode<Intent>? known))
+        {
+            known.Value = known.Value with { Tags = tags };
+        }
+    }
+
+    /// <returns>Null if no peer has reported the node as failed.</returns>
+    public Tags? TagsOf(ByteString name) => _byName.GetValueOrDefault(name)?.Value.Tags;
+
     public bool TryGet(ByteString name, IntentKind kind, out ulong time)
     {
         time = 0;
@@ -112,5 +126,6 @@ internal sealed class RecentIntents(int countMax)
         _byArrival.Remove(intent);
     }
 
-    private readonly record struct Intent(ByteString Name, IntentKind Kind, ulong Time, Instant Arrival);
+    private readonly record struct Intent(
+        ByteString Name, IntentKind Kind, ulong Time, Instant Arrival, Tags? Tags = null);
 }

@@ -102,6 +102,7 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
     {
         QueryResponseMessage ack = NewResponse(query);
         ack.Flags = QueryResponseMessage.FlagAck;
+        ack.AliveCount = query.WantsReport ? (uint)Node.Swim.AliveCount : 0;
         if (!Send(query, ack, now))
         {
             Node.Refusals.Write(now, LogLevel.Err, $"serf: failed to send ack to {query.Source}");

@@ -51,6 +51,12 @@ internal sealed class OpenQueries(NodeContext node, IMemberView members) : NodeP
             return;
         }
 
+        // The query also spreads to members that this node has not heard of yet.
+        if (query.TryAwaitUnknown(response.AliveCount))
+        {
+            _deadlines.Set(query, query.End);
+        }
+
         Take(query, response.From, response.IsAck, PayloadOf(response), response.Report, now);
     }
 

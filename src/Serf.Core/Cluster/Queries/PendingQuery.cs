@@ -15,6 +15,8 @@ internal sealed class PendingQuery : DeadlineEntry
     private readonly Marks _needed;
     private int _strangerCount;
     private int _awaitedCount;
+    private long _unknownCount;
+    private int _unknownHeardCount;
 
     /// <param name="time">Lamport time. Together with <paramref name="id"/> it identifies the query.</param>
     /// <param name="id">A number that no other node can guess.</param>
@@ -66,7 +68,20 @@ internal sealed class PendingQuery : DeadlineEntry
     public bool IsEnded { get; set; }
 
     /// <summary>The query is no longer waiting for any node.</summary>
-    public bool IsComplete => _awaitedCount == 0;
+    public bool IsComplete => _awaitedCount == 0 && _unknownHeardCount >= _unknownCount;
+
+    /// <summary>The live members at the start; null if only nodes that the query names can answer.</summary>
+    public int? AliveCount { get; init; }
+
+    /// <summary>Waits for the acks of as many more nodes as another member knows.</summary>
+    /// <returns>False if the query waits for that many already.</returns>
+    public bool TryAwaitUnknown(uint aliveCount)
+    {
+        long count = aliveCount - (long)(AliveCount ?? int.MaxValue);
+        bool isMore = count > Math.Max(_unknownCount, _unknownHeardCount);
+        _unknownCount = Math.Max(_unknownCount, count);
+        return isMore;
+    }
 
     /// <summary>Waits for a node that is alive and that the filters select.</summary>
     public void Await(ByteString name)
@@ -136,6 +151,7 @@ internal sealed class PendingQuery : DeadlineEntry
 
             node = new Node();
             _lookup[name] = node;
+            _unknownHeardCount++;
         }
 
         if ((node.Marks & mark) != 0)

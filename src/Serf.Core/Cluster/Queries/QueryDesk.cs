@@ -114,6 +114,7 @@ internal sealed class QueryDesk(
             message.LamportTime, message.Id, sink, parameters.RequestAck, wantsAnswers, awaitedMax)
         {
             EndPause = parameters.EndPause,
+            AliveCount = parameters.FilterNodes.Count > 0 ? null : node.Swim.AliveCount,
         };
         foreach (ClusterMember member in members.All)
         {

@@ -35,6 +35,9 @@ public enum RunState : byte
     /// <summary>The event is an item, and this node has it.</summary>
     Taken = 8,
 
+    /// <summary>The node has joined the cluster after the event was sent, and never gets it.</summary>
+    JoinedLater = 9,
+
     /// <summary>The node is alive and has not answered.</summary>
     Silent = 16,
 
@@ -47,21 +50,36 @@ public enum RunState : byte
 
 /// <summary>The report of one node on the handlers of one event.</summary>
 /// <param name="Results">One for each run that has ended, in their order.</param>
-/// <param name="KeepsEvents">The node has an event store: handlers run when it is back.</param>
+/// <param name="KeepsEvents">
+/// The node has an event store. Of a node that is down: it receives the event when it is back.
+/// </param>
 public sealed record EventReport(
     RunState State, IReadOnlyList<HandlerResult> Results, bool KeepsEvents = false)
 {
-    /// <summary>Only <c>one:</c> handlers of the node match the event.</summary>
+    /// <summary>The node has run the item, or has only <c>one:</c> handlers for it.</summary>
     public bool IsItem { get; init; }
 
     /// <summary>Nothing more will happen by itself.</summary>
     public bool IsFinal =>
         State is RunState.NoHandler or RunState.Merged or RunState.Ended or RunState.NotRun
-            or RunState.Foreign or RunState.Elsewhere;
+            or RunState.Foreign or RunState.Elsewhere or RunState.JoinedLater;
+
+    /// <summary>How the node counts, unless <see cref="EventOutcome"/> excuses it.</summary>
+    public NodeOutcome Outcome => State switch
+    {
+        RunState.Ended => IsSuccess ? NodeOutcome.Succeeded : NodeOutcome.Failed,
+        RunState.Waiting or RunState.Taken => NodeOutcome.Unfinished,
+        RunState.Down => NodeOutcome.Down,
+        RunState.NoHandler or RunState.JoinedLater => NodeOutcome.Excused,
+        RunState.Queued or RunState.Elsewhere => NodeOutcome.Excused,
+        _ => NodeOutcome.Unknown,
+    };
 
     /// <summary>The node should have run a handler.</summary>
-    public bool IsCounted => State is not
-        (RunState.NoHandler or RunState.Merged or RunState.Foreign or RunState.Queued or RunState.Elsewhere);
+    public bool IsCounted => Outcome != NodeOutcome.Excused;
+
+    /// <summary>The newer event that has replaced this one. The report is about that event.</summary>
+    public EventId? ReplacedBy { get; init; }
 
     /// <summary>
     /// The node has no handler for the event, but one for this similar name. Usually empty.
@@ -75,6 +93,11 @@ public sealed record EventReport(
     /// The nodes that the event is for; null for all. Other nodes do not receive this field.
     /// </summary>
     public EventTarget? Target { get; init; }
+
+    /// <summary>The report for a member of a release before 1.13.</summary>
+    public EventReport WithoutReplacement => ReplacedBy is not null ? new(RunState.Merged, [], KeepsEvents)
+        : State == RunState.JoinedLater ? this with { State = RunState.Unknown }
+        : this;
 
     /// <summary>The report for a member of a release before 1.11.</summary>
     public EventReport ForEarlierRelease => this with

@@ -13,7 +13,8 @@ namespace Serf.Cluster;
 /// </summary>
 /// <param name="loopback">Receives the answers for this node itself, with their tokens.</param>
 internal sealed class RunAnswers(
-    NodeContext node, IMemberView members, PeerCalls peers, Action<EventReport, ulong, Instant> loopback)
+    NodeContext node, IMemberView members, EventHistory history, PeerCalls peers,
+    Action<EventReport, ulong, Instant> loopback)
     : NodePart(node)
 {
     // In a large cluster all handlers may end at one moment. Their answers are spread over this time for each
@@ -69,8 +70,10 @@ internal sealed class RunAnswers(
         }
 
         _answerCount++;
-        runs.Find(asker.Id, retry, report => Node.Later(now =>
+        runs.Find(asker.Id, retry, found => Node.Later(now =>
         {
+            bool isNew = found.State == RunState.Unknown && asker.Id.Time < history.NewSince;
+            EventReport report = isNew ? found with { State = RunState.JoinedLater } : found;
             if (report.IsFinal && _askers.GetValueOrDefault(asker.Id) == asker)
             {
                 _askers.Remove(asker.Id);
@@ -92,6 +95,7 @@ internal sealed class RunAnswers(
     {
         using ByteBuffer message = new();
         message.WriteByte((byte)SerfMessageType.RunsAnswer);
+        report = asker.Member.Release.KnowsReplacements ? report : report.WithoutReplacement;
         report = asker.Member.Release.SharesWork ? report : report.ForEarlierRelease;
         report = asker.Member.Release.KnowsSignatures ? report : report with { Signer = "" };
         report = asker.Member.Release.KnowsRetrySigners ? report : report with

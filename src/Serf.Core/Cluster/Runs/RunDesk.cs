@@ -10,7 +10,7 @@ namespace Serf.Cluster;
 /// (<c>docs/protocol/extensions.md#results</c>).
 /// </summary>
 internal sealed class RunDesk(
-    NodeContext node, IMemberView members, RecentIntents early, LostPeers lost, PeerCalls peers)
+    NodeContext node, IMemberView members, RunSelection selection, EventHistory history, PeerCalls peers)
     : NodePart(node)
 {
     /// <summary>
@@ -18,10 +18,20 @@ internal sealed class RunDesk(
     /// </summary>
     public static readonly TimeSpan JoinTime = TimeSpan.FromSeconds(3);
 
+    // The member list is compared with this many peers. A dead peer delays the result by the timeout at most.
+    private const int ComparisonCount = 3;
+    private static readonly TimeSpan _comparisonTimeout = TimeSpan.FromSeconds(1);
+
+    // Calls in quick succession share one comparison.
+    private static readonly TimeSpan _comparisonLifetime = TimeSpan.FromMilliseconds(250);
+
     private readonly List<RunWatch> _watches = [];
     private readonly Dictionary<EventId, EventId> _renamed = [];
+    private Instant _comparedAt = Swim.Member.LongAgo;
 
-    public RunAnswers Answers => field ??= new RunAnswers(Node, members, peers, HearOwn);
+    public RunSelection Selection => selection;
+
+    public RunAnswers Answers => field ??= new RunAnswers(Node, members, history, peers, HearOwn);
 
     public override Instant Deadline =>
         Instant.Min(
@@ -60,34 +70,9 @@ internal sealed class RunDesk(
             End = now + limit,
             NextAt = now,
             JoinsUntil = now + JoinTime,
-            IsForOne = !only.IsEmpty,
+            Only = only,
         };
-        foreach (ClusterMember member in members.All)
-        {
-            if (member.Status is MemberStatus.Alive or MemberStatus.Failed)
-            {
-                watch.Add(member.Name);
-            }
-        }
-
-        // A node that has just started hears only of alive members. The remaining members failed before it
-        // started.
-        foreach (ByteString name in early.Strangers(Instant.Never))
-        {
-            // Some peers still name a member when other peers have just reaped it.
-            bool isReaped = lost.Find(name.Span) is { } peer
-                && now - peer.LeaveTime > Node.Options.ReconnectTimeout;
-            if (!isReaped && members.Find(name.Span) is null)
-            {
-                watch.Add(name);
-            }
-        }
-
-        if (watch.IsForOne)
-        {
-            watch.KeepOnly(name => name == only);
-        }
-
+        selection.Apply(watch, now);
         _watches.Add(watch);
         return null;
     }
@@ -128,7 +113,14 @@ internal sealed class RunDesk(
         if (_watches.Find(watch => watch.Token == token) is { } watch && members.Find(from) is { } member)
         {
             member.KeepsEvents = report.KeepsEvents;
-            Take(watch, member.Name, report, now);
+            if (RunSelection.IsBystander(watch, member, report) && watch.TryDismiss(member.Name))
+            {
+                EndIfComplete(watch, now);
+            }
+            else
+            {
+                Take(watch, member.Name, selection.Review(watch, member, report), report.IsFinal, now);
+            }
         }
     }
 
@@ -175,7 +167,7 @@ internal sealed class RunDesk(
             }
             else if (member.Release == default)
             {
-                Take(watch, name, new EventReport(RunState.Foreign, []), now);
+                Take(watch, name, new EventReport(RunState.Foreign, []), isFinal: true, now);
             }
             else
             {
@@ -208,36 +200,43 @@ internal sealed class RunDesk(
         {
             watch.HasOwnReport = true;
             watch.NextAt = now;
-            if (report.Target is { } target)
+            watch.Target = report.Target;
+            selection.Apply(watch, now);
+            bool isDecisive = watch.Follows || HandlerProbe.IsProbe(watch.Id);
+            if (isDecisive && report.Target is not { Nodes.Count: > 0 })
             {
-                Narrow(watch, target);
+                CompareMembers(watch, now);
             }
         }
 
         Hear(report, token, Node.Name.Span, now);
     }
 
-    private void Narrow(RunWatch watch, EventTarget target)
+    // This node may have missed the gossip about a new member, or about new tags.
+    private void CompareMembers(RunWatch watch, Instant now)
     {
-        // The sender expects a result from each member that it has named, even from one that has left.
-        foreach (ByteString name in watch.IsForOne ? [] : target.Nodes)
+        if (now < _comparedAt + _comparisonLifetime)
         {
-            if (members.Find(name.Span) is { Status: MemberStatus.Leaving or MemberStatus.Left })
-            {
-                watch.Add(name);
-            }
+            return;
         }
 
-        // A live member that is named is always asked, because its handler may have changed its tags by now.
-        watch.KeepOnly(name => members.Find(name.Span) is not { } member
-            ? target.Selects(name, Tags.Empty)
-            : target.Selects(name, member.Tags)
-                || (member.Status == MemberStatus.Alive && target.Names(name)));
+        watch.ComparesUntil = now + _comparisonTimeout;
+        watch.ComparisonCount = peers.CompareWithSome(ComparisonCount, now, (outcome, at) =>
+        {
+            watch.ComparisonCount--;
+            if (outcome.Error is null && _watches.Contains(watch))
+            {
+                _comparedAt = watch.ComparisonCount == 0 ? now : _comparedAt;
+                selection.Apply(watch, at);
+            }
+
+            EndIfComplete(watch, at);
+        });
     }
 
-    private void Take(RunWatch watch, ByteString name, EventReport report, Instant now)
+    private void Take(RunWatch watch, ByteString name, EventReport report, bool isFinal, Instant now)
     {
-        if (_watches.Contains(watch) && watch.Take(name, report))
+        if (_watches.Contains(watch) && watch.Take(name, report, isFinal))
         {
             watch.Sink.Reported(name, report);
             EndIfComplete(watch, now);
@@ -246,11 +245,19 @@ internal sealed class RunDesk(
 
     private void EndIfComplete(RunWatch watch, Instant now)
     {
+        if (watch.ComparisonCount > 0 && now < watch.ComparesUntil)
+        {
+            return;
+        }
+
         // A member that is down may stay down for days. It can be asked for its results when it is back.
         foreach (ByteString name in watch.Open())
         {
             ClusterMember? member = members.Find(name.Span);
-            if (member is null ? now < watch.JoinsUntil : member.Status == MemberStatus.Alive)
+            bool mayAnswer = member is null
+                ? now < watch.JoinsUntil && !selection.HasFailed(name)
+                : member.Status == MemberStatus.Alive;
+            if (mayAnswer)
             {
                 return;
             }
@@ -266,8 +273,9 @@ internal sealed class RunDesk(
         {
             ClusterMember? member = members.Find(name.Span);
             bool isAlive = member is { Status: MemberStatus.Alive };
-            EventReport last = watch.LastOf(name)
-                ?? new EventReport(RunState.Silent, [], member is { KeepsEvents: true });
+            EventReport? told = watch.LastOf(name);
+            EventReport last = told ?? new EventReport(RunState.Silent, [], member is { KeepsEvents: true });
+            bool willReceive = told is null && selection.WillReceive(watch, member);
 
             // An item needs no particular node.
             bool isSpare = watch.IsItem && (last.IsItem || last.State is RunState.Silent or RunState.Unknown);
@@ -275,130 +283,9 @@ internal sealed class RunDesk(
                 name,
                 isSpare && !(isAlive && last.IsItem) ? last with { State = RunState.Elsewhere, Results = [] }
                     : isAlive ? last
-                    : last with { State = RunState.Down });
+                    : last with { State = RunState.Down, KeepsEvents = willReceive });
         }
 
         watch.Sink.Ended();
-    }
-}
-
-/// <summary>One event whose handlers are followed on all nodes.</summary>
-internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
-{
-    private static readonly TimeSpan _pauseMin = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(1);
-
-    // The pause between two groups of nodes.
-    private static readonly TimeSpan _burstPause = TimeSpan.FromMilliseconds(5);
-
-    private readonly Dictionary<ByteString, EventReport?> _reports = new(ByteString.Comparer);
-    private TimeSpan _pause = _pauseMin;
-
-    public EventId Id { get; private set; } = id;
-
-    public ulong Token { get; private set; } = token;
-
-    public IRunSink Sink { get; } = sink;
-
-    /// <summary>Asks until all handlers have ended.</summary>
-    public required bool Follows { get; init; }
-
-    public required RetryOrder Retry { get; init; }
-
-    public required int OutputSizeMax { get; init; }
-
-    public required Instant End { get; set; }
-
-    /// <summary>When the nodes are asked next.</summary>
-    public required Instant NextAt { get; set; }
-
-    /// <summary>Until then, a node that is not a member may become one.</summary>
-    public Instant JoinsUntil { get; init; }
-
-    /// <summary>Only one member's results are wanted.</summary>
-    public bool IsForOne { get; init; }
-
-    /// <summary>Some node has reported the event as an item.</summary>
-    public bool IsItem { get; private set; }
-
-    /// <summary>This node itself has been asked.</summary>
-    public bool IsBegun { get; private set; }
-
-    public bool HasOwnReport { get; set; }
-
-    /// <summary>Nodes that are still to be asked in the current round.</summary>
-    public Queue<ByteString> Unasked { get; } = new();
-
-    public void Add(ByteString name) => _reports.TryAdd(name, null);
-
-    public void KeepOnly(Predicate<ByteString> isWanted) => new List<ByteString>(_reports.Keys)
-        .FindAll(name => !isWanted(name))
-        .ForEach(name => _reports.Remove(name));
-
-    /// <summary>Follows another event from now on.</summary>
-    /// <param name="token">A new token, which answers about the first event do not carry.</param>
-    public void Restart(EventId id, ulong token, Instant now)
-    {
-        (Id, Token) = (id, token);
-        (_pause, NextAt) = (_pauseMin, now);
-        foreach (ByteString name in new List<ByteString>(_reports.Keys))
-        {
-            _reports[name] = null;
-        }
-    }
-
-    public EventReport? LastOf(ByteString name) => _reports[name];
-
-    /// <summary>The nodes whose last report has not come yet.</summary>
-    public List<ByteString> Open()
-    {
-        List<ByteString> names = [];
-        foreach ((ByteString name, EventReport? report) in _reports)
-        {
-            if (report is null || (Follows && !IsLast(report)))
-            {
-                names.Add(name);
-            }
-        }
-
-        return names;
-    }
-
-    /// <returns>Whether the report is new.</returns>
-    public bool Take(ByteString name, EventReport report)
-    {
-        if (!_reports.TryGetValue(name, out EventReport? last) || (last is not null && IsLast(last))
-            || (last is not null && last.State == report.State && AreSame(last.Results, report.Results)))
-        {
-            return false;
-        }
-
-        _reports[name] = report;
-        IsItem |= report.IsItem;
-        return true;
-    }
-
-    // A node that has reached its limit of results drops an old result for each new one.
-    private static bool AreSame(IReadOnlyList<HandlerResult> last, IReadOnlyList<HandlerResult> now) =>
-        last.Count == now.Count && (now.Count == 0 || last[^1].EndedAt == now[^1].EndedAt);
-
-    // An event whose handlers run again was sent long ago. A node that does not know it will never receive
-    // it.
-    private bool IsLast(EventReport report) =>
-        report.IsFinal || (Retry.Number != 0 && report.State == RunState.Unknown);
-
-    public void Postpone(Instant now)
-    {
-        if (Unasked.Count > 0 || !IsBegun)
-        {
-            NextAt = now + (IsBegun ? _burstPause : _pauseMin);
-            IsBegun = true;
-            return;
-        }
-
-        // In a large cluster a round costs more, and is needed only for lost packets and earlier releases.
-        TimeSpan least = TimeSpan.FromMilliseconds(_reports.Count);
-        NextAt = now + (_pause > least ? _pause : least);
-        _pause = _pause < _pauseMax / 2 ? _pause * 2 : _pauseMax;
     }
 }

@@ -58,11 +58,21 @@ public static class RunsAnswer
     private const byte HasSigner = 0x10;
     private const byte StateBits = 0x0F;
 
+    // In place of the status byte: the ID of a newer event and its status byte follow.
+    private const byte Replaced = 10;
+
     public static void Write(
         ulong token, ReadOnlySpan<byte> node, EventReport report, int outputSizeMax, ByteBuffer output)
     {
         Varint.Write(token, output);
         Varint.WriteText(node, output);
+        if (report.ReplacedBy is { } newer)
+        {
+            output.WriteByte(Replaced);
+            Varint.Write(newer.Time, output);
+            Varint.Write(newer.Hash, output);
+        }
+
         int flags = (report.KeepsEvents ? KeepsEvents : 0) | (report.IsItem ? IsItem : 0)
             | (report.Nearest.Length > 0 ? HasNearest : 0) | (report.Signer.Length > 0 ? HasSigner : 0);
         output.WriteByte((byte)((byte)report.State | flags));
@@ -91,6 +101,8 @@ public static class RunsAnswer
         token = parts.Number();
         node = parts.Text();
         byte state = (byte)parts.Fixed(sizeof(byte));
+        EventId? newer = state == Replaced ? new EventId(parts.Number(), parts.Number()) : null;
+        state = newer is null ? state : (byte)parts.Fixed(sizeof(byte));
         string nearest = (state & HasNearest) != 0 ? ByteText.FromBytes(parts.Text()) : "";
         string signer = (state & HasSigner) != 0 ? ByteText.FromBytes(parts.Text()) : "";
         List<HandlerResult> results = [];
@@ -104,6 +116,7 @@ public static class RunsAnswer
             : new EventReport((RunState)(state & StateBits), results, (state & KeepsEvents) != 0)
             {
                 IsItem = (state & IsItem) != 0,
+                ReplacedBy = newer,
                 Nearest = nearest,
                 Signer = signer,
             };

@@ -101,13 +101,14 @@ internal sealed class ExchangeTimer(SwimContext node, Streams streams) : SwimPar
 
     /// <summary>Begins an exchange with a member that needs nothing in particular. Where both nodes can, they
     /// compare their states first.</summary>
-    public void BeginRegular(Member member, Instant now)
+    public void BeginRegular(Member member, Instant now, Action<PeerOutcome>? ended = null)
     {
         bool compares = Node.Observer.ComparesStates(member);
         Begin(
             member.Name,
             member.Address,
             now,
+            ended: ended,
             kind: compares ? StreamKind.Comparison : StreamKind.PushPull);
     }
 }

@@ -116,7 +116,11 @@ internal sealed class StateComparison(
         if (error is not null && isRefused && exchanges.CanBegin)
         {
             node.Log.Write(LogLevel.Debug, $"memberlist: {stream.Peer} did not compare states: {error}");
-            exchanges.Begin(stream.PeerName, stream.Peer, now);
+            exchanges.Begin(stream.PeerName, stream.Peer, now, ended: stream.Ended);
+        }
+        else if (stream.Ended is { } ended)
+        {
+            ended(new PeerOutcome(error));
         }
         else if (error is not null)
         {

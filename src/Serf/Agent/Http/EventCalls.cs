@@ -56,11 +56,11 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
     public HttpRefusal? FollowRuns(HttpRequest request, bool isRetry)
     {
         TimeSpan wait = TimeSpan.Zero;
-        bool counts = false;
+        Expectation? counts = null;
         Signature? signature = null;
         HttpRefusal? refusal = request.Parameters.Take("wait", ref wait)
             ?? (isRetry ? TakeSignature(request.Parameters, out signature) : null)
-            ?? request.Parameters.Take("counts", ref counts)
+            ?? TakeCounts(request.Parameters, out counts)
             ?? request.Parameters.Rest();
         if (refusal is not null || !EventId.TryParse(request.Name.ToString(), out EventId id))
         {
@@ -76,7 +76,7 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
     public HttpRefusal? SendEvent(HttpRequest request)
     {
         HttpParameters parameters = request.Parameters;
-        bool counts = false;
+        Expectation? counts = null;
         bool coalesce = true;
         TimeSpan expires = TimeSpan.Zero;
         TimeSpan wait = TimeSpan.Zero;
@@ -87,9 +87,9 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
             ?? parameters.Take("coalesce", ref coalesce)
             ?? parameters.Take("expires", ref expires)
             ?? parameters.Take("wait", ref wait)
-            ?? parameters.Take("counts", ref counts)
+            ?? TakeCounts(parameters, out counts)
             ?? parameters.Rest()
-            ?? (counts && wait == TimeSpan.Zero ? new HttpRefusal(400, "counts needs wait") : null);
+            ?? (counts is null || wait != TimeSpan.Zero ? null : new HttpRefusal(400, "counts needs wait"));
 
         // Checked before the event is sent, because a client resends the event after an error.
         if (refusal is null && wait > TimeSpan.Zero && agent.Obstacle is { } obstacle)
@@ -158,6 +158,18 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
             RequestAck = wantsAcks,
             Timeout = timeout,
         });
+    }
+
+    /// <param name="expectation">Null if the client wants no summary.</param>
+    private static HttpRefusal? TakeCounts(HttpParameters parameters, out Expectation? expectation)
+    {
+        bool counts = false;
+        HttpRefusal? refusal = parameters.Take("counts", ref counts);
+        ByteString text = parameters.Take("expect");
+        bool isValid = Expectation.TryParse(text.IsEmpty ? "100%" : text.ToString(), out Expectation parsed);
+        expectation = counts || !text.IsEmpty ? parsed : null;
+        return refusal
+            ?? (isValid ? null : new HttpRefusal(400, "expect must be a number, a percentage or alive"));
     }
 
     private static HttpRefusal? TakeSignature(HttpParameters parameters, out Signature? signature)

@@ -12,15 +12,15 @@ namespace Serf.Agent.Http;
 /// node knows the event, because it is an error if none does.
 /// </summary>
 /// <param name="wait">Time that the handlers have to end; zero to report their present state.</param>
-/// <param name="hasCounts">A line with counts comes last.</param>
-internal sealed class RunFeed(HttpSession session, IClientAgent agent, TimeSpan wait, bool hasCounts)
+/// <param name="expectation">Null, or the condition for success in a last line with counts.</param>
+internal sealed class RunFeed(
+    HttpSession session, IClientAgent agent, TimeSpan wait, Expectation? expectation)
     : IRunSink, IHttpFeed
 {
     // Time that nodes have to report their present state.
     private static readonly TimeSpan _lookTime = TimeSpan.FromSeconds(2);
 
-    // The last report of each node.
-    private readonly Dictionary<ByteString, EventReport> _reports = new(ByteString.Comparer);
+    private readonly EventOutcome _outcome = new(expectation ?? Expectation.All);
     private Instant _lookEnd = Instant.Never;
     private bool _hasBegun;
     private bool _isOver;
@@ -61,13 +61,14 @@ internal sealed class RunFeed(HttpSession session, IClientAgent agent, TimeSpan 
     public void Reported(ByteString node, EventReport report)
     {
         // A node without handlers and without a store says "no handler" for any event.
-        if (report.State is not (RunState.Unknown or RunState.Down or RunState.Foreign)
+        if (report.State is not
+            (RunState.Unknown or RunState.Down or RunState.Foreign or RunState.JoinedLater)
             && (report.State != RunState.NoHandler || report.KeepsEvents))
         {
             Begin();
         }
 
-        _reports[node] = report;
+        _outcome.Add(node.ToString(), report);
         Send(RunJson.Line(node.ToString(), report));
     }
 
@@ -79,7 +80,7 @@ internal sealed class RunFeed(HttpSession session, IClientAgent agent, TimeSpan 
         }
         else if (!_isOver)
         {
-            Send(hasCounts ? Counts() : "");
+            Send(expectation is null ? "" : Counts());
             session.End();
         }
 
@@ -90,7 +91,7 @@ internal sealed class RunFeed(HttpSession session, IClientAgent agent, TimeSpan 
     public void Advance(Instant now)
     {
         if (!_hasBegun && now >= _lookEnd && new List<MemberInfo>(agent.Members()).TrueForAll(
-            member => member.Status != MemberStatus.Alive || _reports.ContainsKey(member.Name)))
+            member => member.Status != MemberStatus.Alive || _outcome.Reports.ContainsKey($"{member.Name}")))
         {
             agent.AbandonRecords(this);
             Ended();
@@ -112,9 +113,9 @@ internal sealed class RunFeed(HttpSession session, IClientAgent agent, TimeSpan 
 
         _hasBegun = true;
         _isOver = !session.Begin(HttpSite.LinesType, this);
-        foreach ((ByteString node, EventReport report) in _reports)
+        foreach ((string node, EventReport report) in _outcome.Reports)
         {
-            Send(RunJson.Line(node.ToString(), report));
+            Send(RunJson.Line(node, report));
         }
     }
 
@@ -128,16 +129,11 @@ internal sealed class RunFeed(HttpSession session, IClientAgent agent, TimeSpan 
 
     private string Counts()
     {
-        (int counted, int succeeded, int failed) = (0, 0, 0);
-        foreach ((_, EventReport report) in _reports)
-        {
-            counted += report.IsCounted ? 1 : 0;
-            succeeded += report.IsSuccess ? 1 : 0;
-            failed += report.State == RunState.Ended && !report.IsSuccess ? 1 : 0;
-        }
-
         using JsonBytes json = new();
-        json.BeginObject().Text("kind"u8, RpcNames.Done).Number("counted"u8, counted);
-        return json.Number("succeeded"u8, succeeded).Number("failed"u8, failed).EndObject() + "\n";
+        json.BeginObject().Text("kind"u8, RpcNames.Done).Number("counted"u8, _outcome.CountedCount);
+        json.Number("succeeded"u8, _outcome.SucceededCount);
+        json.Number("failed"u8, _outcome.Count(NodeOutcome.Failed));
+        json.Key("success"u8).Bool(_outcome.Verdict == OutcomeVerdict.Success);
+        return json.EndObject() + "\n";
     }
 }

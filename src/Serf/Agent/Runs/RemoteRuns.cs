@@ -68,7 +68,7 @@ internal sealed class RemoteRuns(
 
         HistoryEntry happened = _events.Last!.Value;
         _events.RemoveLast();
-        foreach (HandlerResult result in _report?.Results ?? [])
+        foreach (HandlerResult result in _report is { ReplacedBy: null } ? _report.Results : [])
         {
             _runs.Add(HistoryEntry.Of(happened.Id, result, happened.Name) with { SenderName = member });
         }

@@ -99,6 +99,7 @@ internal sealed class RunBook(
         foreach (Entry older in same.FindAll(other => other.Event.LamportTime < happened.LamportTime))
         {
             older.State = RunState.Merged;
+            older.ReplacedBy = happened.Id;
             same.Remove(older);
             Settle(older);
         }
@@ -125,6 +126,16 @@ internal sealed class RunBook(
     public void Find(EventId id, RetryOrder retry, Action<EventReport> found)
     {
         Volatile.Write(ref _askedAt, Environment.TickCount64);
+        if (HandlerProbe.IsProbe(id))
+        {
+            handlers.Do(runs =>
+            {
+                RunState state = runs.Table.HasHandler(id) ? RunState.NotRun : RunState.NoHandler;
+                post(() => found(new EventReport(state, [], past.IsDurable)));
+            });
+            return;
+        }
+
         if (_entries.TryGetValue(id, out Entry? entry) && entry.IsWhole)
         {
             Look(entry, retry, found);
@@ -166,6 +177,13 @@ internal sealed class RunBook(
                 Nearest = NameOf(handling.Nearest ?? ""),
                 Signer = entry.Event.Admission?.Signer?.Name ?? "",
             };
+            if (report.State == RunState.Merged)
+            {
+                Find(entry.ReplacedBy, retry, newer => found(
+                    newer with { ReplacedBy = entry.ReplacedBy, Target = entry.Event.Target }));
+                return;
+            }
+
             if (retry.Number == 0 || retry.Number == entry.LastRetry || report.State != RunState.Ended
                 || report.IsSuccess)
             {
@@ -226,7 +244,10 @@ internal sealed class RunBook(
         entry.AskedAt = Environment.TickCount64;
         bool isWaiting = entry.RepeatCount > 0
             || (entry.IsStored ? handling.IsPending : entry.OverCount < (entry.RunCount ?? int.MaxValue));
-        if (handling.ItemCount > 0 && handling.ItemCount == handling.Count)
+
+        // An item is never replaced, even if the event is for the other handlers.
+        bool isOnlyItem = handling.ItemCount == handling.Count || entry.State == RunState.Merged;
+        if (handling.ItemCount > 0 && isOnlyItem)
         {
             RunState item = handling.IsTaken || entry.RepeatCount > 0 ? RunState.Taken
                 : isWaiting ? RunState.Queued
@@ -236,14 +257,18 @@ internal sealed class RunBook(
         }
 
         // There is no need to wait for an event to be coalesced if no handler will receive it.
-        RunState state = entry.State == RunState.Waiting && handling.Count == 0 ? RunState.NoHandler
+        RunState state = entry.State != RunState.Unknown && handling.Count == 0 ? RunState.NoHandler
             : entry.State != RunState.Unknown ? entry.State
             : entry.Results.Count == 0 && (entry.IsStored ? handling.Count : entry.RunCount) == 0
             ? RunState.NoHandler
             : isWaiting ? RunState.Waiting
             : entry.Results.Count == 0 ? RunState.NotRun
             : RunState.Ended;
-        return new EventReport(state, [.. entry.Results], past.IsDurable);
+        return new EventReport(state, [.. entry.Results], past.IsDurable)
+        {
+            IsItem = state == RunState.Ended && handling.ItemCommands is { } commands
+                && entry.Results.Exists(result => commands.Exists(one => NameOf(one) == result.Command)),
+        };
     }
 
     // If too many handlers are behind, the event is not kept, and nobody learns of a success.
@@ -301,6 +326,9 @@ internal sealed class RunBook(
 
         /// <summary>Waiting or coalesced; unknown once the handlers have received the event.</summary>
         public RunState State { get; set; }
+
+        /// <summary>The newer event that a coalesced one has given way to.</summary>
+        public EventId ReplacedBy { get; set; }
 
         /// <summary>Null if the handlers received the event before the agent's start.</summary>
         public int? RunCount { get; set; }

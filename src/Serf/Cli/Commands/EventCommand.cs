@@ -1,6 +1,6 @@
 using System;
 using System.Collections.Generic;
-using System.Threading;
+using Serf.Cli.Rollouts;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Rpc;
@@ -13,9 +13,6 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 {
     private static readonly TimeSpan _patience = TimeSpan.FromMinutes(5);
 
-    // Bytes available for the name, payload and target at the default event size limit.
-    private const int EventRoom = 470;
-
     private readonly Flag<bool> _coalesce = flags.AddBool("coalesce", true);
     private readonly Flag<TimeSpan> _expires = flags.AddDuration("expires");
     private readonly Flag<string> _wait = flags.AddOptionalText("wait");
@@ -24,7 +21,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly Flag<List<string>> _nodes = flags.AddList("node");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
-    private readonly Rollout _rollout = new(flags);
+    private readonly RolloutFlags _rollout = new(flags);
     private readonly SignFlag _sign = new(flags);
 
     public override string Help => $$"""
@@ -41,9 +38,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     with this name; applies to events that arrive close
                                     together. Turn it off when every event matters.
                                     Queue items are never skipped. Default: true.
-          -expect=NUMBER            How many nodes must succeed with -wait: a number or
-                                    a percentage, such as 5 or 90%. "alive" ignores
-                                    nodes that were already down. Default: 100%.
+          -expect=NUMBER            How many nodes must succeed with -wait or -batch: a
+                                    number or a percentage, such as 5 or 90%. "alive"
+                                    ignores nodes that were already down. Default: 100%.
           -expires=TIME             Do not run handlers after this time, such as 10m; a
                                     node that comes back later skips the event.
                                     Default: no limit, or 24h with -sign.
@@ -54,7 +51,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
           -tag=KEY=EXPRESSION       Run handlers only on nodes with a matching tag.
                                     Matches anywhere in the value. May be repeated; all
                                     must match. Default: all nodes.
-        {{Rollout.Help}}
+        {{RolloutFlags.Help}}
           -retry=ID                 Retry an earlier event on the nodes where it failed,
                                     and wait. Does not send a new event. Default: none.
         {{SignFlag.Help}}
@@ -94,15 +91,13 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("-expires must not be negative.");
         }
 
-        Expectation? expectation = Expectation.Parse(_expect);
+        Expectation? expectation = ExpectFlag.Parse(_expect);
         TimeSpan patience = Patience();
         EventTarget target = new(_nodes.Value.ConvertAll(ByteString.FromText), Tags.From(ReadPairs(_tags)));
         bool isRollout = _rollout.IsWanted();
-        if ((isRetry && (isRollout || !target.IsEverybody)) || (isRollout && expectation is not null))
+        if (isRetry && (isRollout || !target.IsEverybody))
         {
-            throw Misuse(isRetry
-                ? "-retry cannot be used with -node, -tag or -batch."
-                : "With -batch, use -failures instead of -expect.");
+            throw Misuse("-retry cannot be used with -node, -tag or -batch.");
         }
 
         using SigningKey? key = _sign.Open(context);
@@ -113,93 +108,39 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         using RpcClient client =
             Connect(context, isRetry ? "Error retrying event: " : "Error sending event: ");
-        using Interrupt interrupt = new(client.Interrupt);
-        AwaitCluster(context, client, patience);
+        using Interrupt interrupt = new(client.Interrupt, onAnySignal: true);
+        ClusterSelection.AwaitJoin(context, client, patience, PollInterval);
+        ClusterSelection selection = new(client, target);
+        FollowRunsRequest follow = new(
+            _retry.Value, Follow: true, isRetry, patience.Ticks * TimeSpan.NanosecondsPerTick,
+            RunPrinter.OutputSizeMax, isRetry ? _sign.SignRetry(_retry.Value) : null);
         if (isRollout)
         {
-            // Each batch starts only after the previous one has finished, so there is nothing to coalesce.
-            EventRequest request = Request(target) with { Coalesce = false };
-
-            // Each batch repeats the tag filters, because a node that is down may come back with other tags.
-            int filterSize = new EventTarget([], target.Tags).Bytes.Length;
-            return _rollout.Run(
-                context,
-                ["event", .. Words],
-                Rollout.Select(client.Members(), target),
-                () => Rollout.Matching(client.Members(), target),
-                EventRoom - _sign.Size - request.Name.Length - (request.Payload?.Length ?? 0) - filterSize,
-                names => Begin(context, client, request with { Target = new(names, target.Tags) }, isJson)
-                    .FollowBatch(client, names.ConvertAll(static name => name.ToString())));
+            using NewerEvents newer = new(() => Connect(context, Failure), Flags.Arguments[0]);
+            EventBatches batches = new(context, client, newer, Request(target), follow, _sign, isJson);
+            return new Rollout(
+                context, ["event", .. Words], _rollout, expectation ?? Expectation.All, selection, batches)
+                .Run(client);
         }
 
-        if (!isRetry && target.Nodes.Count == 0)
+        List<RpcMember> members = isRetry ? [] : selection.All().FindAll(selection.Matches);
+        MentionLeft(context, members.FindAll(member => !selection.IsRequired(member)));
+        follow.Id = isRetry ? follow.Id : client.Publish(_sign.Sign(Request(target)));
+        Failure = isRetry ? Failure : "Error waiting for event: ";
+        RunPrinter printer = new(context, isJson, isRetry, expectation ?? Expectation.All)
         {
-            MentionLeft(context, client.Members(), target);
-        }
-
-        return Begin(context, client, isRetry ? null : Request(target), isJson)
-            .Follow(client, expectation ?? Expectation.All);
+            Expected = members.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => $"{one.Name}"),
+        };
+        return printer.Run(client, follow, isRetry ? null : Flags.Arguments[0]);
     }
 
     // Otherwise "2 of 2 nodes succeeded" would hide a third node that is shut down.
-    private static void MentionLeft(CliContext context, List<RpcMember> members, EventTarget target)
+    private static void MentionLeft(CliContext context, List<RpcMember> left)
     {
-        List<ByteString> names = Rollout.Matching(members, target)
-            .FindAll(static member => member.Status is "left" or "leaving")
-            .ConvertAll(static member => member.Name);
-        if (names.Count > 0)
+        if (left.Count > 0)
         {
-            names.Sort(static (one, other) => one.CompareTo(other));
-            string list = VisibleText.Of(NameList.Of(names));
+            string list = VisibleText.Of(NameList.Of(left.ConvertAll(static member => member.Name)));
             Hint.Write(context, $"these members have left and are not counted: {list}");
-        }
-    }
-
-    /// <summary>Sends the event, and asks for its results.</summary>
-    /// <param name="request">Null to retry the event named by <c>-retry</c>.</param>
-    private RunPrinter Begin(CliContext context, RpcClient client, EventRequest? request, bool isJson)
-    {
-        List<RpcMember> expected = request is not null && context.IsTerminal ? client.Members() : [];
-        expected.RemoveAll(member =>
-            !Rollout.IsAlive(member) || request?.Target?.Selects(member.Name, member.Tags) == false);
-        Failure = request is null ? Failure : "Error sending event: ";
-        string id = request is { } sent ? client.Publish(_sign.Sign(sent)) : _retry.Value;
-        Failure = "Error waiting for event: ";
-        client.Call(RpcCommands.Runs, new FollowRunsRequest(
-            id,
-            Follow: true,
-            Retry: request is null,
-            Patience().Ticks * TimeSpan.NanosecondsPerTick,
-            RunPrinter.OutputSizeMax,
-            request is null ? _sign.SignRetry(id) : null));
-        return new RunPrinter(context, isJson, isRetry: request is null, id)
-        {
-            Name = request?.Name.ToString(),
-            Expected = expected.ConvertAll(static member => member.Name.ToString()),
-        };
-    }
-
-    // An agent that has just started does not know yet who must run the handlers.
-    private static void AwaitCluster(CliContext context, RpcClient client, TimeSpan patience)
-    {
-        MembersFilteredRequest nobody = new(Tags.Empty, ByteString.FromText("none"), default, Release: true);
-        long end = Environment.TickCount64 + (long)patience.TotalMilliseconds;
-        _ = client.FilterMembers(nobody, out string? obstacle);
-        for (bool isFirst = true; obstacle is not null; isFirst = false)
-        {
-            string text = RpcNames.NotJoined + obstacle;
-            if (Environment.TickCount64 >= end)
-            {
-                throw new RpcClientException(text);
-            }
-
-            if (isFirst)
-            {
-                Hint.Write(context, text);
-            }
-
-            Thread.Sleep(PollInterval);
-            _ = client.FilterMembers(nobody, out obstacle);
         }
     }
 

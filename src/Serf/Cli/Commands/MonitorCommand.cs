@@ -48,7 +48,7 @@ internal sealed class MonitorCommand(FlagSet flags) : ClientCommand(flags)
 
         // Exits even if the reader of a pipe hangs. All lines so far are written.
         using Interrupt interrupt = new(static () => Environment.Exit(0));
-        client.Call(RpcCommands.Stream, new StreamRequest(ByteString.FromText("*")));
+        client.Call(RpcCommands.Stream, new StreamRequest(ByteString.FromText("*"), IsPassive: true));
         Failure = "Error starting monitor: ";
         ulong monitor = client.Call(RpcCommands.Monitor, new MonitorRequest(_level.Value)).Sequence;
         Print(client, monitor, isJson, context);

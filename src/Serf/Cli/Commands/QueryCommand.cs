@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using Serf.Agent;
+using Serf.Cli.Rollouts;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Rpc;
@@ -12,9 +12,6 @@ namespace Serf.Cli.Commands;
 /// <summary><c>serf query</c>: sends a query and prints the answers.</summary>
 internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
 {
-    // Bytes available for the name, payload and node names at the default query size limit.
-    private const int QueryRoom = 780;
-
     // A batch ends when its nodes have answered. The limit is for handlers that hang.
     private static readonly TimeSpan _batchTimeout = TimeSpan.FromMinutes(5);
 
@@ -25,7 +22,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<bool> _noAck = flags.AddBool("no-ack");
     private readonly Flag<long> _relayFactor = flags.AddInt("relay-factor");
     private readonly Flag<string> _expect = flags.AddText("expect");
-    private readonly Rollout _rollout = new(flags);
+    private readonly RolloutFlags _rollout = new(flags);
     private readonly SignFlag _sign = new(flags);
 
     public override string Help => $$"""
@@ -43,7 +40,8 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
 
           -expect=NUMBER            How many nodes must respond: a number or a
                                     percentage, such as 5 or 90%. Nodes without a
-                                    handler are not counted. Default: none.
+                                    handler are not counted; "alive" also ignores nodes
+                                    that are down. Default: none; 100% with -batch.
           -format=text|json         Output format; json is printed at the end.
                                     Default: text.
           -no-ack                   Do not request acks. Default: false.
@@ -60,7 +58,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
           -timeout=DURATION         How long to wait, such as 500ms or 10s. Default: a
                                     few seconds, depending on the cluster size; 5m with
                                     -batch.
-        {{Rollout.Help}}
+        {{RolloutFlags.Help}}
         {{ConnectionHelp}}
 
         Examples:
@@ -100,16 +98,11 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             Flags.Arguments.Length == 2 ? ByteText.ToBytes(Flags.Arguments[1]) : null,
             Prompt: true,
             Reports: true);
-        Expectation? expectation = Expectation.Parse(_expect);
+        Expectation? expectation = ExpectFlag.Parse(_expect);
         bool isRollout = _rollout.IsWanted();
-        if (isRollout && expectation is not null)
-        {
-            throw Misuse("With -batch, use -failures instead of -expect.");
-        }
-
         using SigningKey? key = _sign.Open(context);
         using RpcClient client = Connect(context, "Error sending query: ");
-        using Interrupt interrupt = new(client.Interrupt);
+        using Interrupt interrupt = new(client.Interrupt, onAnySignal: isRollout);
         if (_format.Value is not ("text" or "json"))
         {
             throw new CommandException("Invalid format: " + _format.Value);
@@ -117,11 +110,19 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
 
         if (isRollout)
         {
-            return RunBatches(context, client, request);
+            return RunBatches(context, client, request, expectation ?? Expectation.All);
         }
 
+        List<RpcMember> selected = [];
         try
         {
+            if (expectation is { IsShare: true })
+            {
+                ClusterSelection.AwaitJoin(context, client, _timeout.Value, PollInterval);
+                ClusterSelection selection = new(client, new(request.FilterNodes, request.FilterTags));
+                selected = selection.Select(request.Name, isQuery: true).FindAll(selection.IsRequired);
+            }
+
             bool isFiltered = request.FilterNodes.Count + request.FilterTags.Count > 0;
             List<string> hints = isFiltered ? MemberHints.OfQuery(request, client.Members()) : [];
             client.Call(RpcCommands.Query, _sign.Sign(request));
@@ -132,36 +133,56 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             return 1;
         }
 
-        return Follow(client, request, expectation, context);
+        return Follow(client, request, expectation, selected, context);
     }
 
-    private int RunBatches(CliContext context, RpcClient client, QueryRequest request)
+    private int RunBatches(CliContext context, RpcClient client, QueryRequest request, Expectation expected)
     {
-        EventTarget target = new(request.FilterNodes, request.FilterTags);
-        List<RpcMember> members = Rollout.Select(client.Members(), target);
-        if (members.FindAll(static member => !Rollout.IsAlive(member)) is { Count: > 0 } down)
-        {
-            string names = NameList.Of(down.ConvertAll(static member => member.Name));
-            Hint.Write(
-                context, $"these members are down and will not receive the query: {VisibleText.Of(names)}");
-        }
-
+        ClusterSelection selection = new(client, new EventTarget(request.FilterNodes, request.FilterTags));
         request.FilterTags = Tags.Empty;
         request.RequestAck = false;
-        request.Timeout =
-            request.Timeout != 0 ? request.Timeout : _batchTimeout.Ticks * TimeSpan.NanosecondsPerTick;
-        return _rollout.Run(
-            context,
-            ["query", .. Words],
-            members.FindAll(Rollout.IsAlive),
-            () => Rollout.Matching(client.Members(), target),
-            QueryRoom - _sign.Size - request.Name.Length - (request.Payload?.Length ?? 0),
-            names => QueryBatch.Run(
-                context, client, request with { FilterNodes = names }, _sign, _format.Value == "json"));
+        TimeSpan timeout = _timeout.Value != TimeSpan.Zero ? _timeout.Value : _batchTimeout;
+        request.Timeout = timeout.Ticks * TimeSpan.NanosecondsPerTick;
+        ClusterSelection.AwaitJoin(context, client, timeout, PollInterval);
+        QueryBatches batches = new(context, client, request, _sign, _format.Value == "json");
+        return new Rollout(context, ["query", .. Words], _rollout, expected, selection, batches).Run(client);
+    }
+
+    // A share is a share of the cluster, so the members that are down count too.
+    private static int CheckExpected(
+        CliContext context, QueryPrinter printer, Expectation expectation, List<RpcMember> selected)
+    {
+        if (expectation.IsShare && !printer.HasReports)
+        {
+            context.Error.Write(
+                "Error: the agent does not report how many nodes were queried; use a number with -expect\n");
+            return 1;
+        }
+
+        EventOutcome outcome = new(expectation);
+        printer.AddTo(outcome);
+        foreach (RpcMember member in selected.FindAll(one => !outcome.Reports.ContainsKey($"{one.Name}")))
+        {
+            bool isAlive = ClusterSelection.IsAlive(member);
+            outcome.Add($"{member.Name}", new(isAlive ? RunState.Silent : RunState.Down, []));
+        }
+
+        if (outcome.Verdict == OutcomeVerdict.Success)
+        {
+            return 0;
+        }
+
+        List<string> down = outcome.Nodes(static one => one == NodeOutcome.Down);
+        context.Error.Write(down.Count == 0 ? "" : $"Down: {VisibleText.Of(NameList.Of(down))}\n");
+        string all = printer.HasReports ? $" of {outcome.CountedCount}" : "";
+        int needed = expectation.NeededOf(outcome.CountedCount);
+        context.Error.Write($"Error: {outcome.SucceededCount}{all} nodes answered, expected {needed}\n");
+        return 1;
     }
 
     private int Follow(
-        RpcClient client, QueryRequest request, Expectation? expectation, CliContext context)
+        RpcClient client, QueryRequest request, Expectation? expectation, List<RpcMember> selected,
+        CliContext context)
     {
         QueryPrinter printer = new(context, isJson: _format.Value == "json", request.RequestAck);
         printer.Dispatched(request.Name);
@@ -174,9 +195,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         printer.TellSilent();
-        string? shortfall = expectation?.Check(printer.AnswerCount, printer.CountedCount, "answered");
-        context.Error.Write(shortfall is null ? "" : $"Error: {shortfall}\n");
-        return shortfall is null ? 0 : 1;
+        return expectation is { } expected ? CheckExpected(context, printer, expected, selected) : 0;
     }
 
     /// <summary>Prints text for each record, or JSON at the end.</summary>
@@ -195,12 +214,22 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         private readonly SortedDictionary<string, (string Kind, string Detail)> _silent =
             new(StringComparer.Ordinal);
 
-        private int? _askedCount;
+        /// <summary>The agent names the nodes that have not answered. HashiCorp Serf does not.</summary>
+        public bool HasReports { get; private set; }
 
-        public int AnswerCount => _responses.Count;
+        /// <summary>Only a response is a success here.</summary>
+        public void AddTo(EventOutcome outcome)
+        {
+            foreach ((string from, (string kind, _)) in _silent)
+            {
+                outcome.Add(from, new(kind == RpcNames.NoHandler ? RunState.NoHandler : RunState.Silent, []));
+            }
 
-        /// <summary>Nodes that should have answered; null if the agent does not count them.</summary>
-        public int? CountedCount => _askedCount - SilentNodes(RpcNames.NoHandler).Count;
+            foreach (string from in _responses.Keys)
+            {
+                outcome.Add(from, new(RunState.Ended, []));
+            }
+        }
 
         public void Dispatched(ByteString name) => Line($"Query '{name}' dispatched");
 
@@ -217,7 +246,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             string payload = record.Payload is null ? "" : ByteText.FromBytes(record.Payload);
             if (record.Kind == RpcNames.Asked)
             {
-                _askedCount = int.TryParse(payload, NumberStyles.None, null, out int asked) ? asked : null;
+                HasReports = true;
                 return;
             }
 

@@ -1,0 +1,43 @@
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Wire;
+
+namespace Serf.Cluster;
+
+// Members that peers list, and that this node has not seen alive.
+public sealed partial class SerfNode
+{
+    /// <summary>
+    /// Members that failed before this node's start. Other members list them, and the snapshot has their
+    /// addresses.
+    /// </summary>
+    public List<MemberInfo> FailedBefore(Instant now)
+    {
+        List<MemberInfo> members = [];
+        foreach (ByteString name in _earlyIntents.Strangers(now + -RunDesk.JoinTime))
+        {
+            if (_lost.Find(name.Span) is { } peer && !_members.HasAliveAt(peer.Address)
+                && now - peer.LeaveTime <= Options.ReconnectTimeout)
+            {
+                members.Add(DescribeUnseen(name));
+            }
+        }
+
+        return members;
+    }
+
+    /// <summary>All nodes that an event can be for: the members, and those that only peers list.</summary>
+    public List<MemberInfo> MembersOfCluster(Instant now) =>
+        [.. Members(), .. _runs.Selection.Unseen(now).ConvertAll(DescribeUnseen)];
+
+    private MemberInfo DescribeUnseen(ByteString name)
+    {
+        Tags? tags = _earlyIntents.TagsOf(name);
+        NodeAddress address = _lost.Find(name.Span)?.Address ?? default;
+        return new MemberInfo(name, address, tags ?? Tags.Empty, MemberStatus.Failed, default)
+        {
+            Reason = "failed before the start of this agent",
+            HasUnknownTags = tags is null,
+        };
+    }
+}

@@ -1,0 +1,93 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Rpc;
+
+namespace Serf.Cli.Rollouts;
+
+/// <summary>Sends one event for each batch.</summary>
+/// <param name="request">Its target has the tag filters of the rollout.</param>
+/// <param name="follow">The request for a batch's results, without the ID.</param>
+internal sealed class EventBatches(
+    CliContext context, RpcClient client, NewerEvents newer, EventRequest request, FollowRunsRequest follow,
+    SignFlag sign, bool isJson)
+    : IBatchSender
+{
+    // Bytes available for the name, payload and target at the default event size limit.
+    private const int EventRoom = 470;
+
+    // Each batch repeats the tag filters, because a node that is down may come back with other tags.
+    private readonly EventTarget _filters = new([], request.Target?.Tags ?? Wire.Tags.Empty);
+    private readonly Dictionary<string, string> _idOfNode = [];
+    private string _id = "";
+
+    public string Name => request.Name.ToString();
+
+    public bool IsQuery => false;
+
+    public int NameRoom =>
+        EventRoom - sign.Size - request.Name.Length - (request.Payload?.Length ?? 0) - _filters.Bytes.Length;
+
+    private List<string> Expected { get; set; } = [];
+
+    public void Send(List<RpcMember> batch)
+    {
+        // Each batch starts only after the previous one has finished, so there is nothing to coalesce.
+        EventTarget target = new(batch.ConvertAll(static member => member.Name), _filters.Tags);
+        _id = client.Publish(sign.Sign(request with { Target = target, Coalesce = false }));
+        newer.NoteOwn(_id);
+        batch.ForEach(member => _idOfNode[member.Name.ToString()] = _id);
+        Expected = batch.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => one.Name.ToString());
+    }
+
+    public void Follow(Action<string, EventReport> take)
+    {
+        RunPrinter printer = new(context, isJson, isRetry: false, Expectation.All) { Expected = Expected };
+        printer.Follow(client, follow with { Id = _id }, take);
+    }
+
+    public void Refresh(List<string> nodes, bool waits, Action<string, EventReport> take)
+    {
+        HashSet<string> open = [.. nodes.FindAll(_idOfNode.ContainsKey)];
+        RunPrinter printer = new(context, isJson, isRetry: false, Expectation.All);
+        foreach (string id in new SortedSet<string>(new List<string>(open).ConvertAll(one => _idOfNode[one])))
+        {
+            FollowRunsRequest asked = waits ? follow : follow with { Follow = false, Timeout = 0 };
+            client.ReadReports(asked with { Id = id }, (node, report) =>
+            {
+                if (report.IsFinal && open.Remove(node))
+                {
+                    printer.Print(node, report);
+                    take(node, report);
+                }
+            });
+        }
+    }
+
+    public string? FindConflict(HashSet<string> nodes)
+    {
+        if (!newer.TryTake(out List<HistoryEntry> events))
+        {
+            return $"cannot tell whether a newer '{Name}' event was sent";
+        }
+
+        foreach (HistoryEntry other in events)
+        {
+            bool overlaps = false;
+            client.ReadReports(new FollowRunsRequest { Id = other.Id.ToString() }, (node, report) =>
+                overlaps |= nodes.Contains(node) && MayRun(report));
+            if (overlaps)
+            {
+                string sender = other.SenderName.Length > 0 ? $" from {other.SenderName}" : "";
+                return $"stopped by a newer '{Name}' event{sender} ({other.Id})";
+            }
+        }
+
+        return null;
+    }
+
+    // An event that its signature does not allow changes nothing.
+    private static bool MayRun(EventReport report) => report.IsCounted && !(report.Results.Count > 0
+        && report.LastResults.TrueForAll(
+            static result => result.Failure.StartsWith(SignatureGate.Refused, StringComparison.Ordinal)));
+}

@@ -1,0 +1,33 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Rpc;
+
+namespace Serf.Cli.Rollouts;
+
+/// <summary>Sends an event or a query to one batch of a rollout, and prints the results.</summary>
+/// <remarks>All methods throw <see cref="RpcClientException"/> when the connection ends.</remarks>
+internal interface IBatchSender
+{
+    /// <summary>The name of the event or the query.</summary>
+    string Name { get; }
+
+    bool IsQuery { get; }
+
+    /// <summary>Bytes available for the names of nodes in one message.</summary>
+    int NameRoom { get; }
+
+    /// <exception cref="CommandException">Nothing was sent.</exception>
+    void Send(List<RpcMember> batch);
+
+    /// <summary>Waits for the batch that was sent last.</summary>
+    void Follow(Action<string, EventReport> take);
+
+    /// <summary>Asks nodes of earlier batches again, if that is possible.</summary>
+    /// <param name="waits">Gives their handlers the time of another batch.</param>
+    void Refresh(List<string> nodes, bool waits, Action<string, EventReport> take);
+
+    /// <param name="nodes">All nodes of the rollout.</param>
+    /// <returns>Null, or why the rollout must not go on: somebody else has sent something newer.</returns>
+    string? FindConflict(HashSet<string> nodes);
+}

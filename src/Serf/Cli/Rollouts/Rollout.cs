@@ -1,0 +1,267 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Rpc;
+
+namespace Serf.Cli.Rollouts;
+
+/// <summary>
+/// Sends an event or a query to a few nodes at a time, in name order (<c>docs/commands.md#batches</c>).
+/// However it ends, it prints a summary, and the command for whatever remains.
+/// </summary>
+/// <param name="command">The command line, starting with the command name.</param>
+internal sealed class Rollout(
+    CliContext context, string[] command, RolloutFlags flags, Expectation expectation,
+    ClusterSelection selection, IBatchSender sender)
+{
+    // Encoding overhead per name in a message, in bytes.
+    private const int NameOverhead = 3;
+
+    private readonly EventOutcome _outcome = new(expectation);
+
+    // All nodes of the rollout, and those that were down at its start.
+    private readonly HashSet<string> _nodes = [];
+    private readonly HashSet<string> _downAtStart = [];
+    private readonly HashSet<string> _skipped = [];
+
+    // The members that have not begun, and the last name of those that have.
+    private List<RpcMember> _rest = [];
+    private ByteString _after = flags.After;
+    private int _size;
+    private int _failureCountMax;
+
+    /// <returns>The exit code.</returns>
+    /// <exception cref="CommandException">The rollout cannot start or go on.</exception>
+    /// <exception cref="RpcClientException">The agent is gone, or has refused a batch.</exception>
+    public int Run(RpcClient client)
+    {
+        Plan(selection.Select(ByteString.FromText(sender.Name), sender.IsQuery));
+        string? error;
+        try
+        {
+            error = RunBatches();
+        }
+        catch (RpcClientException) when (client.IsInterrupted)
+        {
+            error = "";
+        }
+        catch (Exception fault) when (fault is RpcClientException or CommandException)
+        {
+            PrintSummary();
+            PrintResume();
+            throw;
+        }
+
+        PrintSummary();
+        context.Error.Write(error is { Length: > 0 } ? $"Error: {VisibleText.Of(error)}\n" : "");
+        int status = error is null ? ExpectFlag.Conclude(context, _outcome, sender.Name, sender.IsQuery) : 1;
+        PrintResume();
+        return status;
+    }
+
+    private static string NameOf(RpcMember member) => member.Name.ToString();
+
+    private bool CanRun(RpcMember one) => ClusterSelection.IsAlive(one) && selection.MayHaveHandler(one);
+
+    private void Plan(List<RpcMember> members)
+    {
+        _size = flags.BatchSizeOf(members.FindAll(CanRun).Count);
+        if (flags.Also.Find(name => !members.Exists(one => NameOf(one) == name)) is { } unknown)
+        {
+            throw new CommandException(VisibleText.Of(
+                $"Error: '{unknown}' is not among the selected members; to skip it, remove it from -also"));
+        }
+
+        _rest = members.FindAll(member => member.Name > _after || flags.Also.Contains(NameOf(member)));
+        _rest.Sort(static (one, other) => one.Name.CompareTo(other.Name));
+        if (!_rest.Exists(ClusterSelection.IsAlive))
+        {
+            throw new CommandException("Error: no live member matches the filters");
+        }
+
+        List<RpcMember> down = _rest.FindAll(static member => !ClusterSelection.IsAlive(member));
+        List<RpcMember> left =
+            down.FindAll(member => !selection.IsRequired(member) && !flags.Also.Contains(NameOf(member)));
+        left.ForEach(member => _outcome.MakeOptional(NameOf(member)));
+        _downAtStart.UnionWith(down.ConvertAll(NameOf));
+        _nodes.UnionWith(_rest.ConvertAll(NameOf));
+        CheckDown(down.FindAll(one => !left.Contains(one)).ConvertAll(NameOf), _rest.FindAll(CanRun).Count);
+        if (sender.IsQuery && down.Count > 0)
+        {
+            Warn("these members are down and will not receive the query", down.ConvertAll(NameOf));
+            _rest.RemoveAll(left.Contains);
+        }
+
+        if (Divide(_size).Exists(batch => batch.IsCut))
+        {
+            string text = $"some batches have fewer than {_size} nodes";
+            Hint.Write(context, text + ": their names must fit into one message");
+        }
+    }
+
+    // Nodes that are cut off together would all run the event together when they are back.
+    private void CheckDown(List<string> down, int aliveCount)
+    {
+        int counted = aliveCount + (expectation.IsOfLiving ? 0 : down.Count);
+        int spare = aliveCount - expectation.NeededOf(counted);
+        _failureCountMax = flags.FailureCountMaxOf(aliveCount) ?? Math.Max(spare, 0);
+        if (down.Count > _size && spare < 0)
+        {
+            throw new CommandException(VisibleText.Of(
+                $"Error: {down.Count} of {counted} nodes are down, more than one batch: {NameList.Of(down)}. "
+                + "Nothing was sent. To start anyway, add -expect=alive"));
+        }
+    }
+
+    /// <returns>Null if all batches have run; else why not, or nothing if the summary shows that.</returns>
+    private string? RunBatches()
+    {
+        List<RpcMember> current = selection.All();
+        for (int number = 1; _rest.Count > 0; number++)
+        {
+            List<string> busy = AwaitRoom(current);
+            if (busy.Count >= _size)
+            {
+                return $"the batch size allows no more nodes while these may still run: {NameList.Of(busy)}";
+            }
+
+            if (number > 1 && sender.FindConflict(_nodes) is { } conflict)
+            {
+                return conflict;
+            }
+
+            List<(List<RpcMember> Members, bool)> batches = Divide(_size - busy.Count);
+            string names = VisibleText.Of(NameList.Of(batches[0].Members.ConvertAll(NameOf)));
+            context.Error.Write($"Batch {number} of {number + batches.Count - 1}: {names}\n");
+            RunBatch(batches[0].Members);
+            if (_rest.Count > 0 && FailureCount() > _failureCountMax)
+            {
+                return "";
+            }
+
+            current = _rest.Count > 0 ? Update(selection.All()) : current;
+        }
+
+        // A node that was slow or down in its batch may have finished since.
+        List<string> last = _outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down);
+        sender.Refresh(last, waits: false, _outcome.Add);
+        return sender.FindConflict(_nodes);
+    }
+
+    private void RunBatch(List<RpcMember> batch)
+    {
+        bool mayHaveBegun = true;
+        try
+        {
+            try
+            {
+                sender.Send(batch);
+            }
+            catch (Exception fault) when (fault is CommandException or RpcClientException { IsAway: false })
+            {
+                mayHaveBegun = false;
+                throw;
+            }
+
+            sender.Follow(_outcome.Add);
+        }
+        finally
+        {
+            foreach (RpcMember member in mayHaveBegun ? batch : [])
+            {
+                _rest.RemoveAt(0);
+                _after = member.Name > _after ? member.Name : _after;
+                if (!_outcome.Reports.ContainsKey(NameOf(member)))
+                {
+                    bool isAlive = ClusterSelection.IsAlive(member);
+                    _outcome.Add(NameOf(member), new(isAlive ? RunState.Silent : RunState.Down, []));
+                }
+            }
+        }
+    }
+
+    /// <returns>The live nodes whose handlers may still run. They count toward the batch size.</returns>
+    private List<string> AwaitRoom(List<RpcMember> current)
+    {
+        HashSet<string> alive = [.. current.FindAll(ClusterSelection.IsAlive).ConvertAll(NameOf)];
+        List<string> Busy() => new List<string>(_outcome.Reports.Keys).FindAll(node => alive.Contains(node)
+            && _outcome.Reports[node].State is RunState.Waiting or RunState.Taken or RunState.Silent);
+
+        sender.Refresh(Busy(), waits: Busy().Count >= _size, _outcome.Add);
+        return Busy();
+    }
+
+    // A member that was already down stops the rollout only if its handler fails.
+    private int FailureCount() => _outcome
+        .Nodes(static outcome => outcome is not (NodeOutcome.Succeeded or NodeOutcome.Excused))
+        .FindAll(node => !_skipped.Contains(node) && !(_downAtStart.Contains(node)
+            && _outcome.Reports[node].State is RunState.Down or RunState.Unknown))
+        .Count;
+
+    // A rollout can take hours, during which members come back, change their tags or are removed. A member
+    // that has gone down keeps its old status, and with it its place in a batch.
+    private List<RpcMember> Update(List<RpcMember> current)
+    {
+        Dictionary<ByteString, RpcMember> byName = new(ByteString.Comparer);
+        current.FindAll(selection.Matches).ForEach(member => byName[member.Name] = member);
+        List<string> gone =
+            _rest.FindAll(one => CanRun(one) && !byName.ContainsKey(one.Name)).ConvertAll(NameOf);
+        if (gone.Count > 0)
+        {
+            Warn("these members no longer match, are skipped, and count as failed", gone);
+            gone.ForEach(node => _outcome.Add(node, new(RunState.NotRun, [])));
+            _skipped.UnionWith(gone);
+        }
+
+        _rest = _rest.FindAll(member => byName.ContainsKey(member.Name))
+            .ConvertAll(member => ClusterSelection.IsAlive(member) ? member : byName[member.Name]);
+        return current;
+    }
+
+    /// <summary>Members that are down do not count toward the batch size.</summary>
+    /// <returns>The batches. One is cut if it is smaller because its names fill a message.</returns>
+    private List<(List<RpcMember> Members, bool IsCut)> Divide(int size)
+    {
+        List<(List<RpcMember> Members, bool IsCut)> batches = [([], false)];
+        (int count, int bytes) = (0, 0);
+        foreach (RpcMember member in _rest)
+        {
+            bool isAlive = ClusterSelection.IsAlive(member);
+            bytes += member.Name.Length + NameOverhead;
+            if (batches[^1].Members.Count > 0 && ((isAlive && count == size) || bytes > sender.NameRoom))
+            {
+                batches[^1] = (batches[^1].Members, count > 0 && count < size);
+                batches.Add(([], false));
+                (count, bytes) = (0, member.Name.Length + NameOverhead);
+            }
+
+            batches[^1].Members.Add(member);
+            count += isAlive ? 1 : 0;
+        }
+
+        return batches;
+    }
+
+    private void Warn(string text, List<string> nodes) =>
+        Hint.Write(context, VisibleText.Of($"{text}: {NameList.Of(nodes)}"));
+
+    private void PrintSummary()
+    {
+        string rest = _rest.Count > 0 ? $", {_rest.Count} not begun" : "";
+        context.Error.Write($"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded{rest}\n");
+    }
+
+    private void PrintResume()
+    {
+        List<string> failed =
+            _outcome.Nodes(static outcome => outcome is not (NodeOutcome.Succeeded or NodeOutcome.Excused));
+        if (failed.Count + _rest.Count > 0)
+        {
+            List<string> also = [.. failed, .. _rest.FindAll(one => one.Name <= _after).ConvertAll(NameOf)];
+            string line = flags.ResumeCommand(command, _after, also, _outcome);
+            string retry = failed.Count > 0 ? " and retry the failed nodes" : "";
+            context.Error.Write($"To resume{retry}:\n  {line}\n");
+        }
+    }
+}

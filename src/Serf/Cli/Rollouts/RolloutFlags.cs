@@ -1,0 +1,96 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using Serf.Cluster;
+using Serf.Primitives;
+
+namespace Serf.Cli.Rollouts;
+
+/// <summary>The flags <c>-batch</c>, <c>-failures</c>, <c>-after</c> and <c>-also</c>.</summary>
+internal sealed class RolloutFlags(FlagSet flags)
+{
+    /// <summary>The help text for these flags.</summary>
+    public const string Help = """
+          -batch=NUMBER             Run on at most this many nodes at a time: a number
+                                    or a percentage, such as 3 or 10%. Default: all at
+                                    once.
+          -failures=NUMBER          Stop -batch when more than this number or percentage
+                                    of nodes have failed. Default: what -expect allows.
+          -after=NODE               Resume -batch after this node name. Default: none.
+          -also=NODE                Include this earlier node when resuming with -after.
+                                    May be repeated. Default: none.
+        """;
+
+    private readonly Flag<string> _batch = flags.AddText("batch");
+    private readonly Flag<string> _failures = flags.AddText("failures");
+    private readonly Flag<string> _after = flags.AddText("after");
+    private readonly Flag<List<string>> _also = flags.AddList("also");
+
+    /// <summary>Empty at the first start of a rollout.</summary>
+    public ByteString After => ByteString.FromText(_after.Value);
+
+    public List<string> Also => _also.Value;
+
+    /// <summary>Whether the command works in batches.</summary>
+    /// <exception cref="CommandException">The flags conflict.</exception>
+    public bool IsWanted()
+    {
+        bool needsBatch = _failures.IsSet || _after.IsSet || _also.IsSet;
+        string? fault = !_batch.IsSet ? (needsBatch ? "-failures, -after and -also need -batch." : null)
+            : _also.IsSet && !_after.IsSet ? "-also needs -after."
+            : _failures.IsSet && CountOf(_failures.Value, 100) is null
+                ? $"Invalid value for -failures: '{_failures.Value}'. Examples: 0, 2, 10%"
+            : CountOf(_batch.Value, 100) is null or 0
+                ? $"Invalid value for -batch: '{_batch.Value}'. Examples: 3, 10%"
+            : null;
+        return fault is null ? _batch.IsSet : throw new CommandException(fault, isUsage: true);
+    }
+
+    public int BatchSizeOf(int nodeCount) => Math.Max(CountOf(_batch.Value, nodeCount) ?? 0, 1);
+
+    /// <returns>Null without the flag.</returns>
+    public int? FailureCountMaxOf(int nodeCount) => CountOf(_failures.Value, nodeCount);
+
+    /// <summary>Rebuilds the command line for the rest of a rollout, ready for a shell.</summary>
+    /// <param name="command">The command line, starting with the command name.</param>
+    /// <param name="after">The last name of the nodes that have begun; empty for none.</param>
+    /// <param name="also">The nodes up to that name that have not succeeded.</param>
+    public string ResumeCommand(string[] command, ByteString after, List<string> also, EventOutcome outcome)
+    {
+        // A number of nodes counts for all parts of the rollout together.
+        Expectation expectation = outcome.Expectation;
+        bool isNumber = expectation is { IsShare: false, Number: > 0 };
+        List<string> words = ["serf", command[0]];
+        int end = command.Length - flags.Arguments.Length;
+        for (int index = 1; index < end && command[index] != "--"; index++)
+        {
+            // The token would end up in logs.
+            string name = command[index].TrimStart('-').Split('=')[0];
+            int count = !command[index].Contains('=') && flags.TakesNext(name) ? 2 : 1;
+            if (name is not ("rpc-auth" or "after" or "also") && !(name == "expect" && isNumber))
+            {
+                words.AddRange(command.AsSpan(index, count));
+            }
+
+            index += count - 1;
+        }
+
+        int missing = Math.Max(expectation.Number - outcome.SucceededCount, 1);
+        words.AddRange(isNumber ? [$"-expect={missing}"] : []);
+        words.AddRange(after.IsEmpty ? [] : [$"-after={after}", .. also.ConvertAll(one => "-also=" + one)]);
+        string[] arguments = [.. flags.Arguments];
+        words.AddRange(Array.Exists(arguments, static word => word.StartsWith('-')) ? ["--"] : []);
+        words.AddRange(arguments);
+        return string.Join(' ', words.ConvertAll(ShellWord.Of));
+    }
+
+    /// <returns>The number, or the percentage rounded down; null for any other text.</returns>
+    private static int? CountOf(string text, int nodeCount)
+    {
+        bool isShare = text.EndsWith('%');
+        return !int.TryParse(isShare ? text[..^1] : text, NumberStyles.None, null, out int number) ? null
+            : !isShare ? number
+            : number > 100 ? null
+            : nodeCount * number / 100;
+    }
+}
