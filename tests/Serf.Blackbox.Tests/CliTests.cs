@@ -63,7 +63,7 @@ public sealed class CliTests : BlackboxTest
         Assert.Equal(4, lines.Length);
         Assert.Equal("0.10.2-dev", lines[0]);
         Assert.Equal("Agent Protocol: 5 (Understands back to: 2)", lines[1]);
-        Assert.Matches(@"^Serf\.Native \d+\.\d+\.\d+([~+].*)?$", lines[2]);
+        Assert.Matches(@"^Serf\.Native \d+\.\d+\.\d+(\.\d+)?$", lines[2]);
         Assert.Empty(lines[3]);
     }
 

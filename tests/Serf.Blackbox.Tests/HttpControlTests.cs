@@ -109,7 +109,7 @@ public sealed class HttpControlTests : BlackboxTest
         using (StreamReader answer = Begin(agent.Address, "POST /v1/event/a?wait=1m&counts=true", closesSide: true))
         {
             File.Delete(PathOf("hold"));
-            Assert.EndsWith("\"succeeded\":1,\"failed\":0}\n", answer.ReadToEnd(), StringComparison.Ordinal);
+            Assert.EndsWith("\"succeeded\":1,\"failed\":0,\"success\":true}\n", answer.ReadToEnd(), StringComparison.Ordinal);
         }
 
         using HttpPort port = new(agent.Address);
