@@ -105,8 +105,7 @@ public sealed class NodeEffectsTests
 
         node.Loop.Post(_ => node.Effects.OpenStream(RecordingPeer.NewId(1), target));
 
-        Assert.Equal("refused 127.0.0.99:21999", peer.Next());
-        Assert.Equal("failed 1 dial tcp 127.0.0.99:21999: connect: connection refused", peer.Next());
+        Assert.Equal("refused 1 dial tcp 127.0.0.99:21999: connect: connection refused", peer.Next());
     }
 
     [Fact]

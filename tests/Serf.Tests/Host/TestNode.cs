@@ -92,7 +92,7 @@ internal class RecordingPeer : IGossipNode
     public virtual void StreamEnded(StreamId stream, Instant now) => Happened.Add($"ended {Number(stream)}");
 
     public virtual void StreamFailed(StreamId stream, string reason, Instant now, bool isRefused) =>
-        Happened.Add($"failed {Number(stream)} {reason}");
+        Happened.Add($"{(isRefused ? "refused" : "failed")} {Number(stream)} {reason}");
 
     public static StreamId NewId(ulong number) => new((long)number);
 
