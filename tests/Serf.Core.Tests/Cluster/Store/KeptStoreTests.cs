@@ -13,8 +13,8 @@ using Xunit;
 namespace Serf.Core.Tests.Cluster;
 
 /// <summary>
-/// Event stores that released programs have written, one directory for each version of the format. They must open for
-/// ever.
+/// Event stores that released programs have written, for each version and revision of the format
+/// (<c>docs/protocol/event-store.md#versions</c>). They must open for ever, so never write their files again.
 /// </summary>
 public class KeptStoreTests
 {
@@ -23,14 +23,8 @@ public class KeptStoreTests
     {
         MemoryFolder folder = Load("version1");
         List<string> lines = [];
-        EventStore store = StoreOpening.Open(
-            folder, new StoreOptions { Node = ByteString.FromText("kept"), AgeMax = TimeSpan.FromDays(100_000) }, new ListLog(lines));
-        List<UserEvent> events = [];
-        List<UserEvent> piece = [];
-        for (ulong position = 0; position < store.End; events.AddRange(piece))
-        {
-            store.Read(ref position, piece);
-        }
+        EventStore store = Open(folder, "kept", lines);
+        List<UserEvent> events = EventsOf(store);
 
         Assert.Empty(lines);
         Assert.Single(store.Histories);
@@ -46,6 +40,92 @@ public class KeptStoreTests
         Assert.NotNull(store.Find(events[0].Id, results));
         HandlerResult result = Assert.Single(results);
         Assert.Equal(("sh ok.sh", 1, "exit status 3", true), (result.Command, result.Attempt, result.Failure, result.IsOver));
+    }
+
+    // Release 1.12.33 wrote this store, and was killed while it ran the item "slow".
+    [Fact]
+    public void A_queue_of_version_1_opens_whole()
+    {
+        MemoryFolder folder = Load("version1-queue");
+        List<string> lines = [];
+        EventStore store = Open(folder, "web1", lines);
+        List<UserEvent> events = EventsOf(store);
+
+        Assert.Equal(
+            ["queue early", "queue good", "queue bad", "mail letter", "queue slow", "queue next", "queue last"], events.Select(Describe));
+        Assert.Equal(
+            [
+                "event|1|queue|early|web1", "run|1|sh work.sh", "done|1|ok", "member-join|web1", "done|6|ok", "member-join|web2",
+                "event|7|queue|good|web1", "run|7|sh work.sh", "done|7|ok",
+                "event|8|queue|bad|web1", "run|8|sh work.sh|exit status 3", "done|8|failed",
+                "event|9|mail|letter|web1", "done|9|ok",
+                "query|ping|hello|web1", "query-run|ping|web1|echo pong",
+                "event|10|queue|slow|web1", "event|11|queue|next|web1", "event|12|queue|last|web1",
+            ],
+            HistoryOf(store).Select(Describe));
+
+        // The first item was an early event: its mark has moved to the new time. The last three items are open.
+        (uint web1, uint web2) = (EventOrigin.HashOf("web1"u8), EventOrigin.HashOf("web2"u8));
+        List<ItemMark> marks = MarksOf(store);
+        Assert.Equal(
+            [
+                (events[0].Id, ItemOutcome.Ok, web1), (events[0].Id with { Time = 6 }, ItemOutcome.Ok, web1),
+                (events[1].Id, ItemOutcome.Ok, web1), (events[2].Id, ItemOutcome.Failed, web1), (events[3].Id, ItemOutcome.Ok, web2),
+            ],
+            marks.Where(mark => mark.Outcome != ItemOutcome.Retimed).Select(mark => (mark.Id, mark.Outcome, mark.Node)));
+        ItemMark retimed = Assert.Single(marks, mark => mark.Outcome == ItemOutcome.Retimed);
+        Assert.Equal((events[0].Id, 6L), (retimed.Id, retimed.At));
+
+        HandlerProgress progress = ProgressOf(folder, "one:queue\nsh work.sh");
+        Assert.Equal(5UL, progress.Next);
+        Assert.Equal([4UL], progress.Open.Keys);
+        Assert.Equal(new OpenEvent(1, IsRunning: true), progress.Open[4]);
+        Assert.Equal(7UL, ProgressOf(folder, "query:ping\necho pong").Next);
+        Assert.Equal(["web2"], VotersOf(folder, lines));
+        Assert.Empty(lines);
+    }
+
+    // Release 1.13.0 wrote this store.
+    [Fact]
+    public void A_store_of_revision_2_opens_whole()
+    {
+        MemoryFolder folder = Load("version1-revision2");
+        List<string> lines = [];
+        EventStore store = Open(folder, "web1", lines);
+        List<UserEvent> events = EventsOf(store);
+
+        Assert.Equal(["early one", "early two", "deploy v1"], events.Select(Describe));
+        Assert.Equal(
+            [
+                "event|1|early|one|web1", "member-join|web1", "event|2|early|two|web1", "member-join|web2",
+                "event|8|deploy|v1|web1", "run|8|sh deploy.sh|exit status 3", "run|8|sh deploy.sh|bob",
+                "install-key|web1|requested from 127.0.0.1:7946",
+                "use-key|web1|requested from 127.0.0.1:7946",
+                "remove-key|web1|requested from 127.0.0.1:7946",
+                "member-join|web3", "force-leave|web3|requested by web1", "member-failed|web3|connection refused, confirmed by web1",
+                "member-leave|web3|given up after it had failed", "member-leave|web1|left",
+            ],
+            HistoryOf(store).Select(Describe));
+
+        List<HandlerResult> results = [];
+        Assert.NotNull(store.Find(events[2].Id, results));
+        Assert.Equal(
+            [(1, "not ready\n", true, ""), (2, "deployed\n", true, "bob")],
+            results.Select(one => (one.Attempt, Encoding.UTF8.GetString(one.Output), one.IsOver, one.RetrySigner)));
+
+        // Opening the store has rewritten the head, which must still contain the range.
+        StoreHead head = StoreHead.Parse(folder.Files[StoreHead.File])!;
+        Assert.Equal(new RetimedRange(EventOrigin.HashOf("web1"u8), From: 6, End: 8, Shift: 5), Assert.Single(head.Retimed));
+        Assert.Equal((6UL, new History(0x98ca78a4501b0211, 6)), (store.Since, Assert.Single(store.Histories)));
+        Assert.Equal([events[0].Id, events[1].Id], store.Withdrawn(0).OrderBy(id => id.Time));
+        Assert.Equal(
+            [(events[0].Id, ItemOutcome.Retimed, 6L), (events[1].Id, ItemOutcome.Retimed, 7L)],
+            MarksOf(store).Select(mark => (mark.Id, mark.Outcome, mark.At)));
+
+        Assert.Equal(3UL, ProgressOf(folder, "user:deploy\nsh deploy.sh").First);
+        Assert.Equal(2UL, new UsedSignatures(folder.Files["signatures"], null, 0).Find(events[2].Signature!));
+        Assert.Equal(["web2"], VotersOf(folder, lines));
+        Assert.Empty(lines);
     }
 
     [Fact]
@@ -74,6 +154,65 @@ public class KeptStoreTests
         HandlerProgress again = new();
         Assert.True(again.TryRead(content));
         Assert.Equal(new OpenEvent(1, IsRunning: true), again.Open[7]);
+    }
+
+    private static EventStore Open(MemoryFolder folder, string node, List<string> lines) => StoreOpening.Open(
+        folder, new StoreOptions { Node = ByteString.FromText(node), AgeMax = TimeSpan.FromDays(100_000) }, new ListLog(lines));
+
+    private static List<UserEvent> EventsOf(EventStore store)
+    {
+        List<UserEvent> events = [];
+        List<UserEvent> piece = [];
+        for (ulong position = 0; position < store.End; events.AddRange(piece))
+        {
+            store.Read(ref position, piece);
+        }
+
+        return events;
+    }
+
+    private static List<HistoryEntry> HistoryOf(EventStore store)
+    {
+        List<HistoryEntry> entries = [];
+        HistoryCursor cursor = default;
+        for (bool hasMore = true; hasMore;)
+        {
+            hasMore = store.ReadNext(ref cursor, 0, entries);
+        }
+
+        return entries;
+    }
+
+    private static List<ItemMark> MarksOf(EventStore store)
+    {
+        List<ItemMark> marks = [];
+        store.VisitMarks(0, marks.Add);
+        return marks;
+    }
+
+    private static HandlerProgress ProgressOf(MemoryFolder folder, string handler)
+    {
+        byte[] content = folder.Files.Single(file => file.Key.StartsWith("handler-", StringComparison.Ordinal)
+            && Encoding.UTF8.GetString(file.Value[HandlerProgress.StoredSize..]) == handler).Value;
+        HandlerProgress progress = new();
+        Assert.True(progress.TryRead(content));
+        return progress;
+    }
+
+    private static IEnumerable<string> VotersOf(MemoryFolder folder, List<string> lines) =>
+        new VoteBook(folder.Files["votes"], (_, _, _) => { }, () => 0, new ListLog(lines)).Voters.Select(name => name.ToString());
+
+    private static string Describe(UserEvent one) => $"{one.Name} {Encoding.UTF8.GetString(one.Payload!)}";
+
+    // The fields of an entry that are not empty.
+    private static string Describe(HistoryEntry entry)
+    {
+        string[] fields =
+        [
+            entry.Kind, entry.Id == default ? "" : $"{entry.Id.Time}", entry.Name, Encoding.UTF8.GetString(entry.Payload ?? []),
+            entry.SenderName, entry.Command, entry.Detail, entry.Signer,
+        ];
+        return string.Join('|', fields.Where(field => field.Length > 0));
     }
 
     private static MemoryFolder Load(string version)
