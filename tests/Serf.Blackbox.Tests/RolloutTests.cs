@@ -149,6 +149,41 @@ public sealed class RolloutTests : MixedTest
         Assert.Equal((1, 0), (first.ExitCode, second.ExitCode));
     }
 
+    [Fact]
+    public void A_node_that_has_forgotten_its_failure_cannot_call_the_retry_a_success()
+    {
+        Agent good = Start("good", "-event-handler=user:deploy=true");
+        string address = NextAddress();
+        Agent Life() => Keep(new Agent(Binaries.Ours, "bad", address, ["-event-handler=user:deploy=false", $"-join={good.Gossip}"])).Started();
+        Agent bad = Life();
+        good.AwaitStatuses("bad=alive good=alive", Patience);
+        string id = good.Cli("event", "-wait", "-coalesce=false", "deploy").Output.Split('\n', ' ')[1];
+        bad.Run("leave");
+        bad.Process.WaitForExit();
+        bad = Life();
+        good.AwaitStatuses("bad=alive good=alive", Patience);
+
+        Assert.All([good, bad], agent => Assert.EndsWith(
+            "bad: does not know the event\n1 of 2 nodes succeeded\n", agent.Cli("event", $"-retry={id}").Output, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void An_item_does_not_excuse_a_node_that_owes_an_ordinary_handler()
+    {
+        string[] Flags(string name) => [$"-event-store={PathOf(name)}", "-event-handler=one:deploy=true", "-event-handler=user:deploy=cat"];
+        Agent first = Start("first", Flags("first"));
+        Agent second = Start("second", [.. Flags("second"), $"-join={first.Gossip}"]);
+        first.AwaitStatuses("first=alive second=alive", Patience);
+        Assert.Equal(0, first.Cli("event", "-wait", "deploy", "v1").ExitCode);
+        second.Process.Send(Signal.Kill);
+        first.AwaitStatuses("first=alive second=failed", Patience);
+
+        CliResult result = first.Cli("event", "-wait", "deploy", "v2");
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.EndsWith("1 of 2 nodes succeeded\n", result.Output, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("good", 0)]
     [InlineData("bad", 1)]
@@ -326,7 +361,7 @@ public sealed class RolloutTests : MixedTest
             until '{Binaries.Ours}' members -rpc-addr={agents[0].Rpc} -status=left | grep web2; do sleep 0.1; done
             """);
 
-        CliResult result = agents[0].Cli("event", "-tag=role=web", "-batch=1", "deploy");
+        CliResult result = agents[0].Cli("event", "-tag=role=web", "-batch=1", "-expect=alive", "deploy");
 
         Assert.Equal(1, result.ExitCode);
         Assert.Contains("\nweb2: down", result.Output, StringComparison.Ordinal);

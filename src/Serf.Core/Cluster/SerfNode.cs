@@ -138,6 +138,9 @@ public sealed partial class SerfNode
     /// </summary>
     public bool IsRejoining => _rejoin.IsFirstRound;
 
+    /// <inheritdoc cref="RunDesk.HasRoomForReader"/>
+    public bool HasRoomForRunReader => _runs.HasRoomForReader;
+
     /// <summary>The work queue, for the host's <c>one:</c> handlers.</summary>
     public IItemDesk Items => _items;
 

@@ -390,7 +390,11 @@ public record struct RunsRecord(
             report.KeepsEvents,
             new List<HandlerResult>(report.Results).ConvertAll(static result => new ResultRecord(result)),
             report.Nearest,
-            report.Signer) => (IsItem, ReplacedBy) = (report.IsItem, report.ReplacedBy?.ToString());
+            report.Signer) =>
+        (IsItem, HasRunItem, ReplacedBy) = (report.IsItem, report.HasRunItem, report.ReplacedBy?.ToString());
+
+    /// <inheritdoc cref="EventReport.HasRunItem"/>
+    public bool HasRunItem { get; set; }
 
     /// <inheritdoc cref="EventReport.IsItem"/>
     public bool IsItem { get; set; }
@@ -415,6 +419,7 @@ public record struct RunsRecord(
                 Nearest = Nearest ?? "",
                 Signer = Signer ?? "",
                 IsItem = IsItem,
+                HasRunItem = HasRunItem,
                 ReplacedBy = EventId.TryParse(ReplacedBy, out EventId newer) ? newer : null,
             };
     }
@@ -429,6 +434,7 @@ public record struct RunsRecord(
         }
 
         Node = fields.Text(0, "Node"u8, Node);
+        HasRunItem = fields.Flag(8, "RanItem"u8, HasRunItem, isOptional: true);
         if (fields.Includes(ReplacedBy is { Length: > 0 }))
         {
             ReplacedBy = fields.Text(7, "ReplacedBy"u8, ReplacedBy ?? "");

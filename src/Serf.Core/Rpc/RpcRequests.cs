@@ -252,6 +252,9 @@ public record struct SkipHandlerRequest(string Command) : IRecord
 public record struct FollowRunsRequest(
     string Id, bool Follow, bool Retry, long Timeout, int OutputSize, byte[]? Signature = null) : IRecord
 {
+    /// <summary>The client has the read-only token. Set by the agent, and not part of the body.</summary>
+    public bool IsReadOnly { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Follow = fields.Flag(1, "Follow"u8, Follow);

@@ -90,6 +90,7 @@ public sealed partial class RpcSession
             return;
         }
 
+        request.IsReadOnly = Access != ClientAccess.Full;
         request.OutputSize = Math.Clamp(request.OutputSize, 0, Limits.RunOutputSizeMax);
         RecordStream stream = new(this, _header.Sequence);
         TimeSpan limit = request.Timeout == 0 ? LookTimeout : Duration(request.Timeout);

@@ -381,13 +381,14 @@ public sealed class SwimNode : IGossipNode
     /// <summary>Begins a state exchange like those that come regularly.</summary>
     internal void BeginRegularExchange(Member member, Instant now) => _exchanges.BeginRegular(member, now);
 
-    /// <summary>Begins such exchanges with up to <paramref name="count"/> random live members.</summary>
+    /// <summary>Begins exchanges with up to <paramref name="count"/> random live members.</summary>
+    /// <param name="isWhole">Exchanges whole states, even where what differs would do.</param>
     /// <returns>How often <paramref name="ended"/> will be called.</returns>
-    internal int ExchangeWithSome(int count, Instant now, Action<PeerOutcome> ended)
+    internal int ExchangeWithSome(int count, bool isWhole, Instant now, Action<PeerOutcome> ended)
     {
         bool mayBegin = IsRunningAt(now) && _exchanges.CanBegin;
         List<Member> drawn = mayBegin ? _node.Draws.Pick([], count, PickRule.Alive, now) : [];
-        drawn.ForEach(member => _exchanges.BeginRegular(member, now, ended));
+        drawn.ForEach(member => _exchanges.BeginRegular(member, now, ended, isWhole));
         return drawn.Count;
     }
 

@@ -90,6 +90,11 @@ internal sealed partial class SerfAgent
             return RpcNames.NotJoined + obstacle;
         }
 
+        if (request.IsReadOnly && !_node.HasRoomForRunReader)
+        {
+            return "too many events are waited for";
+        }
+
         RetryOrder retry =
             request.Retry ? new(Math.Max((ulong)Now, 1), Signature.Read(request.Signature)) : default;
         return _node.BeginRunWatch(

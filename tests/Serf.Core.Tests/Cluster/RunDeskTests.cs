@@ -26,6 +26,21 @@ public sealed class RunDeskTests
     }
 
     [Fact]
+    public void A_member_that_failed_is_missing_although_the_seed_has_restarted_since()
+    {
+        ClusterWorld world = ClusterWorld.Joined(4, seed: 1, _ours);
+        world.Kill(world.Hosts[3]);
+        world.Run(60);
+        Restart(world, 2);
+        world.Run(5);
+        SerfHost seed = world.Hosts[^1];
+        world.Add("runner", _ours).Join([seed]);
+        world.Run(0.5);
+
+        Assert.Equal("n0=Ended n1=Ended n2=Ended n3=Down runner=Ended", Ask(world, world.Hosts[^1]));
+    }
+
+    [Fact]
     public void A_member_that_an_operator_gave_up_is_not_missing()
     {
         ClusterWorld world = ClusterWorld.Joined(4, seed: 1, _ours);

@@ -59,12 +59,13 @@ public class RunsAnswerTests
     [Fact]
     public void A_replaced_event_is_only_merged_for_an_earlier_release()
     {
-        EventReport report = new(RunState.Ended, []) { ReplacedBy = new EventId(7, ulong.MaxValue), Signer = "anna" };
+        EventReport report = new(RunState.Ended, []) { ReplacedBy = new EventId(7, ulong.MaxValue), Signer = "anna", HasRunItem = true };
         using ByteBuffer output = new();
         RunsAnswer.Write(1, "n"u8, report, 0, output);
 
         EventReport read = RunsAnswer.Read(output.Written, out _, out _)!;
         Assert.Equal((RunState.Ended, report.ReplacedBy, "anna"), (read.State, read.ReplacedBy, read.Signer));
+        Assert.True(read.HasRunItem);
         Assert.Equal((RunState.Merged, null), (report.WithoutReplacement.State, report.WithoutReplacement.ReplacedBy));
     }
 }

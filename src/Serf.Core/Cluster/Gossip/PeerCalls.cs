@@ -35,10 +35,10 @@ internal sealed class PeerCalls(NodeContext node)
     public StreamId Exchange(in NodeAddress address, Instant now, Action<PeerOutcome, Instant> ended) =>
         node.Swim.PushPull(address, join: false, now, Later(ended));
 
-    /// <summary>Exchanges what differs with up to <paramref name="count"/> live members.</summary>
+    /// <summary>Exchanges states with up to <paramref name="count"/> live members.</summary>
     /// <returns>How often <paramref name="ended"/> will be called.</returns>
-    public int CompareWithSome(int count, Instant now, Action<PeerOutcome, Instant> ended) =>
-        node.Swim.ExchangeWithSome(count, now, Later(ended));
+    public int CompareWithSome(int count, bool isWhole, Instant now, Action<PeerOutcome, Instant> ended) =>
+        node.Swim.ExchangeWithSome(count, isWhole, now, Later(ended));
 
     /// <summary>Sends a message that is too long for a packet.</summary>
     /// <returns>As <see cref="Join"/>.</returns>

@@ -169,7 +169,8 @@ internal sealed class MemberBook(
     private ClusterMember NewRecord(ByteString name, Instant now)
     {
         // Peers knew a member that returns from a failure long before this node does.
-        ClusterMember record = new(name) { KnownAt = early.TagsOf(name) is null ? events.Clock.Time : 0 };
+        bool isBack = early.TagsOf(name) is not null || early.WasNamedBefore(name, now + -RunDesk.JoinTime);
+        ClusterMember record = new(name) { KnownAt = isBack ? 0 : events.Clock.Time };
         record.SetStatus(MemberStatus.Alive);
         if (early.TryGet(name, IntentKind.Join, out ulong joinTime))
         {

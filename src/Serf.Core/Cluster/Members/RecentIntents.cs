@@ -80,6 +80,9 @@ internal sealed class RecentIntents(int countMax)
         }
     }
 
+    public bool WasNamedBefore(ByteString name, Instant end) =>
+        _byName.GetValueOrDefault(name)?.Value.Arrival < end;
+
     /// <returns>Null if no peer has reported the node as failed.</returns>
     public Tags? TagsOf(ByteString name) => _byName.GetValueOrDefault(name)?.Value.Tags;
 

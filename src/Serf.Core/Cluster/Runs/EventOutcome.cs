@@ -47,8 +47,8 @@ public sealed class EventOutcome(Expectation expectation)
 {
     private readonly SortedDictionary<string, EventReport> _reports = new(StringComparer.Ordinal);
 
-    // Nodes whose first report said that they are down, and nodes that need not be there at all.
-    private readonly HashSet<string> _absent = [];
+    // Nodes that are known to have been alive, and nodes that need not be there at all.
+    private readonly HashSet<string> _present = [];
     private readonly HashSet<string> _optional = [];
     private bool _isItem;
 
@@ -79,14 +79,17 @@ public sealed class EventOutcome(Expectation expectation)
 
     public void Add(string node, EventReport report)
     {
-        if (report.State == RunState.Down && !_reports.ContainsKey(node))
+        if (report.State != RunState.Down)
         {
-            _absent.Add(node);
+            _present.Add(node);
         }
 
         _reports[node] = report;
         _isItem |= report.IsItem || report.State is RunState.Queued or RunState.Taken or RunState.Elsewhere;
     }
+
+    /// <summary>The node was alive at the start, so <c>-expect=alive</c> does not excuse it.</summary>
+    public void NoteAlive(string node) => _present.Add(node);
 
     /// <summary>The node counts only if the event reaches it, like a member that has left.</summary>
     public void MakeOptional(string node) => _optional.Add(node);
@@ -94,7 +97,7 @@ public sealed class EventOutcome(Expectation expectation)
     public NodeOutcome Of(string node)
     {
         EventReport report = _reports[node];
-        bool mayBeAway = _optional.Contains(node) || (expectation.IsOfLiving && _absent.Contains(node));
+        bool mayBeAway = _optional.Contains(node) || (expectation.IsOfLiving && !_present.Contains(node));
         bool isExcused = report.State switch
         {
             RunState.Down or RunState.Unknown => mayBeAway,
@@ -117,8 +120,10 @@ public sealed class EventOutcome(Expectation expectation)
     private OutcomeVerdict? ItemVerdict(List<EventReport> living)
     {
         bool isMarked = living.Exists(static report => report.IsItem);
-        return !_isItem || living.Exists(one => one.State == RunState.Ended && (one.IsItem || !isMarked))
-            ? null
+        bool HasEnded(EventReport one) =>
+            one.State == RunState.Ended && (one.IsItem || one.HasRunItem || !isMarked);
+
+        return !_isItem || living.Exists(HasEnded) ? null
             : living.Exists(static report => report.Outcome == NodeOutcome.Unfinished) ? OutcomeVerdict.TooFew
             : living.Exists(static report => report.State == RunState.Queued) ? OutcomeVerdict.ItemQueued
             : OutcomeVerdict.ItemWithoutResult;

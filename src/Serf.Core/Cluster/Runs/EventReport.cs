@@ -56,8 +56,11 @@ public enum RunState : byte
 public sealed record EventReport(
     RunState State, IReadOnlyList<HandlerResult> Results, bool KeepsEvents = false)
 {
-    /// <summary>The node has run the item, or has only <c>one:</c> handlers for it.</summary>
+    /// <summary>Only <c>one:</c> handlers of the node match the event.</summary>
     public bool IsItem { get; init; }
+
+    /// <summary>The node has other handlers too, and has run the event as an item.</summary>
+    public bool HasRunItem { get; init; }
 
     /// <summary>Nothing more will happen by itself.</summary>
     public bool IsFinal =>
@@ -96,8 +99,7 @@ public sealed record EventReport(
 
     /// <summary>The report for a member of a release before 1.13.</summary>
     public EventReport WithoutReplacement => ReplacedBy is not null ? new(RunState.Merged, [], KeepsEvents)
-        : State == RunState.JoinedLater ? this with { State = RunState.Unknown }
-        : this;
+        : this with { State = State == RunState.JoinedLater ? RunState.Unknown : State, HasRunItem = false };
 
     /// <summary>The report for a member of a release before 1.11.</summary>
     public EventReport ForEarlierRelease => this with

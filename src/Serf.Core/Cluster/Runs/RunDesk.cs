@@ -25,9 +25,16 @@ internal sealed class RunDesk(
     // Calls in quick succession share one comparison.
     private static readonly TimeSpan _comparisonLifetime = TimeSpan.FromMilliseconds(250);
 
+    // Exchanges by difference leave out failed members that only one side knows. Whole states cost more.
+    private static readonly TimeSpan _wholeStateLifetime = TimeSpan.FromSeconds(10);
+
     private readonly List<RunWatch> _watches = [];
     private readonly Dictionary<EventId, EventId> _renamed = [];
     private Instant _comparedAt = Swim.Member.LongAgo;
+    private Instant _wholeStateAt = Swim.Member.LongAgo;
+
+    /// <summary>Read-only clients get only half of the watches, so that they cannot block a deploy.</summary>
+    public bool HasRoomForReader => _watches.Count < Limits.RunWatchCountMax / 2;
 
     public RunSelection Selection => selection;
 
@@ -221,12 +228,14 @@ internal sealed class RunDesk(
         }
 
         watch.ComparesUntil = now + _comparisonTimeout;
-        watch.ComparisonCount = peers.CompareWithSome(ComparisonCount, now, (outcome, at) =>
+        bool isWhole = now >= _wholeStateAt + _wholeStateLifetime;
+        watch.ComparisonCount = peers.CompareWithSome(ComparisonCount, isWhole, now, (outcome, at) =>
         {
             watch.ComparisonCount--;
             if (outcome.Error is null && _watches.Contains(watch))
             {
                 _comparedAt = watch.ComparisonCount == 0 ? now : _comparedAt;
+                _wholeStateAt = watch.ComparisonCount == 0 && isWhole ? now : _wholeStateAt;
                 selection.Apply(watch, at);
             }
 

@@ -58,8 +58,9 @@ public static class RunsAnswer
     private const byte HasSigner = 0x10;
     private const byte StateBits = 0x0F;
 
-    // In place of the status byte: the ID of a newer event and its status byte follow.
+    // Prefixes of the status byte, in this order. The ID of a newer event follows the first.
     private const byte Replaced = 10;
+    private const byte HasRunItem = 11;
 
     public static void Write(
         ulong token, ReadOnlySpan<byte> node, EventReport report, int outputSizeMax, ByteBuffer output)
@@ -73,6 +74,7 @@ public static class RunsAnswer
             Varint.Write(newer.Hash, output);
         }
 
+        output.Write(report.HasRunItem ? [HasRunItem] : []);
         int flags = (report.KeepsEvents ? KeepsEvents : 0) | (report.IsItem ? IsItem : 0)
             | (report.Nearest.Length > 0 ? HasNearest : 0) | (report.Signer.Length > 0 ? HasSigner : 0);
         output.WriteByte((byte)((byte)report.State | flags));
@@ -103,6 +105,8 @@ public static class RunsAnswer
         byte state = (byte)parts.Fixed(sizeof(byte));
         EventId? newer = state == Replaced ? new EventId(parts.Number(), parts.Number()) : null;
         state = newer is null ? state : (byte)parts.Fixed(sizeof(byte));
+        bool hasRunItem = state == HasRunItem;
+        state = hasRunItem ? (byte)parts.Fixed(sizeof(byte)) : state;
         string nearest = (state & HasNearest) != 0 ? ByteText.FromBytes(parts.Text()) : "";
         string signer = (state & HasSigner) != 0 ? ByteText.FromBytes(parts.Text()) : "";
         List<HandlerResult> results = [];
@@ -117,6 +121,7 @@ public static class RunsAnswer
             {
                 IsItem = (state & IsItem) != 0,
                 ReplacedBy = newer,
+                HasRunItem = hasRunItem,
                 Nearest = nearest,
                 Signer = signer,
             };

@@ -39,7 +39,8 @@ internal sealed class RunSelection(
 
     /// <summary>
     /// A node that has lost its disk believes that it is new, and a new node may not know that it is. This
-    /// node's own list decides, if it reaches back to the event.
+    /// node's own list decides, if it reaches back to the event. If not, only a new event store is evidence:
+    /// a node without one seems new after every restart.
     /// </summary>
     public EventReport Review(RunWatch watch, ClusterMember member, EventReport report)
     {
@@ -52,10 +53,10 @@ internal sealed class RunSelection(
 
         // Right after the send, the event may still be on its way to a member that has just become known.
         bool mayBeNew = report.State == RunState.JoinedLater || watch.Retry.Number != 0;
-        return !WasPresent(watch) || !mayBeNew ? report : report with
-        {
-            State = member.KnownAt > watch.Id.Time ? RunState.JoinedLater : RunState.Unknown,
-        };
+        bool isNew = mayBeNew && watch.Target?.Names(member.Name) != true && (WasPresent(watch)
+            ? member.KnownAt > watch.Id.Time
+            : report is { State: RunState.JoinedLater, KeepsEvents: true });
+        return report with { State = isNew ? RunState.JoinedLater : RunState.Unknown };
     }
 
     /// <summary>The member has an event store, and was gone before the event was sent.</summary>

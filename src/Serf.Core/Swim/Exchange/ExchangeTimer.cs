@@ -101,9 +101,10 @@ internal sealed class ExchangeTimer(SwimContext node, Streams streams) : SwimPar
 
     /// <summary>Begins an exchange with a member that needs nothing in particular. Where both nodes can, they
     /// compare their states first.</summary>
-    public void BeginRegular(Member member, Instant now, Action<PeerOutcome>? ended = null)
+    public void BeginRegular(
+        Member member, Instant now, Action<PeerOutcome>? ended = null, bool isWhole = false)
     {
-        bool compares = Node.Observer.ComparesStates(member);
+        bool compares = !isWhole && Node.Observer.ComparesStates(member);
         Begin(
             member.Name,
             member.Address,

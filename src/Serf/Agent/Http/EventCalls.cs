@@ -67,7 +67,10 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
             return refusal ?? new HttpRefusal(400, "the event ID is not valid");
         }
 
-        RunFeed feed = new(request.Session, agent, wait, counts) { IsRetry = isRetry, Signature = signature };
+        RunFeed feed = new(request.Session, agent, wait, counts)
+        {
+            IsRetry = isRetry, Signature = signature, IsReadOnly = request.IsReadOnly,
+        };
         request.Session.Hold(feed);
         feeds.Past.FindPosition(id, position => feed.Start(id, isKnown: position is not null));
         return null;

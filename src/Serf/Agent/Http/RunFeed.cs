@@ -28,6 +28,9 @@ internal sealed class RunFeed(
     /// <summary>Handlers whose last run has failed run again.</summary>
     public bool IsRetry { get; init; }
 
+    /// <summary>The client has the read-only token.</summary>
+    public bool IsReadOnly { get; init; }
+
     /// <summary>The signature of the retry; null for none.</summary>
     public Signature? Signature { get; init; }
 
@@ -43,6 +46,7 @@ internal sealed class RunFeed(
         bool follows = wait > TimeSpan.Zero && !session.IsHead;
         FollowRunsRequest request =
             new("", follows, IsRetry, Timeout: 0, Limits.RunOutputSizeMax, Signature?.Bytes.ToArray());
+        request.IsReadOnly = IsReadOnly;
         session.Hold(this);
         _lookEnd = agent.Clock + _lookTime;
 

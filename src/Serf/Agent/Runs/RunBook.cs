@@ -179,8 +179,7 @@ internal sealed class RunBook(
             };
             if (report.State == RunState.Merged)
             {
-                Find(entry.ReplacedBy, retry, newer => found(
-                    newer with { ReplacedBy = entry.ReplacedBy, Target = entry.Event.Target }));
+                FindReplacement(entry, report, handling, retry, found);
                 return;
             }
 
@@ -217,6 +216,24 @@ internal sealed class RunBook(
         });
     });
 
+    // An item is never replaced, so the newer event stands in only for the other handlers.
+    private void FindReplacement(
+        Entry entry, EventReport own, EventHandling handling, RetryOrder retry, Action<EventReport> found) =>
+        Find(entry.ReplacedBy, handling.ItemCount == 0 ? retry : default, newer => found(newer with
+        {
+            ReplacedBy = entry.ReplacedBy,
+            Target = own.Target,
+            HasRunItem = own.HasRunItem,
+            Results =
+            [
+                .. own.Results,
+                .. new List<HandlerResult>(newer.Results).FindAll(result => !IsOfItem(result, handling)),
+            ],
+        }));
+
+    private static bool IsOfItem(HandlerResult result, EventHandling handling) =>
+        handling.ItemCommands?.Exists(command => NameOf(command) == result.Command) == true;
+
     // Retries the handlers whose last run failed.
     private void Repeat(Entry entry, EventReport report, Admission? admission)
     {
@@ -244,10 +261,7 @@ internal sealed class RunBook(
         entry.AskedAt = Environment.TickCount64;
         bool isWaiting = entry.RepeatCount > 0
             || (entry.IsStored ? handling.IsPending : entry.OverCount < (entry.RunCount ?? int.MaxValue));
-
-        // An item is never replaced, even if the event is for the other handlers.
-        bool isOnlyItem = handling.ItemCount == handling.Count || entry.State == RunState.Merged;
-        if (handling.ItemCount > 0 && isOnlyItem)
+        if (handling.ItemCount > 0 && handling.ItemCount == handling.Count)
         {
             RunState item = handling.IsTaken || entry.RepeatCount > 0 ? RunState.Taken
                 : isWaiting ? RunState.Queued
@@ -264,11 +278,16 @@ internal sealed class RunBook(
             : isWaiting ? RunState.Waiting
             : entry.Results.Count == 0 ? RunState.NotRun
             : RunState.Ended;
-        return new EventReport(state, [.. entry.Results], past.IsDurable)
+        EventReport report = new(state, [.. entry.Results], past.IsDurable)
         {
-            IsItem = state == RunState.Ended && handling.ItemCommands is { } commands
-                && entry.Results.Exists(result => commands.Exists(one => NameOf(one) == result.Command)),
+            HasRunItem = entry.Results.Exists(result => IsOfItem(result, handling)),
         };
+
+        // The item of a replaced event is waited for, and its failure stands.
+        return state != RunState.Merged || handling.ItemCount == 0 ? report
+            : isWaiting ? report with { State = RunState.Waiting }
+            : report.LastResults.Exists(static run => !run.IsSuccess) ? report with { State = RunState.Ended }
+            : report;
     }
 
     // If too many handlers are behind, the event is not kept, and nobody learns of a success.

@@ -35,13 +35,13 @@ internal sealed class EventBatches(
         // Each batch starts only after the previous one has finished, so there is nothing to coalesce.
         EventTarget target = new(batch.ConvertAll(static member => member.Name), _filters.Tags);
         _id = client.Publish(sign.Sign(request with { Target = target, Coalesce = false }));
-        newer.NoteOwn(_id);
         batch.ForEach(member => _idOfNode[member.Name.ToString()] = _id);
         Expected = batch.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => one.Name.ToString());
     }
 
     public void Follow(Action<string, EventReport> take)
     {
+        newer.NoteOwn(_id);
         RunPrinter printer = new(context, isJson, isRetry: false, Expectation.All) { Expected = Expected };
         printer.Follow(client, follow with { Id = _id }, take);
     }

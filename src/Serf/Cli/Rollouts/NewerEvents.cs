@@ -23,8 +23,15 @@ internal sealed class NewerEvents(Func<RpcClient> connect, string name) : IDispo
 
     public void Dispose() => _client?.Dispose();
 
+    /// <summary>Call this right after each send: a busy agent without a store soon forgets events.</summary>
     public void NoteOwn(string id)
     {
+        if (_client is null)
+        {
+            _client = connect();
+            _client.Call(RpcCommands.History, new HistoryRequest(_since, name, Follow: true));
+        }
+
         if (EventId.TryParse(id, out EventId own))
         {
             _own.Add(own);
@@ -39,17 +46,12 @@ internal sealed class NewerEvents(Func<RpcClient> connect, string name) : IDispo
     {
         events = [];
         bool hasGap = false;
-        if (_client is null)
-        {
-            _client = connect();
-            _client.Call(RpcCommands.History, new HistoryRequest(_since, name, Follow: true));
-        }
 
         // The agent sends the past first. The rollout's own event shows that the history is up to date.
         long end = Environment.TickCount64 + (long)_timeout.TotalMilliseconds;
         do
         {
-            foreach (HistoryRecord record in _client.TakeSent<HistoryRecord>())
+            foreach (HistoryRecord record in _client?.TakeSent<HistoryRecord>() ?? [])
             {
                 HistoryEntry entry = record.Entry;
                 hasGap |= entry.Kind == HistoryEntry.Gap;

@@ -84,6 +84,7 @@ internal sealed class Rollout(
         List<RpcMember> left =
             down.FindAll(member => !selection.IsRequired(member) && !flags.Also.Contains(NameOf(member)));
         left.ForEach(member => _outcome.MakeOptional(NameOf(member)));
+        _rest.FindAll(ClusterSelection.IsAlive).ForEach(member => _outcome.NoteAlive(NameOf(member)));
         _downAtStart.UnionWith(down.ConvertAll(NameOf));
         _nodes.UnionWith(_rest.ConvertAll(NameOf));
         CheckDown(down.FindAll(one => !left.Contains(one)).ConvertAll(NameOf), _rest.FindAll(CanRun).Count);
