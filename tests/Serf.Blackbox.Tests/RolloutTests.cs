@@ -70,6 +70,7 @@ public sealed class RolloutTests : MixedTest
         Assert.Equal(exitCode, rollout.WaitForExit(Patience));
         Assert.Equal(exitCode == 1, rollout.Error.Contains("stopped by a newer 'deploy' event from db", StringComparison.Ordinal));
         Assert.Equal(exitCode == 0, Begun().Contains("web2"));
+        Assert.DoesNotContain("-after=", rollout.Error, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -165,6 +166,38 @@ public sealed class RolloutTests : MixedTest
 
         Assert.All([good, bad], agent => Assert.EndsWith(
             "bad: does not know the event\n1 of 2 nodes succeeded\n", agent.Cli("event", $"-retry={id}").Output, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_new_agent_knows_the_nodes_that_left_before_its_start()
+    {
+        Agent[] agents = Nodes(hasStore: true, "web1", "web2");
+        Write("broken-web2", "");
+        string id = agents[0].Cli("event", "-wait", "-coalesce=false", "-tag=role=web", "deploy", "v1").Output.Split('\n', ' ')[1];
+        agents[2].Run("leave");
+        Array.ForEach(agents[..2], agent => agent.AwaitStatuses("db=alive web1=alive web2=left", Patience));
+        Agent runner = Node("ci", agents[0], hasStore: true);
+
+        CliResult retry = runner.Cli("event", $"-retry={id}");
+        CliResult rollout = runner.Cli("event", "-tag=role=web", "-batch=1", "deploy", "v2");
+
+        Assert.Equal((1, 0), (retry.ExitCode, rollout.ExitCode));
+        Assert.Contains("\nweb2: down, cannot retry now\n", retry.Output, StringComparison.Ordinal);
+        Node("web2", agents[0], hasStore: true);
+        Assert.Contains("begin web2 deploy v2", AwaitRecorded("runs", 8));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_older_event_that_waits_to_be_coalesced_runs_before_a_batch(bool hasStore)
+    {
+        Agent db = Nodes(hasStore)[0];
+
+        db.Run("event", "deploy", "old");
+        db.Run("event", "-batch=1", "deploy", "new");
+
+        Assert.Equal(["begin db deploy old", "end db", "begin db deploy new", "end db"], Recorded("runs"));
     }
 
     [Fact]

@@ -28,11 +28,16 @@ public sealed partial class SerfNode
 
     /// <summary>All nodes that an event can be for: the members, and those that only peers list.</summary>
     public List<MemberInfo> MembersOfCluster(Instant now) =>
-        [.. Members(), .. _runs.Selection.Unseen(now).ConvertAll(DescribeUnseen)];
+    [
+        .. Members(),
+        .. _runs.Selection.Unseen(now).ConvertAll(DescribeUnseen),
+        .. _runs.Selection.UnseenLeft().ConvertAll(
+            name => DescribeUnseen(name) with { Status = MemberStatus.Left, Reason = "left" }),
+    ];
 
     private MemberInfo DescribeUnseen(ByteString name)
     {
-        Tags? tags = _earlyIntents.TagsOf(name);
+        Tags? tags = _earlyIntents.Gone(name)?.Tags;
         NodeAddress address = _lost.Find(name.Span)?.Address ?? default;
         return new MemberInfo(name, address, tags ?? Tags.Empty, MemberStatus.Failed, default)
         {

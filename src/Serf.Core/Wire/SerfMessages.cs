@@ -359,8 +359,8 @@ public ref struct SerfPushPull
 
     public ulong QueryTime;
 
-    /// <summary>The names and tags of failed members; empty for none.</summary>
-    public ReadOnlySpan<byte> Failed;
+    /// <summary>The names and tags of failed and left members; empty for none.</summary>
+    public ReadOnlySpan<byte> Gone;
 
     /// <summary>The content of the node's event store; empty without one.</summary>
     public ReadOnlySpan<byte> Store;
@@ -398,7 +398,7 @@ public ref struct SerfPushPullView : IRecord
 
     public ulong QueryTime;
     public ReadOnlySpan<byte> Store;
-    public ReadOnlySpan<byte> Failed;
+    public ReadOnlySpan<byte> Gone;
 
     public static byte? TypeByte => (byte)SerfMessageType.PushPull;
 
@@ -406,9 +406,9 @@ public ref struct SerfPushPullView : IRecord
     {
         fields.Number(3, "EventLTime"u8, ref EventTime);
         fields.List<EventBucketElement>(4, "Events"u8, ref Events);
-        if (fields.IncludesOwn(!Failed.IsEmpty))
+        if (fields.IncludesOwn(!Gone.IsEmpty))
         {
-            fields.Bytes(7, "Failed"u8, ref Failed);
+            fields.Bytes(7, "Gone"u8, ref Gone);
         }
 
         fields.Number(0, "LTime"u8, ref LamportTime);

@@ -75,15 +75,15 @@ public static class WireCodec
     private static int Put(in SerfPushPull message, MsgpackWriter writer)
     {
         writer.WriteByte((byte)SerfMessageType.PushPull);
-        writer.WriteMapHeader(6 + (message.Store.IsEmpty ? 0 : 1) + (message.Failed.IsEmpty ? 0 : 1));
+        writer.WriteMapHeader(6 + (message.Store.IsEmpty ? 0 : 1) + (message.Gone.IsEmpty ? 0 : 1));
         writer.WriteText("EventLTime"u8);
         writer.WriteUnsigned(message.EventTime);
         writer.WriteText("Events"u8);
         PutEvents(message.Events, ref writer);
-        if (!message.Failed.IsEmpty)
+        if (!message.Gone.IsEmpty)
         {
-            writer.WriteText("Failed"u8);
-            writer.WriteBytes(message.Failed);
+            writer.WriteText("Gone"u8);
+            writer.WriteBytes(message.Gone);
         }
 
         writer.WriteText("LTime"u8);

@@ -12,7 +12,7 @@ namespace Serf.Cli;
 /// Finds the nodes that filters select in the whole cluster. The agent's own list may lack members that
 /// failed before its start, and members whose gossip it has missed.
 /// </summary>
-internal sealed class ClusterSelection(RpcClient client, EventTarget target)
+internal sealed class ClusterSelection(CliContext context, RpcClient client, EventTarget target)
 {
     private readonly HashSet<ByteString> _withoutHandler = new(ByteString.Comparer);
 
@@ -49,7 +49,9 @@ internal sealed class ClusterSelection(RpcClient client, EventTarget target)
     public List<RpcMember> Select(ByteString name, bool isQuery)
     {
         // An agent of HashiCorp Serf shows no releases, and would close the connection.
-        if (All().Exists(static member => member.Release is { Length: > 0 }))
+        List<RpcMember> known = All();
+        WarnOfOldAgent(known);
+        if (known.Exists(static member => member.Release is { Length: > 0 }))
         {
             string probe = HandlerProbe.For(name, isQuery).ToString();
             client.ReadReports(new FollowRunsRequest { Id = probe }, (node, report) =>
@@ -76,6 +78,20 @@ internal sealed class ClusterSelection(RpcClient client, EventTarget target)
     /// <summary>All nodes as the agent knows them now.</summary>
     public List<RpcMember> All() =>
         client.FilterMembers(new(Tags.Empty, default, default, Release: true, Unseen: true), out _);
+
+    /// <summary>Says so if the agent still runs a release that knows only its own list.</summary>
+    public void WarnOfOldAgent(List<RpcMember> members)
+    {
+        List<RpcMember> old = members.FindAll(static member =>
+            ProgramRelease.Parse(member.Release ?? "") is { IsKnown: true, KnowsReplacements: false });
+        if (old.Count > 0 && client.OwnName() is { } own && old.Exists(one => one.Name.ToString() == own))
+        {
+            Hint.Write(
+                context,
+                "the agent runs a release before 1.13, so members that were down before its start may not be "
+                + "counted. Restart it with this release");
+        }
+    }
 
     public bool Matches(RpcMember member) => target.IsEverybody || target.Selects(member.Name, member.Tags)
         || (member.HasUnknownTags && (target.Nodes.Count == 0 || target.Names(member.Name)));

@@ -60,6 +60,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     private readonly byte[] _buffer = new byte[64 * 1024];
 
     private volatile bool _isInterrupted;
+    private long _recordsEnd = long.MaxValue;
 
     private delegate ReadStatus BodyReader<T>(ReadOnlySpan<byte> body, out T value);
 
@@ -201,13 +202,13 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         return answer.Error.Length == 0 ? null : answer.Error;
     }
 
-    /// <summary>Waits for the next record of any stream, without a time limit.</summary>
+    /// <summary>Waits for the next record of any stream; see <see cref="EndRecordsWithin"/>.</summary>
     /// <returns>False if <see cref="Interrupt"/> closed the connection.</returns>
     public bool TryTakeRecord([NotNullWhen(true)] out RpcAnswer? record)
     {
         try
         {
-            record = _records.TryDequeue(out RpcAnswer? next) ? next : Take(deadline: long.MaxValue);
+            record = _records.TryDequeue(out RpcAnswer? next) ? next : Take(_recordsEnd);
             return true;
         }
         catch (RpcClientException) when (_isInterrupted)
@@ -234,10 +235,15 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         return false;
     }
 
+    /// <summary>An agent whose stream has not ended well after its own timeout is considered hung.</summary>
+    public void EndRecordsWithin(TimeSpan timeout) =>
+        _recordsEnd = Environment.TickCount64 + (long)(timeout + answerTimeout).TotalMilliseconds;
+
     /// <summary>Asks for the results of an event, and passes on each report until the last one.</summary>
     public void ReadReports(FollowRunsRequest request, Action<string, EventReport> take)
     {
         Call(RpcCommands.Runs, request);
+        EndRecordsWithin(TimeSpan.FromTicks(request.Timeout / TimeSpan.NanosecondsPerTick));
         bool isOver = Follow<RunsRecord>(record =>
         {
             EventReport? report = record.ToReport();

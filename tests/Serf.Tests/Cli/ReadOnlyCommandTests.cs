@@ -38,7 +38,9 @@ public sealed class ReadOnlyCommandTests : IDisposable
 
         Assert.Equal(1, run.Status);
         Assert.Contains("Permission denied: the token is read-only", run.Output + run.Error, StringComparison.Ordinal);
-        Assert.Empty(_server.Calls);
+
+        // A rollout first asks which nodes have a handler.
+        Assert.DoesNotContain(_server.Calls, call => !call.StartsWith("runs 0-", StringComparison.Ordinal));
     }
 
     [Theory]

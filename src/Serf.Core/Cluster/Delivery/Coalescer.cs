@@ -63,6 +63,9 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
     private readonly List<List<UserEvent>> _held = [];
     private readonly Dictionary<ByteString, List<UserEvent>> _byName = new(ByteString.Comparer);
 
+    // The same lists by the name without the target.
+    private readonly Dictionary<ByteString, List<List<UserEvent>>> _byPlainName = new(ByteString.Comparer);
+
     /// <returns>
     /// False if a later event with this name is pending. The given event is then never delivered.
     /// </returns>
@@ -73,6 +76,8 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
             events = [];
             _byName.Add(happened.MergeName, events);
             _held.Add(events);
+            _byPlainName.TryAdd(happened.Name, []);
+            _byPlainName[happened.Name].Add(events);
         }
 
         if (events.Count > 0 && happened.LamportTime > events[0].LamportTime)
@@ -90,6 +95,24 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
         return isNewest;
     }
 
+    /// <summary>Delivers the pending events that are older than the given one, and have its name.</summary>
+    public void ReleaseBefore(UserEvent newer)
+    {
+        if (_held.Count == 0 || !_byPlainName.TryGetValue(newer.Name, out List<List<UserEvent>>? lists))
+        {
+            return;
+        }
+
+        foreach (List<UserEvent> events in lists)
+        {
+            if (events.Count > 0 && events[0].LamportTime < newer.LamportTime)
+            {
+                events.ForEach(Effects.Deliver);
+                events.Clear();
+            }
+        }
+    }
+
     protected override void Release()
     {
         foreach (List<UserEvent> events in _held)
@@ -102,5 +125,6 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
 
         _held.Clear();
         _byName.Clear();
+        _byPlainName.Clear();
     }
 }

@@ -73,6 +73,12 @@ internal sealed class EventOutlet : NodePart
         }
         else
         {
+            // An older event must not run after this one, and undo it.
+            if (happened is { IsForThisNode: true, Admission: null or { Refusal: null } })
+            {
+                _users?.ReleaseBefore(happened);
+            }
+
             Emit(happened);
         }
     }

@@ -24,7 +24,7 @@ internal sealed class IntentBook(
     private const int LeftTimesKept = 4096;
 
     private readonly List<StatusTime> _statuses = [];
-    private readonly ByteBuffer _failedTags = new();
+    private readonly ByteBuffer _gone = new();
     private readonly List<ByteString> _leftNames = [];
     private readonly Dictionary<ByteString, ulong> _leftTimes = new(ByteString.Comparer);
 
@@ -166,16 +166,20 @@ internal sealed class IntentBook(
             }
         }
 
-        _failedTags.Clear();
-        foreach (ClusterMember member in members.Failed)
+        _gone.Clear();
+        for (int index = 0; index < members.Count && buckets != 0 && Node.Options.Release.IsKnown; index++)
         {
-            if (Node.Options.Release.IsKnown && IsIn(buckets, member.Name))
+            // A member that an operator has given up is of no concern to anybody.
+            ClusterMember member = members.All[index];
+            bool isGone = member.Status == MemberStatus.Failed
+                || member is { Status: MemberStatus.Left, GoneAt: > 0 };
+            if (isGone && IsIn(buckets, member.Name))
             {
-                FailedTags.Write(member, _failedTags);
+                GoneMember.Write(member, _gone);
             }
         }
 
-        state.Failed = _failedTags.Written;
+        state.Gone = _gone.Written;
         state.LamportTime = clock.Time;
         state.Statuses = CollectionsMarshal.AsSpan(_statuses);
         state.LeftMembers = CollectionsMarshal.AsSpan(_leftNames);
@@ -188,7 +192,7 @@ internal sealed class IntentBook(
         CollectLeft(view);
         MergeLeaves(view, now);
         MergeJoins(view, now);
-        FailedTags.Read(view.Failed, early);
+        GoneMember.Read(view.Gone, early);
         _leftTimes.Clear();
         if (_leftTimes.Capacity > LeftTimesKept)
         {

@@ -169,7 +169,7 @@ internal sealed class MemberBook(
     private ClusterMember NewRecord(ByteString name, Instant now)
     {
         // Peers knew a member that returns from a failure long before this node does.
-        bool isBack = early.TagsOf(name) is not null || early.WasNamedBefore(name, now + -RunDesk.JoinTime);
+        bool isBack = early.Gone(name) is not null || early.WasNamedBefore(name, now + -RunDesk.JoinTime);
         ClusterMember record = new(name) { KnownAt = isBack ? 0 : events.Clock.Time };
         record.SetStatus(MemberStatus.Alive);
         if (early.TryGet(name, IntentKind.Join, out ulong joinTime))

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
-using Serf.Wire;
 
 namespace Serf.Cluster;
 
@@ -70,21 +69,26 @@ internal sealed class RecentIntents(int countMax)
         return true;
     }
 
-    /// <summary>A peer lists the node as failed, with these tags.</summary>
-    public void SetTags(ReadOnlySpan<byte> name, Tags tags)
+    /// <summary>Nodes that a peer lists as left, and that this node has never seen alive.</summary>
+    public List<ByteString> Left() => new List<Intent>(_byArrival)
+        .FindAll(static intent => intent is { Kind: IntentKind.Leave, Gone: not null })
+        .ConvertAll(static intent => intent.Name);
+
+    /// <summary>A peer lists the node as failed or left.</summary>
+    public void Describe(ReadOnlySpan<byte> name, GoneMember gone)
     {
         if (_byName.GetAlternateLookup<ReadOnlySpan<byte>>()
             .TryGetValue(name, out LinkedListNode<Intent>? known))
         {
-            known.Value = known.Value with { Tags = tags };
+            known.Value = known.Value with { Gone = gone };
         }
     }
 
     public bool WasNamedBefore(ByteString name, Instant end) =>
         _byName.GetValueOrDefault(name)?.Value.Arrival < end;
 
-    /// <returns>Null if no peer has reported the node as failed.</returns>
-    public Tags? TagsOf(ByteString name) => _byName.GetValueOrDefault(name)?.Value.Tags;
+    /// <returns>Null if no peer has described the node since its last intent.</returns>
+    public GoneMember? Gone(ByteString name) => _byName.GetValueOrDefault(name)?.Value.Gone;
 
     public bool TryGet(ByteString name, IntentKind kind, out ulong time)
     {
@@ -130,5 +134,5 @@ internal sealed class RecentIntents(int countMax)
     }
 
     private readonly record struct Intent(
-        ByteString Name, IntentKind Kind, ulong Time, Instant Arrival, Tags? Tags = null);
+        ByteString Name, IntentKind Kind, ulong Time, Instant Arrival, GoneMember? Gone = null);
 }

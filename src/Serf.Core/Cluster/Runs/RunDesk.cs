@@ -264,7 +264,7 @@ internal sealed class RunDesk(
         {
             ClusterMember? member = members.Find(name.Span);
             bool mayAnswer = member is null
-                ? now < watch.JoinsUntil && !selection.HasFailed(name)
+                ? now < watch.JoinsUntil && !selection.IsGone(name)
                 : member.Status == MemberStatus.Alive;
             if (mayAnswer)
             {

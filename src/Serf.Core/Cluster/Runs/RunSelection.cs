@@ -18,8 +18,11 @@ internal sealed class RunSelection(
         // Some peers still name a member when other peers have just reaped it.
         && !(lost.Find(name.Span) is { } peer && now - peer.LeaveTime > node.Options.ReconnectTimeout));
 
-    /// <summary>A peer has said that this unseen node has failed. Otherwise it may be joining.</summary>
-    public bool HasFailed(ByteString unseen) => early.TagsOf(unseen) is not null;
+    /// <summary>Nodes that peers list as left, and that this node has not seen alive.</summary>
+    public List<ByteString> UnseenLeft() => early.Left().FindAll(name => members.Find(name.Span) is null);
+
+    /// <summary>A peer has said that this unseen node is gone. Otherwise it may be joining.</summary>
+    public bool IsGone(ByteString unseen) => early.Gone(unseen) is not null;
 
     /// <summary>Makes the watch wait for the selected nodes, and for no others.</summary>
     public void Apply(RunWatch watch, Instant now)
@@ -27,8 +30,10 @@ internal sealed class RunSelection(
         List<ByteString> selected = new List<ClusterMember>(members.All)
             .FindAll(member => IsSelected(watch, member))
             .ConvertAll(static member => member.Name);
+        List<ByteString> unseen = Unseen(now);
+        unseen.AddRange(UnseenLeft().FindAll(name => CountsAsLeft(watch, name, early.Gone(name)!.GoneAt)));
         selected.AddRange(
-            Unseen(now).FindAll(name => MayMatch(watch, name, early.TagsOf(name), hasChanged: false)));
+            unseen.FindAll(name => MayMatch(watch, name, early.Gone(name)?.Tags, hasChanged: false)));
         watch.Select(selected.FindAll(name => watch.Only.IsEmpty || name == watch.Only));
     }
 
@@ -70,17 +75,19 @@ internal sealed class RunSelection(
         ulong sentAt = watch.Id.Time;
         bool isRetry = watch.Retry.Number != 0;
         bool isNew = WasPresent(watch) && member.KnownAt > sentAt;
-        bool isNamed = watch.Only.IsEmpty && watch.Target?.Names(member.Name) == true;
         bool counts = member.Status switch
         {
             MemberStatus.Alive => true,
             MemberStatus.Failed => !(isRetry && isNew),
-
-            // It may have failed the event before it left.
-            _ => isNamed || (watch.Follows && !isNew && member.GoneAt > sentAt),
+            _ => CountsAsLeft(watch, member.Name, isNew ? 0 : member.GoneAt),
         };
         return counts && MayMatch(watch, member.Name, member.Tags, member.TaggedAt > sentAt);
     }
+
+    // It may have failed the event before it left.
+    private static bool CountsAsLeft(RunWatch watch, ByteString name, ulong goneAt) =>
+        (watch.Only.IsEmpty && watch.Target?.Names(name) == true)
+        || (watch.Follows && goneAt > watch.Id.Time);
 
     // A handler may change the very tags that have selected its node.
     private bool MayMatch(RunWatch watch, ByteString name, Tags? tags, bool hasChanged) =>

@@ -216,7 +216,7 @@ internal sealed class RunBook(
         });
     });
 
-    // An item is never replaced, so the newer event stands in only for the other handlers.
+    // An item is never replaced, so the newer event counts only for the other handlers.
     private void FindReplacement(
         Entry entry, EventReport own, EventHandling handling, RetryOrder retry, Action<EventReport> found) =>
         Find(entry.ReplacedBy, handling.ItemCount == 0 ? retry : default, newer => found(newer with

@@ -110,7 +110,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             Connect(context, isRetry ? "Error retrying event: " : "Error sending event: ");
         using Interrupt interrupt = new(client.Interrupt, onAnySignal: true);
         ClusterSelection.AwaitJoin(context, client, patience, PollInterval);
-        ClusterSelection selection = new(client, target);
+        ClusterSelection selection = new(context, client, target);
         FollowRunsRequest follow = new(
             _retry.Value, Follow: true, isRetry, patience.Ticks * TimeSpan.NanosecondsPerTick,
             RunPrinter.OutputSizeMax, isRetry ? _sign.SignRetry(_retry.Value) : null);
@@ -123,7 +123,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                 .Run(client);
         }
 
-        List<RpcMember> members = isRetry ? [] : selection.All().FindAll(selection.Matches);
+        List<RpcMember> members = selection.All();
+        selection.WarnOfOldAgent(members);
+        members = isRetry ? [] : members.FindAll(selection.Matches);
         MentionLeft(context, members.FindAll(member => !selection.IsRequired(member)));
         follow.Id = isRetry ? follow.Id : client.Publish(_sign.Sign(Request(target)));
         Failure = isRetry ? Failure : "Error waiting for event: ";

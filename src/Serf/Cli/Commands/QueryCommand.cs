@@ -119,7 +119,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             if (expectation is { IsShare: true })
             {
                 ClusterSelection.AwaitJoin(context, client, _timeout.Value, PollInterval);
-                ClusterSelection selection = new(client, new(request.FilterNodes, request.FilterTags));
+                ClusterSelection selection = new(context, client, new(request.FilterNodes, tags));
                 selected = selection.Select(request.Name, isQuery: true).FindAll(selection.IsRequired);
             }
 
@@ -138,7 +138,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
 
     private int RunBatches(CliContext context, RpcClient client, QueryRequest request, Expectation expected)
     {
-        ClusterSelection selection = new(client, new EventTarget(request.FilterNodes, request.FilterTags));
+        ClusterSelection selection = new(context, client, new(request.FilterNodes, request.FilterTags));
         request.FilterTags = Tags.Empty;
         request.RequestAck = false;
         TimeSpan timeout = _timeout.Value != TimeSpan.Zero ? _timeout.Value : _batchTimeout;

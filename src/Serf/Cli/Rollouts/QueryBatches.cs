@@ -48,6 +48,7 @@ internal sealed class QueryBatches(
         if (_isSent)
         {
             client.Call(RpcCommands.Query, sign.Sign(request with { FilterNodes = names }));
+            client.EndRecordsWithin(TimeSpan.FromTicks(request.Timeout / TimeSpan.NanosecondsPerTick));
         }
     }
 
@@ -70,7 +71,7 @@ internal sealed class QueryBatches(
 
         if (end != QueryEnd.Done)
         {
-            throw new RpcClientException("the agent ended the connection before the query was over", true);
+            throw new RpcClientException("the agent was lost before the query was over", true);
         }
     }
 

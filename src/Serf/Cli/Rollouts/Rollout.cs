@@ -28,6 +28,7 @@ internal sealed class Rollout(
     // The members that have not begun, and the last name of those that have.
     private List<RpcMember> _rest = [];
     private ByteString _after = flags.After;
+    private bool _hasConflict;
     private int _size;
     private int _failureCountMax;
 
@@ -111,7 +112,8 @@ internal sealed class Rollout(
         {
             throw new CommandException(VisibleText.Of(
                 $"Error: {down.Count} of {counted} nodes are down, more than one batch: {NameList.Of(down)}. "
-                + "Nothing was sent. To start anyway, add -expect=alive"));
+                + "Nothing was sent. Leave them out with -tag, remove them with 'serf force-leave', or add "
+                + "-expect=alive to start anyway"));
         }
     }
 
@@ -127,7 +129,7 @@ internal sealed class Rollout(
                 return $"the batch size allows no more nodes while these may still run: {NameList.Of(busy)}";
             }
 
-            if (number > 1 && sender.FindConflict(_nodes) is { } conflict)
+            if (number > 1 && FindConflict() is { } conflict)
             {
                 return conflict;
             }
@@ -147,7 +149,14 @@ internal sealed class Rollout(
         // A node that was slow or down in its batch may have finished since.
         List<string> last = _outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down);
         sender.Refresh(last, waits: false, _outcome.Add);
-        return sender.FindConflict(_nodes);
+        return FindConflict();
+    }
+
+    private string? FindConflict()
+    {
+        string? conflict = sender.FindConflict(_nodes);
+        _hasConflict = conflict is not null;
+        return conflict;
     }
 
     private void RunBatch(List<RpcMember> batch)
@@ -257,7 +266,13 @@ internal sealed class Rollout(
     {
         List<string> failed =
             _outcome.Nodes(static outcome => outcome is not (NodeOutcome.Succeeded or NodeOutcome.Excused));
-        if (failed.Count + _rest.Count > 0)
+        if (_hasConflict)
+        {
+            // The newer event may have reached nodes that had finished.
+            string line = flags.ResumeCommand(command, default, [], new EventOutcome(expectation));
+            context.Error.Write($"To resume from the first node, in spite of the newer event:\n  {line}\n");
+        }
+        else if (failed.Count + _rest.Count > 0)
         {
             List<string> also = [.. failed, .. _rest.FindAll(one => one.Name <= _after).ConvertAll(NameOf)];
             string line = flags.ResumeCommand(command, _after, also, _outcome);

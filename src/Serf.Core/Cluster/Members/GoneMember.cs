@@ -6,14 +6,16 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>
-/// The tags of failed members in a state exchange (<c>docs/protocol/extensions.md#selected-nodes</c>). A node
-/// that starts later hears only their names otherwise, and cannot tell whether a filter selects them.
+/// A member that has failed or left, in a state exchange (<c>docs/protocol/extensions.md#selected-nodes</c>).
+/// A node that starts later hears only its name otherwise, and cannot tell whether an event is for it.
 /// </summary>
-internal static class FailedTags
+/// <param name="GoneAt">See <see cref="ClusterMember.GoneAt"/>.</param>
+internal sealed record GoneMember(Tags Tags, ulong GoneAt)
 {
     public static void Write(ClusterMember member, ByteBuffer output)
     {
         Varint.WriteText(member.Name.Span, output);
+        Varint.Write(member.GoneAt, output);
         Varint.Write((ulong)member.Tags.Count, output);
         foreach ((ByteString key, ByteString value) in member.Tags.Entries)
         {
@@ -29,6 +31,7 @@ internal static class FailedTags
         for (int count = 0; count < Limits.RecentIntentCountMax && !parts.Rest.IsEmpty; count++)
         {
             ReadOnlySpan<byte> name = parts.Text();
+            ulong goneAt = parts.Number();
             int end = parts.Rest.Length - (2 * Limits.MetaSizeMax);
             List<KeyValuePair<ByteString, ByteString>> tags = [];
             for (ulong left = parts.Number(Limits.MetaSizeMax); left > 0 && parts.Rest.Length >= end; left--)
@@ -41,7 +44,7 @@ internal static class FailedTags
                 return;
             }
 
-            early.SetTags(name, Tags.From(tags));
+            early.Describe(name, new GoneMember(Tags.From(tags), goneAt));
         }
     }
 }
