@@ -183,6 +183,7 @@ public sealed class RolloutTests : MixedTest
 
         Assert.Equal((1, 0), (retry.ExitCode, rollout.ExitCode));
         Assert.Contains("\nweb2: down, cannot retry now\n", retry.Output, StringComparison.Ordinal);
+        Assert.Contains("web2: down\n", runner.Run("history", $"-id={id}"), StringComparison.Ordinal);
         Node("web2", agents[0], hasStore: true);
         Assert.Contains("begin web2 deploy v2", AwaitRecorded("runs", 8));
     }

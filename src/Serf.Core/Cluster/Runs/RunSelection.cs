@@ -86,8 +86,8 @@ internal sealed class RunSelection(
 
     // It may have failed the event before it left.
     private static bool CountsAsLeft(RunWatch watch, ByteString name, ulong goneAt) =>
-        (watch.Only.IsEmpty && watch.Target?.Names(name) == true)
-        || (watch.Follows && goneAt > watch.Id.Time);
+        watch.Only.IsEmpty && !HandlerProbe.IsProbe(watch.Id)
+        && (watch.Target?.Names(name) == true || goneAt > watch.Id.Time);
 
     // A handler may change the very tags that have selected its node.
     private bool MayMatch(RunWatch watch, ByteString name, Tags? tags, bool hasChanged) =>
