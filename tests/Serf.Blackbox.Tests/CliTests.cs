@@ -220,7 +220,7 @@ public sealed class CliTests : BlackboxTest
         [
             "agent", "members", "event", "query", "join", "leave",
             "completion", "decode", "force-leave", "handlers", "history", "info", "keygen", "keys", "monitor", "once",
-            "reachability", "rtt", "settings", "tags", "top", "version", "wait", "watch",
+            "reachability", "reload", "rtt", "settings", "tags", "top", "version", "wait", "watch",
         ];
         string[] listed = text.Split('\n')
             .Where(line => line.StartsWith("    ", StringComparison.Ordinal) && char.IsAsciiLetter(line[4]))
