@@ -25,6 +25,16 @@ public sealed class ItemWorldTests
             sight => Assert.True(campaign.Total[sight] > 0, $"{sight} was not seen"));
     }
 
+    [Fact]
+    public void A_node_whose_handler_was_just_removed_hands_over_its_marks_before_it_stops()
+    {
+        Campaign campaign = new(ItemOptions.FirstSeed + 964, ItemOptions.FirstSeed + 964);
+
+        campaign.Run(jobs: 1, static _ => { });
+
+        Assert.Empty(campaign.Failures.Select(static failure => failure.FailureLine));
+    }
+
     [Theory]
     [InlineData(3_000_568UL)] // a cut in one direction has a short break
     [InlineData(3_000_826UL)] // a handler is edited and then removed during its run

@@ -179,7 +179,9 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
         bool hasEnded = earlier.Agent.EndedAt <= later.GivenAt;
         if (options.IsGentle)
         {
-            return null;
+            // When all nodes stop, the last one has nobody left to tell.
+            bool wasLast = options.RestartsAll && hasEnded && earlier.IsDone && later.Witnesses.Count == 0;
+            return wasLast ? ItemSight.AgainAsNobodyKnew : null;
         }
 
         if (hasEnded && !earlier.IsDone)

@@ -145,7 +145,9 @@ internal sealed class ItemDesk : NodePart, IItemDesk
     public void BeginEnd(TimeSpan limit, Action<Instant> ended, Instant now)
     {
         _seeker.Close();
-        if (_open.Takers.Count == 0 && Equal.IsIdle)
+
+        // A handler that a reload has just removed may have left marks that no other node has.
+        if (_open.Takers.Count == 0 && Equal.IsIdle && _marks.CountPeers().Behind == 0)
         {
             ended(now);
             return;
