@@ -143,7 +143,12 @@ public sealed class OutcomeCluster : IDisposable
         string[] gone = [.. members.Keys.Except(Current.Select(other => other.Name)).Where(name => members[name].Status != "left")];
         foreach (string name in gone.Where(name => members[name].Status == "failed"))
         {
-            _machines.Find(other => other.Name == name)?.Absences.Add(new Period());
+            if (_machines.Find(other => other.Name == name) is { } removed)
+            {
+                removed.Absences.Add(new Period());
+                removed.ForcedOutAt = Math.Min(removed.ForcedOutAt, EnduranceClock.Now);
+            }
+
             machine.Serf("force-leave", name);
         }
 

@@ -66,8 +66,8 @@ public sealed partial class OutcomeJudge(OutcomeRound round, IReadOnlyList<Handl
 
         if (call.Kind == CallKind.Retry)
         {
-            // A machine with a new disk is a new node.
-            OutcomeMachine[] failed = [.. Machines.Except(done).Where(machine => Runs(call.Request, machine).Any(
+            // A machine with a new disk is a new node, and one that an operator has forced out is no node at all.
+            OutcomeMachine[] failed = [.. Machines.Except(done).Where(machine => machine.ForcedOutAt > call.End && Runs(call.Request, machine).Any(
                 run => run.FailedBy(call.Start) && (machine.WipedAt < run.Start || machine.WipedAt > call.End)))];
             return failed.Length == 0 ? null : $"SUCCESS: the event is still failed on {Names(failed)}";
         }

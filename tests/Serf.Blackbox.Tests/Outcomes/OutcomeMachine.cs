@@ -69,6 +69,9 @@ public sealed class OutcomeMachine : IDisposable
 
     public double WipedAt { get; private set; }
 
+    /// <summary>When an operator removed the machine with <c>force-leave</c>.</summary>
+    public double ForcedOutAt { get; set; } = double.PositiveInfinity;
+
     /// <summary>Whether it is gone for good.</summary>
     public bool IsRetired { get; set; }
 
