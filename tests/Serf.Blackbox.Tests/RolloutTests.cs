@@ -353,8 +353,10 @@ public sealed class RolloutTests : MixedTest
             Recorded("runs").Where(line => line.StartsWith("begin", StringComparison.Ordinal)));
     }
 
-    [Fact]
-    public void After_an_interrupt_the_printed_command_includes_a_node_that_has_not_reported()
+    [Theory]
+    [InlineData(Signal.Interrupt)]
+    [InlineData(Signal.Abort)]
+    public void After_a_signal_the_printed_command_includes_a_node_that_has_not_reported(Signal signal)
     {
         Agent[] agents = Nodes("web1", "web2", "web3");
         SerfProcess rollout = PausedRollout(agents[0]);
@@ -363,7 +365,7 @@ public sealed class RolloutTests : MixedTest
         Eventually.True(
             "the second batch begins", Patience, () => rollout.Output.Split("Event ").Length == 3, rollout.Describe);
 
-        rollout.Send(Signal.Interrupt);
+        rollout.Send(signal);
 
         Assert.Equal(1, rollout.WaitForExit(Patience));
         Assert.Contains("-after=web2 -also=web2 deploy\n", rollout.Error, StringComparison.Ordinal);

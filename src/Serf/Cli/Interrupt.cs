@@ -15,15 +15,6 @@ internal sealed class Interrupt : IDisposable
     // treated as one.
     private const int LaterMilliseconds = 500;
 
-    // The other signals that end a process by default and can be caught. Inherited as ignored, as with nohup,
-    // they stay ignored.
-    private static readonly int[] _fatal =
-    [
-        Libc.SignalHangup, Libc.SignalQuit, Libc.SignalTerminate, Libc.SignalUser1, Libc.SignalUser2,
-        Libc.SignalBrokenPipe, Libc.SignalAlarm, Libc.SignalProcessorLimit, Libc.SignalFileLimit,
-        Libc.SignalVirtualAlarm, Libc.SignalProfile, Libc.SignalInputOutput, Libc.SignalPower,
-    ];
-
     private readonly List<PosixSignalRegistration> _registrations = [];
     private readonly Action _action;
     private long _first;
@@ -35,8 +26,9 @@ internal sealed class Interrupt : IDisposable
 
         // A shell ignores SIGINT for a command in the background, and the runtime would keep that.
         Libc.ResetIgnoredSignal(Libc.SignalInterrupt);
-        _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGINT, Handle));
-        foreach (int signal in onAnySignal ? _fatal : [])
+
+        // Any other signal that is ignored, as by nohup, stays ignored.
+        foreach (int signal in onAnySignal ? Libc.FatalSignals() : [Libc.SignalInterrupt])
         {
             _registrations.Add(PosixSignalRegistration.Create((PosixSignal)signal, Handle));
         }

@@ -15,6 +15,7 @@ public enum Signal
     Hangup = 1,
     Interrupt = 2,
     Quit = 3,
+    Abort = 6,
     Kill = 9,
     User1 = 10,
     User2 = 12,
