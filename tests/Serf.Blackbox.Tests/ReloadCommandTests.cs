@@ -96,6 +96,38 @@ public sealed class ReloadCommandTests : BlackboxTest
             "the metrics", TimeSpan.FromSeconds(10), () => !lines.Except(port.Get("/metrics").Body.Split('\n')).Any());
     }
 
+    [Theory]
+    [InlineData("-event-store=")]
+    [InlineData("-snapshot=")]
+    public void A_start_warns_of_protection_that_was_lost_since_the_last_run(string flag)
+    {
+        Directory.CreateDirectory(PathOf("conf"));
+        string file = Write("conf/signers.json", """{ "signers": { "deploy": [] } }""");
+        Assert.Empty(Lost());
+        File.Delete(file);
+        Assert.Equal(["\"deploy\""], Lost(reloaded: """{ "signers": { "wipe": [] } }"""));
+        File.Delete(file);
+        Assert.Equal(["\"wipe\""], Lost());
+        Assert.Empty(Lost());
+
+        string[] Lost(string? reloaded = null)
+        {
+            Agent agent = Start("n1", $"-config-dir={PathOf("conf")}", flag + PathOf("state"));
+            agent.Process.WaitForOutput("EventMemberJoin: n1");
+            if (reloaded is not null)
+            {
+                File.WriteAllText(file, reloaded);
+                agent.Run("reload");
+            }
+
+            agent.Process.Send(Signal.Kill);
+            agent.Process.WaitForExit();
+            return [.. agent.Process.Output.Split('\n')
+                .Where(line => line.Contains("now run without a signature", StringComparison.Ordinal))
+                .Select(line => line.Split("agent: ")[1].Split(' ')[0])];
+        }
+    }
+
     [Fact]
     public void The_unit_reloads_an_agent_with_a_token_and_its_socket_allows_nothing_else()
     {

@@ -55,6 +55,7 @@ internal sealed partial class SerfAgent
     /// <inheritdoc cref="AgentTags.Reload" path="/param"/>
     public void Reload(AgentOptions options, Action<string> failed, Action<string?> applied)
     {
+        new ProtectedNamesFile(_options.Config, _log).Save(options);
         Protection protection = new(options);
         using ManualResetEventSlim done = new(false);
         _loop.Post(now =>
@@ -98,6 +99,16 @@ internal sealed partial class SerfAgent
 
     void IClientAgent.Reload(Action<ReloadReply, Instant> ended) =>
         ReloadRequests.Add(ended, MonotonicClock.Now);
+
+    // Main thread, at the start.
+    private void ReviewProtection()
+    {
+        _protection.WriteTo(_log);
+        ProtectedNamesFile file = new(_options.Config, _log);
+        SignerReview.OfStart(_options, file.Load())
+            .ForEach(warning => _log.Write(LogLevel.Warn, "agent: " + warning));
+        file.Save(_options);
+    }
 
     // The original has neither of these sections, so they appear only if they have content.
     private Section[] ReloadStats() => _lastReload is { } last ? [new("reload", last)] : [];

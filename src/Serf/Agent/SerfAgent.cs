@@ -178,8 +178,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     public void Start()
     {
         _address.Warn(_advertise);
-        _protection.WriteTo(_log);
-        SignerReview.Of(_options).ForEach(warning => _log.Write(LogLevel.Warn, "agent: " + warning));
+        ReviewProtection();
         if (_grantedBufferSize < GossipSockets.ReceiveBufferSize)
         {
             _log.Write(

@@ -4,17 +4,19 @@ using System.IO;
 using System.Linq;
 using Serf.Agent;
 using Serf.Agent.Signing;
+using Serf.Primitives;
 using Xunit;
 
 namespace Serf.Tests.Agent;
 
 /// <summary>In the entries of these tests, A and B stand for the keys of anna and bob.</summary>
-public sealed class SignerReviewTests : IDisposable
+public sealed class SignerReviewTests : IDisposable, ILog
 {
     private static readonly string _anna = "anna:" + Convert.ToBase64String([.. Enumerable.Repeat((byte)1, 32)]);
     private static readonly string _bob = "bob:" + Convert.ToBase64String([.. Enumerable.Repeat((byte)2, 32)]);
 
     private readonly string _folder = Directory.CreateTempSubdirectory("serf-signers").FullName;
+    private readonly List<string> _log = [];
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
@@ -78,6 +80,42 @@ public sealed class SignerReviewTests : IDisposable
         File.WriteAllText(Path.Combine(_folder, "signers.json"), content);
 
         Assert.Contains("sets no signers", Assert.Single(Load().Warnings), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_file_of_protected_names_keeps_the_format_of_version_1()
+    {
+        const string Sample = "serf-protected 1\n[\"db-*\",\"deploy\"]\n";
+        Write("a.json", "'deploy': [A], 'db-*': []");
+
+        NamesFile().Save(Load());
+
+        Assert.Equal(Sample, File.ReadAllText(Path.Combine(_folder, "protected")));
+        Assert.Equal(Sample, File.ReadAllText(Path.Combine(_folder, "snapshot.protected")));
+        Assert.Equal(["db-*", "deploy"], NamesFile().Load());
+        Assert.Empty(_log);
+    }
+
+    [Theory]
+    [InlineData("serf-protected 2\n[\"deploy\"]\n")]
+    [InlineData("serf-protected 1\n[\"dep")]
+    public void An_unreadable_file_of_protected_names_is_reported_and_its_copy_is_used(string content)
+    {
+        File.WriteAllText(Path.Combine(_folder, "protected"), content);
+        File.WriteAllText(Path.Combine(_folder, "snapshot.protected"), "serf-protected 1\n[\"wipe\"]\n");
+
+        Assert.Equal(["wipe"], NamesFile().Load());
+        Assert.Contains("whether names have lost protection", Assert.Single(_log), StringComparison.Ordinal);
+    }
+
+    void ILog.Write(LogLevel level, string text) => _log.Add(text);
+
+    private ProtectedNamesFile NamesFile()
+    {
+        AgentConfig config = new();
+        config.Add(Settings.EventStore, _folder);
+        config.Add(Settings.SnapshotPath, Path.Combine(_folder, "snapshot"));
+        return new(config, this);
     }
 
     private void Write(string name, string entries) => File.WriteAllText(

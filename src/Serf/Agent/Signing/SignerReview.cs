@@ -15,12 +15,20 @@ internal sealed class SignerReview(AgentOptions options)
 
     /// <param name="previous">The configuration that a reload replaces; null if this is no reload.</param>
     /// <returns>Warnings without a prefix. Those about lost protection come first.</returns>
-    public static List<string> Of(AgentOptions options, AgentOptions? previous = null)
+    public static List<string> Of(AgentOptions options, AgentOptions? previous = null) =>
+        Of(options, previous is null ? [] : [.. previous.Get(Settings.Signers).Keys], previous);
+
+    /// <param name="lastNames">The names that were protected when the agent last ran.</param>
+    /// <returns>As <see cref="Of(AgentOptions, AgentOptions?)"/>.</returns>
+    public static List<string> OfStart(AgentOptions options, IEnumerable<string> lastNames) =>
+        Of(options, lastNames, previous: null);
+
+    private static List<string> Of(AgentOptions options, IEnumerable<string> names, AgentOptions? previous)
     {
         SignerReview review = new(options);
+        review.ReviewRemovedNames(names);
         if (previous is not null)
         {
-            review.ReviewRemovedNames(previous);
             review.ReviewRemovedKeys(previous);
         }
 
@@ -34,9 +42,9 @@ internal sealed class SignerReview(AgentOptions options)
     }
 
     // A name that ends in a star is found under the prefixes that cover all of its events.
-    private void ReviewRemovedNames(AgentOptions previous)
+    private void ReviewRemovedNames(IEnumerable<string> previous)
     {
-        foreach (string name in previous.Get(Settings.Signers).Keys)
+        foreach (string name in previous)
         {
             if (options.Get(Settings.Signers).ContainsKey(name))
             {
