@@ -40,12 +40,38 @@ public sealed class SecretMistakeTests : BlackboxTest
     [Theory]
     [InlineData("agent -check -config-file=")]
     [InlineData("agent -check -config-dir=")]
+    [InlineData("agent -check -bind=127.0.0.1 -tags-file=")]
+    [InlineData("agent -check -bind=127.0.0.1 -snapshot=")]
+    [InlineData("agent -check -bind=127.0.0.1 -event-store=")]
+    [InlineData("agent -bind=127.0.0.1 -profile=none -snapshot=")]
     [InlineData("agent -check -bind=127.0.0.1 -encrypt= ")]
     [InlineData("keys -rpc-addr=unix:///no/such -list ")]
     [InlineData("keys -rotate=")]
     [InlineData("keygen -sign=/no/such/key ")]
     public void No_key_is_shown_in_place_of_another_argument(string command) =>
         Assert.All([.. _keys, .. _files], secret => AssertHidden(command, secret));
+
+    [Fact]
+    public void No_token_of_the_agent_is_shown_in_place_of_a_path()
+    {
+        const string Token = "0123456789abcdef0123456789abcdef";
+
+        AssertHidden($"agent -check -bind=127.0.0.1 -rpc-auth-file={Write("token", Token)} -tags-file=", Token);
+    }
+
+    [Theory]
+    [InlineData("0123456789abcdef0123456789abcdef")]
+    [InlineData("/no/0123456789abcdef0123456789abcdef0123456789abcdef/events")]
+    [InlineData("/NoSuchVolume/SerfCluster/EventStore1")]
+    [InlineData("/tmp/SerfCluster/EventStoreOfN12")]
+    [InlineData("./Zx3k9QmT0aB7cD1eF2gHiA==")]
+    public void A_new_path_that_resembles_a_key_is_accepted(string path)
+    {
+        CliResult check = Run("agent -check -bind=127.0.0.1 -event-store=", path);
+
+        Assert.Equal(0, check.ExitCode);
+        Assert.Contains($"\"event_store\": \"{path}\"", check.Output, StringComparison.Ordinal);
+    }
 
     [Theory]
     [InlineData("event")]

@@ -206,6 +206,7 @@ internal sealed record AgentOptions
             config.Add(Settings.EventStore, machine.Variable(EventStoreVariable) ?? "");
         }
 
+        AgentSecrets.CheckPaths(config);
         AgentOptions options = new()
         {
             Config = config,

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Posix;
 using Serf.Primitives;
 
 namespace Serf.Agent;
@@ -17,6 +18,9 @@ internal static class AgentSecrets
 
     /// <summary>The variable with the token of clients that may only read.</summary>
     public const string RpcReadAuthVariable = "SERF_AGENT_RPC_READ_AUTH";
+
+    // A shorter token may equal the name of a file by chance.
+    private const int DistinctTokenLengthMin = 16;
 
     /// <summary>Adds the secrets to the settings. A setting overrides a variable.</summary>
     /// <exception cref="SerfException">A file cannot be used, or a secret is given twice.</exception>
@@ -43,6 +47,29 @@ internal static class AgentSecrets
             else if (!config.Has(secret))
             {
                 config.Add(secret, variable ?? "");
+            }
+        }
+    }
+
+    /// <summary>
+    /// Refuses a secret in place of a path, which would show in messages and in the name of a new file.
+    /// </summary>
+    /// <exception cref="SerfException">A path names no file, and is a key or a token of this agent.</exception>
+    public static void CheckPaths(AgentConfig config)
+    {
+        List<string> tokens = [config.Get(Settings.RpcAuth), config.Get(Settings.RpcReadAuth)];
+        tokens.RemoveAll(static token => token.Length < DistinctTokenLengthMin);
+        foreach (Setting setting in Settings.All)
+        {
+            if (setting is TextSetting { IsPath: true } text && config.Get(text) is var path
+                && (SecretMask.IsEvidentKey(path) || tokens.Contains(TextFile.Bare(path)))
+                && Libc.CheckAccess(path) != 0)
+            {
+                throw new SerfException(
+                    $"Invalid {setting.Key} {SecretMask.Hidden}: expected a path, not a key or a token")
+                {
+                    Hint = "If it is a path, write it in full, from a directory that exists" + config.PlaceOf(setting),
+                };
             }
         }
     }

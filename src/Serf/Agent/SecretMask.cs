@@ -16,6 +16,9 @@ internal static class SecretMask
     // The characters of the shortest gossip key, without its padding.
     private const int KeyLengthMin = 22;
 
+    // A gossip key of 24 bytes is the only one without padding.
+    private const int UnpaddedKeyLength = 32;
+
     private static readonly SearchValues<char> _base64 =
         SearchValues.Create("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/");
 
@@ -29,6 +32,20 @@ internal static class SecretMask
     public static string PathOfSecret(string path) =>
         path.Length == 0 || Libc.CheckAccess(path) == 0 || (IsPath(path) && !HasKey(path)) ? path : Hidden;
 
+    /// <summary>
+    /// The text can hardly be the path of a file that is yet to be created. This is stricter than
+    /// <see cref="Text"/>: directories often have hexadecimal names, and long names with capitals.
+    /// </summary>
+    public static bool IsEvidentKey(string text)
+    {
+        ReadOnlySpan<char> bare = TextFile.Bare(text);
+        ReadOnlySpan<char> digits = bare.TrimEnd('=');
+        bool isWhole = bare.Length == UnpaddedKeyLength || digits.Length < bare.Length;
+        return IsKeyFile(text)
+            || (isWhole && digits.Length >= KeyLengthMin && !digits.ContainsAnyExcept(_base64)
+                && HasBothCases(digits) && !BeginsWithFolder(text));
+    }
+
     private static bool IsPath(string text) =>
         text is ['/', ..] or ['~', '/', ..] || BeginsWithFolder(text)
         || Path.GetExtension(text) is ".json" or ".key" or ".keys" or ".pub" or ".token" or ".txt";
@@ -36,12 +53,16 @@ internal static class SecretMask
     private static bool BeginsWithFolder(string text) =>
         text.Length > 1 && text.IndexOf('/', 1) is > 0 and int end && ConfigFile.IsFolder(text[..end]);
 
+    private static bool IsKeyFile(string text) =>
+        text.Contains("serf-signing-key ", StringComparison.Ordinal)
+        || text.Contains("PRIVATE KEY", StringComparison.Ordinal)
+        || text.Contains("\":", StringComparison.Ordinal)
+        || text.Contains("[\"", StringComparison.Ordinal)
+        || (text.TrimStart().StartsWith('[') && text.Contains('"', StringComparison.Ordinal));
+
     private static bool HasKey(string text)
     {
-        if (text.Contains("serf-signing-key ", StringComparison.Ordinal)
-            || text.Contains("PRIVATE KEY", StringComparison.Ordinal)
-            || text.Contains("\":", StringComparison.Ordinal)
-            || text.Contains("[\"", StringComparison.Ordinal))
+        if (IsKeyFile(text))
         {
             return true;
         }
@@ -66,6 +87,8 @@ internal static class SecretMask
 
     // Long base64 has letters of both cases. Hexadecimal digits have no letter after F.
     private static bool IsRandom(ReadOnlySpan<char> text) => text.Length >= KeyLengthMin
-        && ((text.ContainsAnyInRange('a', 'z') && text.ContainsAnyInRange('A', 'Z'))
-            || !(text.ContainsAnyInRange('g', 'z') || text.ContainsAnyInRange('G', 'Z')));
+        && (HasBothCases(text) || !(text.ContainsAnyInRange('g', 'z') || text.ContainsAnyInRange('G', 'Z')));
+
+    private static bool HasBothCases(ReadOnlySpan<char> text) =>
+        text.ContainsAnyInRange('a', 'z') && text.ContainsAnyInRange('A', 'Z');
 }

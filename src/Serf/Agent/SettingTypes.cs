@@ -35,6 +35,9 @@ internal sealed class TextSetting(string key, string topic)
     /// <summary>Whether the value is masked where it is shown.</summary>
     public bool IsSecret { get; init; }
 
+    /// <summary>Whether the value names a file or a directory.</summary>
+    public bool IsPath => Flag.Split('=') is [_, "PATH" or "DIR"];
+
     public override bool IsGiven(string value) => value.Length > 0;
 
     protected override void Take(JsonValue value, ConfigDecoding decoding) =>
