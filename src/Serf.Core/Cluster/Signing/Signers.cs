@@ -17,8 +17,13 @@ public sealed record Signer(string Name, ByteString Key)
     /// <summary>Parses <c>NAME:BASE64</c> or <c>NAME:ssh-ed25519 BASE64 [COMMENT]</c>.</summary>
     /// <param name="fault">What is wrong. It never quotes the key, which may be a private one.</param>
     /// <returns>Null if the text is neither.</returns>
-    public static Signer? Parse(string text, out string fault)
+    public static Signer? Parse(string text, out string fault) => Parse(text, out fault, out _);
+
+    /// <inheritdoc cref="Parse(string, out string)"/>
+    /// <param name="bare">The text without extra whitespace and without the comment of an SSH key.</param>
+    public static Signer? Parse(string text, out string fault, out string bare)
     {
+        bare = "";
         int colon = text.IndexOf(':', StringComparison.Ordinal);
         string name = text[..Math.Max(colon, 0)];
         fault = name.Length == 0 ? "expected \"NAME:KEY\""
@@ -41,6 +46,7 @@ public sealed record Signer(string Name, ByteString Key)
             && Convert.TryFromBase64String(words[isSsh ? 1 : 0], key, out int size) && size == start + KeySize
             && (!isSsh || key.StartsWith(SshPrefix)))
         {
+            bare = $"{name}:{string.Join(' ', words, 0, isSsh ? 2 : 1)}";
             return new(name, ByteString.Copy(key[start..size]));
         }
 
@@ -70,7 +76,7 @@ public sealed class Signers
     // Entries that end with a star, without it. The longest comes first.
     private readonly List<(ByteString Prefix, List<Signer> Signers)> _prefixes = [];
 
-    /// <param name="entries">Names, each with strings for <see cref="Signer.Parse"/>.</param>
+    /// <param name="entries">Names, each with strings for <see cref="Signer.Parse(string, out string)"/>.</param>
     public Signers(IEnumerable<KeyValuePair<string, List<string>>> entries)
     {
         foreach ((string name, List<string> texts) in entries)

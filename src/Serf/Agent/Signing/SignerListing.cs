@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Primitives;
@@ -20,12 +19,9 @@ internal sealed record SignerListing(string Name, Signer Signer, string Text, st
             string place = file.PlaceOf(Settings.Signers, name);
             foreach (string text in texts)
             {
-                if (Signer.Parse(text, out _) is { } signer && keys.Add(signer.Key))
+                if (Signer.Parse(text, out _, out string bare) is { } signer && keys.Add(signer.Key))
                 {
-                    string[] words = text[(text.IndexOf(':', StringComparison.Ordinal) + 1)..].Trim()
-                        .Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
-                    string key = string.Join(' ', words, 0, Math.Min(words.Length, 2));
-                    listings.Add(new(name, signer, $"{signer.Name}:{key}", place));
+                    listings.Add(new(name, signer, bare, place));
                 }
             }
         }
