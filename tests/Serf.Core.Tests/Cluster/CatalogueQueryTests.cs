@@ -107,6 +107,21 @@ public sealed class CatalogueQueryTests
     }
 
     [Fact]
+    public void A_long_answer_that_cannot_be_delivered_is_logged()
+    {
+        ClusterWorld world = ClusterWorld.Joined(2, 4);
+        SerfHost host = world.Hosts[1];
+        Ask(world.Hosts[0], _load);
+        world.Run(1);
+        world.Kill(world.Hosts[0]);
+
+        Answer(world, host, new string('x', 5000));
+        world.Run(11);
+
+        Assert.Contains(host.Lines, line => line.Contains("failed to send a long response", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public void An_answer_after_the_end_is_nobodys()
     {
         ClusterWorld world = ClusterWorld.Joined(2, 5);

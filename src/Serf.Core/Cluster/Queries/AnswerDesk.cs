@@ -160,7 +160,16 @@ internal sealed class AnswerDesk(NodeContext node, IMemberView members, OpenQuer
         using ByteBuffer message = new();
         Span<byte> space = message.GetSpan(WireCodec.SizeOf(response));
         message.Advance(WireCodec.Write(response, space));
-        return peers.Send(query.Source, message.Written, now, static (_, _) => { }) != StreamId.None;
+        return peers.Send(query.Source, message.Written, now, Ended) != StreamId.None;
+
+        void Ended(PeerOutcome outcome, Instant at)
+        {
+            if (outcome.Error is { } error)
+            {
+                Node.Refusals.Write(
+                    at, LogLevel.Err, $"serf: failed to send a long response to {query.Source}: {error}");
+            }
+        }
     }
 
     private QueryResponseMessage NewResponse(QueryEvent query) =>
