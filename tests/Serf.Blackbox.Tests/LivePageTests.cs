@@ -246,6 +246,29 @@ public sealed class LivePageTests : BlackboxTest
     }
 
     [BrowserFact]
+    public void The_page_shows_no_success_where_the_agent_sees_none()
+    {
+        Agent first = StartServing("first", "-event-handler=user,query=true");
+        Agent second = Start("second", $"-join={first.Gossip}", "-event-handler=user=true");
+        Browser browser = Open(first);
+        browser.AwaitText("#verdict", "All 2 members alive");
+
+        Send(browser, "quiet", string.Empty, isQuery: true);
+        browser.AwaitText("#results", "1 node: no handler");
+        browser.AwaitText("#wall-title.warn", "quiet: 1 no output");
+        Assert.Equal("quiet: 1 no output", browser.Text("#wall-title"));
+
+        Send(browser, "deploy", "v1");
+        browser.AwaitText("#wall-title.good", "deploy: ✓ 2 ok");
+        browser.Click("#event-close");
+        second.Process.Send(Signal.Kill);
+        browser.AwaitText("#verdict", "1 of 2 members failed");
+        browser.Click("#timeline button");
+        browser.AwaitText("#wall-title.warn", "deploy: ✓ 2 ok, 1 of them now down");
+        Assert.Empty(browser.Surprises);
+    }
+
+    [BrowserFact]
     public void The_address_brings_back_search_status_group_and_event()
     {
         Agent first = StartThree("-event-handler=user=true", "-tag=zone=north pole");

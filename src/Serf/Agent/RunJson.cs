@@ -8,14 +8,20 @@ namespace Serf.Agent;
 internal static class RunJson
 {
     /// <summary>One JSON object on a single line.</summary>
-    public static string Line(string node, EventReport report)
+    public static string Line(string node, EventReport report) => Line(node, report, report.IsCounted);
+
+    /// <summary>The line of a node that the other reports or the expectation may excuse.</summary>
+    public static string Line(string node, EventOutcome outcome) =>
+        Line(node, outcome.Reports[node], outcome.Of(node) != NodeOutcome.Excused);
+
+    private static string Line(string node, EventReport report, bool isCounted)
     {
         using JsonBytes json = new();
         json.BeginObject();
         json.Text("node"u8, node);
         json.Text("state"u8, RunsRecord.NameOf(report.State));
         json.Key("success"u8).Bool(report.IsSuccess);
-        json.Key("counted"u8).Bool(report.IsCounted);
+        json.Key("counted"u8).Bool(isCounted);
         _ = report.ReplacedBy is { } newer ? json.Text("replaced_by"u8, newer.ToString()) : json;
         _ = report.Signer.Length > 0 ? json.Text("signer"u8, report.Signer) : json;
         json.Key("results"u8);

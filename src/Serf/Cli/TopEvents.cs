@@ -77,15 +77,22 @@ internal sealed class TopEvents(RpcClient client)
         int[] counts = new int[words.Length];
         string failure = "";
         string other = "no handler";
+        EventOutcome outcome = new(Expectation.All);
         foreach ((string node, EventReport report) in reports)
         {
-            int place = report.State switch
+            outcome.Add(node, report);
+        }
+
+        foreach ((string node, EventReport report) in reports)
+        {
+            int place = outcome.Of(node) switch
             {
-                RunState.Ended => report.IsSuccess ? 1 : 0,
-                RunState.Waiting or RunState.Taken => 2,
-                RunState.Down => 3,
-                RunState.Silent => 4,
-                _ => report.IsCounted ? 5 : -1,
+                NodeOutcome.Failed => 0,
+                NodeOutcome.Succeeded => 1,
+                NodeOutcome.Unfinished => 2,
+                NodeOutcome.Down => 3,
+                NodeOutcome.Unknown => report.State == RunState.Silent ? 4 : 5,
+                _ => -1,
             };
             if (place >= 0)
             {
@@ -105,15 +112,17 @@ internal sealed class TopEvents(RpcClient client)
 
         // Nodes that are down or silent may well have a handler.
         bool isUnanswered = reports.Count > 0 && counts[3] + counts[4] + counts[5] == reports.Count;
-        List<string> parts = counts[0] + counts[1] + counts[2] == 0 && !isUnanswered ? [other] : [];
+        List<string> parts = counts[0] + counts[1] + counts[2] == 0 && !isUnanswered ? [other]
+            : outcome.Verdict == OutcomeVerdict.ItemQueued ? ["queued"]
+            : [];
         for (int place = 0; place < words.Length; place++)
         {
             parts.AddRange(counts[place] > 0 ? [$"{counts[place]} {words[place]}"] : []);
         }
 
         Colour colour = failure.Length > 0 ? Colour.Bad
-            : counts[2] + counts[3] + counts[4] + counts[5] > 0 ? Colour.Warning
-            : counts[1] > 0 ? Colour.Good
+            : outcome.Verdict == OutcomeVerdict.Success ? Colour.Good
+            : outcome.CountedCount > 0 ? Colour.Warning
             : Colour.None;
         return new TopEvent(entry, string.Join(", ", parts) + failure, colour);
     }

@@ -112,6 +112,21 @@ public sealed class TopCommandTests
         Assert.Equal("1 down", TopEvents.Judge(entry, new() { ["a"] = new(RunState.Down, []) }).Result);
     }
 
+    [Theory]
+    [InlineData(RunState.Foreign, true, "1 ok", true)]
+    [InlineData(RunState.Foreign, false, "1 ok, 1 unknown", false)]
+    [InlineData(RunState.Queued, false, "queued, 1 ok", false)]
+    public void An_event_is_green_only_if_waiting_for_it_succeeds(RunState other, bool isItem, string text, bool isGreen)
+    {
+        HistoryEntry entry = new(Now, HistoryEntry.Event, "job", new EventId(1, 6));
+        EventReport ended = new(RunState.Ended, []) { IsItem = isItem };
+
+        TopEvent shown = TopEvents.Judge(
+            entry, new() { ["a"] = new(other, []) { IsItem = other == RunState.Queued }, ["b"] = ended });
+
+        Assert.Equal((text, isGreen ? Colour.Good : Colour.Warning), (shown.Result, shown.Colour));
+    }
+
     [Fact]
     public void The_first_rows_stay_in_a_tiny_window()
     {

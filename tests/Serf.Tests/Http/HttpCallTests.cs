@@ -111,6 +111,23 @@ public sealed class HttpCallTests
         }
     }
 
+    [Theory]
+    [InlineData(RunState.Taken, "false")]
+    [InlineData(RunState.Waiting, "true")]
+    public void A_node_without_results_counts_unless_the_event_is_an_item(RunState other, string counted)
+    {
+        HttpBed bed = new();
+        bed.Send($"GET /v1/events/{Id} HTTP/1.0\n\n");
+        Report(bed, "idle", RunState.Waiting);
+        Report(bed, "old", RunState.Foreign);
+        Report(bed, "new", other);
+        bed.Agent.LastRuns!.Ended();
+
+        Assert.Equal(
+            [$"{{\"node\":\"old\",\"state\":\"foreign\",\"success\":false,\"counted\":{counted},\"results\":[]}}"],
+            Array.FindAll(bed.Take().Split('\n'), line => line.Contains("\"old\"", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void An_event_that_no_node_knows_is_an_error_long_before_the_wait_is_over()
     {

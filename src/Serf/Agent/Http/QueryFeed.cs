@@ -70,6 +70,7 @@ internal sealed class QueryFeed(HttpSession session, IClientAgent agent) : IQuer
         _json.BeginObject();
         _json.Text("kind"u8, kind);
         _json.Text("node"u8, node.Span);
+        _ = AnswerReport.Of(kind).IsCounted ? _json : _json.Key("counted"u8).Bool(false);
         if (payload is not null && Utf8.IsValid(payload))
         {
             _json.Text(key, payload);

@@ -73,7 +73,7 @@ internal sealed class RunFeed(
         }
 
         _outcome.Add(node.ToString(), report);
-        Send(RunJson.Line(node.ToString(), report));
+        SendReport(node.ToString());
     }
 
     public void Ended()
@@ -84,6 +84,8 @@ internal sealed class RunFeed(
         }
         else if (!_isOver)
         {
+            new List<string>(_outcome.Reports.Keys).FindAll(IsSentLast)
+                .ForEach(node => Send(RunJson.Line(node, _outcome)));
             Send(expectation is null ? "" : Counts());
             session.End();
         }
@@ -117,11 +119,16 @@ internal sealed class RunFeed(
 
         _hasBegun = true;
         _isOver = !session.Begin(HttpSite.LinesType, this);
-        foreach ((string node, EventReport report) in _outcome.Reports)
+        foreach (string node in _outcome.Reports.Keys)
         {
-            Send(RunJson.Line(node, report));
+            SendReport(node);
         }
     }
+
+    // Whether such a node counts depends on the other reports.
+    private bool IsSentLast(string node) => _outcome.Reports[node].State == RunState.Foreign;
+
+    private void SendReport(string node) => Send(IsSentLast(node) ? "" : RunJson.Line(node, _outcome));
 
     private void Send(string line)
     {

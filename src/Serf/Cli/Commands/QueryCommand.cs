@@ -217,17 +217,16 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         /// <summary>The agent names the nodes that have not answered. HashiCorp Serf does not.</summary>
         public bool HasReports { get; private set; }
 
-        /// <summary>Only a response is a success here.</summary>
         public void AddTo(EventOutcome outcome)
         {
             foreach ((string from, (string kind, _)) in _silent)
             {
-                outcome.Add(from, new(kind == RpcNames.NoHandler ? RunState.NoHandler : RunState.Silent, []));
+                outcome.Add(from, AnswerReport.Of(kind));
             }
 
             foreach (string from in _responses.Keys)
             {
-                outcome.Add(from, new(RunState.Ended, []));
+                outcome.Add(from, AnswerReport.Of(RpcNames.Response));
             }
         }
 
