@@ -44,8 +44,8 @@ internal sealed record AgentOptions
 
     public required MdnsSettings Mdns { get; init; }
 
-    /// <summary>Output lines, in this order.</summary>
-    public required IReadOnlyList<string> Warnings { get; init; }
+    /// <summary>In the order of their output.</summary>
+    public required IReadOnlyList<AgentWarning> Warnings { get; init; }
 
     /// <summary>There is a <c>one:</c> handler.</summary>
     public bool TakesItems =>
@@ -189,7 +189,7 @@ internal sealed record AgentOptions
     }
 
     private static AgentOptions Complete(
-        AgentConfig config, List<HandlerRule> handlers, AgentMachine machine, List<string> notes)
+        AgentConfig config, List<HandlerRule> handlers, AgentMachine machine, List<AgentWarning> notes)
     {
         string name = config.Get(Settings.Interface);
         if (name.Length != 0 && !machine.HasInterface(name))
@@ -199,7 +199,7 @@ internal sealed record AgentOptions
 
         MdnsSettings mdns = CheckedMdns(config, machine);
         CheckLimits(config);
-        List<string> warnings = [.. notes, .. Repair(config)];
+        List<AgentWarning> warnings = [.. notes, .. Repair(config)];
         AgentSecrets.Fill(config, machine, warnings);
         if (!config.Has(Settings.EventStore))
         {
@@ -287,12 +287,12 @@ internal sealed record AgentOptions
 
     // Corrects settings that are wrong but have an obvious meaning, each with a warning, and fills in the
     // leave timeout, so that a check shows what is in effect.
-    private static List<string> Repair(AgentConfig config)
+    private static List<AgentWarning> Repair(AgentConfig config)
     {
-        List<string> warnings = [];
+        List<AgentWarning> warnings = [];
         if (config.Has(Settings.Role))
         {
-            warnings.Add("Deprecation warning: 'Role' has been replaced with 'Tags'");
+            warnings.Add(new("'Role' has been replaced with 'Tags'", "Deprecation warning"));
             config.Add(Settings.Tags, new() { ["role"] = config.Get(Settings.Role) });
         }
 
@@ -301,20 +301,20 @@ internal sealed record AgentOptions
         {
             if (config.Get(setting) < _oneSecond)
             {
-                warnings.Add($"Warning: '{name}' is too low. Setting to 1s");
+                warnings.Add(new($"'{name}' is too low. Setting to 1s"));
                 config.Add(setting, _oneSecond);
             }
         }
 
         if (config.Get(Settings.HandlerConcurrency) > Limits.HandlerCountMax)
         {
-            warnings.Add("Warning: 'HandlerConcurrency' is too high. Setting to 64");
+            warnings.Add(new("'HandlerConcurrency' is too high. Setting to 64"));
             config.Add(Settings.HandlerConcurrency, Limits.HandlerCountMax);
         }
 
         if (config.Has(Settings.RejoinAfterLeave) && !config.Has(Settings.SnapshotPath))
         {
-            warnings.Add("Warning: 'RejoinAfterLeave' enabled without snapshot file");
+            warnings.Add(new("'RejoinAfterLeave' enabled without snapshot file"));
         }
 
         if (!config.Has(Settings.LeaveTimeout))

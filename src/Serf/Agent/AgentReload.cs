@@ -14,7 +14,6 @@ namespace Serf.Agent;
 internal sealed class AgentReload(SerfAgent agent, AgentLog log)
 {
     private const string Failure = "Failed to reload configs";
-    private const string WarningPrefix = "Warning: ";
     private const string TagsFailure = "Failed to update tags: ";
 
     private readonly List<string> _errors = [];
@@ -32,12 +31,10 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
             return current;
         }
 
-        foreach (string warning in options.Warnings)
+        foreach (AgentWarning warning in options.Warnings)
         {
-            log.Console.Warning(warning);
-            _warnings.Add(warning.StartsWith(WarningPrefix, StringComparison.Ordinal)
-                ? warning[WarningPrefix.Length..]
-                : warning);
+            log.Console.Warning(warning.Line);
+            _warnings.Add(warning.Text);
         }
 
         // Before the log level changes: the same reload may raise it.

@@ -24,7 +24,7 @@ internal static class AgentSecrets
 
     /// <summary>Adds the secrets to the settings. A setting overrides a variable.</summary>
     /// <exception cref="SerfException">A file cannot be used, or a secret is given twice.</exception>
-    public static void Fill(AgentConfig config, AgentMachine machine, List<string> warnings)
+    public static void Fill(AgentConfig config, AgentMachine machine, List<AgentWarning> warnings)
     {
         warnings.AddRange(SecretFile.Warnings("encryption keys", config.Get(Settings.KeyringFile)));
 
@@ -85,7 +85,7 @@ internal static class AgentSecrets
         }
     }
 
-    private static string Read(string kind, string path, List<string> warnings)
+    private static string Read(string kind, string path, List<AgentWarning> warnings)
     {
         string fault = $"Error reading the {kind} file: ";
         byte[] content = TextFile.Read(path, fault, Limits.SecretFileSizeMax, SecretMask.PathOfSecret(path));

@@ -59,8 +59,8 @@ internal static class AgentSetup
         StartStep.Rpc.Run(() => CheckRpc(loaded, log));
         StartStep.Http.Run(() => HttpServer.Check(loaded, log));
         WarnOfLateFaults(options, log);
-        List<string> review = SettingReview.Of(options.Config, keys.Exist);
-        review.AddRange(SignerReview.Of(options).ConvertAll(static text => "Warning: " + text));
+        List<AgentWarning> review = SettingReview.Of(options.Config, keys.Exist);
+        review.AddRange(SignerReview.Of(options).ConvertAll(static text => new AgentWarning(text)));
         return options with { Warnings = [.. options.Warnings, .. log.Warnings, .. review] };
     }
 
@@ -174,13 +174,13 @@ internal static class AgentSetup
     // Keeps the warnings that a start would log.
     private sealed class WarningLog : ILog
     {
-        public List<string> Warnings { get; } = [];
+        public List<AgentWarning> Warnings { get; } = [];
 
         public void Write(LogLevel level, string text)
         {
             if (level >= LogLevel.Warn)
             {
-                Warnings.Add("Warning: " + text);
+                Warnings.Add(new(text));
             }
         }
     }

@@ -195,15 +195,15 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
 /// <param name="isCheck">Whether a file is refused if a start would ignore a part of it.</param>
 internal sealed class ConfigNotes(bool isCheck = false)
 {
-    private readonly List<string> _warnings = [];
+    private readonly List<AgentWarning> _warnings = [];
     private int _unlistedCount;
 
     /// <summary>The path of the file that is being read.</summary>
     public string Path { get; set; } = "";
 
-    /// <summary>Output lines, in this order.</summary>
-    public List<string> Warnings =>
-        _unlistedCount == 0 ? _warnings : [.. _warnings, $"Warning: and {_unlistedCount} more"];
+    /// <summary>In the order of their output.</summary>
+    public List<AgentWarning> Warnings =>
+        _unlistedCount == 0 ? _warnings : [.. _warnings, new($"and {_unlistedCount} more")];
 
     /// <summary>
     /// Reports a part of the file that has no effect. Startup continues, as in the original.
@@ -234,7 +234,7 @@ internal sealed class ConfigNotes(bool isCheck = false)
     {
         if (_warnings.Count < Limits.ConfigFaultCountMax)
         {
-            _warnings.Add($"Warning: '{Path}': {text}");
+            _warnings.Add(new($"'{Path}': {text}"));
         }
         else
         {

@@ -13,13 +13,12 @@ internal static class SecretFile
 
     /// <param name="kind">The name of the secret in messages: <c>RPC token</c>.</param>
     /// <param name="secret">The text of a file that should contain nothing else; otherwise empty.</param>
-    /// <returns>Output lines.</returns>
-    public static List<string> Warnings(string kind, string path, string secret = "")
+    public static List<AgentWarning> Warnings(string kind, string path, string secret = "")
     {
-        List<string> warnings = [];
+        List<AgentWarning> warnings = [];
         if (IsReadableByAll(path))
         {
-            warnings.Add($"Warning: Every user on this machine can read the {kind} in '{path}'");
+            warnings.Add(new($"Every user on this machine can read the {kind} in '{path}'"));
         }
 
         // Not an error, because an agent and its clients that read the same file agree on the token.
@@ -28,7 +27,7 @@ internal static class SecretFile
             || secret.Contains("\t#", StringComparison.Ordinal))
         {
             warnings.Add(
-                $"Warning: '{path}' has a comment or a second line, which counts as part of the {kind}");
+                new($"'{path}' has a comment or a second line, which counts as part of the {kind}"));
         }
 
         return warnings;

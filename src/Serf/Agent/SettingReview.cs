@@ -27,12 +27,11 @@ internal sealed class SettingReview(AgentConfig config)
 
     private const string CommandPort = "7373";
 
-    private readonly List<string> _warnings = [];
+    private readonly List<AgentWarning> _warnings = [];
 
     /// <param name="config">The settings in effect.</param>
     /// <param name="hasKey">Whether gossip is encrypted.</param>
-    /// <returns>Output lines.</returns>
-    public static List<string> Of(AgentConfig config, bool hasKey)
+    public static List<AgentWarning> Of(AgentConfig config, bool hasKey)
     {
         SettingReview review = new(config);
         review.ReviewNode();
@@ -48,7 +47,7 @@ internal sealed class SettingReview(AgentConfig config)
         if (more > 0)
         {
             review._warnings.RemoveRange(Limits.ConfigFaultCountMax, more);
-            review._warnings.Add($"Warning: and {more} more");
+            review._warnings.Add(new($"and {more} more"));
         }
 
         return review._warnings;
@@ -398,5 +397,5 @@ internal sealed class SettingReview(AgentConfig config)
     }
 
     private void Warn(Setting setting, string text, string item = "") =>
-        _warnings.Add($"Warning: {text}{config.PlaceOf(setting, item)}");
+        _warnings.Add(new($"{text}{config.PlaceOf(setting, item)}"));
 }

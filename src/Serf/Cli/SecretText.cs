@@ -39,7 +39,7 @@ internal static class SecretText
         {
             using DescriptorStream file = new(descriptor);
             string secret = Read(file, path);
-            SecretFile.Warnings(kind, path, secret).ForEach(warning => warnings.Write(warning + "\n"));
+            SecretFile.Warnings(kind, path, secret).ForEach(one => warnings.Write(one.Line + "\n"));
             return secret;
         }
         finally

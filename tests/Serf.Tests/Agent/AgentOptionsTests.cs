@@ -105,7 +105,7 @@ public sealed class AgentOptionsTests : IDisposable
     {
         AgentOptions options = Load("-handler-concurrency=65");
 
-        Assert.Equal(["Warning: 'HandlerConcurrency' is too high. Setting to 64"], options.Warnings);
+        Assert.Equal(["Warning: 'HandlerConcurrency' is too high. Setting to 64"], options.WarningLines);
         Assert.Equal((TimeSpan.Zero, 64), HandlerLimitsOf(options));
     }
 
@@ -190,7 +190,7 @@ public sealed class AgentOptionsTests : IDisposable
         Assert.Equal(("s", true), (flags.Get(Settings.SnapshotPath), flags.Get(Settings.RejoinAfterLeave)));
         Assert.Equal(("f", true), (files.Get(Settings.SnapshotPath), files.Get(Settings.RejoinAfterLeave)));
         Assert.Empty(flags.Warnings);
-        Assert.Equal(["Warning: 'RejoinAfterLeave' enabled without snapshot file"], Load("-rejoin").Warnings);
+        Assert.Equal(["Warning: 'RejoinAfterLeave' enabled without snapshot file"], Load("-rejoin").WarningLines);
     }
 
     [Fact]
@@ -426,7 +426,7 @@ public sealed class AgentOptionsTests : IDisposable
                 "Warning: 'RetryInterval' is too low. Setting to 1s",
                 "Warning: 'BroadcastTimeout' is too low. Setting to 1s",
             ],
-            options.Warnings);
+            options.WarningLines);
         Assert.Equal(TimeSpan.FromSeconds(1), options.Get(Settings.RetryInterval));
     }
 

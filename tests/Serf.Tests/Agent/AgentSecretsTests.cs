@@ -41,7 +41,7 @@ public sealed class AgentSecretsTests : IDisposable
                 $"Warning: Every user on this machine can read the encryption key in '{path}'",
                 $"Warning: Every user on this machine can read the RPC token in '{path}'",
             ],
-            Load("-encrypt-file", path, "-rpc-auth-file", path).Warnings);
+            Load("-encrypt-file", path, "-rpc-auth-file", path).WarningLines);
     }
 
     [Fact]

@@ -50,9 +50,9 @@ public sealed class AgentSetupTests : IDisposable
         string token = Path.Combine(_folder, "token");
         File.WriteAllText(token, "secret");
 
-        Assert.Contains(Check(flag).Warnings, text => text.Contains(warning, StringComparison.Ordinal));
+        Assert.Contains(Check(flag).WarningLines, text => text.Contains(warning, StringComparison.Ordinal));
         Assert.DoesNotContain(
-            Check(flag, "-rpc-auth-file", token).Warnings,
+            Check(flag, "-rpc-auth-file", token).WarningLines,
             text => text.Contains("Anyone who can reach", StringComparison.Ordinal));
     }
 
@@ -71,7 +71,7 @@ public sealed class AgentSetupTests : IDisposable
                 "Warning: Failed to start statsite sink. Got: address 127.0.0.1:0: missing port in address",
                 "Warning: Failed to start statsd sink. Got: address nowhere: missing port in address",
             ],
-            options.Warnings);
+            options.WarningLines);
     }
 
     [Fact]

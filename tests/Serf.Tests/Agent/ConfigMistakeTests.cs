@@ -53,7 +53,7 @@ public sealed class ConfigMistakeTests : IDisposable
         Assert.Equal($"Error decoding '{path}': {Fault}", RefusalOf("-config-file", path));
         Assert.StartsWith(
             $"Warning: '{path}': {Fault}",
-            Assert.Single(Start("-config-file", path).Warnings),
+            Assert.Single(Start("-config-file", path).WarningLines),
             StringComparison.Ordinal);
         Assert.Contains(Fault, RefusalOf("-rpc-auth-file", path), StringComparison.Ordinal);
     }
@@ -70,7 +70,7 @@ public sealed class ConfigMistakeTests : IDisposable
         AgentOptions started = Start("-config-file", path);
         Assert.Equal(
             [$"Warning: '{path}': the settings end on line 4: the rest is ignored, including encrypt_key, rpc_auth"],
-            started.Warnings);
+            started.WarningLines);
         Assert.Equal("", started.Get(Settings.EncryptKey));
     }
 
@@ -235,8 +235,8 @@ public sealed class ConfigMistakeTests : IDisposable
         Save(name, "{\"encrypt_key\":\"x\"}");
         string expected = $"Warning: '{_folder}': '{name}' is skipped: its name does not end in \".json\"";
 
-        Assert.Equal([expected], Start("-config-dir", _folder).Warnings);
-        Assert.Equal([expected], Check("-config-dir", _folder).Warnings);
+        Assert.Equal([expected], Start("-config-dir", _folder).WarningLines);
+        Assert.Equal([expected], Check("-config-dir", _folder).WarningLines);
     }
 
     [Fact]
@@ -249,7 +249,7 @@ public sealed class ConfigMistakeTests : IDisposable
         Assert.Empty(Start("-config-dir", _folder).Warnings);
         Assert.Equal(
             [$"Warning: '{_folder}': no file name ends in \".json\""],
-            Check("-config-dir", _folder).Warnings);
+            Check("-config-dir", _folder).WarningLines);
     }
 
     [Fact]
@@ -273,8 +273,8 @@ public sealed class ConfigMistakeTests : IDisposable
             $"Warning: '{path}': 'tags.x' is set twice, on lines 3 and 4: the last value is used",
         ];
 
-        Assert.Equal(expected, Start("-config-file", path).Warnings);
-        Assert.Equal(expected, Check("-config-file", path).Warnings);
+        Assert.Equal(expected, Start("-config-file", path).WarningLines);
+        Assert.Equal(expected, Check("-config-file", path).WarningLines);
     }
 
     private static AgentOptions Check(params string[] flags) =>

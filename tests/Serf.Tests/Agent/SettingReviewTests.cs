@@ -68,7 +68,7 @@ public sealed class SettingReviewTests : IDisposable
         string path = Path.Combine(_folder, "c.json");
         File.WriteAllText(path, """{"tags": {"a": "old", "b": "${B}"}}""");
 
-        string[] warnings = [.. Check("-config-file", path, "-tag", "a=${A}").Warnings];
+        string[] warnings = [.. Check("-config-file", path, "-tag", "a=${A}").WarningLines];
 
         Assert.Equal(
             [
@@ -124,7 +124,7 @@ public sealed class SettingReviewTests : IDisposable
     {
         string path = Path.Combine(_folder, "c.json");
         File.WriteAllText(path, json);
-        return [.. Check("-config-file", path).Warnings];
+        return [.. Check("-config-file", path).WarningLines];
     }
 
     private static AgentOptions Check(params string[] flags) =>

@@ -69,7 +69,7 @@ public sealed class SignerReviewTests : IDisposable, ILog
 
         Assert.Equal(
             isReported ? 1 : 0,
-            Load().Warnings.Count(warning => warning.Contains($"signers in \"{name}\" are not", StringComparison.Ordinal)));
+            Load().WarningLines.Count(warning => warning.Contains($"signers in \"{name}\" are not", StringComparison.Ordinal)));
     }
 
     [Theory]
@@ -79,7 +79,7 @@ public sealed class SignerReviewTests : IDisposable, ILog
     {
         File.WriteAllText(Path.Combine(_folder, "signers.json"), content);
 
-        Assert.Contains("sets no signers", Assert.Single(Load().Warnings), StringComparison.Ordinal);
+        Assert.Contains("sets no signers", Assert.Single(Load().WarningLines), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -175,9 +175,9 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
     private static int Check(AgentArguments arguments, CliContext context)
     {
         AgentOptions options = AgentSetup.Check(arguments, AgentMachine.Local);
-        foreach (string warning in options.Warnings)
+        foreach (AgentWarning warning in options.Warnings)
         {
-            context.Error.Write($"==> {warning}\n");
+            context.Error.Write($"==> {warning.Line}\n");
         }
 
         context.Output.Write(options.Config.ToJson() + "\n");

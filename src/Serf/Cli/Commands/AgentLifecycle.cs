@@ -109,9 +109,9 @@ internal sealed class AgentLifecycle(
 
     private void PrintWarnings(AgentOptions options)
     {
-        foreach (string warning in options.Warnings)
+        foreach (AgentWarning warning in options.Warnings)
         {
-            log.Console.Warning(warning);
+            log.Console.Warning(warning.Line);
         }
     }
 

@@ -1,0 +1,13 @@
+using System.Linq;
+using Serf.Agent;
+
+namespace Serf.Tests.Agent;
+
+internal static class OptionWarnings
+{
+    extension(AgentOptions options)
+    {
+        /// <summary>The warnings as the agent prints them.</summary>
+        public string[] WarningLines => [.. options.Warnings.Select(warning => warning.Line)];
+    }
+}
