@@ -54,21 +54,21 @@ internal static class AgentSecrets
     /// <summary>
     /// Refuses a secret in place of a path, which would show in messages and in the name of a new file.
     /// </summary>
-    /// <exception cref="SerfException">A path names no file, and is a key or a token of this agent.</exception>
+    /// <exception cref="SerfException">A path names no file, and is a key or a configured token.</exception>
     public static void CheckPaths(AgentConfig config)
     {
         List<string> tokens = [config.Get(Settings.RpcAuth), config.Get(Settings.RpcReadAuth)];
         tokens.RemoveAll(static token => token.Length < DistinctTokenLengthMin);
         foreach (Setting setting in Settings.All)
         {
-            if (setting is TextSetting { IsPath: true } text && config.Get(text) is var path
-                && (SecretMask.IsEvidentKey(path) || tokens.Contains(TextFile.Bare(path)))
+            string path = setting is TextSetting { IsPath: true } text ? config.Get(text) : "";
+            if ((SecretMask.IsEvidentKey(path) || tokens.Contains(TextFile.Bare(path)))
                 && Libc.CheckAccess(path) != 0)
             {
                 throw new SerfException(
                     $"Invalid {setting.Key} {SecretMask.Hidden}: expected a path, not a key or a token")
                 {
-                    Hint = "If it is a path, write it in full, from a directory that exists" + config.PlaceOf(setting),
+                    Hint = "If it is a path, begin it with a directory that exists" + config.PlaceOf(setting),
                 };
             }
         }

@@ -3,7 +3,7 @@ using Serf.Rpc;
 
 namespace Serf.Agent;
 
-/// <summary>Applies the rule for the success of events to queries, where only a response is a success.</summary>
+/// <summary>Applies the rule for events to queries, where only a response is a success.</summary>
 internal static class AnswerReport
 {
     /// <param name="kind">The kind of a node's last record for a query.</param>

@@ -76,7 +76,7 @@ public sealed class Signers
     // Entries that end with a star, without it. The longest comes first.
     private readonly List<(ByteString Prefix, List<Signer> Signers)> _prefixes = [];
 
-    /// <param name="entries">Names, each with strings for <see cref="Signer.Parse(string, out string)"/>.</param>
+    /// <param name="entries">Names, with texts for <see cref="Signer.Parse(string, out string)"/>.</param>
     public Signers(IEnumerable<KeyValuePair<string, List<string>>> entries)
     {
         foreach ((string name, List<string> texts) in entries)
