@@ -74,6 +74,27 @@ public sealed class RolloutTests : MixedTest
     }
 
     [Theory]
+    [InlineData(1, "-node=web3", "-batch=1")]
+    [InlineData(0, "-node=db", "-batch=1")]
+    [InlineData(0, "-node=web3")]
+    public void Only_a_newer_rollout_for_one_of_its_nodes_stops_the_rollout_of_a_query(int exitCode, params string[] flags)
+    {
+        Agent[] agents = Nodes("web1", "web2", "web3");
+        File.AppendAllText(PathOf("deploy.sh"), "\nuntil [ -e resume ] || [ $SERF_SELF_NAME != web1 ]; do sleep 0.1; done\n");
+        SerfProcess rollout = Keep(
+            new SerfProcess(Binaries.Ours, ["query", $"-rpc-addr={agents[0].Rpc}", "-tag=role=web", "-batch=1", "deploy"]));
+        AwaitRecorded("runs", 2);
+        agents[2].Run(["query", .. flags, "deploy", "rollback"]);
+
+        Write("resume", "");
+
+        Assert.Equal(exitCode, rollout.WaitForExit(Patience));
+        Assert.Equal(exitCode == 1, rollout.Error.Contains("stopped by a newer 'deploy' rollout from web2", StringComparison.Ordinal));
+        Assert.Equal(exitCode == 0, Begun().Contains("web2"));
+        Assert.DoesNotContain("-after=", rollout.Error, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData(Signal.Terminate, false)]
     [InlineData(Signal.Hangup, false)]
     [InlineData(Signal.User1, false)]
@@ -148,6 +169,32 @@ public sealed class RolloutTests : MixedTest
 
         Assert.Matches(@"^Event \S+\nweb2: ok .*\nweb3: down, cannot retry now\n2 of 3 nodes succeeded\n$", first.Output);
         Assert.Equal((1, 0), (first.ExitCode, second.ExitCode));
+    }
+
+    [Theory]
+    [InlineData(true, false)]
+    [InlineData(true, true)]
+    [InlineData(false, false)]
+    public void A_retry_counts_a_node_that_was_down_and_returns_with_other_tags(bool hasStore, bool isAskerNew)
+    {
+        Agent[] agents = Nodes(hasStore, "web1", "web2", "web3", "log");
+        agents[3].Run("leave");
+        agents[2].Process.Send(Signal.Kill);
+        agents[4].Process.Send(Signal.Kill);
+        Array.ForEach(agents[..2], agent => agent.AwaitStatuses("db=alive log=failed web1=alive web2=failed web3=left", Patience));
+        Agent asker = isAskerNew ? Node("ci", agents[0], hasStore) : agents[0];
+        string id = asker.Cli("event", "-wait", "-coalesce=false", "-tag=role=web", "deploy").Output.Split('\n', ' ')[1];
+        Agent[] back = [.. agents[2..].Select(agent => Node(agent.Name, agents[0], hasStore, role: "cache"))];
+        asker.AwaitStatuses((isAskerNew ? "ci=alive " : "") + "db=alive log=alive web1=alive web2=alive web3=alive", Patience);
+        Eventually.True(
+            "they have the event",
+            Patience,
+            () => back.All(agent => agent.Run("history").Contains(id, StringComparison.Ordinal)));
+
+        CliResult retry = asker.Cli("event", $"-retry={id}");
+
+        Assert.Equal(
+            (1, $"Event {id}\nweb2: no handler has run for it\n1 of 2 nodes succeeded\n"), (retry.ExitCode, retry.Output));
     }
 
     [Fact]

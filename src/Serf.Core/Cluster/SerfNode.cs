@@ -393,6 +393,9 @@ public sealed partial class SerfNode
     /// <summary>Closes a query whose answers are no longer needed. Its sink is not called again.</summary>
     public void AbandonQuery(IQuerySink sink) => _openQueries.Abandon(sink);
 
+    /// <summary>The rollout sends no more batches.</summary>
+    public void EndRollout(QueryRollout rollout) => _queryInbox.EndRollout(rollout);
+
     /// <summary>Asks all members for the results of their handlers for an event.</summary>
     /// <param name="follows">
     /// If true, asks until all handlers have ended; otherwise until every node has answered.

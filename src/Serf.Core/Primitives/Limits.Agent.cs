@@ -143,6 +143,15 @@ public static partial class Limits
     /// <summary>Runs of handlers for one event that are kept; many more than there are handlers.</summary>
     public const int RunResultCountMax = 256;
 
+    /// <summary>Earlier tags of one member: enough for a few deploys that drain and restore it.</summary>
+    public const int FormerTagsCountMax = 8;
+
+    /// <summary>The latest events of one name that are compared with an event that arrives late.</summary>
+    public const int RunOrderCountMax = 16;
+
+    /// <summary>Nodes of other rollouts that a rollout of a query learns of during one batch.</summary>
+    public const int OvertakenNodeCountMax = 4096;
+
     /// <summary>
     /// Events whose results are kept in memory: those that wait for a handler, and the last ones that have
     /// ended.

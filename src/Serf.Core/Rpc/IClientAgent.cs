@@ -99,6 +99,11 @@ public interface IClientAgent
     /// <param name="sink">The sink of <see cref="FollowRuns"/> or <see cref="ReadHistory"/>.</param>
     void AbandonRecords(object sink);
 
+    /// <inheritdoc cref="SerfNode.EndRollout"/>
+    void EndRollout(QueryRollout rollout)
+    {
+    }
+
     /// <inheritdoc cref="SerfNode.BeginOnce"/>
     string? Once(in OnceOrder order, OnceClient client) => "this agent does not vote";
 

@@ -17,6 +17,7 @@ public static class RpcNames
     public const string TooLong = "too-long";
     public const string Missing = "missing";
     public const string Asked = "asked";
+    public const string Overtaken = "overtaken";
 
     /// <summary>Outcomes of <c>once</c>.</summary>
     public const string Won = "won";

@@ -390,8 +390,17 @@ public record struct RunsRecord(
             report.KeepsEvents,
             new List<HandlerResult>(report.Results).ConvertAll(static result => new ResultRecord(result)),
             report.Nearest,
-            report.Signer) =>
+            report.Signer)
+    {
         (IsItem, HasRunItem, ReplacedBy) = (report.IsItem, report.HasRunItem, report.ReplacedBy?.ToString());
+        (OutOfOrderWith, AllowsAnyOrder) = (report.OutOfOrderWith?.ToString(), report.AllowsAnyOrder);
+    }
+
+    /// <inheritdoc cref="EventReport.OutOfOrderWith"/>
+    public string? OutOfOrderWith { get; set; }
+
+    /// <inheritdoc cref="EventReport.AllowsAnyOrder"/>
+    public bool AllowsAnyOrder { get; set; }
 
     /// <inheritdoc cref="EventReport.HasRunItem"/>
     public bool HasRunItem { get; set; }
@@ -421,11 +430,14 @@ public record struct RunsRecord(
                 IsItem = IsItem,
                 HasRunItem = HasRunItem,
                 ReplacedBy = EventId.TryParse(ReplacedBy, out EventId newer) ? newer : null,
+                OutOfOrderWith = EventId.TryParse(OutOfOrderWith, out EventId other) ? other : null,
+                AllowsAnyOrder = AllowsAnyOrder,
             };
     }
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
+        AllowsAnyOrder = fields.Flag(10, "AnyOrder"u8, AllowsAnyOrder, isOptional: true);
         IsItem = fields.Flag(6, "Item"u8, IsItem, isOptional: true);
         KeepsEvents = fields.Flag(2, "KeepsEvents"u8, KeepsEvents);
         if (fields.Includes(Nearest is { Length: > 0 }))
@@ -434,6 +446,11 @@ public record struct RunsRecord(
         }
 
         Node = fields.Text(0, "Node"u8, Node);
+        if (fields.Includes(OutOfOrderWith is { Length: > 0 }))
+        {
+            OutOfOrderWith = fields.Text(9, "OutOfOrderWith"u8, OutOfOrderWith ?? "");
+        }
+
         HasRunItem = fields.Flag(8, "RanItem"u8, HasRunItem, isOptional: true);
         if (fields.Includes(ReplacedBy is { Length: > 0 }))
         {

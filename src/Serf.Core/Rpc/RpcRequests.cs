@@ -181,12 +181,14 @@ public record struct QueryRequest(
     ByteString Name,
     byte[]? Payload,
     bool Prompt = false,
-    bool Reports = false) : IRecord
+    bool Reports = false,
+    bool Batch = false) : IRecord
 {
     public static int EntryCountMax => Limits.RpcListCountMax;
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
+        Batch = fields.Flag(9, "Batch"u8, Batch, isOptional: true);
         FilterNodes = fields.Texts(0, "FilterNodes"u8, FilterNodes);
         FilterTags = fields.Tags(1, "FilterTags"u8, FilterTags);
         Name = fields.Text(5, "Name"u8, Name);

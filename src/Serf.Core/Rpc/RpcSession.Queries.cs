@@ -43,10 +43,11 @@ public sealed partial class RpcSession
             RelayFactor = request.RelayFactor,
             Timeout = Duration(request.Timeout),
             EndPause = request.Prompt ? TimeSpan.Zero : EndPause,
+            Rollout = request.Batch ? _rollout ??= new QueryRollout() : null,
         };
 
         // The agent passes on answers only after this call, so none comes before the reply.
-        OpenQuery query = new(this, _header.Sequence, request.Reports);
+        OpenQuery query = new(this, _header.Sequence, request.Reports, parameters.Rollout);
         _openQueries.Add(query);
         _isReplyDue = true;
         EventRefusal? refusal = _agent.Query(parameters, query);
@@ -123,7 +124,8 @@ public sealed partial class RpcSession
     }
 
     /// <summary>One query that has not ended.</summary>
-    private sealed class OpenQuery(RpcSession session, ulong sequence, bool wantsReports) : IQuerySink
+    private sealed class OpenQuery(RpcSession session, ulong sequence, bool wantsReports, QueryRollout? rollout)
+        : IQuerySink
     {
         private bool _isDropping;
 
@@ -142,6 +144,13 @@ public sealed partial class RpcSession
 
         public void Closing(int askedCount, IReadOnlyList<ByteString> missing)
         {
+            foreach ((ByteString node, ByteString sender) in rollout?.TakeOvertaken() ?? [])
+            {
+                // Never dropped: the rollout would go on.
+                QueryRecord record = new(RpcNames.Overtaken, node, sender.Span.ToArray());
+                session.Send("", sequence, record, isRecord: true);
+            }
+
             if (!wantsReports)
             {
                 return;

@@ -260,6 +260,10 @@ public sealed partial class RpcSession
         _recordStreams.ForEach(_agent.AbandonRecords);
         _recordStreams.Clear();
         _queries.Clear();
+        if (_rollout is not null)
+        {
+            _agent.EndRollout(_rollout);
+        }
     }
 
     private void DetachMonitor()

@@ -26,6 +26,9 @@ public sealed partial class RpcSession : IClientSession
     private RequestHeader _header;
     private (RpcCommand? Command, CommandWork? Run) _command;
 
+    // Null until the client sends a batch.
+    private QueryRollout? _rollout;
+
     // The time of the request that is handled.
     private Instant _now;
     private ByteString _heldToken;

@@ -90,6 +90,9 @@ public ref struct QueryMessage : IRecord
     /// it.</summary>
     public const uint FlagReports = 64;
 
+    /// <summary>The query is a batch of a rollout. Originals ignore it.</summary>
+    public const uint FlagBatch = 32;
+
     public ulong LamportTime;
     public uint Id;
     public ReadOnlySpan<byte> Address;

@@ -23,6 +23,7 @@ internal static class RunJson
         json.Key("success"u8).Bool(report.IsSuccess);
         json.Key("counted"u8).Bool(isCounted);
         _ = report.ReplacedBy is { } newer ? json.Text("replaced_by"u8, newer.ToString()) : json;
+        _ = report.IsOutOfOrder ? json.Text("out_of_order_with"u8, $"{report.OutOfOrderWith}") : json;
         _ = report.Signer.Length > 0 ? json.Text("signer"u8, report.Signer) : json;
         json.Key("results"u8);
         json.BeginArray();

@@ -123,6 +123,8 @@ internal sealed partial class SerfAgent
         _history.Abandon(sink);
     }
 
+    void IClientAgent.EndRollout(QueryRollout rollout) => _node.EndRollout(rollout);
+
     // On the handler thread.
     void IHandlerObserver.Ended(
         HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)

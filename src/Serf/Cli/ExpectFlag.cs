@@ -23,6 +23,10 @@ internal static class ExpectFlag
         string? error = verdict switch
         {
             OutcomeVerdict.TooFew when outcome.SucceededCount >= needed => "the item is not finished",
+            OutcomeVerdict.TooFew when new List<EventReport>(outcome.Reports.Values)
+                .Exists(static report => report.IsOutOfOrder) =>
+                "another event of this name was sent at the same time, and the nodes may have run the two in "
+                + "different orders; send the one that should win again",
             OutcomeVerdict.TooFew when outcome.Expectation != Expectation.All =>
                 $"{outcome.SucceededCount} of {outcome.CountedCount} nodes succeeded, expected {needed}",
             OutcomeVerdict.NoHandler => NoHandler(outcome, name, isQuery),

@@ -95,6 +95,7 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
 
         string? state = report.State switch
         {
+            _ when report.IsOutOfOrder => $"ran it out of order with event {report.OutOfOrderWith}",
             RunState.NoHandler => "no handler for it",
             RunState.Merged => "merged into a newer event, whose result is not known",
             RunState.JoinedLater => "joined the cluster after the event",

@@ -108,6 +108,8 @@ internal sealed class TopEvents(RpcClient client)
                 string line = ByteText.FromBytes(HandlerText.LastLine(failed.Output));
                 failure = $"; {node}: {failed.Failure}{(line.Length > 0 ? ": " : "")}{line}";
             }
+
+            failure = failure.Length == 0 && report.IsOutOfOrder ? $"; {node}: out of order" : failure;
         }
 
         // Nodes that are down or silent may well have a handler.

@@ -29,7 +29,9 @@ public sealed partial class OutcomeJudge(OutcomeRound round, IReadOnlyList<Handl
     private static string Names(IEnumerable<OutcomeMachine> machines) =>
         string.Join(", ", machines.Select(machine => machine.Name));
 
-    private static string? FalseFailure(OutcomeCall call) => call.MustSucceed && call.ExitCode != 0
+    // The events of two operators may reach a node in either order.
+    private string? FalseFailure(OutcomeCall call) => call.MustSucceed && call.ExitCode != 0
+        && !(round.Rival is not null && call.Error.Contains("in different orders", StringComparison.Ordinal))
         ? $"FAILURE: exit code {call.ExitCode} in a whole cluster whose handlers succeed"
         : null;
 

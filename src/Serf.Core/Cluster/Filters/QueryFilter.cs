@@ -50,8 +50,24 @@ internal static class QueryFilter
     /// or repeated filters cannot widen a query, because all must pass.</summary>
     public static ByteString TargetOf(ReadOnlySpan<byte> filters)
     {
-        List<ByteString> nodes = [];
         List<KeyValuePair<ByteString, ByteString>> tags = [];
+        ListReader<QueryFilterElement> reader = new(filters);
+        while (reader.TryNext(out QueryFilterElement element))
+        {
+            if (element.Value is not [WireCodec.NodeFilterKind, ..]
+                && WireCodec.TryRead(element.Value[1..], out TagFilter filter) == ReadStatus.Ok)
+            {
+                tags.Add(new(ByteString.Copy(filter.Tag), ByteString.Copy(filter.Expression)));
+            }
+        }
+
+        return EventTarget.Encode(NodesOf(filters), Tags.From(tags));
+    }
+
+    /// <summary>The names in all node filters.</summary>
+    public static List<ByteString> NodesOf(ReadOnlySpan<byte> filters)
+    {
+        List<ByteString> nodes = [];
         ListReader<QueryFilterElement> reader = new(filters);
         while (reader.TryNext(out QueryFilterElement element))
         {
@@ -63,13 +79,9 @@ internal static class QueryFilter
                     nodes.Add(ByteString.Copy(name.Value));
                 }
             }
-            else if (WireCodec.TryRead(element.Value[1..], out TagFilter filter) == ReadStatus.Ok)
-            {
-                tags.Add(new(ByteString.Copy(filter.Tag), ByteString.Copy(filter.Expression)));
-            }
         }
 
-        return EventTarget.Encode(nodes, Tags.From(tags));
+        return nodes;
     }
 
     private static bool PassesNode(ReadOnlySpan<byte> body, ByteString name, out string? fault)

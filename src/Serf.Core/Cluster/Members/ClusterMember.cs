@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using Serf.Coordinates;
 using Serf.Primitives;
 using Serf.Swim;
@@ -39,6 +40,9 @@ internal sealed class ClusterMember(ByteString name)
 
     /// <summary>The same clock when its tags last changed.</summary>
     public ulong TaggedAt { get; set; }
+
+    /// <summary>Its latest earlier tags, oldest first; null before any change.</summary>
+    public List<FormerTags>? FormerTags { get; private set; }
 
     /// <summary>The same clock when it failed or began to leave; 0 if an operator has given it up.</summary>
     public ulong GoneAt { get; set; }
@@ -109,6 +113,18 @@ internal sealed class ClusterMember(ByteString name)
         ClusterMember lost = new(peer.Name) { LeaveTime = now, TriedAt = now, IsErased = true };
         lost.Describe(peer.Address, Tags.Empty, default, default);
         return lost;
+    }
+
+    /// <summary>Keeps the tags that the member has had since <see cref="TaggedAt"/>.</summary>
+    public void KeepTags(Tags tags, ulong until)
+    {
+        FormerTags ??= [];
+        if (FormerTags.Count == Limits.FormerTagsCountMax)
+        {
+            FormerTags.RemoveAt(0);
+        }
+
+        FormerTags.Add(new(tags, TaggedAt, until));
     }
 
     /// <summary>Notes when and why the status has changed.</summary>

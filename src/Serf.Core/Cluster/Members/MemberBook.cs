@@ -40,6 +40,8 @@ internal sealed class MemberBook(
         outbox.DropLonelyMessages();
         ClusterMember? record = members.Find(member.Name.Span);
         MemberStatus before = record?.Status ?? (wasLost ? MemberStatus.Failed : MemberStatus.None);
+        bool isKnown = record is not null;
+        ulong presentUntil = before is MemberStatus.Left ? record!.GoneAt : events.Clock.Time;
         if (record is null)
         {
             record = NewRecord(member.Name, now);
@@ -52,7 +54,7 @@ internal sealed class MemberBook(
 
         Followers.Introductions.MemberJoined(member, before, record, now);
         Followers.Queries.MemberJoined(member.Name);
-        Describe(record, member);
+        Describe(record, member, isKnown ? presentUntil : null);
         record.Explain(Node.Effects.WallTime, "");
         Announce("EventMemberJoin", SerfEventKind.MemberJoin, record, now);
     }
@@ -97,7 +99,7 @@ internal sealed class MemberBook(
         {
             news.Note(record.Name, now);
             Node.Metrics.Add(Metric.MemberUpdated, 1);
-            Describe(record, member);
+            Describe(record, member, events.Clock.Time);
             Node.Log.Write(LogLevel.Info, $"serf: EventMemberUpdate: {record.Name}");
             outlet.Emit(SerfEventKind.MemberUpdate, record, now);
         }
@@ -184,6 +186,12 @@ internal sealed class MemberBook(
             record.LeaveTime = now;
         }
 
+        if (early.FailedWith(name) is { } tags)
+        {
+            record.KeepTags(tags, events.Clock.Time);
+        }
+
+        record.TaggedAt = isBack ? events.Clock.Time : 0;
         early.Forget(name);
         return record;
     }
@@ -203,11 +211,21 @@ internal sealed class MemberBook(
         record.ReturnsSince = Instant.Never;
     }
 
-    private void Describe(ClusterMember record, Member member)
+    /// <param name="until">See <see cref="FormerTags.Until"/>; null for a new record.</param>
+    private void Describe(ClusterMember record, Member member, ulong? until)
     {
         // A damaged map still yields the tags before the damage.
         _ = TagsCodec.Read(member.Meta, out Tags tags);
-        record.TaggedAt = tags.IsSameAs(record.Tags) ? record.TaggedAt : events.Clock.Time;
+        if (!tags.IsSameAs(record.Tags))
+        {
+            if (until is { } end)
+            {
+                record.KeepTags(record.Tags, end);
+            }
+
+            record.TaggedAt = events.Clock.Time;
+        }
+
         record.Describe(
             member.Address,
             _commonTags.Share(tags, member.Meta, Node.Tags),

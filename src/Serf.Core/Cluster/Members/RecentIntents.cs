@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
+using Serf.Wire;
 
 namespace Serf.Cluster;
 
@@ -54,7 +55,10 @@ internal sealed class RecentIntents(int countMax)
             }
 
             _byArrival.Remove(known);
-            known.Value = new Intent(known.Value.Name, kind, time, now);
+            known.Value = new Intent(known.Value.Name, kind, time, now)
+            {
+                FailedWith = kind == IntentKind.Join ? known.Value.FailedWith : null,
+            };
             _byArrival.AddLast(known);
             return true;
         }
@@ -80,7 +84,11 @@ internal sealed class RecentIntents(int countMax)
         if (_byName.GetAlternateLookup<ReadOnlySpan<byte>>()
             .TryGetValue(name, out LinkedListNode<Intent>? known))
         {
-            known.Value = known.Value with { Gone = gone };
+            known.Value = known.Value with
+            {
+                Gone = gone,
+                FailedWith = known.Value.Kind == IntentKind.Join ? gone.Tags : null,
+            };
         }
     }
 
@@ -89,6 +97,9 @@ internal sealed class RecentIntents(int countMax)
 
     /// <returns>Null if no peer has described the node since its last intent.</returns>
     public GoneMember? Gone(ByteString name) => _byName.GetValueOrDefault(name)?.Value.Gone;
+
+    /// <summary>The tags of a failed node, even if it is joining again; null if unknown.</summary>
+    public Tags? FailedWith(ByteString name) => _byName.GetValueOrDefault(name)?.Value.FailedWith;
 
     public bool TryGet(ByteString name, IntentKind kind, out ulong time)
     {
@@ -134,5 +145,6 @@ internal sealed class RecentIntents(int countMax)
     }
 
     private readonly record struct Intent(
-        ByteString Name, IntentKind Kind, ulong Time, Instant Arrival, GoneMember? Gone = null);
+        ByteString Name, IntentKind Kind, ulong Time, Instant Arrival, GoneMember? Gone = null,
+        Tags? FailedWith = null);
 }

@@ -44,8 +44,7 @@ internal sealed class QueryDesk(
             Port = node.Swim.Address.Port,
             SourceNode = node.Name.Span,
             Filters = QuerySelection.Encode(parameters),
-            Flags = (parameters.RequestAck || WantsQuietAcks(parameters) ? QueryMessage.FlagAck : 0)
-                | (IsInternal(parameters) && !MayBeLong(parameters) ? 0 : QueryMessage.FlagReports),
+            Flags = FlagsOf(parameters),
             RelayFactor = parameters.RelayFactor,
             Timeout = Nanoseconds(timeout),
             Name = parameters.Name.Span,
@@ -71,7 +70,7 @@ internal sealed class QueryDesk(
         PendingQuery pending = Await(message, parameters, selection, sink);
         pending.End = now + timeout;
         open.Add(pending, now);
-        _ = inbox.Hear(message, now);
+        inbox.HearOwn(message, parameters.Rollout, now);
         outbox.AddQuery(node.Encode(message));
         return null;
     }
@@ -81,6 +80,11 @@ internal sealed class QueryDesk(
         const long most = long.MaxValue / TimeSpan.NanosecondsPerTick;
         return Math.Clamp(time.Ticks, -most, most) * TimeSpan.NanosecondsPerTick;
     }
+
+    private uint FlagsOf(QueryParameters parameters) =>
+        (parameters.RequestAck || WantsQuietAcks(parameters) ? QueryMessage.FlagAck : 0)
+        | (IsInternal(parameters) && !MayBeLong(parameters) ? 0 : QueryMessage.FlagReports)
+        | (parameters.Rollout is null ? 0 : QueryMessage.FlagBatch);
 
     // In a small cluster acks are requested even if the caller does not want them. They show whether a node
     // that is not a member here yet has received the query. Internal queries count members only.

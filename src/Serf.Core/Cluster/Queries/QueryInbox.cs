@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Primitives;
 using Serf.Wire;
 
@@ -15,8 +16,26 @@ internal sealed class QueryInbox(
     private readonly ExpressionCache _expressions = new();
     private readonly Allowance _filterWeight = new(Limits.FilterWeightMax);
 
+    // At most one for each client.
+    private readonly List<QueryRollout> _rollouts = [];
+
     /// <summary>Earlier queries are not delivered: the node answered them before its restart.</summary>
     public ulong TimeMin { get; set; }
+
+    /// <summary>This node sends a query.</summary>
+    /// <param name="rollout">Hears of other rollouts until <see cref="EndRollout"/>; null for none.</param>
+    public void HearOwn(in QueryMessage query, QueryRollout? rollout, Instant now)
+    {
+        rollout?.NoteOwn(query);
+        if (rollout is not null && !_rollouts.Contains(rollout))
+        {
+            _rollouts.Add(rollout);
+        }
+
+        _ = Hear(query, now);
+    }
+
+    public void EndRollout(QueryRollout rollout) => _rollouts.Remove(rollout);
 
     /// <returns>Whether the query is news, and must be gossiped further.</returns>
     public bool Hear(in QueryMessage query, Instant now)
@@ -29,6 +48,11 @@ internal sealed class QueryInbox(
         node.Metrics.Add(Metric.Queries, 1);
         int end = Signature.IndexIn(query.Name);
         node.Metrics.Add(Metric.QueriesByName, end < 0 ? query.Name : query.Name[..end], 1);
+        for (int index = 0; index < _rollouts.Count && (query.Flags & QueryMessage.FlagBatch) != 0; index++)
+        {
+            _rollouts[index].Hear(query);
+        }
+
         if (IsForThisNode(query, now))
         {
             Receive(query, now);

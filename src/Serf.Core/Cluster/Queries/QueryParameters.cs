@@ -32,4 +32,7 @@ public sealed record QueryParameters
 
     /// <summary>The pause between the last answer and the end, within the timeout.</summary>
     public TimeSpan EndPause { get; init; }
+
+    /// <summary>The rollout that the query is a batch of; null for none.</summary>
+    public QueryRollout? Rollout { get; init; }
 }

@@ -85,6 +85,17 @@ public sealed record EventReport(
     public EventId? ReplacedBy { get; init; }
 
     /// <summary>
+    /// Another event of this name: a newer one that ran before this event, or an older one that ran after it.
+    /// </summary>
+    public EventId? OutOfOrderWith { get; init; }
+
+    /// <summary>The event is not coalesced, so <see cref="OutOfOrderWith"/> is no failure.</summary>
+    public bool AllowsAnyOrder { get; init; }
+
+    /// <summary>The node may have ended up with another payload than the other nodes.</summary>
+    public bool IsOutOfOrder => OutOfOrderWith is not null && !AllowsAnyOrder;
+
+    /// <summary>
     /// The node has no handler for the event, but one for this similar name. Usually empty.
     /// </summary>
     public string Nearest { get; init; } = "";
@@ -99,7 +110,12 @@ public sealed record EventReport(
 
     /// <summary>The report for a member of a release before 1.13.</summary>
     public EventReport WithoutReplacement => ReplacedBy is not null ? new(RunState.Merged, [], KeepsEvents)
-        : this with { State = State == RunState.JoinedLater ? RunState.Unknown : State, HasRunItem = false };
+        : this with
+        {
+            State = State == RunState.JoinedLater ? RunState.Unknown : State,
+            HasRunItem = false,
+            OutOfOrderWith = null,
+        };
 
     /// <summary>The report for a member of a release before 1.11.</summary>
     public EventReport ForEarlierRelease => this with
@@ -126,9 +142,9 @@ public sealed record EventReport(
         }
     }
 
-    /// <summary>The last run of every handler has succeeded.</summary>
+    /// <summary>The last run of every handler has succeeded, and in the right order.</summary>
     public bool IsSuccess =>
-        State == RunState.Ended && LastResults.TrueForAll(static result => result.IsSuccess);
+        State == RunState.Ended && !IsOutOfOrder && LastResults.TrueForAll(static result => result.IsSuccess);
 }
 
 /// <summary>A request to rerun the handlers whose last run failed.</summary>

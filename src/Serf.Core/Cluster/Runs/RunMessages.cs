@@ -58,8 +58,10 @@ public static class RunsAnswer
     private const byte HasSigner = 0x10;
     private const byte StateBits = 0x0F;
 
-    // Prefixes of the status byte, in this order. The ID of a newer event follows the first.
+    // Prefixes of the status byte, in this order. The ID of another event follows all but the last.
     private const byte Replaced = 10;
+    private const byte OutOfOrder = 12;
+    private const byte OutOfAnyOrder = 13;
     private const byte HasRunItem = 11;
 
     public static void Write(
@@ -67,13 +69,8 @@ public static class RunsAnswer
     {
         Varint.Write(token, output);
         Varint.WriteText(node, output);
-        if (report.ReplacedBy is { } newer)
-        {
-            output.WriteByte(Replaced);
-            Varint.Write(newer.Time, output);
-            Varint.Write(newer.Hash, output);
-        }
-
+        WriteId(Replaced, report.ReplacedBy, output);
+        WriteId(report.AllowsAnyOrder ? OutOfAnyOrder : OutOfOrder, report.OutOfOrderWith, output);
         output.Write(report.HasRunItem ? [HasRunItem] : []);
         int flags = (report.KeepsEvents ? KeepsEvents : 0) | (report.IsItem ? IsItem : 0)
             | (report.Nearest.Length > 0 ? HasNearest : 0) | (report.Signer.Length > 0 ? HasSigner : 0);
@@ -105,6 +102,10 @@ public static class RunsAnswer
         byte state = (byte)parts.Fixed(sizeof(byte));
         EventId? newer = state == Replaced ? new EventId(parts.Number(), parts.Number()) : null;
         state = newer is null ? state : (byte)parts.Fixed(sizeof(byte));
+        bool allowsAnyOrder = state == OutOfAnyOrder;
+        EventId? other =
+            state is OutOfOrder or OutOfAnyOrder ? new EventId(parts.Number(), parts.Number()) : null;
+        state = other is null ? state : (byte)parts.Fixed(sizeof(byte));
         bool hasRunItem = state == HasRunItem;
         state = hasRunItem ? (byte)parts.Fixed(sizeof(byte)) : state;
         string nearest = (state & HasNearest) != 0 ? ByteText.FromBytes(parts.Text()) : "";
@@ -124,6 +125,18 @@ public static class RunsAnswer
                 HasRunItem = hasRunItem,
                 Nearest = nearest,
                 Signer = signer,
+                OutOfOrderWith = other,
+                AllowsAnyOrder = allowsAnyOrder,
             };
+    }
+
+    private static void WriteId(byte prefix, EventId? id, ByteBuffer output)
+    {
+        if (id is { } other)
+        {
+            output.WriteByte(prefix);
+            Varint.Write(other.Time, output);
+            Varint.Write(other.Hash, output);
+        }
     }
 }

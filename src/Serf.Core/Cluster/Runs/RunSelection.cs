@@ -40,7 +40,8 @@ internal sealed class RunSelection(
     /// <summary>The member was asked only because its tags have changed, and had no part.</summary>
     public static bool IsBystander(RunWatch watch, ClusterMember member, EventReport report) =>
         report.State is RunState.NoHandler or RunState.JoinedLater
-        && watch.Target is { Nodes.Count: 0 } target && !target.Selects(member.Name, member.Tags);
+        && watch.Target is { Nodes.Count: 0 } target && !target.Selects(member.Name, member.Tags)
+        && !WasDeselected(watch, member);
 
     /// <summary>
     /// A node that has lost its disk believes that it is new, and a new node may not know that it is. This
@@ -49,6 +50,11 @@ internal sealed class RunSelection(
     /// </summary>
     public EventReport Review(RunWatch watch, ClusterMember member, EventReport report)
     {
+        if (report.State == RunState.NoHandler && WasDeselected(watch, member))
+        {
+            return report with { State = RunState.NotRun, Nearest = "" };
+        }
+
         if (report.State is not (RunState.Unknown or RunState.JoinedLater))
         {
             bool hasEvent = report.State != RunState.NoHandler && !HandlerProbe.IsProbe(watch.Id);
@@ -67,6 +73,21 @@ internal sealed class RunSelection(
     /// <summary>The member has an event store, and was gone before the event was sent.</summary>
     public bool WillReceive(RunWatch watch, ClusterMember? member) =>
         member is { KeepsEvents: true } && WasPresent(watch) && member.GoneAt <= watch.Id.Time;
+
+    // The member's tags matched when the event was sent, and have stopped matching at some time since. If the
+    // event reached it only then, it has skipped the event and reports that it has no handler.
+    private static bool WasDeselected(RunWatch watch, ClusterMember member)
+    {
+        if (watch.Target is not { } target || member.FormerTags is not { } former)
+        {
+            return false;
+        }
+
+        bool Selects(Tags tags) => target.Selects(member.Name, tags);
+        int index = former.FindIndex(one => one.From <= watch.Id.Time && watch.Id.Time < one.Until);
+        return index >= 0 && Selects(former[index].Tags)
+            && (!Selects(member.Tags) || former.FindIndex(index, one => !Selects(one.Tags)) >= 0);
+    }
 
     private bool WasPresent(RunWatch watch) => history.ContactedAt <= watch.Id.Time;
 

@@ -31,6 +31,7 @@ internal sealed class RunBook(
     // Events that may be coalesced with other events of the same name.
     private readonly Dictionary<ByteString, List<Entry>> _merging = new(ByteString.Comparer);
 
+    private readonly RunOrder _order = new();
     private long _askedAt = -AskedMilliseconds;
 
     /// <summary>Somebody may be waiting for the end of a run. Any thread.</summary>
@@ -81,11 +82,18 @@ internal sealed class RunBook(
         Entry entry = Add(happened);
         entry.IsWhole = true;
         entry.RunCount = runCount;
+        entry.Place ??= runCount > 0 && MayRun(happened) ? _order.Add(happened) : null;
         bool isNew = !_merging.TryGetValue(happened.MergeName, out List<Entry>? same)
             || !EndMerging(entry, same);
         Settle(entry);
         return isNew;
     }
+
+    private static bool MayRun(UserEvent happened) =>
+        happened is { IsForThisNode: true, Admission: null or { Refusal: null } }
+        && (happened.Origin.Lifetime == 0 || happened.SentAt == 0
+            || DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - happened.SentAt
+                <= happened.Origin.Lifetime * 1000L);
 
     private bool EndMerging(Entry entry, List<Entry> same)
     {
@@ -278,9 +286,12 @@ internal sealed class RunBook(
             : isWaiting ? RunState.Waiting
             : entry.Results.Count == 0 ? RunState.NotRun
             : RunState.Ended;
+        EventId? disorder = state == RunState.Ended ? entry.Place?.OutOfOrderWith : null;
         EventReport report = new(state, [.. entry.Results], past.IsDurable)
         {
             HasRunItem = entry.Results.Exists(result => IsOfItem(result, handling)),
+            OutOfOrderWith = disorder,
+            AllowsAnyOrder = disorder is not null && !entry.Event.Coalesce,
         };
 
         // The item of a replaced event is waited for, and its failure stands.
@@ -332,6 +343,7 @@ internal sealed class RunBook(
             else
             {
                 _entries.Remove(oldest.Event.Id);
+                _order.Forget(oldest.Place);
             }
         }
     }
@@ -348,6 +360,9 @@ internal sealed class RunBook(
 
         /// <summary>The newer event that a coalesced one has given way to.</summary>
         public EventId ReplacedBy { get; set; }
+
+        /// <summary>Null if no handler has received the event since the agent's start.</summary>
+        public RunOrder.Place? Place { get; set; }
 
         /// <summary>Null if the handlers received the event before the agent's start.</summary>
         public int? RunCount { get; set; }

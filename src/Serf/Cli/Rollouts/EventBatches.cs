@@ -20,6 +20,7 @@ internal sealed class EventBatches(
     private readonly EventTarget _filters = new([], request.Target?.Tags ?? Wire.Tags.Empty);
     private readonly Dictionary<string, string> _idOfNode = [];
     private string _id = "";
+    private string? _disorder;
 
     public string Name => request.Name.ToString();
 
@@ -43,7 +44,11 @@ internal sealed class EventBatches(
     {
         newer.NoteOwn(_id);
         RunPrinter printer = new(context, isJson, isRetry: false, Expectation.All) { Expected = Expected };
-        printer.Follow(client, follow with { Id = _id }, take);
+        printer.Follow(client, follow with { Id = _id }, (node, report) =>
+        {
+            NoteOrder(node, report);
+            take(node, report);
+        });
     }
 
     public void Refresh(List<string> nodes, bool waits, Action<string, EventReport> take)
@@ -58,6 +63,7 @@ internal sealed class EventBatches(
                 if (report.IsFinal && open.Remove(node))
                 {
                     printer.Print(node, report);
+                    NoteOrder(node, report);
                     take(node, report);
                 }
             });
@@ -83,8 +89,14 @@ internal sealed class EventBatches(
             }
         }
 
-        return null;
+        return _disorder;
     }
+
+    // A batch is not coalesced, so the node cannot know that its order matters.
+    private void NoteOrder(string node, EventReport report) =>
+        _disorder ??= report.OutOfOrderWith is { } other
+            ? $"{node} ran it out of order with another '{Name}' event ({other})"
+            : null;
 
     // An event that its signature does not allow changes nothing.
     private static bool MayRun(EventReport report) => report.IsCounted && !(report.Results.Count > 0

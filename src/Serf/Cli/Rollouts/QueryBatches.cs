@@ -19,6 +19,9 @@ internal sealed class QueryBatches(
     private const int QueryRoom = 780;
 
     private readonly SortedDictionary<string, (string Kind, string Text)> _ends = new(StringComparer.Ordinal);
+
+    // The nodes that newer rollouts have asked, with their senders.
+    private readonly List<(string Node, string Sender)> _overtaken = [];
     private bool _isSent;
 
     public string Name => request.Name.ToString();
@@ -47,7 +50,7 @@ internal sealed class QueryBatches(
         _isSent = names.Count > 0;
         if (_isSent)
         {
-            client.Call(RpcCommands.Query, sign.Sign(request with { FilterNodes = names }));
+            client.Call(RpcCommands.Query, sign.Sign(request with { FilterNodes = names, Batch = true }));
             client.EndRecordsWithin(TimeSpan.FromTicks(request.Timeout / TimeSpan.NanosecondsPerTick));
         }
     }
@@ -57,7 +60,11 @@ internal sealed class QueryBatches(
         QueryEnd end = !_isSent ? QueryEnd.Done : client.FollowQuery(record =>
         {
             string node = record.From.ToString();
-            if (_ends.TryGetValue(node, out (string Kind, string) last) && last.Kind != RpcNames.Response)
+            if (record.Kind == RpcNames.Overtaken)
+            {
+                _overtaken.Add((node, ByteText.FromBytes(record.Payload)));
+            }
+            else if (_ends.TryGetValue(node, out (string Kind, string) old) && old.Kind != RpcNames.Response)
             {
                 _ends[node] = (record.Kind, ByteText.FromBytes(record.Payload).TrimEnd('\n'));
                 context.Output.Write(record.Kind == RpcNames.Response ? Line(node, _ends[node]) : "");
@@ -80,7 +87,10 @@ internal sealed class QueryBatches(
     {
     }
 
-    public string? FindConflict(HashSet<string> nodes) => null;
+    public string? FindConflict(HashSet<string> nodes) =>
+        _overtaken.Find(one => nodes.Contains(one.Node)).Sender is { } sender
+            ? $"stopped by a newer '{Name}' rollout from {sender}"
+            : null;
 
     private string Line(string node, (string Kind, string Text) end)
     {

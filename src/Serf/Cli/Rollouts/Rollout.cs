@@ -270,7 +270,8 @@ internal sealed class Rollout(
         {
             // The newer event may have reached nodes that had finished.
             string line = flags.ResumeCommand(command, default, [], new EventOutcome(expectation));
-            context.Error.Write($"To resume from the first node, in spite of the newer event:\n  {line}\n");
+            string other = sender.IsQuery ? "rollout" : "event";
+            context.Error.Write($"To resume from the first node, in spite of the newer {other}:\n  {line}\n");
         }
         else if (failed.Count + _rest.Count > 0)
         {
