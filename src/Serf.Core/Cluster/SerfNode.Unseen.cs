@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 using Serf.Wire;
@@ -7,6 +8,14 @@ namespace Serf.Cluster;
 // Members that peers list, and that this node has not seen alive.
 public sealed partial class SerfNode
 {
+    /// <summary>Remembers failed members across restarts. Call this once, before the start.</summary>
+    /// <param name="content">The file; empty if there is none.</param>
+    public void KeepFailed(ReadOnlySpan<byte> content, FailedWrite write, Instant now)
+    {
+        _node.FailedRoll = new FailedRoll(_node, write);
+        _node.FailedRoll.Load(content, _earlyIntents, now);
+    }
+
     /// <summary>
     /// Members that failed before this node's start. Other members list them, and the snapshot has their
     /// addresses.

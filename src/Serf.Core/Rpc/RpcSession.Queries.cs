@@ -124,8 +124,8 @@ public sealed partial class RpcSession
     }
 
     /// <summary>One query that has not ended.</summary>
-    private sealed class OpenQuery(RpcSession session, ulong sequence, bool wantsReports, QueryRollout? rollout)
-        : IQuerySink
+    private sealed class OpenQuery(
+        RpcSession session, ulong sequence, bool wantsReports, QueryRollout? rollout) : IQuerySink
     {
         private bool _isDropping;
 

@@ -12,12 +12,12 @@ namespace Serf.Cluster;
 /// <param name="GoneAt">See <see cref="ClusterMember.GoneAt"/>.</param>
 internal sealed record GoneMember(Tags Tags, ulong GoneAt)
 {
-    public static void Write(ClusterMember member, ByteBuffer output)
+    public void Write(ByteString name, ByteBuffer output)
     {
-        Varint.WriteText(member.Name.Span, output);
-        Varint.Write(member.GoneAt, output);
-        Varint.Write((ulong)member.Tags.Count, output);
-        foreach ((ByteString key, ByteString value) in member.Tags.Entries)
+        Varint.WriteText(name.Span, output);
+        Varint.Write(GoneAt, output);
+        Varint.Write((ulong)Tags.Count, output);
+        foreach ((ByteString key, ByteString value) in Tags.Entries)
         {
             Varint.WriteText(key.Span, output);
             Varint.WriteText(value.Span, output);
@@ -31,20 +31,26 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
         for (int count = 0; count < Limits.RecentIntentCountMax && !parts.Rest.IsEmpty; count++)
         {
             ReadOnlySpan<byte> name = parts.Text();
-            ulong goneAt = parts.Number();
-            int end = parts.Rest.Length - (2 * Limits.MetaSizeMax);
-            List<KeyValuePair<ByteString, ByteString>> tags = [];
-            for (ulong left = parts.Number(Limits.MetaSizeMax); left > 0 && parts.Rest.Length >= end; left--)
-            {
-                tags.Add(new(ByteString.Copy(parts.Text()), ByteString.Copy(parts.Text())));
-            }
-
-            if (parts.IsDamaged || parts.Rest.Length < end)
+            if (ReadAfterName(ref parts) is not { } gone)
             {
                 return;
             }
 
-            early.Describe(name, new GoneMember(Tags.From(tags), goneAt));
+            early.Describe(name, gone);
         }
+    }
+
+    /// <returns>Null if the entry is damaged or oversized.</returns>
+    public static GoneMember? ReadAfterName(ref VarintReader parts)
+    {
+        ulong goneAt = parts.Number();
+        int end = parts.Rest.Length - (2 * Limits.MetaSizeMax);
+        List<KeyValuePair<ByteString, ByteString>> tags = [];
+        for (ulong left = parts.Number(Limits.MetaSizeMax); left > 0 && parts.Rest.Length >= end; left--)
+        {
+            tags.Add(new(ByteString.Copy(parts.Text()), ByteString.Copy(parts.Text())));
+        }
+
+        return parts.IsDamaged || parts.Rest.Length < end ? null : new GoneMember(Tags.From(tags), goneAt);
     }
 }

@@ -175,7 +175,17 @@ internal sealed class IntentBook(
                 || member is { Status: MemberStatus.Left, GoneAt: > 0 };
             if (isGone && IsIn(buckets, member.Name))
             {
-                GoneMember.Write(member, _gone);
+                new GoneMember(member.Tags, member.GoneAt).Write(member.Name, _gone);
+            }
+        }
+
+        // Perhaps no other node remembers these. The time 0 changes nothing on a node that knows more.
+        foreach (FailedRoll.Entry entry in buckets == 0 ? [] : Node.FailedRoll?.Earlier ?? [])
+        {
+            if (IsIn(buckets, entry.Name))
+            {
+                _statuses.Add(new(entry.Name, 0));
+                entry.Gone.Write(entry.Name, _gone);
             }
         }
 
@@ -231,6 +241,7 @@ internal sealed class IntentBook(
         if (isNews && kind == IntentKind.Leave)
         {
             Node.Voters?.Book.SetVoter(ByteString.Copy(name), isVoter: false);
+            Node.FailedRoll?.Forget(name);
         }
 
         return isNews;

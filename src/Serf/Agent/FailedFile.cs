@@ -1,0 +1,57 @@
+using System;
+using System.IO;
+using Serf.Cluster;
+using Serf.Host;
+using Serf.Posix;
+using Serf.Primitives;
+
+namespace Serf.Agent;
+
+/// <summary>
+/// The file of failed members: in the event store, or else next to the snapshot. The agent also runs if it
+/// cannot read or write the file.
+/// </summary>
+internal static class FailedFile
+{
+    /// <param name="schedule">Does work soon, on a thread that may wait for the disk.</param>
+    public static void Open(
+        AgentConfig config, SerfNode node, NodeLoop loop, Action<Action> schedule, ILog log)
+    {
+        string path =
+            config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "failed-members")
+            : config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + ".failed-members"
+            : "";
+        int lastError = 0;
+        if (path.Length > 0)
+        {
+            node.KeepFailed(Read(path, log), Write, MonotonicClock.Now);
+        }
+
+        void Write(byte[] content, Action ended) => schedule(() =>
+        {
+            int error = AtomicFile.TryWrite(path, content);
+            if (error != 0 && error != lastError)
+            {
+                log.Write(
+                    LogLevel.Warn,
+                    $"agent: Cannot save the failed members: write {path}: {Spawn.ErrorText(error)}");
+            }
+
+            lastError = error;
+            loop.Post(_ => ended());
+        });
+    }
+
+    private static ReadOnlySpan<byte> Read(string path, ILog log)
+    {
+        try
+        {
+            return RecordFile.Read(path, Limits.FailedRollSizeMax);
+        }
+        catch (SerfException fault)
+        {
+            log.Write(LogLevel.Warn, "agent: Cannot load the failed members: " + fault.Message);
+            return default;
+        }
+    }
+}
