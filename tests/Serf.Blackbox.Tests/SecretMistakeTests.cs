@@ -47,9 +47,19 @@ public sealed class SecretMistakeTests : BlackboxTest
     [InlineData("agent -check -bind=127.0.0.1 -encrypt= ")]
     [InlineData("keys -rpc-addr=unix:///no/such -list ")]
     [InlineData("keys -rotate=")]
+    [InlineData("agent -check -bind=127.0.0.1 -rpc-addr=")]
+    [InlineData("agent -check -bind=127.0.0.1 -http-addr=unix://")]
     [InlineData("keygen -sign=/no/such/key ")]
     public void No_key_is_shown_in_place_of_another_argument(string command) =>
         Assert.All([.. _keys, .. _files], secret => AssertHidden(command, secret));
+
+    [Theory]
+    [InlineData("agent -check -config-file=")]
+    [InlineData("agent -check -config-dir=")]
+    [InlineData("members -rpc-addr=")]
+    [InlineData("members -rpc-addr=unix://")]
+    public void No_token_is_shown_in_place_of_something_that_must_exist(string command) =>
+        Assert.All([.. _keys, "7c9e6679-7425-40de-944b-e07fc1f90ae7"], secret => AssertHidden(command, secret));
 
     [Fact]
     public void No_token_of_the_agent_is_shown_in_place_of_a_path()

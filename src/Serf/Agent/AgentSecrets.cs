@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Net;
 using Serf.Posix;
 using Serf.Primitives;
 
@@ -18,9 +19,6 @@ internal static class AgentSecrets
 
     /// <summary>The variable with the token of clients that may only read.</summary>
     public const string RpcReadAuthVariable = "SERF_AGENT_RPC_READ_AUTH";
-
-    // A shorter token may equal the name of a file by chance.
-    private const int DistinctTokenLengthMin = 16;
 
     /// <summary>Adds the secrets to the settings. A setting overrides a variable.</summary>
     /// <exception cref="SerfException">A file cannot be used, or a secret is given twice.</exception>
@@ -58,10 +56,12 @@ internal static class AgentSecrets
     public static void CheckPaths(AgentConfig config)
     {
         List<string> tokens = [config.Get(Settings.RpcAuth), config.Get(Settings.RpcReadAuth)];
-        tokens.RemoveAll(static token => token.Length < DistinctTokenLengthMin);
+        tokens.RemoveAll(static token => token.Length < SecretMask.DistinctTokenLengthMin);
         foreach (Setting setting in Settings.All)
         {
-            string path = setting is TextSetting { IsPath: true } text ? config.Get(text) : "";
+            bool isAddress = setting == Settings.RpcAddress || setting == Settings.HttpAddress;
+            string path = setting is TextSetting text && (text.IsPath || isAddress) ? config.Get(text) : "";
+            path = isAddress ? UnixEndPoint.WithoutScheme(path) : path;
             if ((SecretMask.IsEvidentKey(path) || tokens.Contains(TextFile.Bare(path)))
                 && Libc.CheckAccess(path) != 0)
             {

@@ -78,7 +78,7 @@ internal static class ConfigFile
 
     private static AgentConfig LoadOne(string path, ConfigNotes notes)
     {
-        string shown = SecretMask.Text(path);
+        string shown = SecretMask.PathOrToken(path);
         byte[] json = TextFile.Read(path, $"Error reading '{shown}': ", shown: shown);
         notes.Path = path;
         AgentConfig config = new StartStep($"Error decoding '{path}': ").Run(() => Decode(json, notes));

@@ -13,6 +13,9 @@ internal static class SecretMask
 {
     public const string Hidden = "(not shown: it may be a secret)";
 
+    /// <summary>A shorter token may equal the name of a file by chance.</summary>
+    public const int DistinctTokenLengthMin = 16;
+
     // The characters of the shortest gossip key, without its padding.
     private const int KeyLengthMin = 22;
 
@@ -31,6 +34,12 @@ internal static class SecretMask
     /// </summary>
     public static string PathOfSecret(string path) =>
         path.Length == 0 || Libc.CheckAccess(path) == 0 || (IsPath(path) && !HasKey(path)) ? path : Hidden;
+
+    /// <summary>For a file that must exist. Also hides a long name that may be a token.</summary>
+    public static string PathOrToken(string path) =>
+        path.Length < DistinctTokenLengthMin || path.AsSpan().ContainsAny('.', '/')
+            ? Text(path)
+            : PathOfSecret(path);
 
     /// <summary>
     /// The text can hardly be the path of a file that is yet to be created. This is stricter than

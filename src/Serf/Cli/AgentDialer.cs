@@ -1,6 +1,7 @@
 using System;
 using System.Net;
 using System.Net.Sockets;
+using Serf.Agent;
 using Serf.Net;
 using Serf.Primitives;
 
@@ -17,6 +18,14 @@ internal static class AgentDialer
     /// first failure.</exception>
     public static Socket Connect(string address)
     {
+        // The flags for the address and for the token are easily confused.
+        string place = UnixEndPoint.WithoutScheme(address);
+        if (!place.Contains(':') && SecretMask.PathOrToken(place) == SecretMask.Hidden)
+        {
+            bool mayAppear = place != address;
+            throw new RpcClientException($"dial {SecretMask.Hidden}: no such address or socket", mayAppear);
+        }
+
         bool isFile = UnixEndPoint.HasScheme(address);
         string? firstFault = null;
         foreach (EndPoint endPoint in isFile ? [FileOf(address)] : Resolve(address))

@@ -35,6 +35,9 @@ internal sealed class UnixEndPoint : EndPoint
 
     public static bool HasScheme(string address) => address.StartsWith(Scheme, StringComparison.Ordinal);
 
+    public static string WithoutScheme(string address) =>
+        HasScheme(address) ? address[Scheme.Length..] : address;
+
     /// <param name="address">Begins with the scheme.</param>
     /// <returns>Null, or why there can be no such socket: <c>unix /run/...: path too long</c></returns>
     public static string? TryParse(string address, out UnixEndPoint endPoint)
