@@ -7,21 +7,19 @@ namespace Serf.Agent;
 /// <summary>The report of one node on its handler runs for an event, as JSON.</summary>
 internal static class RunJson
 {
+    /// <summary>Whether such a node counts depends on the other reports, so its line waits.</summary>
+    public static bool ComesLast(EventReport report) => report.State == RunState.Foreign;
+
     /// <summary>One JSON object on a single line.</summary>
-    public static string Line(string node, EventReport report) => Line(node, report, report.IsCounted);
-
-    /// <summary>The line of a node that the other reports or the expectation may excuse.</summary>
-    public static string Line(string node, EventOutcome outcome) =>
-        Line(node, outcome.Reports[node], outcome.Of(node) != NodeOutcome.Excused);
-
-    private static string Line(string node, EventReport report, bool isCounted)
+    public static string Line(string node, EventOutcome outcome)
     {
+        EventReport report = outcome.Reports[node];
         using JsonBytes json = new();
         json.BeginObject();
         json.Text("node"u8, node);
         json.Text("state"u8, RunsRecord.NameOf(report.State));
         json.Key("success"u8).Bool(report.IsSuccess);
-        json.Key("counted"u8).Bool(isCounted);
+        json.Key("counted"u8).Bool(outcome.Of(node) != NodeOutcome.Excused);
         _ = report.ReplacedBy is { } newer ? json.Text("replaced_by"u8, newer.ToString()) : json;
         _ = report.IsOutOfOrder ? json.Text("out_of_order_with"u8, $"{report.OutOfOrderWith}") : json;
         _ = report.Signer.Length > 0 ? json.Text("signer"u8, report.Signer) : json;

@@ -31,6 +31,9 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
     /// <summary>Nodes that should respond, for the progress line.</summary>
     public List<string> Expected { get; init; } = [];
 
+    /// <summary>The outcome of the rollout that this event is a batch of. It decides who counts.</summary>
+    public EventOutcome? Rollout { get; init; }
+
     private IReadOnlyDictionary<string, EventReport> Reports => _outcome.Reports;
 
     /// <summary>Asks for the results, prints them as they come, and prints the total.</summary>
@@ -63,8 +66,8 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         {
             client.ReadReports(request, (node, report) =>
             {
-                Take(node, report);
                 take(node, report);
+                Take(node, report);
             });
         }
         finally
@@ -134,7 +137,7 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
     private void Take(string node, EventReport report)
     {
         _outcome.Add(node, report);
-        if (report.IsFinal)
+        if (report.IsFinal && !(isJson && RunJson.ComesLast(report)))
         {
             Print(node, report);
         }
@@ -152,7 +155,7 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
 
         if (isJson)
         {
-            context.Output.Write(RunJson.Line(node, report));
+            context.Output.Write(RunJson.Line(node, Rollout ?? _outcome));
             return;
         }
 

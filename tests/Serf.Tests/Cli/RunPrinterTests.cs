@@ -24,6 +24,21 @@ public sealed class RunPrinterTests
     public void Few_nodes_and_a_pipe_have_a_line_for_each(int count, bool isTerminal) =>
         Assert.Equal(count + 2, Lines(count, isTerminal).Length);
 
+    [Theory]
+    [InlineData("event", "-wait", "job")]
+    [InlineData("history", "-id=5-0000000000000006")]
+    public void Json_does_not_count_a_foreign_node_for_an_item(params string[] command)
+    {
+        using CliServer server = new();
+        server.AddMember("a", 7946, MemberStatus.Alive);
+        server.Reports.Add(("a", new(RunState.Foreign, [])));
+        server.Reports.Add(("b", new(RunState.Elsewhere, [])));
+
+        CliRun run = CliRun.Of(server, [], "", false, [command[0], "-format=json", .. command[1..]]);
+
+        Assert.Contains("""{"node":"a","state":"foreign","success":false,"counted":false,""", run.Output, StringComparison.Ordinal);
+    }
+
     // As they stay on a screen.
     private static string[] Lines(int count, bool isTerminal)
     {

@@ -125,8 +125,7 @@ internal sealed class RunFeed(
         }
     }
 
-    // Whether such a node counts depends on the other reports.
-    private bool IsSentLast(string node) => _outcome.Reports[node].State == RunState.Foreign;
+    private bool IsSentLast(string node) => RunJson.ComesLast(_outcome.Reports[node]);
 
     private void SendReport(string node) => Send(IsSentLast(node) ? "" : RunJson.Line(node, _outcome));
 

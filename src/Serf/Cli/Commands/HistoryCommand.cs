@@ -21,6 +21,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<string> _id = flags.AddText("id");
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly JobNames _jobs = new();
+    private readonly EventOutcome _outcome = new(Expectation.All);
 
     private bool _isJson;
 
@@ -75,6 +76,11 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             FollowRunsRequest request = new() { Id = _id.Value, OutputSize = Limits.RunOutputSizeMax };
             client.Call(RpcCommands.Runs, request);
             client.Follow<RunsRecord>(record => TakeRun(record, context));
+            foreach ((string node, EventReport report) in _outcome.Reports)
+            {
+                context.Output.Write(RunJson.ComesLast(report) ? RunJson.Line(node, _outcome) : "");
+            }
+
             return 0;
         }
 
@@ -99,7 +105,8 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         string node = record.Node.ToString();
         if (_isJson)
         {
-            context.Output.Write(RunJson.Line(node, report));
+            _outcome.Add(node, report);
+            context.Output.Write(RunJson.ComesLast(report) ? "" : RunJson.Line(node, _outcome));
             return true;
         }
 

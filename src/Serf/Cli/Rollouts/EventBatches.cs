@@ -40,21 +40,20 @@ internal sealed class EventBatches(
         Expected = batch.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => one.Name.ToString());
     }
 
-    public void Follow(Action<string, EventReport> take)
+    public void Follow(EventOutcome outcome)
     {
         newer.NoteOwn(_id);
-        RunPrinter printer = new(context, isJson, isRetry: false, Expectation.All) { Expected = Expected };
-        printer.Follow(client, follow with { Id = _id }, (node, report) =>
+        PrinterFor(outcome).Follow(client, follow with { Id = _id }, (node, report) =>
         {
             NoteOrder(node, report);
-            take(node, report);
+            outcome.Add(node, report);
         });
     }
 
-    public void Refresh(List<string> nodes, bool waits, Action<string, EventReport> take)
+    public void Refresh(List<string> nodes, bool waits, EventOutcome outcome)
     {
         HashSet<string> open = [.. nodes.FindAll(_idOfNode.ContainsKey)];
-        RunPrinter printer = new(context, isJson, isRetry: false, Expectation.All);
+        RunPrinter printer = PrinterFor(outcome);
         foreach (string id in new SortedSet<string>(new List<string>(open).ConvertAll(one => _idOfNode[one])))
         {
             FollowRunsRequest asked = waits ? follow : follow with { Follow = false, Timeout = 0 };
@@ -62,9 +61,9 @@ internal sealed class EventBatches(
             {
                 if (report.IsFinal && open.Remove(node))
                 {
+                    outcome.Add(node, report);
                     printer.Print(node, report);
                     NoteOrder(node, report);
-                    take(node, report);
                 }
             });
         }
@@ -91,6 +90,9 @@ internal sealed class EventBatches(
 
         return _disorder;
     }
+
+    private RunPrinter PrinterFor(EventOutcome outcome) =>
+        new(context, isJson, isRetry: false, Expectation.All) { Expected = Expected, Rollout = outcome };
 
     // A batch is not coalesced, so the node cannot know that its order matters.
     private void NoteOrder(string node, EventReport report) =>

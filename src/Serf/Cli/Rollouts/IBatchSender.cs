@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Rpc;
@@ -20,12 +19,12 @@ internal interface IBatchSender
     /// <exception cref="CommandException">Nothing was sent.</exception>
     void Send(List<RpcMember> batch);
 
-    /// <summary>Waits for the batch that was sent last.</summary>
-    void Follow(Action<string, EventReport> take);
+    /// <summary>Waits for the batch that was sent last, and adds its reports to the outcome.</summary>
+    void Follow(EventOutcome outcome);
 
     /// <summary>Asks nodes of earlier batches again, if that is possible.</summary>
     /// <param name="waits">Gives their handlers the time of another batch.</param>
-    void Refresh(List<string> nodes, bool waits, Action<string, EventReport> take);
+    void Refresh(List<string> nodes, bool waits, EventOutcome outcome);
 
     /// <param name="nodes">All nodes of the rollout.</param>
     /// <returns>Null, or why the rollout must not go on: somebody else has sent something newer.</returns>

@@ -55,7 +55,7 @@ internal sealed class QueryBatches(
         }
     }
 
-    public void Follow(Action<string, EventReport> take)
+    public void Follow(EventOutcome outcome)
     {
         QueryEnd end = !_isSent ? QueryEnd.Done : client.FollowQuery(record =>
         {
@@ -73,7 +73,7 @@ internal sealed class QueryBatches(
         foreach ((string node, (string Kind, string Text) result) in _ends)
         {
             context.Output.Write(result.Kind == RpcNames.Response ? "" : Line(node, result));
-            take(node, ReportOf(result.Kind));
+            outcome.Add(node, ReportOf(result.Kind));
         }
 
         if (end != QueryEnd.Done)
@@ -83,7 +83,7 @@ internal sealed class QueryBatches(
     }
 
     // A query is not stored, so nothing more can be learned about it.
-    public void Refresh(List<string> nodes, bool waits, Action<string, EventReport> take)
+    public void Refresh(List<string> nodes, bool waits, EventOutcome outcome)
     {
     }
 

@@ -148,7 +148,7 @@ internal sealed class Rollout(
 
         // A node that was slow or down in its batch may have finished since.
         List<string> last = _outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down);
-        sender.Refresh(last, waits: false, _outcome.Add);
+        sender.Refresh(last, waits: false, _outcome);
         return FindConflict();
     }
 
@@ -174,7 +174,7 @@ internal sealed class Rollout(
                 throw;
             }
 
-            sender.Follow(_outcome.Add);
+            sender.Follow(_outcome);
         }
         finally
         {
@@ -198,7 +198,7 @@ internal sealed class Rollout(
         List<string> Busy() => new List<string>(_outcome.Reports.Keys).FindAll(node => alive.Contains(node)
             && _outcome.Reports[node].State is RunState.Waiting or RunState.Taken or RunState.Silent);
 
-        sender.Refresh(Busy(), waits: Busy().Count >= _size, _outcome.Add);
+        sender.Refresh(Busy(), waits: Busy().Count >= _size, _outcome);
         return Busy();
     }
 
