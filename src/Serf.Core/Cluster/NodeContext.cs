@@ -53,8 +53,8 @@ internal sealed class NodeContext
     /// <summary>Null when the node cannot store votes. Set once, before any part is used.</summary>
     public VoterRoll? Voters { get; set; }
 
-    /// <summary>Null when the node cannot store failed members. Set once, before the start.</summary>
-    public FailedRoll? FailedRoll { get; set; }
+    /// <summary>Null when the node cannot store its members. Set once, before the start.</summary>
+    public MemberRoll? Roll { get; set; }
 
     public LifecycleState State { get; set; }
 

@@ -8,12 +8,12 @@ namespace Serf.Cluster;
 // Members that peers list, and that this node has not seen alive.
 public sealed partial class SerfNode
 {
-    /// <summary>Remembers failed members across restarts. Call this once, before the start.</summary>
+    /// <summary>Remembers the members across restarts. Call this once, before the start.</summary>
     /// <param name="content">The file; empty if there is none.</param>
-    public void KeepFailed(ReadOnlySpan<byte> content, FailedWrite write, Instant now)
+    public void KeepMembers(ReadOnlySpan<byte> content, RollWrite write, Instant now)
     {
-        _node.FailedRoll = new FailedRoll(_node, write);
-        _node.FailedRoll.Load(content, _earlyIntents, now);
+        _node.Roll = _roll;
+        _roll.Load(content, write, now);
     }
 
     /// <summary>

@@ -24,6 +24,7 @@ public sealed partial class SerfNode
     private readonly LostPeers _lost;
     private readonly MemberBook _book;
     private readonly IntentBook _intents;
+    private readonly MemberRoll _roll;
     private readonly MoveWatch _moves;
     private readonly EventHistory _history;
     private readonly EqualEvents _equal;
@@ -88,6 +89,7 @@ public sealed partial class SerfNode
         _book = new(_node, _members, _earlyIntents, _lost, news, _outlet, _outbox, _history);
         _intents = new IntentBook(_node, memberClock, _members, _earlyIntents, _lost, news, _book, _outbox);
         Introductions introductions = new(_node, _members, _intents, news, _history);
+        _roll = new MemberRoll(_node, _members, _earlyIntents, _history);
         _moves = new MoveWatch(_node, _peers);
 
         EventTrim trim = new(_node, _history, _members, _lost);
@@ -111,7 +113,6 @@ public sealed partial class SerfNode
         _runs = new(_node, _members, new(_node, _members, _earlyIntents, _lost, _history), _history, _peers);
         _once = new OnceDesk(_node, _members, _earlyIntents);
         _vote = new NameVote(_node, _members, _queries, _peers, Shutdown);
-
         Dialer dialer = new(_node, _peers, _book, _intents);
         _search = new PeerSearch(_node, _members, _lost, dialer, _peers);
         FailedPings failedPings = new(_node, _members, _search, dialer, _peers);
@@ -128,7 +129,7 @@ public sealed partial class SerfNode
         [
             _leave, _book, _intents, _search, failedPings, _rejoin, _seeds, _outbox, trim, _gaps, _equal,
             _outlet, longEvents, introductions, _forceLeaves, _tagChanges, _joins, _openQueries, _answers,
-            _runs, _once, _items, .. _stored?.Parts ?? [],
+            _runs, _once, _items, _roll, .. _stored?.Parts ?? [],
         ];
         SetClocks(memberClock, snapshot);
     }

@@ -55,11 +55,11 @@ public static partial class Limits
     /// </summary>
     public const int SnapshotFailedCountMax = 1024;
 
-    /// <summary>Failed members that still count after a restart. The oldest makes room.</summary>
-    public const int FailedRollCountMax = 1024;
+    /// <summary>Members that still count after a restart. Failed ones come first.</summary>
+    public const int RollCountMax = RecentIntentCountMax;
 
     /// <summary>Bytes of their file: enough for the longest names and tags.</summary>
-    public const int FailedRollSizeMax = FailedRollCountMax * (NameSizeMax + (3 * MetaSizeMax));
+    public const int RollSizeMax = (RollCountMax + FormerTagsCountMax) * (NameSizeMax + (3 * MetaSizeMax));
 
     /// <summary>Unusable lines of one snapshot that get a warning each.</summary>
     public const int SnapshotWarningCountMax = 100;

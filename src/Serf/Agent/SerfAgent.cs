@@ -189,7 +189,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         }
 
         _snapshot?.Start(_loop);
-        FailedFile.Open(_options.Config, _node, _loop, ((IHandlerObserver)this).RunOnDisk, _log);
+        MemberFile.Open(_options.Config, _node, _loop, ((IHandlerObserver)this).RunOnDisk, _log);
 
         // A node whose snapshot has peers connects to them immediately. Their answers wait for the loop.
         _effects.Start(_node.Swim);
@@ -407,7 +407,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
 
         try
         {
-            // One write at a time for signatures, one for failed members, and one for each handler.
+            // One write at a time for signatures, one for the members, and one for each handler.
             new Thread(() => work(), DiskStackSize) { IsBackground = true, Name = "disk" }.Start();
         }
         catch (OutOfMemoryException)

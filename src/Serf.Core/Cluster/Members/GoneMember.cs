@@ -16,8 +16,13 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
     {
         Varint.WriteText(name.Span, output);
         Varint.Write(GoneAt, output);
-        Varint.Write((ulong)Tags.Count, output);
-        foreach ((ByteString key, ByteString value) in Tags.Entries)
+        WriteTags(Tags, output);
+    }
+
+    public static void WriteTags(Tags tags, ByteBuffer output)
+    {
+        Varint.Write((ulong)tags.Count, output);
+        foreach ((ByteString key, ByteString value) in tags.Entries)
         {
             Varint.WriteText(key.Span, output);
             Varint.WriteText(value.Span, output);
@@ -44,6 +49,12 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
     public static GoneMember? ReadAfterName(ref VarintReader parts)
     {
         ulong goneAt = parts.Number();
+        return ReadTags(ref parts) is { } tags ? new GoneMember(tags, goneAt) : null;
+    }
+
+    /// <returns>Null if the tags are damaged or oversized.</returns>
+    public static Tags? ReadTags(ref VarintReader parts)
+    {
         int end = parts.Rest.Length - (2 * Limits.MetaSizeMax);
         List<KeyValuePair<ByteString, ByteString>> tags = [];
         for (ulong left = parts.Number(Limits.MetaSizeMax); left > 0 && parts.Rest.Length >= end; left--)
@@ -51,6 +62,6 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
             tags.Add(new(ByteString.Copy(parts.Text()), ByteString.Copy(parts.Text())));
         }
 
-        return parts.IsDamaged || parts.Rest.Length < end ? null : new GoneMember(Tags.From(tags), goneAt);
+        return parts.IsDamaged || parts.Rest.Length < end ? null : Tags.From(tags);
     }
 }

@@ -180,7 +180,7 @@ internal sealed class IntentBook(
         }
 
         // Perhaps no other node remembers these. The time 0 changes nothing on a node that knows more.
-        foreach (FailedRoll.Entry entry in buckets == 0 ? [] : Node.FailedRoll?.Earlier ?? [])
+        foreach (MemberRoll.Entry entry in buckets == 0 ? [] : Node.Roll?.Earlier ?? [])
         {
             if (IsIn(buckets, entry.Name))
             {
@@ -241,7 +241,7 @@ internal sealed class IntentBook(
         if (isNews && kind == IntentKind.Leave)
         {
             Node.Voters?.Book.SetVoter(ByteString.Copy(name), isVoter: false);
-            Node.FailedRoll?.Forget(name);
+            Node.Roll?.Note(name);
         }
 
         return isNews;

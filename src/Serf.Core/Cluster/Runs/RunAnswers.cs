@@ -73,7 +73,8 @@ internal sealed class RunAnswers(
         runs.Find(asker.Id, retry, found => Node.Later(now =>
         {
             bool isNew = found.State == RunState.Unknown && asker.Id.Time < history.NewSince;
-            EventReport report = isNew ? found with { State = RunState.JoinedLater } : found;
+            EventReport report =
+                isNew ? found with { State = RunState.JoinedLater } : Review(found, asker.Id);
             if (report.IsFinal && _askers.GetValueOrDefault(asker.Id) == asker)
             {
                 _askers.Remove(asker.Id);
@@ -90,6 +91,12 @@ internal sealed class RunAnswers(
             }
         }));
     }
+
+    // The member that asks may never have known the tags that this node had when the event was sent.
+    private EventReport Review(EventReport report, EventId id) => report.State == RunState.NoHandler
+        && FormerTags.Deselect(Node.Roll?.OwnTags, members.Find(Node.Name.Span)!, report.Target, id.Time)
+        ? report with { State = RunState.NotRun, Nearest = "" }
+        : report;
 
     private void Send(Asker asker, EventReport report, Instant now)
     {

@@ -74,20 +74,8 @@ internal sealed class RunSelection(
     public bool WillReceive(RunWatch watch, ClusterMember? member) =>
         member is { KeepsEvents: true } && WasPresent(watch) && member.GoneAt <= watch.Id.Time;
 
-    // The member's tags matched when the event was sent, and have stopped matching at some time since. If the
-    // event reached it only then, it has skipped the event and reports that it has no handler.
-    private static bool WasDeselected(RunWatch watch, ClusterMember member)
-    {
-        if (watch.Target is not { } target || member.FormerTags is not { } former)
-        {
-            return false;
-        }
-
-        bool Selects(Tags tags) => target.Selects(member.Name, tags);
-        int index = former.FindIndex(one => one.From <= watch.Id.Time && watch.Id.Time < one.Until);
-        return index >= 0 && Selects(former[index].Tags)
-            && (!Selects(member.Tags) || former.FindIndex(index, one => !Selects(one.Tags)) >= 0);
-    }
+    private static bool WasDeselected(RunWatch watch, ClusterMember member) =>
+        FormerTags.Deselect(member.FormerTags, member, watch.Target, watch.Id.Time);
 
     private bool WasPresent(RunWatch watch) => history.ContactedAt <= watch.Id.Time;
 

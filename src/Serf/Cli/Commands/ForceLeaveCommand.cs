@@ -45,7 +45,8 @@ internal sealed class ForceLeaveCommand(FlagSet flags) : ClientCommand(flags)
         using RpcClient client = Connect(context, "Error force leaving: ");
 
         // Look the member up first: after pruning, it is no longer listed.
-        string? hint = MemberHints.TryMembers(client) is { } members ? HintFor(members, node) : null;
+        string? hint =
+            MemberHints.TryMembers(client, withUnseen: true) is { } members ? HintFor(members, node) : null;
         client.Call(RpcCommands.ForceLeave, new ForceLeaveRequest(node, _prune.Value));
         if (hint is not null)
         {

@@ -8,23 +8,23 @@ using Serf.Primitives;
 namespace Serf.Agent;
 
 /// <summary>
-/// The file of failed members: in the event store, or else next to the snapshot. The agent also runs if it
+/// The file of members: in the event store, or else next to the snapshot. The agent also runs if it
 /// cannot read or write the file.
 /// </summary>
-internal static class FailedFile
+internal static class MemberFile
 {
     /// <param name="schedule">Does work soon, on a thread that may wait for the disk.</param>
     public static void Open(
         AgentConfig config, SerfNode node, NodeLoop loop, Action<Action> schedule, ILog log)
     {
         string path =
-            config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "failed-members")
-            : config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + ".failed-members"
+            config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "members")
+            : config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + ".members"
             : "";
         int lastError = 0;
         if (path.Length > 0)
         {
-            node.KeepFailed(Read(path, log), Write, MonotonicClock.Now);
+            node.KeepMembers(Read(path, log), Write, MonotonicClock.Now);
         }
 
         void Write(byte[] content, Action ended) => schedule(() =>
@@ -34,7 +34,7 @@ internal static class FailedFile
             {
                 log.Write(
                     LogLevel.Warn,
-                    $"agent: Cannot save the failed members: write {path}: {Spawn.ErrorText(error)}");
+                    $"agent: Cannot save the members: write {path}: {Spawn.ErrorText(error)}");
             }
 
             lastError = error;
@@ -46,11 +46,11 @@ internal static class FailedFile
     {
         try
         {
-            return RecordFile.Read(path, Limits.FailedRollSizeMax);
+            return RecordFile.Read(path, Limits.RollSizeMax);
         }
         catch (SerfException fault)
         {
-            log.Write(LogLevel.Warn, "agent: Cannot load the failed members: " + fault.Message);
+            log.Write(LogLevel.Warn, "agent: Cannot load the members: " + fault.Message);
             return default;
         }
     }
