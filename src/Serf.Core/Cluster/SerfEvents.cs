@@ -148,6 +148,16 @@ public sealed class UserEvent : SerfEvent
     /// <summary>Compares the target with this node, before other threads get the event.</summary>
     public void CheckTarget(ByteString node, Tags tags) => _isSelected = Target?.Selects(node, tags) == true;
 
+    /// <summary>An early event as other nodes receive it.</summary>
+    internal UserEvent At(ulong time) => new(time, WireName, Payload, Coalesce)
+    {
+        Sender = Sender,
+        Origin = Origin,
+        AcceptedAt = AcceptedAt,
+        Position = Position,
+        Admission = Admission,
+    };
+
     public override string ToString() => "user-event: " + Name;
 }
 

@@ -92,6 +92,10 @@ public sealed partial class SerfNode : ISwimObserver
         {
             _queryClock.WitnessClock(view.QueryTime);
             _intents.Merge(view, now);
+            if (!view.Store.IsEmpty)
+            {
+                _items.NoteStore(now);
+            }
 
             // A node receives every event sent since it joined the cluster. An event that is still in flight
             // must not be treated as old because the node joins again.
@@ -161,8 +165,8 @@ public sealed partial class SerfNode : ISwimObserver
                 when RunsAnswer.Read(body, out ulong token, out ReadOnlySpan<byte> from) is { } report:
                 _runs.Hear(report, token, from, now);
                 return true;
-            case >= SerfMessageType.ItemQuestion and <= SerfMessageType.DoneReceipt:
-                return _items.Hear((SerfMessageType)message[0], body, now);
+            case SerfMessageType type when ItemMessage.HasType(type):
+                return _items.Hear(type, body, now);
             case SerfMessageType.VoteRequest or SerfMessageType.VoteAnswer:
                 return TryHandleVote((SerfMessageType)message[0], body);
             case SerfMessageType.Relay:

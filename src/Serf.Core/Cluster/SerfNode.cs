@@ -96,7 +96,8 @@ public sealed partial class SerfNode
         _equal = new EqualEvents(_node) { SendAgain = SendAgain };
         _gaps = new EventGaps(_node, _history, trim, _members);
         _stored = NewStored(store);
-        _items = new ItemDesk(_node, _history, _members, _stored?.Writer);
+        _items = new ItemDesk(_node, _history, _members, _peers, store?.Store, _stored);
+        _outlet.Accepted = _items.Accept;
         _stored?.Unsent.Retimed = _items.Retime;
         _early = new EarlyEvents(_node, _history, _outbox, _stored?.Unsent);
         _events = new EventIntake(
@@ -141,9 +142,6 @@ public sealed partial class SerfNode
 
     /// <inheritdoc cref="RunDesk.HasRoomForReader"/>
     public bool HasRoomForRunReader => _runs.HasRoomForReader;
-
-    /// <summary>The work queue, for the host's <c>one:</c> handlers.</summary>
-    public IItemDesk Items => _items;
 
     /// <summary>The gossip layer. The host hands packets and streams to it directly.</summary>
     public SwimNode Swim => _node.Swim;
@@ -193,9 +191,6 @@ public sealed partial class SerfNode
     /// <summary>Messages that wait to be gossiped, without those of the gossip layer.</summary>
     internal (int Intents, int Events, int Queries) QueueDepths =>
         (_outbox.IntentCount, _outbox.EventCount, _outbox.QueryCount);
-
-    /// <inheritdoc cref="ItemDesk.Tables"/>
-    internal ItemTables ItemTables => _items.Tables;
 
     /// <summary>Sums over the members and intents that this node knows.</summary>
     internal StatusSums StatusSums => _members.Sums;
@@ -304,6 +299,7 @@ public sealed partial class SerfNode
         _node.RunLaterWork(now);
         _openQueries.EndAll();
         _node.RunLaterWork(now);
+        _items.Close();
         _node.Snapshot?.Close(_intents.Time);
     }
 
@@ -316,14 +312,6 @@ public sealed partial class SerfNode
     public void BeginJoin(
         IReadOnlyList<JoinTarget> targets, bool ignoreOld, CallEnded ended, Instant now) =>
         _joins.Begin(targets, ignoreOld, ended, now);
-
-    /// <summary>
-    /// Stops taking items, and waits until the handlers have finished theirs and other members know that.
-    /// Call this before a leave or a shutdown, or other nodes will run these items again.
-    /// </summary>
-    /// <param name="ended">Runs at once on a node without <c>one:</c> handlers.</param>
-    public void FinishItems(TimeSpan limit, Action<Instant> ended, Instant now) =>
-        _items.BeginEnd(limit, ended, now);
 
     public void BeginLeave(CallEnded ended, Instant now) => _leave.Begin(ended, now);
 
@@ -516,6 +504,7 @@ public sealed partial class SerfNode
         List<KeyValuePair<string, string>> losses =
         [
             new("broadcasts", Text((ulong)(_outbox.DroppedCount + Swim.Broadcasts.DroppedCount))),
+            new("jobs", Text(_items.LostCount)),
             new("late_events", Text(_events.LateCount)),
             new("missed_events", Text(_gaps.MissedCount + (_stored?.CatchUp.LostCount ?? 0))),
             new("refused_events", Text(_events.RefusedCount)),

@@ -292,6 +292,9 @@ public record struct HandlerState(
     /// </summary>
     public long BegunAt { get; init; }
 
+    /// <summary>The work queues whose jobs wait for the handler; null for none. It is not sent.</summary>
+    public List<ByteString>? Queues { get; init; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Command = fields.Text(1, "Command"u8, Command);

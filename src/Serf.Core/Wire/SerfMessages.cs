@@ -322,8 +322,13 @@ public enum SerfMessageType : byte
     ItemCall = 206,
     DoneMarks = 207,
     DoneReceipt = 208,
+    JobStreamed = 209,
     VoteRequest = 210,
     VoteAnswer = 211,
+    JobHello = 212,
+    JobUpdates = 213,
+    JobRequest = 214,
+    JobPiece = 215,
 }
 
 /// <summary>

@@ -222,6 +222,12 @@ internal sealed record AgentOptions
     private void CheckItems()
     {
         const string Start = "Invalid event script: a one: handler ";
+        if (Get(Settings.EventStore).Length == 0
+            && new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Options.Retries > 0) && !TakesItems)
+        {
+            throw new SerfException("Invalid event script: a handler with retries needs an event store");
+        }
+
         if (!TakesItems)
         {
             return;

@@ -26,8 +26,8 @@ internal sealed partial class SerfAgent : IClientAgent
     /// <summary>All keys that the section <c>loss</c> can have. It shows only those with a loss.</summary>
     public static string[] LossKinds { get; } =
     [
-        "broadcasts", "handler_events", "late_events", "missed_events", "packets", "refused_events",
-        "refused_requests", "rpc_records",
+        "broadcasts", "handler_events", "jobs", "late_events", "missed_events", "packets",
+        "refused_events", "refused_requests", "rpc_records",
     ];
 
     ILog IClientAgent.Log => _log;
@@ -66,10 +66,8 @@ internal sealed partial class SerfAgent : IClientAgent
         _joins.Begin(texts, replay, ended);
     }
 
-    void IClientAgent.Leave(CallEnded ended) => FinishItems(
-        TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax),
-        now => LeaveAndEnd(ended, now),
-        MonotonicClock.Now);
+    void IClientAgent.Leave(CallEnded ended) =>
+        FinishItems(JobEndTime ?? StoredEndTime, now => LeaveAndEnd(ended, now), MonotonicClock.Now);
 
     private void LeaveAndEnd(CallEnded ended, Instant start) => Leave(start, (error, count, now) =>
     {
@@ -200,23 +198,6 @@ internal sealed partial class SerfAgent : IClientAgent
         .. SignerStats(),
         new("tags", _node.LocalMember.Tags),
     ];
-
-    HandlerList IClientAgent.Handlers() => new(_handlers.List(), _eventCount);
-
-    void IClientAgent.SkipHandler(CallEnded ended, string command) => _handlers.Do(handlers =>
-    {
-        long? count = handlers.Skip(command);
-        if (count is not null)
-        {
-            _log.Write(
-                LogLevel.Warn,
-                $"agent: Script '{command}' skipped events on request: "
-                + count.Value.ToString(CultureInfo.InvariantCulture));
-        }
-
-        string? error = count is null ? RpcNames.NoSuchHandler : null;
-        _loop.Post(now => ended(error, (int)Math.Min(count ?? 0, int.MaxValue), now));
-    });
 
     private static string Describe(EventRequest request)
     {

@@ -161,7 +161,7 @@ internal sealed partial class SerfAgent
                         _http?.Feeds.Take(run);
                     },
                     isPatient: !_history.IsFollowed && _http is null && !_runs.IsAsked);
-                if (invocation.IsStored)
+                if (invocation.IsStored || invocation.Lease is not null)
                 {
                     // On this thread, because runs also end after the node's. The store comes last: RunBook
                     // leaves out a stored result only if it has the same one already.

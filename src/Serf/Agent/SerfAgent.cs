@@ -35,9 +35,6 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     // Timeout for sending the last answers to clients.
     private static readonly TimeSpan RpcFlushTimeout = TimeSpan.FromSeconds(1);
 
-    // Timeout for the runs of items to end after their signal. SIGKILL follows after two seconds.
-    private static readonly TimeSpan ItemEndTimeout = TimeSpan.FromSeconds(3);
-
     private readonly AgentOptions _options;
     private readonly AgentLog _log;
     private readonly IMetrics _metrics;
@@ -129,7 +126,8 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _rpcPort = new RpcPort(options.Get(Settings.RpcAddress));
         _handlers =
             new HandlerRunner(this) { Loop = { RpcAddress = _rpcPort.Address, Runs = { Gate = _gate } } };
-        _runs = new RunBook(_handlers, _past, StoredInvocationOf, work => _loop.Post(_ => work()), _gate);
+        _runs = new RunBook(
+            _handlers, _past, StoredInvocationOf, work => _loop.Post(_ => work()), _gate, new JobReports(_node));
         _history = new HistoryBook(_past, _gate);
         _loop.Add(_history);
         if (_store is not null)
@@ -283,10 +281,6 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     /// <inheritdoc cref="AgentJoins.StartDiscovery"/>
     public void StartDiscovery() => _joins.StartDiscovery(_advertise, _entropy);
 
-    /// <summary>Main thread: lets the handlers finish their items. A notice reports the end.</summary>
-    public void FinishItems(TimeSpan limit) => _loop.Post(now =>
-        FinishItems(limit, _ => _notices.Post(new AgentNotice(AgentNoticeKind.ItemsFinished)), now));
-
     /// <summary>Main thread: begins to leave. A notice reports the end.</summary>
     public void BeginLeave() => _loop.Post(now => Leave(now, (error, _, _) => _notices.Post(error is null
         ? new AgentNotice(AgentNoticeKind.LeaveFinished)
@@ -417,9 +411,6 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         }
     }
 
-    void IHandlerObserver.RunAtDesk(Action<IItemDesk, Instant> work) =>
-        _loop.Post(now => work(_node.Items, now));
-
     void IHandlerObserver.Drained() => _notices.Post(new AgentNotice(AgentNoticeKind.HandlersDrained));
 
     void IHandlerObserver.Respond(QueryEvent query, byte[] output) => _loop.Post(now =>
@@ -435,19 +426,11 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     private void ConfigureHandlers(AgentOptions options)
     {
         _gate.Signers = options.Signers;
+        ConfigureJobs(options);
         _handlers.SetRetries(options.HandlerRetries);
         _handlers.SetLimits(options.Get(Settings.HandlerTimeout), options.Get(Settings.HandlerConcurrency));
         _handlers.Configure(options.EventHandlers);
     }
-
-    private void FinishItems(TimeSpan limit, Action<Instant> ended, Instant start) => _node.FinishItems(
-        limit,
-        now =>
-        {
-            _handlers.EndItems();
-            _node.FinishItems(ItemEndTimeout, ended, now);
-        },
-        start);
 
     private void Leave(Instant now, CallEnded ended)
     {

@@ -22,8 +22,12 @@ internal static class SettingFault
     public static SerfException ExplainHandler(
         SerfException refusal, string specification, AgentConfig config) => new(refusal.Message)
     {
-        Hint =
-            config.Hint(Settings.EventHandlers, specification, refusal.Hint ?? HandlerHint.Of(specification)),
+        Hint = config.Hint(
+            Settings.EventHandlers,
+            specification,
+            refusal.Hint ?? (refusal.Message.StartsWith(HandlerRule.UnknownEvent, StringComparison.Ordinal)
+                ? HandlerHint.Of(specification)
+                : null)),
     };
 
     // Does not show the key: one that is nearly right is still a secret.
@@ -104,8 +108,11 @@ internal static class HandlerHint
 {
     private const string MemberEvents = "member-join,member-leave,member-failed,member-update,member-reap";
 
+    private static readonly string[] _options =
+        [HandlerOptions.TimeoutWord, HandlerOptions.RetriesWord, HandlerOptions.ConcurrencyWord];
+
     private static readonly string[] _types =
-        [.. MemberEvents.Split(','), "user", "query", "one", HandlerRule.OnceWord];
+        [.. MemberEvents.Split(','), "user", "query", "one", HandlerRule.OnceWord, .. _options];
 
     private static readonly Dictionary<string, string> _others = new(StringComparer.OrdinalIgnoreCase)
     {
@@ -137,7 +144,8 @@ internal static class HandlerHint
 
         foreach (string word in events.Split(','))
         {
-            if (IsType(word) && word != "one")
+            if ((IsType(word) && word != "one") || HandlerOptions.IsOption(word)
+                || word.Split(':') is ["user" or "query" or "one", { Length: > 0 }, ..])
             {
                 continue;
             }
@@ -157,7 +165,7 @@ internal static class HandlerHint
             string name = bare[type.Length..];
             if ((_others.GetValueOrDefault(type) ?? NearestName.Of(type, _types)) is { } meant)
             {
-                return meant is "user" or "query" or "one" ? meant + name : meant;
+                return meant is "user" or "query" or "one" || HandlerOptions.IsOption(meant) ? meant + name : meant;
             }
 
             // The equals sign may belong to a command without events.

@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Primitives;
 
 namespace Serf.Simulation.Items;
@@ -17,6 +18,23 @@ internal sealed class Item(int number, ItemAgent[] senders, Instant sentAt)
 
     /// <summary>Its two senders may not have heard of each other.</summary>
     public bool MayMissTwin { get; set; }
+
+    /// <summary>Its run kills the agent.</summary>
+    public bool IsPoison { get; set; }
+
+    /// <summary>All machines that had it on their disks are gone for good.</summary>
+    public bool IsOrphaned { get; set; }
+
+    /// <summary>Those under which nodes have received it.</summary>
+    public HashSet<EventId> Ids { get; } = [];
+
+    /// <summary>How often a node has taken it, whether or not a run began.</summary>
+    public int TakeCount { get; set; }
+
+    /// <summary>Its failed runs since it was sent, or since an operator retried it.</summary>
+    public int FailureCount { get; set; }
+
+    public bool WasRetried { get; set; }
 
     public int ConfirmedCount { get; set; }
 
@@ -37,12 +55,12 @@ internal sealed record ItemTurn(Item Item, ItemAgent Agent, Instant GivenAt)
     /// <summary>The living nodes that knew a done mark by then.</summary>
     public required List<ItemAgent> Witnesses { get; init; }
 
-    public int RunCount { get; set; }
-
     public bool IsRunning { get; set; }
 
     /// <summary>The last run has ended, and the agent has noted that.</summary>
     public bool IsDone { get; set; }
+
+    public bool HasFailed { get; set; }
 
     public Instant ReturnedAt { get; set; } = Instant.Never;
 }

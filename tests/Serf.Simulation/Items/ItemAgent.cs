@@ -13,6 +13,11 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
     private static readonly TimeSpan _diskTime = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan _diskStall = TimeSpan.FromMilliseconds(700);
 
+    // The journal is written anew this long after a full disk.
+    private static readonly TimeSpan _recoveryTime = TimeSpan.FromSeconds(7);
+
+    // The open jobs at the last calls of NoteKept.
+    private readonly Queue<List<Item>> _seen = [];
     private readonly SimWorld _world;
     private readonly ItemWorld _items;
     private readonly bool _expectsPeers;
@@ -30,6 +35,7 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
         _disk = new ItemLane(world, Host, _diskTime, _diskStall);
         _replies = new ItemLane(world, Host, _diskTime / 4, _diskTime);
         _handlers = machine.HasHandlers ? new ItemHandlers(world, items, this, _store!) : null;
+        Machine.Marks.Clear();
         RecallMarks();
     }
 
@@ -52,6 +58,35 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
     public override string ToString() => Machine.ToString();
 
     public List<UserEvent> StoredEvents() => _store is null ? [] : SimStore.ReadAll(_store);
+
+    /// <summary>The jobs in the node's table that an item has become: two for equal items.</summary>
+    public List<JobInfo> JobsOf(Item item) => [.. item.Ids.Select(Host.Serf.Jobs.Find).OfType<JobInfo>()];
+
+    /// <summary>Notes the jobs whose end the node has from its journal, or from another node's table.</summary>
+    public void RecallMarks()
+    {
+        foreach (Item item in _items.Checker.Items.Where(item => item.Turns.Count > 0 && !Machine.Marks.ContainsKey(item)))
+        {
+            if (item.Ids.Any(id => Host.Serf.Jobs.FindEnd(id) is not null))
+            {
+                Machine.Marks[item] = _world.Now;
+                _items.NoteKnower(item, Machine);
+            }
+        }
+    }
+
+    /// <summary>Notes the jobs that the node has had for so long that they are on its disk.</summary>
+    public void NoteKept()
+    {
+        bool isSound = Machine is { SharesWork: true, Disk: not null } && Machine.DiskFullAt + _recoveryTime < _world.Now
+            && !WasFrozenSince(_world.Now + -_recoveryTime);
+        Machine.Kept.UnionWith(isSound && _seen.Count > 1 ? _seen.Dequeue() : []);
+        _seen.Enqueue(OpenItems());
+        if (!isSound)
+        {
+            _seen.Clear();
+        }
+    }
 
     public bool WasFrozenSince(Instant since) => _frozenAt >= since;
 
@@ -150,6 +185,7 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
             Note($"gets {_items.Checker.Find(happened.Id)} as {happened.Id} at {happened.Position}");
         }
 
+        _items.Checker.Find(happened.Id).Ids.Add(happened.Id);
         _items.NoteWork();
         _handlers?.Take(happened, isMerging);
     }
@@ -158,7 +194,12 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
     {
         Item item = _items.Checker.Find(done.Id);
         Note($"knows that {item} is done as {done.Id}");
-        Machine.Marks.TryAdd(item, _world.Now);
+        item.Ids.Add(done.Id);
+        if (done.Detail == "ok" || !item.WasRetried)
+        {
+            Machine.Marks.TryAdd(item, _world.Now);
+        }
+
         _items.NoteKnower(item, Machine);
     }
 
@@ -179,29 +220,17 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
                 ItemQuestion question => $"asks {question.Token:x} {question.Wish} {question.Count}: "
                     + string.Join(", ", question.Ids.Select(_items.Checker.Find)),
                 ItemAnswer answer => $"answers {answer.Token:x}: {string.Join(", ", answer.Items.Select(one => one.State))}",
+                JobUpdates news => "tells " + string.Join(", ", news.Updates.Select(
+                    one => $"{_items.Checker.Find(one.Id)} {one.Mark?.OutcomeText} {one.State?.Turn} {one.State?.Phase}")),
                 _ => $"sends {message.Type}",
             });
-            Host.Require(_items.IsAtRest ? $"it sends {message.Type} at rest" : null);
+            Host.Require(_items.IsAtRest && message is not (JobHello or StreamedMessage { Inner: JobHello }) ? $"it sends {message.Type} at rest" : null);
         }
     }
 
     void IPacketSink.Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part) => Host.Require($"it sends a packet with {fault}");
 
-    // Marks of earlier lives count as far as the store has them.
-    private void RecallMarks()
-    {
-        Machine.Marks.Clear();
-        for (ulong block = 0; _store is not null && block <= BlockSums.BlockOf(_store.TimeMax); block++)
-        {
-            _store.VisitMarks(block, mark =>
-            {
-                if (mark.IsRun)
-                {
-                    Machine.Marks.TryAdd(_items.Checker.Find(mark.Id), _world.Now);
-                }
-            });
-        }
-    }
+    private List<Item> OpenItems() => [.. _items.Checker.Items.Where(item => !Machine.Kept.Contains(item) && JobsOf(item).Count > 0)];
 
     private void Stop(Action ended)
     {
@@ -211,6 +240,8 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
         }
 
         Note("has ended");
+        bool keeps = Machine is { SharesWork: true, Disk: not null } && Machine.DiskFullAt + _recoveryTime < _world.Now;
+        Machine.Kept.UnionWith(keeps ? OpenItems() : []);
         Host.Serf.Shutdown(_world.Now);
         Machine.Snapshot?.Finish();
         _handlers?.Finish();

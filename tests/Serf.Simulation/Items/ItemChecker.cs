@@ -23,6 +23,8 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
     private readonly List<Item> _items = [];
     private readonly Dictionary<ulong, Item> _byHash = [];
 
+    public IReadOnlyList<Item> Items => _items;
+
     public Item Add(params ItemAgent[] senders)
     {
         Item item = new(_items.Count, senders, world.Now);
@@ -45,6 +47,7 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
     public ItemTurn Give(Item item, ItemAgent agent)
     {
         int slot = agent.Machine.Slot;
+        item.TakeCount++;
         links.Look();
         ItemSight?[] rifts = [.. machines.Select(other => other.Slot == slot ? null : links.RiftOf(slot, other.Slot))];
         List<ItemAgent> witnesses = [];
@@ -71,12 +74,7 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
         }
 
         turn.IsRunning = true;
-        world.Report.See(++turn.RunCount == 1 ? ItemSight.ItemRun : ItemSight.ItemRetry);
-        if (turn.RunCount > 1)
-        {
-            return null;
-        }
-
+        world.Report.See(item.Turns.Count == 0 ? ItemSight.ItemRun : ItemSight.ItemRetry);
         List<ItemSight?> excuses = item.Turns.ConvertAll(earlier => Excuse(earlier, turn));
         if (item is { Senders.Length: > 1, Turns.Count: > 1 } && !options.IsGentle
             && (world.Options.Loss > ItemOptions.GentleLossMax || item.Senders.Any(static sender => sender.IsKilled)
@@ -101,6 +99,32 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
         return null;
     }
 
+    /// <summary>A run has ended. Without faults, attempts are counted exactly, on whichever nodes they run.</summary>
+    public string? EndRun(ItemTurn turn)
+    {
+        Item item = turn.Item;
+        item.FailureCount += turn.HasFailed ? 1 : 0;
+        return options.IsGentle && item is { Senders.Length: 1, WasRetried: false } && turn.HasFailed
+            && turn.IsDone != (item.FailureCount > turn.Agent.Machine.Retries.Count)
+                ? $"{item} is {(turn.IsDone ? "given up" : "retried")} after {item.FailureCount} failures"
+                : null;
+    }
+
+    /// <summary>An operator has retried a failed job.</summary>
+    public void NoteRetry(Item item)
+    {
+        item.WasRetried = true;
+        item.Turns.FindAll(static turn => turn.HasFailed).ForEach(static turn => turn.IsDone = false);
+        if (!item.Turns.Exists(static turn => turn.IsDone))
+        {
+            Array.ForEach(machines, machine => machine.Marks.Remove(item));
+        }
+    }
+
+    /// <summary>A machine is gone for good, and could not be expected to hand over its jobs.</summary>
+    public void NoteLoss() => _items.ForEach(
+        item => item.IsOrphaned |= !machines.Any(machine => !machine.IsRetired && machine.Kept.Contains(item)));
+
     /// <summary>An agent has waited for its items, and now leaves or stops.</summary>
     /// <param name="since">When it began to wait.</param>
     public string? End(ItemAgent agent, IEnumerable<ItemTurn> turns, Instant since)
@@ -112,7 +136,7 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
             && !links.WereTroubled(slot, other.Slot, since + -_syncTime));
         foreach (ItemTurn turn in turns)
         {
-            if (turn.IsRunning && !agent.WasFrozenSince(since))
+            if (turn is { IsRunning: true, Item.IsPoison: false } && !agent.WasFrozenSince(since))
             {
                 return $"it ends while it runs {turn.Item}";
             }
@@ -134,19 +158,37 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
         ILookup<Item, EventId>? stored = null;
         foreach (Item item in _items)
         {
-            int doneCount = item.Turns.Count(static turn => turn.IsDone);
-            if (doneCount >= item.ConfirmedCount)
+            List<List<JobInfo>> views = [.. machines.Where(static one => one is { SharesWork: true, Agent: not null })
+                .Select(one => one.Agent!.JobsOf(item))];
+            if (views.Exists(view => view.Count != views[0].Count))
+            {
+                return $"the nodes disagree on whether {item} has failed";
+            }
+
+            List<JobInfo> failed = views[0];
+            bool hasCrashed = failed.Exists(static job => job.State.CrashCount >= 3);
+            if (hasCrashed && (options.IsGentle || item.TakeCount < 3))
+            {
+                return $"{item} is given up after {item.TakeCount} turns";
+            }
+
+            int doneCount = item.Turns.Count(static turn => turn is { IsDone: true, HasFailed: false }) + failed.Count;
+            if (doneCount >= item.ConfirmedCount && !hasCrashed)
             {
                 continue;
             }
 
-            stored ??= machines.SelectMany(machine => machine.Agent?.StoredEvents() ?? []).Select(one => one.Id).Distinct().ToLookup(Find);
-            ItemSight? excuse = doneCount > 0 ? (stored[item].Count() == 1 && (item.MayMissTwin || !IsUndisturbed(item)) ? ItemSight.UnrunTwin : null)
-                : stored.Contains(item) ? (HadHandler(item) ? null : ItemSight.UnrunWithoutHandler)
+            stored ??= machines.Where(static machine => machine.SharesWork)
+                .SelectMany(machine => machine.Agent?.StoredEvents() ?? []).Select(one => one.Id).Distinct().ToLookup(Find);
+            ItemSight? excuse = doneCount >= item.ConfirmedCount ? ItemSight.GivenUpAfterCrashes
+                : item.IsOrphaned ? ItemSight.UnrunWithItsMachines
+                : doneCount > 0 ? (item.Ids.Count == 1 && (item.MayMissTwin || !IsUndisturbed(item)) ? ItemSight.UnrunTwin : null)
+                : stored.Contains(item) || machines.Any(machine => machine.Kept.Contains(item) && (machine.Agent is not null || machine.IsRetired)) ? null
                 : item.Senders.All(static sender => sender.Machine.Disk is null) ? ItemSight.UnrunWithoutStore
-                : item.Senders.Any(static sender => sender.Machine.Agent is null) ? ItemSight.UnrunWithItsSender
+                : item.Senders.Any(static sender => !sender.Machine.SharesWork) ? ItemSight.UnrunOutsideTheQueue
+                : item.Senders.Any(static sender => sender.Machine is { Agent: null, IsRetired: false }) ? ItemSight.UnrunWithItsSender
                 : null;
-            if (excuse is null || (options.IsGentle && doneCount == 0 && IsUndisturbed(item) && HadHandler(item)))
+            if (excuse is null || (options.IsGentle && doneCount == 0 && IsUndisturbed(item)))
             {
                 return $"{item} of {string.Join<ItemAgent>(" and ", item.Senders)} has run {doneCount} times";
             }
@@ -166,9 +208,6 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
     private bool WereSendersTroubled(Item item, ItemAgent other) =>
         item.Senders.Any(sender => links.WereTroubled(sender.Machine.Slot, other.Machine.Slot, item.SentAt));
 
-    private bool HadHandler(Item item) =>
-        machines.Any(machine => machine is { HasHandlers: true, Agent: not null } && machine.SettledAt <= item.SentAt);
-
     private ItemSight? Excuse(ItemTurn earlier, ItemTurn later)
     {
         if (earlier.ReturnedAt <= later.GivenAt && !earlier.IsDone && !earlier.IsRunning)
@@ -179,9 +218,7 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
         bool hasEnded = earlier.Agent.EndedAt <= later.GivenAt;
         if (options.IsGentle)
         {
-            // When all nodes stop, the last one has nobody left to tell.
-            bool wasLast = options.RestartsAll && hasEnded && earlier.IsDone && later.Witnesses.Count == 0;
-            return wasLast ? ItemSight.AgainAsNobodyKnew : null;
+            return null;
         }
 
         if (hasEnded && !earlier.IsDone)

@@ -8,12 +8,15 @@ namespace Serf.Simulation.Items;
 /// <summary>The files of an event store. A failure of power takes some of what was not synced.</summary>
 internal sealed class ItemDisk(SimChance chance) : IStoreFolder
 {
+    private const string Full = "no space left on device";
+
     private readonly MemoryFolder _files = new();
 
     // By file, the bytes at its end that are not synced.
     private readonly SortedDictionary<string, int> _unsynced = new(StringComparer.Ordinal);
 
-    public bool IsFull => false;
+    /// <summary>No file can grow.</summary>
+    public bool IsFull { get; set; }
 
     public void LosePower()
     {
@@ -30,13 +33,18 @@ internal sealed class ItemDisk(SimChance chance) : IStoreFolder
 
     public string? Append(string file, ReadOnlySpan<byte> bytes)
     {
+        if (IsFull)
+        {
+            return Full;
+        }
+
         _unsynced[file] = _unsynced.GetValueOrDefault(file) + bytes.Length;
         return _files.Append(file, bytes);
     }
 
     public string? Read(string file, long offset, int size, ByteBuffer output) => _files.Read(file, offset, size, output);
 
-    public string? Replace(string file, ReadOnlySpan<byte> content) => Sync(file) ?? _files.Replace(file, content);
+    public string? Replace(string file, ReadOnlySpan<byte> content) => IsFull ? Full : Sync(file) ?? _files.Replace(file, content);
 
     public string? Truncate(string file, long size) => Sync(file) ?? _files.Truncate(file, size);
 

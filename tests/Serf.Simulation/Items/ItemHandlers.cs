@@ -26,6 +26,7 @@ internal sealed class ItemHandlers : IHandlerHost, IHandlerObserver, IItemDesk
     private readonly ItemLane _desk;
     private readonly HandlerRuns _runs;
     private readonly Dictionary<IItemHandler, Watch> _watches = [];
+    private readonly Dictionary<JobLease, ItemTurn> _turns = [];
     private Instant _wakeAt = Instant.Never;
     private ulong _end;
 
@@ -44,7 +45,7 @@ internal sealed class ItemHandlers : IHandlerHost, IHandlerObserver, IItemDesk
     /// <summary>All of this life.</summary>
     public List<ItemTurn> Turns { get; } = [];
 
-    public bool IsBusy => _runs.Count > 0 || _runs.Table.Queues.Any(queue => queue.Stored?.CountWaiting(_end) > 0);
+    public bool IsBusy => _runs.Count > 0;
 
     public long Now => (_world.Now - SimWorld.Origin).Ticks / TimeSpan.TicksPerMillisecond;
 
@@ -60,6 +61,7 @@ internal sealed class ItemHandlers : IHandlerHost, IHandlerObserver, IItemDesk
     {
         (List<HandlerRule> rules, ulong end) = (Machine.Rules(), _end);
         _agent.Note($"has the handlers {string.Join(", ", rules.Select(rule => rule.Command))}");
+        _agent.Host.Serf.ConfigureJobs(rules, _runs.ProcessCountMax, _world.Now);
         Post(() => _runs.Configure(rules, end));
     }
 
@@ -100,12 +102,19 @@ internal sealed class ItemHandlers : IHandlerHost, IHandlerObserver, IItemDesk
             return;
         }
 
-        ItemTurn turn = _watches[invocation.Source!].Turns[((UserEvent)invocation.Event).Position];
+        ItemTurn turn = _turns[invocation.Lease!];
         _agent.Note($"begins {turn.Item}");
         _agent.Host.Require(_items.Checker.Begin(turn));
         bool isLong = _world.Chaos.IsOn && chance.Happens(_items.Options.LongRuns);
         TimeSpan time = chance.Between(TimeSpan.Zero, isLong ? _longRun : _items.Options.RunTime);
-        RunOutcome outcome = new(chance.Happens(_items.Options.FailingRuns) ? "exit status 1" : null) { Duration = time };
+        bool fails = (Machine.IsBroken && _world.Chaos.IsOn) || chance.Happens(_items.Options.FailingRuns);
+        RunOutcome outcome = new(fails ? "exit status 1" : null) { Duration = time };
+        if (turn.Item.IsPoison)
+        {
+            _world.Schedule(time / 2, () => _items.Poison(_agent));
+            time = _longRun;
+        }
+
         SimProcess process = Machine.Processes.Start(_world.Now + time);
         _runs.NoteProcess(invocation.Source!, process.Process, process.StartedAt);
         _world.Schedule(time, () =>
@@ -119,9 +128,10 @@ internal sealed class ItemHandlers : IHandlerHost, IHandlerObserver, IItemDesk
     {
         if (outcome.IsAttempt)
         {
-            ItemTurn turn = _watches[invocation.Source!].Turns[((UserEvent)invocation.Event).Position];
+            ItemTurn turn = _turns[invocation.Lease!];
             _agent.Note($"ends {turn.Item}: {outcome.Failure ?? "ok"}{(isOver ? "" : ", to be tried again")}");
-            (turn.IsRunning, turn.IsDone) = (false, isOver);
+            (turn.IsRunning, turn.IsDone, turn.HasFailed) = (false, isOver, !outcome.IsSuccess);
+            _agent.Host.Require(_items.Checker.EndRun(turn));
         }
     }
 
@@ -143,27 +153,23 @@ internal sealed class ItemHandlers : IHandlerHost, IHandlerObserver, IItemDesk
 
     void IHandlerObserver.RunAtDesk(Action<IItemDesk, Instant> work) => _desk.Post(() => work(this, _world.Now));
 
-    void IItemDesk.Offer(IItemHandler handler, UserEvent item, Instant now)
+    void IItemDesk.Want(IItemHandler handler, List<ByteString> names, int count, Instant now) => Desk.Want(WatchOf(handler), names, count, now);
+
+    void IItemDesk.Finish(JobLease lease, RunOutcome outcome, bool isOver, Instant now)
     {
-        Watch watch = WatchOf(handler);
-        watch.Items[item.Position] = _items.Checker.Find(item.Id);
-        watch.Turns.GetValueOrDefault(item.Position)?.ReturnedAt = now;
-        Desk.Offer(watch, item, now);
+        _turns[lease].ReturnedAt = now;
+        Desk.Finish(lease, outcome, isOver, now);
     }
 
-    void IItemDesk.Want(IItemHandler handler, int count, Instant now) => Desk.Want(WatchOf(handler), count, now);
-
-    void IItemDesk.Finish(EventId id, ItemOutcome outcome, Instant now) => Desk.Finish(id, outcome, now);
-
-    void IItemDesk.Remove(IItemHandler handler, Instant now)
+    void IItemDesk.Release(JobLease lease, Instant now)
     {
-        foreach (ItemTurn turn in WatchOf(handler).Turns.Values)
-        {
-            turn.ReturnedAt = Instant.Min(turn.ReturnedAt, now);
-        }
-
-        Desk.Remove(WatchOf(handler), now);
+        _turns[lease].ReturnedAt = now;
+        Desk.Release(lease, now);
     }
+
+    void IItemDesk.Remove(IItemHandler handler, Instant now) => Desk.Remove(WatchOf(handler), now);
+
+    void IItemDesk.Inherit(List<ByteString> names, ulong first, Predicate<ulong> isOpen, Instant now) => Desk.Inherit(names, first, isOpen, now);
 
     private Watch WatchOf(IItemHandler handler) => _watches.GetValueOrDefault(handler) ?? (_watches[handler] = new Watch(this, handler));
 
@@ -185,7 +191,7 @@ internal sealed class ItemHandlers : IHandlerHost, IHandlerObserver, IItemDesk
         Instant wakeAt = Instant.Never;
         foreach (HandlerQueue queue in _runs.Table.Queues)
         {
-            if (queue.Stored is { Survivor: SimProcess process } stored)
+            if (queue.Source is { Survivor: SimProcess process } stored)
             {
                 if (Machine.Processes.IsThere(process))
                 {
@@ -214,24 +220,23 @@ internal sealed class ItemHandlers : IHandlerHost, IHandlerObserver, IItemDesk
         }
     }
 
-    /// <summary>A handler as the work queue sees it. Its items are known by their positions.</summary>
+    /// <summary>A handler as the work queue sees it.</summary>
     private sealed class Watch(ItemHandlers owner, IItemHandler handler) : IItemHandler
     {
-        public Dictionary<ulong, Item> Items { get; } = [];
+        public bool StartsProcesses => handler.StartsProcesses;
 
-        public Dictionary<ulong, ItemTurn> Turns { get; } = [];
-
-        public void Give(List<ulong> positions)
+        public void Give(List<HandlerInvocation> runs)
         {
-            foreach (ulong position in positions)
+            foreach (HandlerInvocation run in runs)
             {
-                owner._agent.Note($"takes {Items[position]}");
-                owner.Turns.Add(Turns[position] = owner._items.Checker.Give(Items[position], owner._agent));
+                Item item = owner._items.Checker.Find(((UserEvent)run.Event).Id);
+                owner._agent.Note($"takes {item}, attempt {run.Attempt}");
+                owner.Turns.Add(owner._turns[run.Lease!] = owner._items.Checker.Give(item, owner._agent));
             }
 
-            handler.Give(positions);
+            handler.Give(runs);
         }
 
-        public void Close(List<ulong> positions) => handler.Close(positions);
+        public void Recall() => handler.Recall();
     }
 }

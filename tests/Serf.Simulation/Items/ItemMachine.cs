@@ -12,20 +12,44 @@ internal sealed class ItemMachine
     // How often the command of each handler was edited.
     private readonly int[] _versions;
 
-    public ItemMachine(SimWorld world, int slot, bool isFounder)
+    private readonly int _concurrency;
+
+    public ItemMachine(SimWorld world, int slot, ItemOptions options)
     {
         SimChance chance = world.Chance;
         Slot = slot;
-        int kind = isFounder ? chance.Below(6) : chance.Below(10);
+        IsReplacement = slot >= options.OriginalCount;
+        int kind = slot < options.FounderCount || IsReplacement ? chance.Below(6) : chance.Below(options.HasLateWorkers ? 9 : 10);
         SharesWork = kind != 9;
         Disk = kind == 8 || (kind == 9 && chance.Below(2) == 0) ? null : new ItemDisk(chance);
-        _versions = new int[kind >= 8 || (kind == 0 && slot > 0) ? 0 : kind == 1 ? 2 : 1];
+        _versions = new int[kind >= 8 || (kind == 0 && slot > 0 && !IsReplacement) ? 0 : kind == 1 ? 2 : 1];
+        _concurrency = chance.Below(4) == 0 ? 2 : 1;
+        IsBroken = slot == options.BrokenSlot;
+        AwaitsHandlers = options.HasLateWorkers;
         Snapshot = world.Options.HasSnapshots ? new SimDisk(world) : null;
         Processes = new SimProcesses(world);
         Retries = new HandlerRetries(chance.Below(3), KeepsOrder: chance.Below(2) == 0, TimeSpan.Zero);
     }
 
     public int Slot { get; }
+
+    /// <summary>It starts empty when an older machine is about to go.</summary>
+    public bool IsReplacement { get; }
+
+    /// <summary>It is being removed for good, with its disk.</summary>
+    public bool IsRetired { get; set; }
+
+    /// <summary>All its runs fail until the faults stop.</summary>
+    public bool IsBroken { get; }
+
+    /// <summary>No handler is configured yet.</summary>
+    public bool AwaitsHandlers { get; set; }
+
+    /// <summary>The jobs that have been safe on its disk.</summary>
+    public HashSet<Item> Kept { get; } = [];
+
+    /// <summary>The end of the last time in which its disk was full.</summary>
+    public Instant DiskFullAt { get; set; } = SimWorld.Origin + -TimeSpan.FromMinutes(1);
 
     /// <summary>False for a release that does not know the work queue.</summary>
     public bool SharesWork { get; }
@@ -62,9 +86,9 @@ internal sealed class ItemMachine
     public List<HandlerRule> Rules()
     {
         List<HandlerRule> rules = [];
-        for (int index = IsHandlerRemoved ? 1 : 0; index < _versions.Length; index++)
+        for (int index = IsHandlerRemoved ? 1 : 0; index < _versions.Length && !AwaitsHandlers; index++)
         {
-            rules.AddRange(HandlerRule.Parse($"one:{Item.Name}=work{index} {_versions[index]}"));
+            rules.AddRange(HandlerRule.Parse($"one:{Item.Name},concurrency:{_concurrency}=work{index} {_versions[index]}"));
         }
 
         return rules;

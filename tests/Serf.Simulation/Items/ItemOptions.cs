@@ -20,6 +20,23 @@ public sealed record ItemOptions
     /// <summary>The first nodes. They have stores, and the others join later.</summary>
     public required int FounderCount { get; init; }
 
+    /// <summary>The founders and the late nodes. All further machines replace earlier ones.</summary>
+    public required int OriginalCount { get; init; }
+
+    /// <summary>No node has a handler when the first jobs are sent.</summary>
+    public required bool HasLateWorkers { get; init; }
+
+    /// <summary>The machine on which all runs fail; -1 for none.</summary>
+    public required int BrokenSlot { get; init; }
+
+    /// <summary>Probability that a job kills each agent that runs it.</summary>
+    public required double Poison { get; init; }
+
+    public required double FullDisks { get; init; }
+
+    /// <summary>An operator retries a failed job.</summary>
+    public required double Retries { get; init; }
+
     public required double Items { get; init; }
 
     /// <summary>The number of items that are sent at once, one time.</summary>
@@ -55,11 +72,15 @@ public sealed record ItemOptions
         int founderCount = (isGentle ? 3 : 2) + chance.Below(3);
         int backlog = chance.Below(40) == 0 ? 1200 + chance.Below(1000) : chance.Below(3) * chance.Below(40);
         double latency = chance.Between(0.0001, 0.002);
+        int originalCount = founderCount + chance.Below(4);
+
+        // In half of the worlds, all machines are replaced: once, or twice if they are few.
+        int generationCount = chance.Below(2) == 0 ? 1 : originalCount <= 4 ? 2 + chance.Below(2) : 2;
         return new SimOptions
         {
-            NodeCount = founderCount + chance.Below(4),
+            NodeCount = originalCount * generationCount,
             Swim = SwimOptions.Lan with { Compression = false },
-            Serf = new SerfOptions { Release = new ProgramRelease(1, 11, 0), HasSeeds = true },
+            Serf = new SerfOptions { Release = new ProgramRelease(1, 14, 0), HasSeeds = true },
             Chaos = TimeSpan.FromSeconds(chance.Between(20, 45)),
             LatencyMin = TimeSpan.FromSeconds(latency),
             LatencyMax = TimeSpan.FromSeconds(latency + chance.Between(0, 0.005)),
@@ -80,6 +101,12 @@ public sealed record ItemOptions
             {
                 IsGentle = isGentle,
                 FounderCount = founderCount,
+                OriginalCount = originalCount,
+                HasLateWorkers = chance.Below(5) == 0,
+                BrokenSlot = chance.Below(4) == 0 ? chance.Below(originalCount * generationCount) : -1,
+                Poison = rough * chance.Swarm(0.002, 0.01) / (backlog > 1000 ? 10 : 1),
+                FullDisks = rough * chance.Swarm(0.02, 0.1),
+                Retries = chance.Swarm(0.1, 1),
                 Items = chance.Between(0.5, 8),
                 Backlog = backlog,
                 RunTime = TimeSpan.FromMilliseconds(backlog > 1000 ? 2 << (2 * chance.Below(3)) : 2 << (3 * chance.Below(4))),
@@ -95,8 +122,9 @@ public sealed record ItemOptions
 
     public string Describe(SimOptions world) => string.Create(
         CultureInfo.InvariantCulture,
-        $"nodes={FounderCount}/{world.NodeCount} gentle={IsGentle} chaos={world.Chaos.TotalSeconds:F1}s items={Items:F1} "
+        $"nodes={FounderCount}/{OriginalCount}/{world.NodeCount} gentle={IsGentle} chaos={world.Chaos.TotalSeconds:F1}s items={Items:F1} "
         + $"backlog={Backlog} run={RunTime.TotalMilliseconds}ms long={LongRuns:F3} failing={FailingRuns:F3} "
+        + $"late-workers={HasLateWorkers} broken={BrokenSlot} poison={Poison:F4} full-disks={FullDisks:F3} retries={Retries:F2} "
         + $"twins={Twins:F3} reloads={Reloads:F3} restart-all={RestartsAll} loss={world.Loss:F3} "
         + $"delay={world.Delay:F3} cuts={world.OneWayCuts:F3} partitions={world.Partitions:F3} "
         + $"pauses={world.Pauses:F3} crashes={world.Crashes:F3} leaves={world.Leaves:F3} "

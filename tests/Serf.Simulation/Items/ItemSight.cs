@@ -21,6 +21,15 @@ public enum ItemSight
     LinksCut,
     HandlerEdited,
     HandlerRemoved,
+    WorkersAddedLate,
+    MachineReplaced,
+    AllMachinesReplaced,
+    DiskFull,
+    PoisonRun,
+    RetryRequested,
+
+    /// <summary>Three agents have died while they held it.</summary>
+    GivenUpAfterCrashes,
 
     /// <summary>Its run had failed, and its node gave it back before the next try.</summary>
     AgainAfterFailedRun,
@@ -40,8 +49,11 @@ public enum ItemSight
     /// <summary>It was sent by two nodes, and one of them was killed, cut off from a node that had it, or under heavy loss.</summary>
     AgainAsTwin,
 
-    /// <summary>No node had a handler when it was sent.</summary>
-    UnrunWithoutHandler,
+    /// <summary>It has not reached any node that knows the work queue and has a store.</summary>
+    UnrunOutsideTheQueue,
+
+    /// <summary>The last machine that had it was removed for good while it was dead, cut off or without disk space.</summary>
+    UnrunWithItsMachines,
 
     /// <summary>No store has it: its sender never came back.</summary>
     UnrunWithItsSender,

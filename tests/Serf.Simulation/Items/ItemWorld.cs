@@ -14,7 +14,7 @@ internal sealed class ItemWorld
 {
     private static readonly TimeSpan _second = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _settling = TimeSpan.FromSeconds(4);
-    private static readonly TimeSpan _calmMax = TimeSpan.FromMinutes(6);
+    private static readonly TimeSpan _calmMax = TimeSpan.FromMinutes(10);
 
     // The last marks are confirmed within this time. For as long again nothing may be sent.
     private static readonly TimeSpan _restTime = TimeSpan.FromSeconds(6);
@@ -35,10 +35,13 @@ internal sealed class ItemWorld
     private Instant _steadyAt;
     private Instant _busyAt;
 
+    // In a gentle world no other node ends while a replacement waits for its turn.
+    private bool _isReplacing;
+
     public ItemWorld(SimWorld world, ItemOptions options)
     {
         (_world, _chance, Options) = (world, world.Chance, options);
-        _machines = [.. Enumerable.Range(0, world.Options.NodeCount).Select(slot => new ItemMachine(world, slot, slot < options.FounderCount))];
+        _machines = [.. Enumerable.Range(0, world.Options.NodeCount).Select(slot => new ItemMachine(world, slot, options))];
         _links = new ItemLinks(world);
         Checker = new ItemChecker(world, options, _machines, _links);
         world.FoundDead = (judge, name) =>
@@ -76,13 +79,14 @@ internal sealed class ItemWorld
             See(ItemSight.GentleWorld);
         }
 
-        foreach (ItemMachine machine in _machines)
+        foreach (ItemMachine machine in _machines.Where(static machine => !machine.IsReplacement))
         {
             TimeSpan wait = machine.Slot < Options.FounderCount ? _second * machine.Slot / 10 : _settling + Within(options.Chaos / 2);
             _world.Schedule(wait, () => Start(machine));
         }
 
         Watch();
+        WatchTables();
         _world.RunUntil(_world.Now + _settling);
         Repeat(Options.Items, () => Send(Draw(), 1));
         Repeat(Options.Twins, SendTwins);
@@ -93,15 +97,119 @@ internal sealed class ItemWorld
         Repeat(options.OneWayCuts, CutOneWay);
         Repeat(options.Partitions, Partition);
         _world.Schedule(Within(options.Chaos), () => Send(Draw(), Options.Backlog));
+        Repeat(Options.FullDisks, FillDisk);
+        Repeat(Options.Retries, RetryOne);
         _world.Schedule(Within(options.Chaos), RestartAll);
-        _world.RunUntil(_world.Now + options.Chaos);
+        _world.Schedule(Within(options.Chaos), AddWorkers);
+        _world.RunUntil(_world.Now + (options.Chaos / 2) + _settling);
+        Replace();
+        _world.RunUntil(_world.Now + (options.Chaos / 2));
         return RunCalm();
+    }
+
+    /// <summary>A job kills the agent that runs it.</summary>
+    public void Poison(ItemAgent agent)
+    {
+        if (!agent.Host.IsStopped)
+        {
+            See(ItemSight.PoisonRun);
+            Kill(agent, _chance.Happens(_world.Options.PowerFailures));
+            StartLater(agent.Machine, Within(_second * 3));
+        }
+    }
+
+    // One by one, while the other faults go on: a machine is added, and the oldest is removed soon after.
+    private void Replace()
+    {
+        foreach (ItemMachine added in _machines.Where(static machine => machine.IsReplacement))
+        {
+            ItemMachine old = _machines[added.Slot - Options.OriginalCount];
+            AwaitTurn();
+            Start(added);
+            _steadyAt = _world.Now + _settling;
+            _world.RunUntil(_world.Now + Within(_second * 3));
+            AwaitTurn();
+            Retire(old);
+            See(ItemSight.MachineReplaced);
+            See(ItemSight.AllMachinesReplaced, old.Slot == Options.OriginalCount - 1);
+        }
+    }
+
+    private void AwaitTurn()
+    {
+        _isReplacing = true;
+        while (!IsSteady() || _loners.Any(static loner => !loner.Host.IsStopped))
+        {
+            _world.RunUntil(_world.Now + ItemLinks.Interval);
+        }
+
+        _isReplacing = false;
+    }
+
+    private void Retire(ItemMachine machine)
+    {
+        machine.IsRetired = true;
+        if (machine.Agent is { IsEnding: false, Host.IsPaused: false } agent && (Options.IsGentle || _chance.Below(2) == 0))
+        {
+            End(agent, NoteLoss);
+            return;
+        }
+
+        if (machine.Agent is { } living)
+        {
+            Kill(living, _chance.Below(2) == 0);
+        }
+
+        Checker.NoteLoss();
+    }
+
+    // In a gentle world, a node that stops always finds a member for its jobs.
+    private void NoteLoss()
+    {
+        if (!Options.IsGentle)
+        {
+            Checker.NoteLoss();
+        }
+    }
+
+    private void AddWorkers()
+    {
+        See(ItemSight.WorkersAddedLate, Options.HasLateWorkers && _machines[0].AwaitsHandlers);
+        foreach (ItemMachine machine in _machines.Where(static machine => machine is { AwaitsHandlers: true, HasHandlers: true }))
+        {
+            machine.AwaitsHandlers = false;
+            machine.Agent?.Reload();
+        }
+    }
+
+    private void FillDisk()
+    {
+        if (Draw() is { Machine: { Disk: { IsFull: false } disk } machine } agent)
+        {
+            TimeSpan time = Within(_second * 9);
+            See(ItemSight.DiskFull);
+            agent.Note($"has a full disk for {time.TotalSeconds:F3}s");
+            (disk.IsFull, machine.DiskFullAt) = (true, _world.Now + time);
+            _world.Schedule(time, () => disk.IsFull = false);
+        }
+    }
+
+    private void RetryOne()
+    {
+        if (Draw() is { } agent && agent.Host.Serf.Jobs.List(default, JobPhase.Failed, 1) is [{ } job])
+        {
+            See(ItemSight.RetryRequested);
+            agent.Note($"retries {Checker.Find(job.Id)}");
+            Checker.NoteRetry(Checker.Find(job.Id));
+            agent.Host.Enter(() => agent.Host.Require(agent.Host.Serf.Jobs.Retry(job.Id, new RetryOrder(_chance.Seed() | 1), _world.Now)));
+        }
     }
 
     private string? RunCalm()
     {
         _world.Chaos.Skip();
         _world.Network.Heal();
+        AddWorkers();
         foreach (ItemMachine machine in _machines.Where(machine => machine.IsHandlerRemoved))
         {
             machine.IsHandlerRemoved = false;
@@ -144,6 +252,17 @@ internal sealed class ItemWorld
         return _startCount > 0 ? "a node is about to start" : Checker.Unrun(counts: false);
     }
 
+    private void WatchTables()
+    {
+        foreach (ItemAgent agent in Agents)
+        {
+            agent.RecallMarks();
+            agent.NoteKept();
+        }
+
+        _world.Schedule(_second, WatchTables);
+    }
+
     private void Watch()
     {
         _links.Look();
@@ -151,9 +270,8 @@ internal sealed class ItemWorld
         {
             ItemTables tables = agent.Host.Serf.ItemTables;
 
-            // Each of two handlers reads on until it is full, and one read may bring a whole chunk.
-            bool isLarge = tables.Open > 4 * Limits.StoredQueueCountMax || tables.Held > 2 * Limits.ItemsPerMessageMax
-                || tables.Rounds > 2 * (_machines.Length + 1) || tables.Leases > Limits.ItemLeaseCountMax;
+            // A node has up to four slots.
+            bool isLarge = tables.Held > 4 * Limits.ItemsPerMessageMax || tables.Rounds > 4 * (_machines.Length + 1) || tables.Leases > Limits.ItemLeaseCountMax;
             agent.Host.Require(isLarge ? $"it keeps {tables}" : null);
             if (agent.Machine.SettledAt == Instant.Never && agent.Host is { HasJoined: true, IsPaused: false }
                 && agent.Host.Serf.Swim.AliveCount > 1 && !agent.IsEnding)
@@ -170,7 +288,7 @@ internal sealed class ItemWorld
     private void Start(ItemMachine machine)
     {
         bool isFirst = machine.LifeCount++ == 0;
-        bool isLoner = isFirst && machine.Slot >= Options.FounderCount && _chance.Below(2) == 0;
+        bool isLoner = isFirst && machine.Slot >= Options.FounderCount && !machine.IsReplacement && _chance.Below(2) == 0;
         bool expectsPeers = !isFirst || (isLoner ? _chance.Below(3) == 0 : machine.Slot > 0);
         ItemAgent agent = machine.Agent = new ItemAgent(_world, this, machine, expectsPeers);
         agent.Note($"starts, store={machine.Disk is not null} shares={machine.SharesWork} expects-peers={expectsPeers}");
@@ -211,6 +329,12 @@ internal sealed class ItemWorld
         _world.Schedule(wait, () =>
         {
             _startCount--;
+            if (machine.IsRetired)
+            {
+                NoteLoss();
+                return;
+            }
+
             Start(machine);
             _steadyAt = _world.Now + _settling;
         });
@@ -219,7 +343,7 @@ internal sealed class ItemWorld
     // Half of all restarts are quicker than any verdict. The last of the late nodes may stay away.
     private void Restart(ItemMachine machine)
     {
-        if (machine.Slot < Math.Max(Options.FounderCount, _machines.Length - 1) || _chance.Below(2) == 0)
+        if (machine.Slot < Options.FounderCount || machine.Slot != Options.OriginalCount - 1 || _chance.Below(2) == 0)
         {
             StartLater(machine, Within(_chance.Below(2) == 0 ? _second : _second * 15));
         }
@@ -239,7 +363,9 @@ internal sealed class ItemWorld
 
         for (int index = 0; index < count; index++)
         {
-            agent.Send(Checker.Add(agent));
+            Item item = Checker.Add(agent);
+            item.IsPoison = _chance.Happens(Options.Poison);
+            agent.Send(item);
             See(ItemSight.ItemSent);
             See(ItemSight.ItemSentInGentleWorld, Options.IsGentle);
             See(ItemSight.ItemSentWithoutStore, agent.Machine.Disk is null);
@@ -280,7 +406,9 @@ internal sealed class ItemWorld
     }
 
     // In a gentle world one node is away at a time, so that each mark is known to a living one.
-    private bool MayEnd() => !Options.IsGentle
+    private bool MayEnd() => !Options.IsGentle || (IsSteady() && !_isReplacing);
+
+    private bool IsSteady() => !Options.IsGentle
         || (_startCount == 0 && _steadyAt <= _world.Now && !Agents.Any(static agent => agent.IsEnding));
 
     private void EndOne()
@@ -380,7 +508,7 @@ internal sealed class ItemWorld
         && agent.StartedAt + _settling < _world.Now;
 
     private ItemAgent? Draw() =>
-        _machines[_chance.Below(_machines.Length)].Agent is { IsEnding: false, Host.IsPaused: false } agent ? agent : null;
+        _chance.Shuffled([.. Agents]) is [{ IsEnding: false, Host.IsPaused: false } agent, ..] ? agent : null;
 
     private TimeSpan Within(TimeSpan time) => _chance.Between(TimeSpan.Zero, time);
 

@@ -34,6 +34,9 @@ internal sealed class EventOutlet : NodePart
         Node.Snapshot?.NextDeadlineAt(_memberClock.Time) ?? Instant.Never,
         Instant.Min(_members?.Deadline ?? Instant.Never, _users?.Deadline ?? Instant.Never));
 
+    /// <summary>Receives each user event first. Jobs are never coalesced.</summary>
+    public Action<UserEvent, Instant>? Accepted { get; set; }
+
     /// <summary>Some member events are held back, so the application does not know them yet.</summary>
     public bool HoldsMemberEvents => _members is not null && _members.Deadline != Instant.Never;
 
@@ -64,6 +67,8 @@ internal sealed class EventOutlet : NodePart
         {
             happened.Admission = gate.Admit(happened, Node.Effects.WallTime);
         }
+
+        Accepted?.Invoke(happened, now);
 
         // A refused event must not replace one that may run.
         if (happened is { Coalesce: true, IsFetched: false } and not { Admission.Refusal: not null }

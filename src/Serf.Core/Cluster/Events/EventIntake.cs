@@ -52,7 +52,7 @@ internal sealed class EventIntake(
         };
         EventRefusal? refusal = stored is null && lifetime > 0
             ? EventRefusal.Invalid("an event that expires needs an agent with an event store")
-            : Fault(message);
+            : Fault(message) ?? items.RefusalOf(name);
         if (refusal is null && stored is not null)
         {
             stored.Send(

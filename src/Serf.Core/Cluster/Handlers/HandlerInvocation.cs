@@ -18,8 +18,14 @@ public sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, Tag
     /// <summary>The decision about that request; null if the name needs no signature.</summary>
     public Admission? Retry { get; init; }
 
-    /// <summary>The queue of the event, if its run moves the position of a handler; otherwise null.</summary>
-    public StoredQueue? Source { get; init; }
+    /// <summary>Where the event came from, if it outlives the agent; otherwise null.</summary>
+    public HandlerSource? Source { get; init; }
+
+    /// <summary>Those of the handler when the run began.</summary>
+    public HandlerOptions Options { get; init; }
+
+    /// <summary>Null unless the work queue has given out the event as a job.</summary>
+    public JobLease? Lease { get; init; }
 
     /// <summary>The event is in the event store.</summary>
     public bool IsStored => Event is UserEvent { Position: not EventStore.NoPosition };

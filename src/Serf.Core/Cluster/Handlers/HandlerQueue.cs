@@ -44,6 +44,12 @@ public sealed class HandlerQueue
     /// </summary>
     public List<EventFilter> Filters { get; private set; } = [];
 
+    /// <summary>The options of each filter.</summary>
+    public Dictionary<EventFilter, HandlerOptions> Options { get; } = [];
+
+    /// <summary>0, except for the further queues of a <c>one:</c> handler with concurrency.</summary>
+    public int SlotNumber { get; init; }
+
     /// <summary>The command never runs again for an event.</summary>
     public bool IsOnce { get; set; }
 
@@ -66,17 +72,35 @@ public sealed class HandlerQueue
 
     public string FilterText => string.Join(',', Filters);
 
-    public HandlerKey Key => new(IsWorker ? "worker " + FilterText : FilterText, Command);
+    public HandlerKey Key =>
+        new($"{(IsWorker ? "worker " : "")}{FilterText}{(SlotNumber > 0 ? $",{SlotNumber}" : "")}", Command);
 
     public int WaitingCount => _waiting.Count;
 
     /// <summary>The user events of the handler if there is an event store.</summary>
-    public StoredQueue? Stored { get; set; }
+    public HandlerSource? Source { get; set; }
+
+    public StoredQueue? Stored => Source as StoredQueue;
+
+    public JobSlot? Slot => Source as JobSlot;
+
+    /// <summary>The options of the filters that match an event. Earlier filters come first.</summary>
+    /// <param name="happened">Null for all filters.</param>
+    public HandlerOptions OptionsFor(SerfEvent? happened)
+    {
+        HandlerOptions found = default;
+        foreach (EventFilter filter in Filters)
+        {
+            found = happened is null || filter.Names(happened) ? found.Or(Options.GetValueOrDefault(filter)) : found;
+        }
+
+        return found;
+    }
 
     /// <summary>An event can be taken out.</summary>
     /// <param name="takesStored">False to leave events to the store.</param>
     public bool IsReady(long now, bool takesStored) =>
-        _waiting.Count > 0 || (takesStored && Stored is not null && Stored.IsReady(now));
+        _waiting.Count > 0 || (takesStored && Source is not null && Source.IsReady(now));
 
     /// <summary>Whether the command runs or waits for its turn.</summary>
     public bool IsActive { get; set; }
@@ -102,6 +126,12 @@ public sealed class HandlerQueue
     /// </returns>
     public (int Runs, int Lost) Accept(HandlerInvocation invocation)
     {
+        // Jobs come from the work queue.
+        if (TakesItems)
+        {
+            return (0, 0);
+        }
+
         if (Stored is not null && invocation.IsStored)
         {
             return (Stored.Accept(invocation), 0);
@@ -147,11 +177,10 @@ public sealed class HandlerQueue
     {
         if (_waiting.Count == 0)
         {
-            RunningInvocation = Stored!.Begin();
-            return RunningInvocation;
+            return RunningInvocation = WithOptions(Source!.Begin());
         }
 
-        HandlerInvocation invocation = _waiting.Dequeue();
+        HandlerInvocation invocation = WithOptions(_waiting.Dequeue());
         RunningInvocation = invocation;
         _weight -= Weigh(invocation.Event);
         if (_mergedLast is not null && _waiting.Count <= _depthMax / 2)
@@ -172,10 +201,9 @@ public sealed class HandlerQueue
     {
         Filters = [];
         IsOnce = false;
-        if (Stored is not null)
-        {
-            Stored.Filters = Filters;
-        }
+        Options.Clear();
+        Source?.Filters = Filters;
+        Slot?.ReleaseAll();
     }
 
     /// <summary>Skips all waiting events.</summary>
@@ -191,6 +219,7 @@ public sealed class HandlerQueue
         _mergedLast = null;
         _weight = 0;
         Stored?.Skip(end);
+        Slot?.EndSurvivor(failure: null);
         return count;
     }
 
@@ -199,6 +228,12 @@ public sealed class HandlerQueue
 
     /// <summary>Adds a run that a user has requested, even if the queue is full.</summary>
     public void Repeat(HandlerInvocation invocation) => Enqueue(invocation);
+
+    private HandlerInvocation WithOptions(HandlerInvocation invocation)
+    {
+        HandlerOptions options = OptionsFor(invocation.Event);
+        return options == default ? invocation : invocation with { Options = options };
+    }
 
     private void Enqueue(HandlerInvocation invocation)
     {

@@ -16,6 +16,11 @@ public sealed record HandlerRule(
     /// <summary>The filter word that sets <see cref="IsOnce"/>.</summary>
     public const string OnceWord = "no-repeat";
 
+    /// <summary>The start of the message about a filter that does not exist.</summary>
+    public const string UnknownEvent = "Invalid event script: Event ";
+
+    public HandlerOptions Options { get; init; }
+
     /// <summary>Rules with the same value make one handler.</summary>
     public (string Command, bool IsWorker, bool TakesItems) Group => (Command, IsWorker, Filter.IsForItems);
 
@@ -27,7 +32,10 @@ public sealed record HandlerRule(
     {
         int split = specification.IndexOf('=', StringComparison.Ordinal);
         string[] words = split < 0 ? [] : specification[..split].Split(',');
-        string filters = string.Join(',', Array.FindAll(words, word => word != OnceWord));
+        string filters =
+            string.Join(',', Array.FindAll(words, word => word != OnceWord && !HandlerOptions.IsOption(word)));
+        HandlerOptions options = default;
+        Array.ForEach(Array.FindAll(words, HandlerOptions.IsOption), word => options = options.With(word));
         bool isOnce = Array.IndexOf(words, OnceWord) >= 0;
         string command = specification[(split + 1)..];
 
@@ -36,7 +44,7 @@ public sealed record HandlerRule(
         {
             if (!filter.IsValid && !filter.IsForItems)
             {
-                throw new SerfException($"Invalid event script: Event '{filter}' invoking '{command}'");
+                throw new SerfException($"{UnknownEvent}'{filter}' invoking '{command}'");
             }
 
             if (isOnce && filter.IsForItems)
@@ -49,7 +57,14 @@ public sealed record HandlerRule(
                 };
             }
 
-            handlers.Add(new(filter, command, isWorker, isOnce));
+            if ((options.Concurrency is not null && !filter.IsForItems) || (isOnce && options.Retries > 0))
+            {
+                throw new SerfException(isOnce && options.Retries > 0
+                    ? $"Invalid event script: '{filter}' cannot have both {OnceWord} and retries"
+                    : $"Invalid event script: '{filter}' cannot have concurrency: only one: handlers run in parallel");
+            }
+
+            handlers.Add(new(filter, command, isWorker, isOnce) { Options = options });
         }
 
         return handlers;

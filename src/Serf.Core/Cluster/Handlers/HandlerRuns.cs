@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Decides which handler runs for which event. After a run, <see cref="StoredQueue.End"/> decides whether to
+/// Decides which handler runs for which event. After a run, <see cref="HandlerSource.End"/> decides whether to
 /// retry. The runs of one command keep the order of the events and never overlap. One thread owns this;
 /// <see cref="IHandlerHost"/> starts the programs.
 /// </summary>
@@ -13,6 +13,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
 {
     // Runs that begin as soon as a file is synced.
     private readonly List<(HandlerQueue Queue, HandlerInvocation Invocation)> _syncing = [];
+    private readonly List<HandlerQueue> _slots = [];
     private int _processCount;
 
     public HandlerTable Table { get; } = new(observer, host, queueDepthMax);
@@ -83,22 +84,13 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
 
     /// <summary>
     /// An event of the store is merged with other events of the same name before it is passed to handlers.
-    /// Items are never merged, so their handlers take the event now.
     /// </summary>
     public void Merging(HandlerInvocation invocation)
     {
-        UserEvent happened = (UserEvent)invocation.Event;
-        NotePosition(happened);
+        NotePosition(invocation.Event);
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (queue.TakesItems)
-            {
-                queue.Stored?.Accept(invocation);
-            }
-            else
-            {
-                queue.Stored?.Merging(happened);
-            }
+            queue.Stored?.Merging((UserEvent)invocation.Event);
         }
     }
 
@@ -141,14 +133,16 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
     }
 
     /// <summary>Skips all events that are waiting for a command. A run in progress continues.</summary>
+    /// <param name="queues">Receives the names of its work queues, whose jobs the caller must cancel.</param>
     /// <returns>Their number; null if no handler has this command.</returns>
-    public long? Skip(string command)
+    public long? Skip(string command, List<ByteString>? queues = null)
     {
         long? count = null;
         foreach (HandlerQueue queue in Table.Queues)
         {
             if (queue.Command == command && queue.Filters.Count > 0)
             {
+                queues?.AddRange(queue.Slot?.Names ?? []);
                 List<HandlerInvocation> dropped = [];
                 count = (count ?? 0) + queue.Skip(StoredEnd, dropped);
                 dropped.ForEach(run => observer.Dropped(run, command, "skipped"));
@@ -167,14 +161,6 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         if (Table.Find(isWanted, invocation.Event) is not { } queue)
         {
             return false;
-        }
-
-        if (invocation.Retry?.Signer is { } signer)
-        {
-            observer.Report(
-                LogLevel.Info,
-                $"agent: Retry of script '{queue.Command}' for {Describe(invocation)} is signed by "
-                + signer.Name);
         }
 
         queue.Repeat(invocation);
@@ -216,14 +202,22 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         queue.BegunAt = host.Now;
         HandlerInvocation invocation = queue.Take();
         ReadStored(queue);
-        if (invocation.Source is { } source)
+        if (invocation.Retry is { Signer: { } signer, Refusal: null })
+        {
+            observer.Report(
+                LogLevel.Info,
+                $"agent: Retry of script '{queue.Command}' for {Describe(invocation)} is signed by "
+                + signer.Name);
+        }
+
+        if (invocation.Source is StoredQueue source)
         {
             // If the agent is killed, the next one knows of this run.
             Table.Save(source.Checkpoint);
         }
 
         HandlerCheckpoint? synced =
-            invocation.Source is { MustSync: true } ? invocation.Source.Checkpoint : null;
+            invocation.Source is StoredQueue { MustSync: true } ? invocation.Source.Checkpoint : null;
         if (synced is not null || Gate?.IsUnsaved(invocation) == true)
         {
             StartSynced(queue, invocation, synced);
@@ -236,7 +230,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
 
     /// <summary>Notes the process of a run for a stored event. A restarted agent waits for its end.</summary>
     /// <param name="start">When it started, in the kernel's unit.</param>
-    public void NoteProcess(StoredQueue source, int process, ulong start)
+    public void NoteProcess(HandlerSource source, int process, ulong start)
     {
         source.NoteProcess(process, start);
         Table.Save(source.Checkpoint);
@@ -257,7 +251,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
             foreach (HandlerQueue other in Table.Queues)
             {
                 // A reload has given the events to another command, which has waited for the end of this run.
-                if (other != queue && other.Stored == source)
+                if (other != queue && other.Source == source)
                 {
                     Activate(other);
                 }
@@ -286,7 +280,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         long now = host.Now;
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (!queue.IsActive && queue.Stored is { ReadyAt: not long.MaxValue } stored)
+            if (!queue.IsActive && queue.Source is { ReadyAt: not long.MaxValue } stored)
             {
                 Activate(queue);
                 next = queue.IsActive ? now
@@ -329,18 +323,29 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         }
     }
 
+    // The handler that has waited longest asks first, in case there are too few processes for all.
     private long ShareItems()
     {
-        long next = long.MaxValue;
+        _slots.Clear();
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (queue is { TakesItems: true, Stored: { } stored })
+            if (queue.Slot is not null)
             {
-                bool canStart = !queue.IsActive && (queue.IsWorker || _processCount < ProcessCountMax);
-                next =
-                    Math.Min(next, stored.ShareItems(canStart, LeavesStored || EndsItems || host.IsEnding));
-                ReadStored(queue);
+                int place = _slots.Count;
+                while (place > 0 && _slots[place - 1].BegunAt > queue.BegunAt)
+                {
+                    place--;
+                }
+
+                _slots.Insert(place, queue);
             }
+        }
+
+        long next = long.MaxValue;
+        foreach (HandlerQueue queue in _slots)
+        {
+            bool canStart = !queue.IsActive && (queue.IsWorker || _processCount < ProcessCountMax);
+            next = Math.Min(next, queue.Slot!.Share(canStart, LeavesStored || EndsItems || host.IsEnding));
         }
 
         return next;
@@ -428,11 +433,13 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
             outcome = RunOutcome.Cut with { Duration = outcome.Duration, Output = outcome.Output };
         }
 
-        bool isOver = source.End(invocation, outcome, Retries);
+        HandlerRetries retries = Retries with { Count = invocation.Options.Retries ?? Retries.Count };
+        bool isOver = source.End(invocation, outcome, retries);
         ReadStored(queue);
 
         // The next run of a busy worker begins in this turn. One write then notes both.
-        if (!(queue.IsWorker && outcome.IsSuccess && !LeavesStored && !isEnding && source.IsReady(host.Now)))
+        bool isBusy = queue.IsWorker && outcome.IsSuccess && !LeavesStored && !isEnding && source.IsReady(host.Now);
+        if (!isBusy && !queue.TakesItems)
         {
             Table.Save(source.Checkpoint);
         }
@@ -447,7 +454,7 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
                 $"agent: Error invoking script '{queue.Command}': {outcome.Failure} for event "
                 + $"{Describe(invocation)}, " + (isOver ? "not retrying" : $"the retry waits {pause}"));
         }
-        else if (isOver && !outcome.IsSuccess && !outcome.IsFinal && Retries.Count > 0)
+        else if (isOver && !outcome.IsSuccess && !outcome.IsFinal && retries.Count > 0 && !queue.TakesItems)
         {
             observer.Report(
                 LogLevel.Err,

@@ -53,32 +53,28 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
     {
         List<HandlerQueue> previous = [.. _queues];
         _queues.Clear();
-        Dictionary<(string, bool, bool), HandlerQueue> known = [];
+        Dictionary<((string, bool, bool), int), HandlerQueue> known = [];
         foreach (HandlerQueue queue in previous)
         {
             queue.BeginChange();
-            known.TryAdd((queue.Command, queue.IsWorker, queue.TakesItems), queue);
+            known.TryAdd(((queue.Command, queue.IsWorker, queue.TakesItems), queue.SlotNumber), queue);
         }
 
         foreach (HandlerRule handler in handlers)
         {
-            if (!known.TryGetValue(handler.Group, out HandlerQueue? queue))
+            for (int slot = 0; slot < (handler.Options.Concurrency ?? 1); slot++)
             {
-                queue = new HandlerQueue(handler.Command, queueDepthMax)
+                HandlerQueue queue = known.GetValueOrDefault((handler.Group, slot)) ?? NewQueue(handler, slot);
+                known[(handler.Group, slot)] = queue;
+                if (queue.Filters.Count == 0)
                 {
-                    IsWorker = handler.IsWorker,
-                    TakesItems = handler.Filter.IsForItems,
-                };
-                known.Add(handler.Group, queue);
-            }
+                    _queues.Add(queue);
+                }
 
-            if (queue.Filters.Count == 0)
-            {
-                _queues.Add(queue);
+                queue.Filters.Add(handler.Filter);
+                queue.Options[handler.Filter] = handler.Options.Or(queue.Options.GetValueOrDefault(handler.Filter));
+                queue.IsOnce |= handler.IsOnce;
             }
-
-            queue.Filters.Add(handler.Filter);
-            queue.IsOnce |= handler.IsOnce;
         }
 
         AttachStored(previous, end);
@@ -121,10 +117,7 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
                 && (queue.Stored?.IsOpen(happened.Position) == true
                     || (queue.Running is UserEvent running && running.Position == happened.Position));
             handling = new EventHandling(
-                handling.Count + 1,
-                handling.ItemCount + (queue.TakesItems ? 1 : 0),
-                handling.IsPending || isPending,
-                handling.IsTaken || (queue.TakesItems && queue.Stored?.Has(happened.Position) == true))
+                handling.Count + 1, handling.ItemCount + (queue.TakesItems ? 1 : 0), handling.IsPending || isPending)
             {
                 ItemCommands = queue.TakesItems
                     ? [.. handling.ItemCommands ?? [], queue.Command]
@@ -198,21 +191,28 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
     public void Remove(HandlerQueue queue)
     {
         _queues.Remove(queue);
-        if (queue.Stored is { } stored)
+        queue.Slot?.Remove();
+        if (queue.Source is { } source)
         {
-            stored.Remove();
-            _unusedCheckpoints.Add(stored.Checkpoint);
+            _unusedCheckpoints.Add(source.Checkpoint);
         }
     }
+
+    private HandlerQueue NewQueue(HandlerRule handler, int slot) => new(handler.Command, queueDepthMax)
+    {
+        IsWorker = handler.IsWorker,
+        TakesItems = handler.Filter.IsForItems,
+        SlotNumber = slot,
+    };
 
     private List<HandlerCheckpoint> AllCheckpoints()
     {
         List<HandlerCheckpoint> checkpoints = [.. _unusedCheckpoints];
         foreach (HandlerQueue queue in _queues)
         {
-            if (queue.Stored is { } stored)
+            if (queue.Source is { } source)
             {
-                checkpoints.Add(stored.Checkpoint);
+                checkpoints.Add(source.Checkpoint);
             }
         }
 
@@ -237,30 +237,26 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
         foreach (HandlerQueue queue in _queues)
         {
             // A handler that was edited continues where it was.
-            HandlerQueue? edited = queue.Stored is not null ? queue : previous.Find(
-                old => old.Filters.Count == 0 && old.Stored is { } stored
-                    && queue.Key.IsEditOf(stored.Checkpoint.Key));
-            StoredQueue? taken = edited?.Stored;
-            if (edited is not null)
-            {
-                edited.Stored = null;
-            }
-
-            queue.Stored = taken ?? new StoredQueue(host, Checkpoints.Create(queue.Key), end, CutPause)
-            {
-                Desk = queue.TakesItems ? observer.RunAtDesk : null,
-            };
-            queue.Stored.Filters = queue.Filters;
-            queue.Stored.IsOnce = queue.IsOnce;
-            queue.Stored.Checkpoint.Key = queue.Key;
-            queue.Stored.Checkpoint.IsRemoved = false;
+            HandlerQueue? edited = queue.Source is not null ? queue : previous.Find(
+                old => old.Filters.Count == 0 && old.Source is { } source
+                    && queue.Key.IsEditOf(source.Checkpoint.Key));
+            HandlerSource? taken = edited?.Source;
+            edited?.Source = null;
+            queue.Source = taken ?? (queue.TakesItems
+                ? new JobSlot(host, Checkpoints.Create(queue.Key), end, observer.RunAtDesk)
+                : new StoredQueue(host, Checkpoints.Create(queue.Key), end, CutPause));
+            queue.Source.Filters = queue.Filters;
+            queue.Stored?.IsOnce = queue.IsOnce;
+            queue.Slot?.StartsProcesses = !queue.IsWorker;
+            queue.Source.Checkpoint.Key = queue.Key;
+            queue.Source.Checkpoint.IsRemoved = false;
         }
 
         foreach (HandlerQueue queue in previous)
         {
-            if (queue is { Filters.Count: 0, Stored: { } stored })
+            if (queue is { Filters.Count: 0, Source: { } stored })
             {
-                if (!stored.Checkpoint.IsRemoved && stored.CountWaiting(end) is > 0 and long count)
+                if (!stored.Checkpoint.IsRemoved && queue.Stored?.CountWaiting(end) is > 0 and long count)
                 {
                     observer.Report(
                         LogLevel.Warn,
@@ -296,9 +292,9 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
 
         foreach (HandlerQueue queue in _queues)
         {
-            if (queue is { Filters.Count: > 0, Stored: { IsOpening: true } stored })
+            if (queue is { Filters.Count: > 0, Source: { IsOpening: true } source })
             {
-                stored.Open(Checkpoints.Open(stored.Checkpoint, keys), queue.IsWorker);
+                source.Open(Checkpoints.Open(source.Checkpoint, keys), queue.IsWorker);
             }
         }
 
@@ -309,11 +305,9 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
 /// <summary>The handlers of a node for one event.</summary>
 /// <param name="Count">Handlers whose filters match.</param>
 /// <param name="ItemCount">The matching handlers for which the event is an item.</param>
-/// <param name="IsPending">One of the handlers has not finished the event.</param>
-/// <param name="IsTaken">This node has the item.</param>
+/// <param name="IsPending">A handler has not finished the event. The work queue knows the rest about jobs.</param>
 /// <param name="Nearest">If no handler matches: a similar name that has a handler, or null.</param>
-public readonly record struct EventHandling(
-    int Count, int ItemCount, bool IsPending, bool IsTaken, string? Nearest = null)
+public readonly record struct EventHandling(int Count, int ItemCount, bool IsPending, string? Nearest = null)
 {
     /// <summary>The commands of the matching <c>one:</c> handlers; null for none.</summary>
     public List<string>? ItemCommands { get; init; }

@@ -26,7 +26,7 @@ public interface IHandlerHost
     /// <summary>Finds a process that has outlived the agent which started it.</summary>
     /// <param name="start">When it started, in the kernel's unit.</param>
     /// <param name="isWorker">The process is older than its run.</param>
-    /// <returns>Null if it has ended. Otherwise <see cref="StoredQueue.EndSurvivor"/> reports its
+    /// <returns>Null if it has ended. Otherwise <see cref="HandlerSource.EndSurvivor"/> reports its
     /// end.</returns>
     IHandlerSurvivor? FindSurvivor(int process, ulong start, bool isWorker);
 

@@ -8,20 +8,17 @@ namespace Serf.Cluster;
 /// The user events of one handler on their way from the event store. Some of them wait in memory; a handler
 /// that is behind reads the rest from the store.
 /// </summary>
-public sealed partial class StoredQueue
+public sealed class StoredQueue : HandlerSource
 {
     // The maximum number of events that are retried while later events continue. Beyond that, later events
     // wait.
     private const int RetriesMax = 16;
-
-    private static readonly TimeSpan _retryPauseMax = TimeSpan.FromMinutes(1);
 
     private static readonly TimeSpan _cutPauseMax = TimeSpan.FromMinutes(10);
 
     // If the machine has been up for longer than this, an unfinished run did not reboot it.
     private static readonly TimeSpan _recentStart = TimeSpan.FromMinutes(5);
 
-    private readonly IHandlerHost _host;
     private readonly LinkedList<HandlerInvocation> _waiting = [];
 
     // Events that were taken and not finished before the agent's restart.
@@ -54,21 +51,14 @@ public sealed partial class StoredQueue
     /// unfinished. It doubles with each run.
     /// </param>
     public StoredQueue(IHandlerHost host, HandlerCheckpoint checkpoint, ulong next, TimeSpan cutPause)
+        : base(host, checkpoint)
     {
-        _host = host;
-        Checkpoint = checkpoint;
         Cursor = next;
         IsBehind = true;
-        IsOpening = true;
         Progress.Reset(next);
         _firstEnd = next;
         _cutPause = cutPause;
     }
-
-    public HandlerCheckpoint Checkpoint { get; }
-
-    /// <summary>The filters of the current handler; empty after its removal.</summary>
-    public List<EventFilter> Filters { get; set; } = [];
 
     /// <summary>No run is repeated.</summary>
     public bool IsOnce { get; set; }
@@ -78,30 +68,6 @@ public sealed partial class StoredQueue
     /// would run again at every start.
     /// </summary>
     public bool MustSync { get; private set; }
-
-    /// <summary>A process from before the agent's restart. No run begins before it has ended.</summary>
-    public IHandlerSurvivor? Survivor { get; private set; }
-
-    /// <summary>The outcome of the run that was in progress when an earlier agent exited.</summary>
-    public RunOutcome CutOutcome { get; private set; } = RunOutcome.Cut;
-
-    /// <summary>
-    /// Why the next run waits: <c>until TIME</c>, or <c>for process 123 of an earlier agent</c>. Empty
-    /// otherwise.
-    /// </summary>
-    public string Pause
-    {
-        get
-        {
-            return Survivor is not null ? $"for process {Survivor.Process} of an earlier agent"
-                : ReadyAt > _host.Now && ReadyAt != long.MaxValue
-                ? "until " + _host.TimeText(ReadyAt)
-                : "";
-        }
-    }
-
-    /// <summary>The checkpoint has no file yet: <see cref="Open"/> follows.</summary>
-    public bool IsOpening { get; private set; }
 
     /// <summary>The store has further events that are not in memory.</summary>
     public bool IsBehind { get; private set; }
@@ -120,7 +86,7 @@ public sealed partial class StoredQueue
     public long CountWaiting(ulong end)
     {
         long unread = IsBehind && end > Cursor ? (long)(end - Cursor) : 0;
-        return _waiting.Count + _retries.Count + _offered.Count + unread;
+        return _waiting.Count + _retries.Count + unread;
     }
 
     /// <summary>The position of the first event that the handler needs, as far as that is known.</summary>
@@ -132,13 +98,9 @@ public sealed partial class StoredQueue
 
     /// <summary>There is room for more events from the store.</summary>
     public bool WantsEvents =>
-        IsBehind && !IsOpening && !IsRemoved && !IsReading
-        && Quarters <= (Desk is null ? 1 : 3);
+        IsBehind && !IsOpening && !IsRemoved && !IsReading && Quarters <= 1;
 
-    /// <summary>
-    /// When the next run may begin, in the milliseconds of <see cref="IHandlerHost.Now"/>.
-    /// </summary>
-    public long ReadyAt
+    public override long ReadyAt
     {
         get
         {
@@ -158,23 +120,14 @@ public sealed partial class StoredQueue
         }
     }
 
-    private HandlerProgress Progress => Checkpoint.Progress;
-
-    // Events wait in the store until the handler is configured again. Meanwhile its last run may continue.
-    private bool IsRemoved => Filters.Count == 0;
-
     private bool IsFull => Quarters >= 4;
 
-    // How full the event buffer is. The buffer for items is refilled sooner, because other nodes may hold
-    // most of them.
+    // How full the event buffer is.
     private double Quarters => 4 * Math.Max(
-        (double)(_waiting.Count + _offered.Count) / Limits.StoredQueueCountMax,
+        (double)_waiting.Count / Limits.StoredQueueCountMax,
         (double)_size / Limits.StoredQueueSizeMax);
 
-    /// <summary>Resumes where the handler stopped.</summary>
-    /// <param name="progress">The progress stored in the file; any other value for a new handler.</param>
-    /// <param name="isWorker">The process of the handler may be older than its last run.</param>
-    public void Open(ReadOnlySpan<byte> progress, bool isWorker)
+    public override void Open(ReadOnlySpan<byte> progress, bool isWorker)
     {
         if (!IsOpening)
         {
@@ -192,9 +145,9 @@ public sealed partial class StoredQueue
         IsOpening = false;
         _resumed.UnionWith(Progress.Open.Keys);
         Cursor = _resumed.Count > 0 ? _resumed.Min : Progress.Next;
-        _openedAt = _host.Now;
+        _openedAt = Host.Now;
         Progress.NoteStart();
-        Survivor = _host.FindSurvivor(Progress.Process, Progress.ProcessStart, isWorker);
+        Survivor = Host.FindSurvivor(Progress.Process, Progress.ProcessStart, isWorker);
     }
 
     /// <summary>
@@ -298,21 +251,9 @@ public sealed partial class StoredQueue
         IsBehind = Cursor < end;
     }
 
-    /// <summary>The next run may begin.</summary>
-    public bool IsReady(long now) => ReadyAt <= now;
-
-    /// <summary>The process from before the agent's restart has ended.</summary>
-    /// <param name="failure">Null, or the reason why the agent has ended it.</param>
-    public void EndSurvivor(string? failure)
+    public override HandlerInvocation Begin()
     {
-        Survivor = null;
-        CutOutcome = failure is null ? RunOutcome.Cut : new RunOutcome(failure);
-    }
-
-    /// <summary>Dequeues the next event for its run.</summary>
-    public HandlerInvocation Begin()
-    {
-        int retry = _retries.FindIndex(one => one.At <= _host.Now);
+        int retry = _retries.FindIndex(one => one.At <= Host.Now);
         HandlerInvocation invocation = retry < 0 ? _waiting.First!.Value : _retries[retry].Invocation;
         if (retry < 0)
         {
@@ -326,7 +267,6 @@ public sealed partial class StoredQueue
 
         ulong position = PositionOf(invocation);
         _running = position;
-        _unbegun.Remove(position);
         OpenEvent found = Progress.Open.GetValueOrDefault(position);
         _cutAge = found.CutAge;
         MustSync = !found.IsRunning && (IsOnce || (!_hasBegun && position < _firstEnd));
@@ -345,27 +285,9 @@ public sealed partial class StoredQueue
         }
     }
 
-    /// <summary>The run of the event has a process.</summary>
-    /// <param name="start">When it started, in the kernel's unit.</param>
-    public void NoteProcess(int process, ulong start) => Progress.NoteProcess(process, start);
-
-    /// <summary>A run has ended.</summary>
-    /// <returns>False if the event is retried.</returns>
-    public bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries)
+    public override bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries)
     {
-        bool isOver =
-            Desk is null ? EndRun(invocation, outcome, retries) : EndItem(invocation, outcome, retries);
-        if (_isGone)
-        {
-            Remove();
-        }
-
-        return isOver;
-    }
-
-    private bool EndRun(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries)
-    {
-        long now = _host.Now;
+        long now = Host.Now;
         _running = null;
         ulong position = PositionOf(invocation);
         if (position < _skippedEnd)
@@ -409,12 +331,6 @@ public sealed partial class StoredQueue
     /// <param name="next">The position of the next event.</param>
     public void Skip(ulong next)
     {
-        if (Desk is not null)
-        {
-            SkipItems(next);
-            return;
-        }
-
         _waiting.Clear();
         _retries.Clear();
         _resumed.Clear();
@@ -435,10 +351,6 @@ public sealed partial class StoredQueue
         IsBehind = true;
         Cursor = position;
     }
-
-    // Exponential backoff: one second, then twice as long each time.
-    private static long PauseAfter(int count) =>
-        (long)(Math.Min(Math.Pow(2, count), _retryPauseMax.TotalSeconds) * 1000);
 
     // Each start during the pause halves it, so that it ends even if the agent restarts all the time.
     private long EndOfCutPause(ulong position)
@@ -484,14 +396,6 @@ public sealed partial class StoredQueue
     private void Resume(HandlerInvocation invocation, bool keepsOrder)
     {
         ulong position = PositionOf(invocation);
-        if (Desk is not null)
-        {
-            // Another node may have begun it again meanwhile.
-            Progress.Wait(position);
-            Offer(invocation);
-            return;
-        }
-
         long at = Progress.Open.GetValueOrDefault(position) is { IsRunning: false, CutAge: > 0 }
             ? EndOfCutPause(position)
             : 0;
@@ -515,14 +419,7 @@ public sealed partial class StoredQueue
         }
 
         Progress.Take(happened.Position);
-        if (Desk is null)
-        {
-            Enqueue(invocation);
-        }
-        else
-        {
-            Offer(invocation);
-        }
+        Enqueue(invocation);
     }
 
     private void Enqueue(HandlerInvocation invocation)

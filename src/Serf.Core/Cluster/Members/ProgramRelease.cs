@@ -21,6 +21,9 @@ public readonly record struct ProgramRelease(byte Major, byte Minor, byte Patch)
     /// <summary>False for the original, and for a node whose tags leave no room.</summary>
     public bool IsKnown => this != default;
 
+    /// <summary>The node has a job table, and tells its handlers.</summary>
+    public bool ReplicatesJobs => (Major, Minor) is ( > 1, _) or (1, >= 14);
+
     /// <summary>The node reads results of a replacing event, and of nodes that joined later.</summary>
     public bool KnowsReplacements => (Major, Minor) is ( > 1, _) or (1, >= 13);
 

@@ -12,7 +12,8 @@ namespace Serf.Cluster;
 /// </summary>
 /// <param name="finish">Ends an item for all nodes.</param>
 internal sealed class EqualItems(
-    NodeContext node, QueuePeers peers, DoneBook book, ItemGiver giver, Action<ItemMark, Instant> finish)
+    NodeContext node, QueuePeers peers, Completions completions, ItemGiver giver,
+    Action<ItemMark, Instant> finish)
     : NodePart(node)
 {
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(200);
@@ -24,21 +25,20 @@ internal sealed class EqualItems(
 
     /// <summary>This node sends an event again.</summary>
     /// <param name="rivalCount">Senders whose events come before it.</param>
-    public void NoteSentAgain(EventId first, EventId again, int rivalCount, Instant now) =>
-        book.With([first, again], now, at =>
+    public void NoteSentAgain(EventId first, EventId again, int rivalCount, Instant now)
+    {
+        if ((giver.IsGiven(first) || completions.MarksOf(first).Length > 0)
+            && _twins.Count < Limits.StoredQueueCountMax)
         {
-            if ((giver.IsGiven(first) || book.Find(first) is not null)
-                && _twins.Count < Limits.StoredQueueCountMax)
-            {
-                _twins.Add(new Twin(first, again, rivalCount) { EndAt = at + ItemGiver.LeaseTime });
-                giver.Lease(again, peers.Self, Instant.Never);
-                DueAt = Instant.Min(DueAt, at);
-            }
-            else
-            {
-                giver.Withdraw(first, at);
-            }
-        });
+            _twins.Add(new Twin(first, again, rivalCount) { EndAt = now + ItemGiver.LeaseTime });
+            giver.Lease(again, peers.Self, Instant.Never);
+            DueAt = Instant.Min(DueAt, now);
+        }
+        else
+        {
+            giver.Withdraw(first, now);
+        }
+    }
 
     /// <summary>
     /// A node still has an item. Its run may also count as the run of an item that is held back.
@@ -54,13 +54,13 @@ internal sealed class EqualItems(
         DueAt = _twins.Count == 0 ? Instant.Never : now + _interval;
         foreach (Twin twin in _twins.ToArray())
         {
-            book.With([twin.First, twin.Again], now, at => Look(twin, at));
+            Look(twin, now);
         }
     }
 
     private void Look(Twin twin, Instant now)
     {
-        ItemMark[] runs = Array.FindAll(book.MarksOf(twin.First), static mark => mark.IsRun);
+        ItemMark[] runs = Array.FindAll(completions.MarksOf(twin.First), static mark => mark.IsRun);
         bool hasRun = runs.Length > twin.RivalCount;
         if ((hasRun || twin.EndAt <= now) && _twins.Remove(twin))
         {

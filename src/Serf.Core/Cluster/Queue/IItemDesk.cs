@@ -1,39 +1,62 @@
+using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
 namespace Serf.Cluster;
 
 /// <summary>
-/// The work queue as <c>one:</c> handlers use it. An item is a stored user event that one node of the cluster
-/// runs. Calls come on the node's thread, and take effect in their order.
+/// The work queue as <c>one:</c> handlers use it. Calls come on the node's thread, and take effect in their
+/// order.
 /// </summary>
 public interface IItemDesk
 {
-    /// <summary>The handler can run this item. If it had the item, it releases the item.</summary>
-    void Offer(IItemHandler handler, UserEvent item, Instant now);
-
     /// <summary>
     /// The handler is free. The request lasts until the next <see cref="IItemHandler.Give"/>.
     /// </summary>
-    /// <param name="count">How many items it wants; 0 cancels the request.</param>
-    void Want(IItemHandler handler, int count, Instant now);
+    /// <param name="names">Its queues.</param>
+    /// <param name="count">How many jobs it wants; 0 cancels the request.</param>
+    void Want(IItemHandler handler, List<ByteString> names, int count, Instant now);
 
-    /// <summary>An item has ended on this node.</summary>
-    void Finish(EventId id, ItemOutcome outcome, Instant now);
+    /// <summary>A run has ended.</summary>
+    /// <param name="isOver">If the run has failed, the job is given up.</param>
+    void Finish(JobLease lease, RunOutcome outcome, bool isOver, Instant now);
 
-    /// <summary>The handler is gone, and releases all its items.</summary>
+    /// <summary>The job goes back to all workers. That does not count as an attempt.</summary>
+    void Release(JobLease lease, Instant now);
+
+    /// <summary>The handler is gone. It still releases the jobs that it is given.</summary>
     void Remove(IItemHandler handler, Instant now);
+
+    /// <summary>Takes over the jobs that a handler has left open under a release before 1.14.</summary>
+    /// <param name="first">The position of its first open event in the event store.</param>
+    /// <param name="isOpen">Tests a position. May be called from any thread.</param>
+    void Inherit(List<ByteString> names, ulong first, Predicate<ulong> isOpen, Instant now);
 }
 
 /// <summary>
 /// A <c>one:</c> handler as the work queue uses it. Calls come on the node's thread, and must not call the
-/// node. Items are named by their positions in the event store.
+/// node.
 /// </summary>
 public interface IItemHandler
 {
-    /// <summary>Assigns the items to this handler exclusively.</summary>
-    void Give(List<ulong> positions);
+    /// <summary>Its runs count towards the limit of processes that run at the same time.</summary>
+    bool StartsProcesses { get; }
 
-    /// <summary>The items have ended.</summary>
-    void Close(List<ulong> positions);
+    /// <summary>Assigns jobs to this handler exclusively. It finishes or releases each of them.</summary>
+    void Give(List<HandlerInvocation> runs);
+
+    /// <summary>Asks for all jobs back that have not begun.</summary>
+    void Recall();
+}
+
+/// <summary>The right to run a job once. Any thread may pass it on.</summary>
+public sealed class JobLease
+{
+    internal JobLease(Job job, int failureCount) => (Job, FailureCount) = (job, failureCount);
+
+    /// <inheritdoc cref="JobState.FailureCount"/>
+    public int FailureCount { get; }
+
+    /// <summary>Only the node's thread uses this.</summary>
+    internal Job Job { get; }
 }

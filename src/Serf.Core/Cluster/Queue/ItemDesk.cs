@@ -5,166 +5,259 @@ using Serf.Wire;
 
 namespace Serf.Cluster;
 
-/// <summary>Sizes of the tables of the work queue. All are empty when no item is open.</summary>
-internal readonly record struct ItemTables(int Open, int Held, int Rounds, int Leases, int Work);
+/// <summary>Sizes of the tables of the work queue. All are empty when no job is open.</summary>
+internal readonly record struct ItemTables(int Open, int Held, int Rounds, int Leases);
 
 /// <summary>
-/// The work queue of a node (<c>docs/protocol/queue.md</c>). It handles calls from handlers and messages from
-/// members, answers questions about items, and ends items. <see cref="ItemSeeker"/> asks the questions.
+/// The work queue of a node (<c>docs/protocol/queue.md</c>). It makes the parts of this directory, and passes
+/// them the calls of handlers and the messages of members.
 /// </summary>
 internal sealed class ItemDesk : NodePart, IItemDesk
 {
-    // At shutdown: how long to wait for all members to confirm this node's marks, and how long for any one
-    // member.
-    private static readonly TimeSpan _allPatience = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan _anyPatience = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan _endInterval = TimeSpan.FromMilliseconds(10);
+    // A node that cannot fetch any member's table declares its queues after this time.
+    private static readonly TimeSpan _informTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _informInterval = TimeSpan.FromMilliseconds(100);
 
     private readonly EventHistory _history;
     private readonly QueuePeers _peers;
-    private readonly DoneBook _book;
-    private readonly OpenItems _open;
-    private readonly ItemSeeker _seeker;
+    private readonly JobTable _table;
     private readonly MarkSender _marks;
+    private readonly JobUpdater _updater;
+    private readonly WorkerRoster _roster;
+    private readonly JobIntake _intake;
+    private readonly JobScanner? _scanner;
+    private readonly JobSync _sync;
+    private readonly QueueQuorum _quorum;
+    private readonly JobLeases _leases;
+    private readonly ItemSeeker _seeker;
+    private readonly ItemAnswers _answers;
+    private readonly QueueShutdown _shutdown;
     private readonly NodePart[] _parts;
 
-    // At shutdown: the waiting calls, their deadline, and the time since which no handler has had an item.
-    private Action<Instant>? _ended;
-    private Instant _endAt = Instant.Never;
-    private Instant _idleSince = Instant.Never;
+    // The end of the event store at the start, and whether an earlier release has used the store last.
+    private readonly ulong _storeEnd;
+    private readonly bool _isUpgraded;
+    private readonly bool _hadQueues;
+    private bool _isUsed;
 
-    /// <param name="writer">
-    /// Null without an event store. The node then has no items, but still answers questions.
-    /// </param>
-    public ItemDesk(NodeContext node, EventHistory history, IMemberView members, StoreWriter? writer)
+    /// <param name="store">Null for none. Read here for the last time, before it is handed over.</param>
+    /// <exception cref="SerfException">A later release has written the journal.</exception>
+    public ItemDesk(
+        NodeContext node, EventHistory history, IMemberView members, PeerCalls calls, EventStore? store,
+        StoredDelivery? stored)
         : base(node)
     {
         _history = history;
-        _peers = new QueuePeers(node, members) { Loopback = Hear };
+        _peers = new QueuePeers(node, members, calls) { Loopback = Hear };
+        _table = new JobTable(Math.Min((store?.SizeMax ?? StoreOptions.SizeDefault) / 2, Limits.JobRoomMax));
         Giver = new ItemGiver(node, _peers);
-        _book = new DoneBook(node, writer) { Refused = Giver.Forget };
-        _open = new OpenItems(node);
-        _seeker = new ItemSeeker(node, history, _peers, _open);
         _marks = new MarkSender(node, _peers);
-        Equal = new EqualItems(node, _peers, _book, Giver, Announce);
-        _parts = [Giver, _seeker, _marks, Equal];
+        _updater = new JobUpdater(node, history, _table, Giver, _marks, stored?.Writer);
+        _roster = new WorkerRoster(node, members, _peers, _table);
+        _intake = new JobIntake(node, history, _table, _roster, _updater);
+        if (store is not null && stored is not null)
+        {
+            JobJournalReader reader = new(store, _table, node.Log);
+            long? size = reader.Read();
+            _table.Journal = new JobJournal(node, stored.Writer, _table, reader.Progress) { FileSize = size };
+            (_storeEnd, _isUpgraded, _hadQueues) = (store.End, reader.IsMissing && store.HasPast, _table.HasQueues);
+            _roster.Traits = HelloTraits.HasStore;
+            _scanner = new JobScanner(node, stored.Writer, _table, _intake, _updater)
+            {
+                Found = now => _roster.NoteChange(now, isForced: true),
+            };
+        }
+
+        _sync = new JobSync(node, history, _peers, _table, _intake, _updater, stored?.Unsent);
+        _quorum = new QueueQuorum(node, history, _peers, _table);
+        _leases = new JobLeases(node, _peers, _table, _updater, _roster, _intake);
+        _seeker = new ItemSeeker(node, history, _peers, _table, _leases, _roster, _quorum);
+        Equal = new EqualItems(node, _peers, _table.Completions, Giver, _updater.Publish);
+        _answers = new ItemAnswers(_peers, _table, Giver, Equal, _seeker);
+        _shutdown = new QueueShutdown(node, _peers, _table, _leases, _marks, Equal, _roster);
+        Control = new JobControl(
+            node, _peers, _table, _intake, _updater, _leases, _roster, _quorum, _seeker, _marks, _scanner);
+        (_updater.Changed, _updater.Ended) = (NoteState, NoteEnd);
+        (_intake.Added, _intake.EpochChanged) = (_seeker.NoteJob, NoteEpoch);
+        (_sync.Fetched, _sync.Asked) = (Inform, _shutdown.NoteAsked);
+        _parts = [Giver, _seeker, _leases, _marks, Equal, _roster, _sync, _shutdown, Control];
+        _parts = _table.Journal is null ? _parts : [.. _parts, _table.Journal];
     }
 
     public ItemGiver Giver { get; }
 
     public EqualItems Equal { get; }
 
+    public JobControl Control { get; }
+
     /// <summary>The host has <c>one:</c> handlers.</summary>
-    public bool HasHandlers => _open.Takers.Count > 0;
+    public bool HasHandlers => _table.Queues.Exists(static queue => queue.HasOwnHandler);
+
+    /// <inheritdoc cref="JobIntake.LostCount"/>
+    public ulong LostCount => _intake.LostCount;
 
     /// <summary>How much unfinished work the parts remember.</summary>
-    public ItemTables Tables =>
-        new(_open.Count, _open.Held.Count, _seeker.RoundCount, Giver.LeaseCount, _book.WorkCount);
+    public ItemTables Tables
+    {
+        get
+        {
+            int openCount = 0;
+            _table.Queues.ForEach(queue => openCount += queue.IsDeclared ? queue.Open.Count : 0);
+            return new(openCount, _leases.Held.Count, _seeker.RoundCount, Giver.LeaseCount);
+        }
+    }
 
-    // The node asks for this after each packet, and most nodes never see an item.
-    public override Instant Deadline => !_book.IsUsed ? DueAt : Instant.Min(
-        Instant.Min(Instant.Min(DueAt, Giver.Deadline), _seeker.Deadline),
-        Instant.Min(_marks.Deadline, Equal.Deadline));
+    // The node asks for this after each packet, and most clusters have no event store.
+    public override Instant Deadline
+    {
+        get
+        {
+            Instant next = DueAt;
+            for (int index = 0; _isUsed && index < _parts.Length; index++)
+            {
+                next = Instant.Min(next, _parts[index].Deadline);
+            }
 
-    public void Start(Instant now) =>
-        _seeker.Start(Node.Options.ExpectsPeers || _history.HasPast, now);
+            return next;
+        }
+    }
+
+    /// <inheritdoc cref="SerfNode.ConfigureJobs"/>
+    public void Configure(List<EventFilter> filters, int processCountMax, Instant now)
+    {
+        _seeker.ProcessCountMax = processCountMax;
+        _intake.Configure(filters.FindAll(static one => one.IsForItems).ConvertAll(static one => one.Name), now);
+        _roster.Configure(filters, now);
+        _seeker.Wake(now);
+    }
+
+    public void Start(Instant now)
+    {
+        _quorum.Start(Node.Options.ExpectsPeers || _history.HasPast, now);
+        if (_scanner is null)
+        {
+            return;
+        }
+
+        NoteStore(now);
+        _scanner.Start(_storeEnd);
+        foreach (JobQueue queue in _table.Queues)
+        {
+            new List<Job>(queue.Running).ForEach(job => NoteState(job, now));
+        }
+
+        // Under the earlier release, all events for the node's `one:` handlers were jobs.
+        if (_isUpgraded || !_quorum.AwaitsCluster(now))
+        {
+            Inform(now);
+        }
+
+        DueAt = _intake.IsInformed ? DueAt : now;
+    }
+
+    /// <summary>This node or a member has an event store.</summary>
+    public void NoteStore(Instant now)
+    {
+        _isUsed = true;
+        _roster.Activate(now);
+    }
 
     /// <summary>A member has joined, gone or changed its metadata.</summary>
     public void NoteMember(ByteString name, bool isGone, Instant now)
     {
         _peers.NoteChange(name, now);
-        _marks.Schedule(now);
-        if (_open.Takers.Count > 0)
+        if (_isUsed && !isGone && _peers.FindAlive(name.Span) is { } peer)
         {
+            MarkSender.NoteReturn(peer);
+        }
+
+        _marks.Schedule(now);
+        _roster.NoteMember(name, now);
+        if (_table.HasQueues || _leases.Takers.Count > 0)
+        {
+            NoteWorkers(null, now);
             _seeker.NoteMembers(isGone, now);
         }
     }
 
-    /// <summary>Other nodes receive an early event of this node under another Lamport time.</summary>
-    public void Retime(EventId stored, EventId sent, Instant now) => _book.With([stored, sent], now, at =>
+    /// <summary>The node has accepted an event. Handlers have not received it yet.</summary>
+    public void Accept(UserEvent happened, Instant now)
     {
-        _book.Add(new ItemMark(stored, ItemOutcome.Retimed, 0, (long)sent.Time), at);
-        _open.Retime(stored, sent);
-        if (_book.Find(stored) is { } mark)
+        if (Node.Options.Release.SharesWork)
         {
-            Announce(mark with { Id = sent }, at);
+            _intake.Accept(happened, now);
+            _scanner?.NoteLive(happened.Position);
         }
-    });
-
-    public void Offer(IItemHandler handler, UserEvent item, Instant now)
-    {
-        EventId stored = item.Id;
-        _book.With([stored], now, at =>
-        {
-            ItemTaker taker = _open.TakerOf(handler);
-            EventId id = _book.SharedId(stored);
-            if (_book.Find(id) is not null)
-            {
-                _open.Release(taker, id);
-                _open.Close(taker, item.Position);
-                return;
-            }
-
-            OpenItem open = _open.Find(id) ?? _seeker.NewItem(id, item, at);
-            _open.Add(taker, open);
-            if (open.Holder == taker)
-            {
-                // Other nodes get their chance first.
-                _open.Release(open);
-                open.AskAt = at + ItemGiver.LeaseTime;
-            }
-
-            _seeker.Wake(open.AskAt);
-        });
     }
 
-    public void Want(IItemHandler handler, int count, Instant now) => _book.With([], now, at =>
-    {
-        _open.TakerOf(handler).WantedCount = Math.Min(count, Limits.ItemsPerMessageMax);
-        _seeker.Wake(at);
-    });
+    /// <inheritdoc cref="JobIntake.RefusalOf"/>
+    public EventRefusal? RefusalOf(ReadOnlySpan<byte> wireName) => _intake.RefusalOf(wireName);
 
-    public void Finish(EventId id, ItemOutcome outcome, Instant now) => _book.With([id], now, at =>
+    /// <summary>Other nodes receive an early event of this node under another Lamport time.</summary>
+    public void Retime(EventId stored, EventId sent, Instant now)
     {
-        ItemMark mark =
-            new(_book.SharedId(id), outcome, _peers.Self.Hash, Math.Max(Node.Effects.WallTime, 0));
-        _open.Release(taker: null, mark.Id);
-        if (mark.IsRun || _book.Find(mark.Id) is null)
+        ItemMark? mark = _table.Completions.Find(stored);
+        _updater.WriteNote(new ItemMark(stored, ItemOutcome.Retimed, 0, (long)sent.Time), isAgain: false);
+        _scanner?.NoteRetimed(stored, sent.Time);
+        _table.Retime(stored, sent.Time);
+        if (mark is { Node: not 0 } known)
         {
-            Announce(mark, at);
+            _updater.Publish(known with { Id = sent }, now);
         }
-    });
+    }
 
-    public void Remove(IItemHandler handler, Instant now) => _book.With([], now, at =>
+    public void Want(IItemHandler handler, List<ByteString> names, int count, Instant now)
     {
-        _open.Remove(_open.TakerOf(handler));
-        _seeker.Wake(at);
-    });
+        ItemTaker taker = _leases.TakerOf(handler);
+        taker.Names.RemoveAll(name => !names.Contains(name));
+        taker.Names.AddRange(names.FindAll(name => !taker.Names.Contains(name)));
+        taker.WantedCount = Math.Min(count, Limits.ItemsPerMessageMax);
+        _seeker.Wake(now);
+    }
+
+    public void Finish(JobLease lease, RunOutcome outcome, bool isOver, Instant now)
+    {
+        _leases.Finish(lease.Job, outcome, isOver, now);
+        _seeker.Wake(now);
+    }
+
+    public void Release(JobLease lease, Instant now)
+    {
+        _leases.Release(lease.Job, now);
+        _seeker.Wake(now);
+    }
+
+    public void Remove(IItemHandler handler, Instant now)
+    {
+        _seeker.Abandon(_leases.TakerOf(handler), now);
+        _leases.Takers.Remove(_leases.TakerOf(handler));
+    }
+
+    public void Inherit(List<ByteString> names, ulong first, Predicate<ulong> isOpen, Instant now)
+    {
+        if (first < _table.Journal?.Progress.InheritedEnd)
+        {
+            _scanner!.Inherit(names, first, isOpen);
+        }
+    }
 
     /// <inheritdoc cref="SerfNode.FinishItems"/>
     public void BeginEnd(TimeSpan limit, Action<Instant> ended, Instant now)
     {
-        _seeker.Close();
-
-        // A handler that a reload has just removed may have left marks that no other node has.
-        if (_open.Takers.Count == 0 && Equal.IsIdle && _marks.CountPeers().Behind == 0)
-        {
-            ended(now);
-            return;
-        }
-
-        _ended += ended;
-        _endAt = Instant.Min(_endAt, now + limit);
-        DueAt = now;
+        _seeker.Close(now);
+        _shutdown.Begin(limit, ended, now);
     }
+
+    /// <summary>The node has shut down.</summary>
+    public void Close() => _table.Journal?.Sync();
 
     /// <returns>False if the message cannot be decoded.</returns>
     public bool Hear(SerfMessageType type, ReadOnlySpan<byte> body, Instant now)
     {
         ItemMessage? message = ItemMessage.Read(type, body, out ReadOnlySpan<byte> name);
-        if (message is not null && !_book.IsOverloaded && !Node.Name.Equals(name)
-            && _peers.FindAlive(name) is { } from)
+        if (message is not null && !Node.Name.Equals(name) && _peers.FindAlive(name) is { } from)
         {
+            NoteStore(now);
             Hear(message, from, now);
         }
 
@@ -183,149 +276,146 @@ internal sealed class ItemDesk : NodePart, IItemDesk
 
         if (DueAt <= now)
         {
-            TryEnd(now);
+            bool hasSource = _peers.Others.Exists(static peer => peer.ReplicatesJobs);
+            DueAt = now + _informInterval;
+            if (!_quorum.AwaitsCluster(now) && (!hasSource || _peers.MetAt + _informTimeout <= now))
+            {
+                Inform(now);
+            }
         }
     }
 
-    private void TryEnd(Instant now)
+    private void Inform(Instant now)
     {
-        bool isIdle = _open.Held.Count == 0 && _book.IsIdle && Equal.IsIdle;
-        _idleSince = isIdle ? Instant.Min(_idleSince, now) : Instant.Never;
-        (int all, int behind) = _marks.CountPeers();
-        bool isOver =
-            _idleSince + (behind == 0 ? default : behind < all ? _allPatience : _anyPatience) <= now;
-        DueAt = now + _endInterval;
-        if (isOver || _endAt <= now)
-        {
-            Node.Later(_ended!);
-            (_ended, _endAt, DueAt) = (null, Instant.Never, Instant.Never);
-        }
+        DueAt = Instant.Never;
+        _intake.Inform(now);
     }
 
     private void Hear(ItemMessage message, QueuePeer from, Instant now)
     {
         switch (message)
         {
+            case StreamedMessage streamed:
+                from.NoteStreamed(now);
+                Hear(streamed.Inner, from, now);
+                break;
             case ItemQuestion question:
-                _book.With(question.Ids, now, at => Answer(question, from, at));
+                _answers.Answer(question, from, now);
                 break;
             case ItemAnswer answer:
                 from.NoteAnswer(answer.Token, now);
                 Take(answer, from, now);
                 break;
             case ItemCall call:
-                _book.With([], now, at => _seeker.Take(call, from, at));
+                _seeker.Take(call, from, now);
                 break;
             case DoneMarks done:
-                // This includes marks of items from before this node joined: their node may leave once it has
-                // this receipt.
-                _book.With(done.Marks.ConvertAll(static mark => mark.Id), now, at =>
+                done.Marks.ForEach(mark => _updater.Apply(mark, now));
+                _peers.Send(from, new DoneReceipt(done.Token), now);
+                break;
+            case JobUpdates news:
+                news.Updates.ForEach(update => _updater.Apply(update, now));
+                if (news.Token != 0)
                 {
-                    done.Marks.ForEach(mark => End(mark, at));
-                    _peers.Send(from, new DoneReceipt(done.Token));
-                });
+                    _peers.Send(from, new DoneReceipt(news.Token), now);
+                }
+
                 break;
             case DoneReceipt receipt:
                 _marks.Take(receipt, from, now);
                 break;
+            case JobHello hello when from.ReplicatesJobs:
+                Take(hello, from, now);
+                break;
+            case JobRequest request when from.ReplicatesJobs:
+                _sync.Take(request, from, now);
+                break;
+            case JobPiece piece:
+                _sync.Take(piece, from, now);
+                break;
         }
     }
 
-    private void Take(ItemAnswer answer, QueuePeer from, Instant now)
+    private void Take(JobHello hello, QueuePeer from, Instant now)
     {
-        if (_seeker.RoundOf(answer, from, now) is not { Question.Ids: { } ids })
+        JobHello? last = from.Hello;
+        hello.Queues.ForEach(worker => _intake.Merge(worker.Queue, now));
+        if (!_roster.Take(hello, from, now))
         {
             return;
         }
 
-        _book.With(ids, now, at =>
+        if (last?.Stamp != hello.Stamp)
         {
-            for (int index = 0; index < ids.Count; index++)
-            {
-                if (answer.Items[index] is (ItemState.Done, ItemMark mark))
-                {
-                    End(mark with { Id = ids[index] }, at);
-                }
-            }
+            _intake.NoteHandlers(hello, last is null ? from.MetAt : now);
+            NoteWorkers(hello, now);
+            _seeker.Wake(now);
+        }
 
-            _seeker.Take(answer, from, at);
-        });
+        _sync.Take(hello, from, now);
     }
 
-    private void Answer(ItemQuestion question, QueuePeer asker, Instant now)
+    private void Take(ItemAnswer answer, QueuePeer from, Instant now)
     {
-        List<(ItemState State, ItemMark Mark)> items = new(question.Ids.Count);
-        int givenCount = 0;
-        foreach (EventId id in question.Ids)
+        if (_seeker.RoundOf(answer, from, now) is not { Question.Ids: { } ids } round)
         {
-            ItemMark? mark = _book.Find(id);
-            if (question.Wish == ItemWish.Keep)
-            {
-                Equal.NoteKept(id, now);
-                if (mark is null && !Equal.Holds(id))
-                {
-                    Giver.Lease(id, asker, now + ItemGiver.LeaseTime);
-                }
+            return;
+        }
 
+        answer.States.ForEach(one => _updater.Merge(round.Items[one.Index], one.State, now));
+        for (int index = 0; index < ids.Count; index++)
+        {
+            if (answer.Items[index] is not (ItemState.Done, ItemMark mark))
+            {
                 continue;
             }
 
-            ItemState state = mark is not null ? ItemState.Done
-                : _open.Find(id) is { Holder: not null } || Equal.Holds(id) ? ItemState.Taken
-                : question.Wish == ItemWish.Take ? Giver.Give(id, asker, givenCount < question.Count, now)
-                : Judge(id, asker, isClaimed: items.Count < question.Count, now);
-            givenCount += state == ItemState.Yours ? 1 : 0;
-            items.Add((state, mark ?? default));
-        }
+            _updater.Apply(mark with { Id = ids[index] }, now);
 
-        if (question.Wish != ItemWish.Keep)
-        {
-            int waitingCount = question.Wish == ItemWish.Take
-                ? Giver.NoteAsked(question, asker, isServed: givenCount > 0)
-                : 0;
-            _peers.Send(asker, new ItemAnswer(question.Token, waitingCount, items));
-        }
-    }
-
-    // Two nodes that claim one item each need the other's consent. A node that consents gives up its own
-    // claim, so at most one of them wins.
-    private ItemState Judge(EventId id, QueuePeer asker, bool isClaimed, Instant now)
-    {
-        QueuePeer self = _peers.Self;
-        OpenItem? own = asker == self ? null : _open.Find(id);
-        bool comesFirst = (self.Hash ^ id.Mixed) < (asker.Hash ^ id.Mixed);
-        if ((Giver.HolderOf(id, now) is { } holder && holder != asker)
-            || (own?.Round is { Target: null } && (comesFirst || !isClaimed)))
-        {
-            return ItemState.Taken;
-        }
-
-        if (isClaimed)
-        {
-            Giver.Withdraw(id, now);
-            if (own is not null)
+            // An earlier release does not know that a failed job has been retried.
+            if (!mark.IsFinal)
             {
-                _seeker.PutOff(own, asker, now);
+                answer.Items[index] = (ItemState.Free, default);
             }
         }
 
-        return ItemState.Free;
+        _seeker.Take(answer, from, now);
     }
 
-    // Before its first contact, a node's events may still be assigned new IDs.
-    private void Announce(ItemMark mark, Instant now)
+    private void NoteWorkers(JobHello? hello, Instant now)
     {
-        if (End(mark, now) && _history.IsContacted)
+        _quorum.NoteChange(hello, now);
+        if (_quorum.HasAllWorkers && (_hadQueues || _intake.HasFounded || _quorum.HasCurrentPeer)
+            && (_roster.Traits & HelloTraits.Current) == 0)
         {
-            _marks.Add(mark, now);
+            _roster.Traits |= HelloTraits.Current;
+            _roster.NoteChange(now);
         }
     }
 
-    /// <returns>Whether the mark is new.</returns>
-    private bool End(ItemMark mark, Instant now)
+    private void NoteEpoch(JobQueue queue, Instant now)
     {
-        Giver.End(mark.Id);
-        _open.Close(mark.Id);
-        return _book.Add(mark, now);
+        _scanner?.Adopt(queue);
+        NoteWorkers(null, now);
+        _roster.NoteChange(now);
+        _seeker.Wake(now);
+    }
+
+    private void NoteState(Job job, Instant now)
+    {
+        if (job is { Holder: null, State.Phase: JobPhase.Running } && job.State.Node == _peers.Self.Hash)
+        {
+            _leases.NoteCrash(job, now);
+        }
+        else if (job.Holder is null)
+        {
+            _seeker.NoteState(job, now);
+        }
+    }
+
+    private static void NoteEnd(Job job, Instant now)
+    {
+        job.Round = null;
+        job.Holder?.Handler.Recall();
     }
 }

@@ -54,7 +54,7 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
     }
 
     /// <summary>Stops giving out the events sent so far.</summary>
-    public void Forget()
+    private void Forget()
     {
         _leases.Clear();
         _firstTime = _firstTime is null ? null : _lastTime + 1;
@@ -195,7 +195,7 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
         ItemCall call = new(line.Name, line.Unasked.Find(IsFresh).Time);
         List<QueuePeer> called = line.Waiting[..Math.Min(count, line.Waiting.Count)];
         line.Waiting.RemoveRange(0, called.Count);
-        called.ForEach(peer => peers.Send(peer, call));
+        called.ForEach(peer => peers.Send(peer, call, now));
         if (!_calling.Contains(line))
         {
             (line.CallCount, line.CallAt) = (count, now + _callPatience);

@@ -10,7 +10,7 @@ public enum ItemOutcome : byte
     /// <summary>The last attempt of its handler failed.</summary>
     Failed = 1,
 
-    /// <summary>A user skipped it.</summary>
+    /// <summary>A user cancelled or skipped it.</summary>
     Skipped = 2,
 
     /// <summary>It was too old when its turn came.</summary>
@@ -21,7 +21,7 @@ public enum ItemOutcome : byte
     Retimed = 4,
 }
 
-/// <summary>A done mark: an item needs no further run on any node.</summary>
+/// <summary>A done mark: a job has ended, or is given up.</summary>
 /// <param name="Node">The node that has ended it, see <see cref="EventOrigin.HashOf"/>.</param>
 /// <param name="At">Milliseconds since 1970. For <see cref="ItemOutcome.Retimed"/>, the new Lamport
 /// time.</param>
@@ -29,6 +29,9 @@ public readonly record struct ItemMark(EventId Id, ItemOutcome Outcome, uint Nod
 {
     /// <summary>A handler has run for the item.</summary>
     public bool IsRun => Outcome is ItemOutcome.Ok or ItemOutcome.Failed;
+
+    /// <summary>Nothing brings the job back. A failed job can still be retried.</summary>
+    public bool IsFinal => Outcome is ItemOutcome.Ok or ItemOutcome.Skipped or ItemOutcome.Expired;
 
     /// <summary>The word for the outcome in the history and over HTTP.</summary>
     public string OutcomeText => Outcome switch

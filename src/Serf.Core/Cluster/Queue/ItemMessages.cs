@@ -19,17 +19,14 @@ public abstract record ItemMessage
     {
         VarintReader parts = new(body);
         from = parts.Text();
-        ItemMessage? message = type switch
-        {
-            SerfMessageType.ItemQuestion => ItemQuestion.Read(ref parts),
-            SerfMessageType.ItemAnswer => ItemAnswer.Read(ref parts),
-            SerfMessageType.ItemCall => new ItemCall((uint)parts.Fixed(sizeof(uint)), parts.Number()),
-            SerfMessageType.DoneMarks => DoneMarks.Read(ref parts),
-            SerfMessageType.DoneReceipt => new DoneReceipt(parts.Number()),
-            _ => null,
-        };
+        ItemMessage? message = ReadBody(type, ref parts);
         return parts.IsDamaged || !parts.Rest.IsEmpty ? null : message;
     }
+
+    /// <summary>Whether messages of this type belong to the work queue.</summary>
+    public static bool HasType(SerfMessageType type) => type
+        is (>= SerfMessageType.ItemQuestion and <= SerfMessageType.JobStreamed)
+        or (>= SerfMessageType.JobHello and <= SerfMessageType.JobPiece);
 
     /// <summary>Writes the whole message, with its type.</summary>
     public void Write(ReadOnlySpan<byte> from, ByteBuffer output)
@@ -38,6 +35,28 @@ public abstract record ItemMessage
         Varint.WriteText(from, output);
         WriteBody(output);
     }
+
+    internal void WriteUnnamed(ByteBuffer output)
+    {
+        output.WriteByte((byte)Type);
+        WriteBody(output);
+    }
+
+    private protected static ItemMessage? ReadBody(SerfMessageType type, ref VarintReader parts) =>
+        type switch
+        {
+            SerfMessageType.ItemQuestion => ItemQuestion.Read(ref parts),
+            SerfMessageType.ItemAnswer => ItemAnswer.Read(ref parts),
+            SerfMessageType.ItemCall => new ItemCall((uint)parts.Fixed(sizeof(uint)), parts.Number()),
+            SerfMessageType.DoneMarks => DoneMarks.Read(ref parts),
+            SerfMessageType.DoneReceipt => new DoneReceipt(parts.Number()),
+            SerfMessageType.JobStreamed => StreamedMessage.Read(ref parts),
+            SerfMessageType.JobHello => JobHello.Read(ref parts),
+            SerfMessageType.JobUpdates => JobUpdates.Read(ref parts),
+            SerfMessageType.JobRequest => JobRequest.Read(ref parts),
+            SerfMessageType.JobPiece => JobPiece.Read(ref parts),
+            _ => null,
+        };
 
     private protected abstract void WriteBody(ByteBuffer output);
 }
@@ -118,6 +137,12 @@ public enum ItemState : byte
 public sealed record ItemAnswer(ulong Token, int WaitingCount, List<(ItemState State, ItemMark Mark)> Items)
     : ItemMessage
 {
+    // In place of an item's state: the job's state comes first.
+    private const byte HasState = 8;
+
+    /// <summary>The states of claimed jobs that have had a turn, with their places in the items.</summary>
+    public List<(int Index, JobState State)> States { get; init; } = [];
+
     internal override SerfMessageType Type => SerfMessageType.ItemAnswer;
 
     internal static ItemAnswer Read(ref VarintReader parts)
@@ -125,6 +150,13 @@ public sealed record ItemAnswer(ulong Token, int WaitingCount, List<(ItemState S
         ItemAnswer answer = new(parts.Number(), (int)parts.Number(int.MaxValue), []);
         while (!parts.Rest.IsEmpty && answer.Items.Count < Limits.ItemsPerMessageMax)
         {
+            bool hasState = parts.Rest[0] == HasState;
+            if (hasState)
+            {
+                _ = parts.Number();
+                answer.States.Add((answer.Items.Count, JobState.Read(ref parts)));
+            }
+
             ItemState state = (ItemState)parts.Number((ulong)ItemState.Open);
             answer.Items.Add(
                 (state, state == ItemState.Done ? ItemMark.ReadEnd(default, ref parts) : default));
@@ -137,8 +169,16 @@ public sealed record ItemAnswer(ulong Token, int WaitingCount, List<(ItemState S
     {
         Varint.Write(Token, output);
         Varint.Write((ulong)WaitingCount, output);
-        foreach ((ItemState state, ItemMark mark) in Items)
+        int next = 0;
+        for (int index = 0; index < Items.Count; index++)
         {
+            if (next < States.Count && States[next].Index == index)
+            {
+                output.WriteByte(HasState);
+                States[next++].State.Write(output);
+            }
+
+            (ItemState state, ItemMark mark) = Items[index];
             output.WriteByte((byte)state);
             if (state == ItemState.Done)
             {

@@ -10,7 +10,7 @@ namespace Serf.Cluster;
 /// <param name="items">As in the question.</param>
 /// <param name="target">Null for all members.</param>
 internal sealed class ItemRound(
-    ItemTaker taker, ItemQuestion question, List<OpenItem> items, QueuePeer? target, Instant now)
+    ItemTaker taker, ItemQuestion question, List<Job> items, QueuePeer? target, Instant now)
 {
     /// <summary>Later answers are ignored, because they may be stale.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(1);
@@ -21,7 +21,7 @@ internal sealed class ItemRound(
 
     public ItemQuestion Question { get; } = question;
 
-    public List<OpenItem> Items { get; } = items;
+    public List<Job> Items { get; } = items;
 
     public QueuePeer? Target { get; } = target;
 
@@ -32,14 +32,18 @@ internal sealed class ItemRound(
 
     public Instant EndAt => BegunAt + Lifetime;
 
+    /// <summary>How often the question was sent.</summary>
+    public int SendCount { get; private set; }
+
     public Instant RepeatAt { get; private set; } = now;
 
     /// <summary>The items that the round still covers.</summary>
-    public List<OpenItem> Left => Items.FindAll(item => item.Round == this);
+    public List<Job> Left => Items.FindAll(item => item.Round == this);
 
     public void Postpone(Instant now)
     {
         RepeatAt = Instant.Min(now + _pause, EndAt);
         _pause *= 2;
+        SendCount++;
     }
 }

@@ -8,7 +8,9 @@ namespace Serf.Cluster;
 /// Gets items for the free handlers of this node (<c>docs/protocol/queue.md</c>). It asks the sender of an
 /// item. If the sender does not give the item out, it claims the item from all members.
 /// </summary>
-internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePeers peers, OpenItems open)
+internal sealed class ItemSeeker(
+    NodeContext node, EventHistory history, QueuePeers peers, JobTable table, JobLeases leases,
+    WorkerRoster roster, QueueQuorum quorum)
     : NodePart(node)
 {
     // A handler waits this long for one answer before it asks other members, too.
@@ -27,61 +29,88 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
     // Time for the members to hear of a node that has just joined, and for the node to hear of them.
     private static readonly TimeSpan _meetingTime = TimeSpan.FromSeconds(2);
 
-    // A node that expects a cluster and finds none works alone after this time.
-    private static readonly TimeSpan _lonelyTime = TimeSpan.FromMinutes(1);
+    // Jobs that are looked at to fill one question.
+    private const int LookCountMax = 256;
 
     private readonly List<ItemRound> _rounds = [];
 
     // The senders whose call this node waits for, and how many nodes wait there.
     private readonly Dictionary<(uint Sender, uint Name), int> _waiting = [];
-    private Instant _aloneAt = Instant.Never;
     private Instant _keepAt = Instant.Never;
-    private bool _isAloneLogged;
+    private bool _isClosed;
 
-    /// <summary>The agent is about to exit, and takes no more items.</summary>
-    public bool IsClosed { get; private set; }
+    /// <summary>The most handlers with processes of their own that may hold jobs at the same time.</summary>
+    public int ProcessCountMax { get; set; } = int.MaxValue;
 
     public int RoundCount => _rounds.Count;
 
     public override Instant Deadline =>
         Instant.Min(Instant.Min(DueAt, _keepAt), Earliest(_rounds, static round => round.RepeatAt));
 
-    /// <param name="expectsPeers">The node was in a cluster before, or is about to join one.</param>
-    public void Start(bool expectsPeers, Instant now) => _aloneAt = expectsPeers ? now + _lonelyTime : now;
+    private bool TakesJobs => !_isClosed && (roster.Traits & HelloTraits.Draining) == 0;
 
-    public void Close()
+    /// <summary>The agent is about to exit, and takes no more jobs.</summary>
+    public void Close(Instant now)
     {
-        IsClosed = true;
-        new List<ItemRound>(_rounds).ForEach(End);
+        _isClosed = true;
+        NoteTraits(now);
+    }
+
+    /// <summary>The node may have begun or ceased to take jobs.</summary>
+    public void NoteTraits(Instant now)
+    {
+        if (!TakesJobs)
+        {
+            new List<ItemRound>(_rounds).ForEach(End);
+            leases.Takers.ForEach(static taker => taker.Handler.Recall());
+        }
+
+        Wake(now);
+    }
+
+    /// <summary>A handler is gone.</summary>
+    public void Abandon(ItemTaker taker, Instant now)
+    {
+        _rounds.FindAll(round => round.Taker == taker).ForEach(End);
+        Wake(now);
     }
 
     /// <summary>Looks for items as soon as the current call has ended.</summary>
     public void Wake(Instant now) => DueAt = Instant.Min(DueAt, now);
 
-    /// <summary>Makes the record of an item that a handler has offered.</summary>
-    public OpenItem NewItem(EventId id, UserEvent happened, Instant now)
+    /// <summary>The table has a new job.</summary>
+    public void NoteJob(Job job, Instant now)
     {
-        // Only an event that was read from the store has this time.
-        long age = happened.AcceptedAt == 0 ? 0 : Node.Effects.WallTime - happened.AcceptedAt;
-        OpenItem item = new(id, happened, now + -TimeSpan.FromMilliseconds(Math.Clamp(age, 0, int.MaxValue)))
-        {
-            AskAt = now,
-        };
-        if (_waiting.TryGetValue((item.Sender, item.Name), out int count))
+        if (_waiting.TryGetValue((job.Sender, job.Queue.Hash), out int count))
         {
             // The sender may have restarted, or its call may get lost.
-            item.AskAt = now + _patience + Node.Chance.NextDelay(_crowdInterval * count);
-            item.AwaitsCall = true;
+            job.AskAt = now + _patience + Node.Chance.NextDelay(_crowdInterval * count);
+            job.AwaitsCall = true;
         }
 
-        return item;
+        Wake(job.Queue.HasOwnHandler ? job.AskAt : Instant.Never);
+    }
+
+    /// <summary>A job that this node does not hold has a new state.</summary>
+    public void NoteState(Job job, Instant now)
+    {
+        if (job.State.Phase == JobPhase.Running)
+        {
+            PutOff(job, peers.Find(job.State.Node), now);
+            return;
+        }
+
+        // A claim to which this node has agreed may still be under way. Its owner objects to a second one.
+        (job.Round, job.Witness, job.AwaitsCall) = (null, null, false);
+        Contest(job, now + TimeSpan.FromSeconds(job.State.DelaySeconds), needsClaim: true);
+        Wake(job.AskAt);
     }
 
     /// <summary>Another node has the item, or is about to.</summary>
     /// <param name="witness">Null for its sender.</param>
-    public void PutOff(OpenItem item, QueuePeer? witness, Instant now)
+    public void PutOff(Job item, QueuePeer? witness, Instant now)
     {
-        int crowd = _waiting.GetValueOrDefault((item.Sender, item.Name), (peers.Alive.Count + 3) / 4);
+        int crowd = _waiting.GetValueOrDefault((item.Sender, item.Queue.Hash), (peers.Alive.Count + 3) / 4);
         (item.Round, item.Witness, item.AwaitsCall) = (null, witness, false);
         item.AskAt = now + _takenPause + Node.Chance.NextDelay(_crowdInterval * crowd);
         Wake(now);
@@ -96,8 +125,9 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
         {
             // The member may have held any of the items.
             TimeSpan spread = TimeSpan.FromMilliseconds(10 * peers.Alive.Count);
-            open.Visit(item =>
-                item.AskAt = Instant.Min(item.AskAt, now + _takenPause + Node.Chance.NextDelay(spread)));
+            VisitOwn(item => item.AskAt = item.AskAt <= now || item.State.DelaySeconds > 0
+                ? item.AskAt
+                : Instant.Min(item.AskAt, now + _takenPause + Node.Chance.NextDelay(spread)));
         }
 
         Wake(now);
@@ -111,9 +141,9 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
             return;
         }
 
-        open.Visit(item =>
+        VisitOwn(item =>
         {
-            if (item.AwaitsCall && item.Sender == sender.Hash && item.Name == call.Name
+            if (item.AwaitsCall && item.Sender == sender.Hash && item.Queue.Hash == call.Name
                 && item.Id.Time >= call.Time)
             {
                 (item.AskAt, item.AwaitsCall) = (now, false);
@@ -145,10 +175,10 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
             NoteWaiting(round.Question, answer.WaitingCount, from, now);
         }
 
-        List<OpenItem> won = [];
+        List<Job> won = [];
         for (int index = 0; index < round.Items.Count; index++)
         {
-            OpenItem item = round.Items[index];
+            Job item = round.Items[index];
             bool isInRound = item.Round == round;
             switch (answer.Items[index].State)
             {
@@ -169,13 +199,14 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
     }
 
     /// <param name="won">Items that their sender has given.</param>
-    private void TryFinish(ItemRound round, List<OpenItem> won, Instant now)
+    private void TryFinish(ItemRound round, List<Job> won, Instant now)
     {
         if (round.Awaited.Count == 0 || round.Left.Count == 0)
         {
-            open.Give(round.Taker, round.Target is null ? round.Left : won);
+            won = round.Target is null ? round.Left : won;
             End(round);
-            _keepAt = open.Held.Count == 0 ? _keepAt : Instant.Min(_keepAt, now + (ItemGiver.LeaseTime / 4));
+            leases.Give(round.Taker, won, now);
+            _keepAt = leases.Held.Count == 0 ? _keepAt : Instant.Min(_keepAt, now + (ItemGiver.LeaseTime / 4));
             Wake(now);
         }
     }
@@ -193,38 +224,44 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
         List<ItemRound> slow = _rounds.FindAll(one => one.Target is null && one.BegunAt + _patience <= now);
         foreach (ItemRound round in slow)
         {
-            round.Awaited.RemoveWhere(peer => peer.IsSilent(now));
-            TryFinish(round, [], now);
+            if (quorum.TakesFrom(now) != Instant.Never)
+            {
+                round.Awaited.RemoveWhere(peer => peer.IsSilent(now));
+                TryFinish(round, [], now);
+            }
         }
 
         DueAt = Instant.Never;
-        foreach (ItemTaker taker in open.Takers)
+        foreach (ItemTaker taker in leases.Takers)
         {
-            if (taker is { WantedCount: > 0, Items.Count: > 0 } && !IsClosed)
+            if (taker.WantedCount > 0 && TakesJobs && HasProcess(taker))
             {
-                DueAt = Instant.Min(DueAt, IsReady(now) ? Seek(taker, now) : now + _patience);
+                DueAt = Instant.Min(DueAt, Seek(taker, now));
             }
         }
 
         _rounds.FindAll(round => round.RepeatAt <= now).ForEach(round => Send(round, now));
     }
 
-    // The node knows the members that it must ask, and they know that they must ask it.
-    private bool IsReady(Instant now)
-    {
-        // A peer that is about to end may have sent a state without any living member.
-        bool isAlone = (!history.IsContacted || peers.MetAt == Instant.Never) && now < _aloneAt;
-        if (isAlone && !history.IsCatchingUp && !_isAloneLogged)
-        {
-            _isAloneLogged = true;
-            Node.Log.Write(
-                LogLevel.Info, "serf: Work queue paused until this node joins its cluster (up to 1 minute)");
-        }
+    // Handlers that compete for too few processes take turns, in the order of the list.
+    private bool HasProcess(ItemTaker taker) =>
+        !taker.Handler.StartsProcesses || leases.Takers.Count <= ProcessCountMax
+        || leases.Takers.FindAll(other => other != taker && other.Handler.StartsProcesses
+            && (leases.Held.Exists(job => job.Holder == other) || _rounds.Exists(round => round.Taker == other)))
+            .Count < ProcessCountMax;
 
-        return !isAlone && !history.IsCatchingUp && peers.Self.IsAlive;
+    private void VisitOwn(Action<Job> visit)
+    {
+        foreach (JobQueue queue in table.Queues.FindAll(static queue => queue.HasOwnHandler))
+        {
+            foreach (Job job in queue.Open)
+            {
+                visit(job);
+            }
+        }
     }
 
-    /// <summary>Begins a round about the oldest item that may be asked for, and similar items.</summary>
+    /// <summary>Begins a round for the first of the handler's queues that has a job for it.</summary>
     /// <returns>When to look again.</returns>
     private Instant Seek(ItemTaker taker, Instant now)
     {
@@ -235,48 +272,95 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
         }
 
         Instant next = Instant.Never;
-        List<OpenItem> items = [];
-        (QueuePeer? Target, ItemWish Wish) way = default;
-        foreach (OpenItem item in taker.Items.Values)
+        foreach (ByteString name in taker.Names)
         {
-            if (item.Holder is not null || item.Round is not null)
+            if (table.Find(name) is not { HasOwnHandler: true, Open.Count: > 0 } queue)
             {
                 continue;
             }
 
-            Instant at = item.AskAt;
+            // The node must know the members that it has to ask, and they must know that they have to ask it.
+            Instant takesFrom = quorum.TakesFrom(now);
+            quorum.Report(isFelt: !history.IsCatchingUp && queue.Open.Min!.CameAt < takesFrom);
+            bool isReady = queue.IsDeclared && !history.IsCatchingUp && peers.Self.IsAlive;
+            next = Instant.Min(next, isReady && quorum.Pause.Length == 0 ? next : now + _patience);
+            if (now < queue.Backoff.Until)
+            {
+                next = Instant.Min(next, queue.Backoff.Until);
+            }
+            else if (isReady && takesFrom != Instant.Never && TryBegin(taker, queue, takesFrom, rounds, now, ref next))
+            {
+                return now + _patience;
+            }
+        }
+
+        return next;
+    }
+
+    /// <summary>Begins a round about the oldest job that may be asked for, and similar jobs.</summary>
+    /// <param name="next">Lowered to the time at which a job may be asked for.</param>
+    private bool TryBegin(
+        ItemTaker taker, JobQueue queue, Instant takesFrom, List<ItemRound> rounds, Instant now, ref Instant next)
+    {
+        List<Job> items = [];
+        List<QueuePeer>? workers = null;
+        (QueuePeer? Target, ItemWish Wish) way = default;
+        int lookCount = 0;
+
+        // If the oldest jobs are bad, rather than this node, a success with the newest ends the backoff.
+        bool isReversed = queue.Backoff.FailureCount >= WorkerBackoff.FailureCountMin && queue.Backoff.FailureCount % 2 == 1;
+        foreach (Job item in isReversed ? queue.Open.Reverse() : queue.Open)
+        {
+            if (items.Count == Limits.ItemsPerMessageMax || (items.Count > 0 && ++lookCount > LookCountMax))
+            {
+                break;
+            }
+
+            if (item.Holder is not null || item.Round is not null || item.CameAt < takesFrom)
+            {
+                continue;
+            }
+
+            Instant at = item.AskAt <= now && !Suits(item, ref workers, now) ? now + _takenPause : item.AskAt;
             (QueuePeer? Target, ItemWish Wish) own = at <= now ? WayOf(item, now, out at) : default;
             if (at > now)
             {
                 next = Instant.Min(next, at);
             }
-            else if (items is [{ } first, ..] ? own == way && item.Name == first.Name
-                : !IsAsked(rounds, own.Target))
+            else if (items.Count == 0 ? !IsAsked(rounds, own.Target) : own == way && !RunsAlone(item))
             {
                 way = own;
                 items.Add(item);
-                if (items.Count == Limits.ItemsPerMessageMax)
-                {
-                    break;
-                }
+                lookCount = RunsAlone(item) ? LookCountMax : lookCount;
             }
         }
 
-        if (items.Count == 0)
+        if (items.Count > 0)
         {
-            return next;
+            Begin(taker, items, way.Target, way.Wish, now);
         }
 
-        Begin(taker, items, way.Target, way.Wish, now);
-        return now + _patience;
+        return items.Count > 0;
     }
+
+    // If a node dies, all jobs that it holds are suspected. Taking them apart finds the one to blame.
+    private static bool RunsAlone(Job job) => job.State is { CrashCount: > 0, Phase: JobPhase.Waiting };
+
+    private static bool IsOnLastAttempt(Job job) => job.State.CrashCount >= JobLeases.CrashCountMax - 1;
+
+    private bool Suits(Job job, ref List<QueuePeer>? workers, Instant now) =>
+        job.Event.Target?.Selects(Node.Name, Node.Tags) != false
+        && !(IsOnLastAttempt(job)
+            && (leases.Held.Exists(IsOnLastAttempt) || _rounds.Exists(round => round.Left.Exists(IsOnLastAttempt))))
+        && (job.State.FailedOn.Length == 0 || job.State.Phase == JobPhase.Running
+            || leases.IsBestWorker(job, workers ??= roster.WorkersOf(job.Queue.Name), now));
 
     private static bool IsAsked(List<ItemRound> rounds, QueuePeer? target) =>
         rounds.Exists(round => round.Target == target);
 
     /// <param name="at">When the question may be asked.</param>
     /// <returns>The member to ask about an item; none for all members.</returns>
-    private (QueuePeer? Target, ItemWish Wish) WayOf(OpenItem item, Instant now, out Instant at)
+    private (QueuePeer? Target, ItemWish Wish) WayOf(Job item, Instant now, out Instant at)
     {
         at = now;
         if (item.Witness is { IsAlive: true } witness && !witness.IsSilent(now))
@@ -307,18 +391,18 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
     }
 
     // Each node waits for a different time. The first claim then stops most other nodes from claiming too.
-    private void Contest(OpenItem item, Instant now, bool needsClaim)
+    private void Contest(Job item, Instant now, bool needsClaim)
     {
         item.NeedsClaim = needsClaim;
         item.AskAt = now + Node.Chance.NextDelay(TimeSpan.FromMilliseconds(peers.Alive.Count));
     }
 
-    private void Begin(ItemTaker taker, List<OpenItem> items, QueuePeer? target, ItemWish wish, Instant now)
+    private void Begin(ItemTaker taker, List<Job> items, QueuePeer? target, ItemWish wish, Instant now)
     {
         bool isLook = target is not null && wish == ItemWish.Claim;
         int count = isLook ? 0 : Math.Min(taker.WantedCount, items.Count);
         ItemQuestion question = new(
-            Node.Chance.NextUInt64(), wish, count, items[0].Name, items.ConvertAll(static item => item.Id));
+            Node.Chance.NextUInt64(), wish, count, items[0].Queue.Hash, items.ConvertAll(static item => item.Id));
         ItemRound round = new(taker, question, items, target, now);
 
         // A claim lists more items than it claims, so that a node that was away learns sooner which items are
@@ -336,7 +420,7 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
             if (round.Awaited.Contains(peer))
             {
                 peer.NoteAsked(round.Question.Token, now);
-                peers.Send(peer, round.Question);
+                peers.Send(peer, round.Question, now, round.SendCount - 1);
             }
         }
     }
@@ -367,24 +451,24 @@ internal sealed class ItemSeeker(NodeContext node, EventHistory history, QueuePe
     // The senders answer for the items of this node, so that other free nodes need not ask all members.
     private void Keep(Instant now)
     {
-        _keepAt = open.Held.Count == 0 ? Instant.Never : now + (ItemGiver.LeaseTime / 4);
-        List<OpenItem> held = [.. open.Held];
+        _keepAt = leases.Held.Count == 0 ? Instant.Never : now + (ItemGiver.LeaseTime / 4);
+        List<Job> held = [.. leases.Held];
         while (held is [{ } first, ..])
         {
-            List<OpenItem> same = held.FindAll(item => item.Sender == first.Sender);
+            List<Job> same = held.FindAll(item => item.Sender == first.Sender);
             same = same[..Math.Min(same.Count, Limits.ItemsPerMessageMax)];
             held.RemoveAll(same.Contains);
             List<EventId> ids = same.ConvertAll(static item => item.Id);
             ItemQuestion kept = new(Token: 0, ItemWish.Keep, Count: 0, Name: 0, ids);
             if (peers.Find(first.Sender) is { IsAlive: true } sender)
             {
-                peers.Send(sender, kept);
+                peers.Send(sender, kept, now);
             }
 
             // An item that is done and still runs here may have two senders (EqualItems).
-            if (ids.FindAll(id => open.Find(id) is null) is { Count: > 0 } done)
+            if (ids.FindAll(id => table.Completions.Contains(id)) is { Count: > 0 } done)
             {
-                peers.Alive.ForEach(peer => peers.Send(peer, kept with { Ids = done }));
+                peers.Alive.ForEach(peer => peers.Send(peer, kept with { Ids = done }, now));
             }
         }
     }

@@ -18,13 +18,16 @@ internal sealed class MarkCursor(long next)
     /// <summary>When marks are sent again if there is no receipt.</summary>
     public Instant RepeatAt { get; set; }
 
+    /// <summary>When they were first sent.</summary>
+    public Instant SentAt { get; set; }
+
     /// <summary>How often they were sent.</summary>
     public int SendCount { get; set; }
 }
 
 /// <summary>
-/// Sends the done marks of this node to all members, until each has confirmed them
-/// (<c>docs/protocol/queue.md#done-marks</c>). A member that was down or partitioned receives them when it
+/// Sends the done marks and job states of this node to all members, until each has confirmed them
+/// (<c>docs/protocol/queue.md#updates</c>). A member that was down or partitioned receives them when it
 /// returns.
 /// </summary>
 internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(node)
@@ -32,14 +35,14 @@ internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(
     // How many earlier marks a new member receives.
     private const int PastCount = 1024;
 
+    // The bytes of the updates in one message.
+    private const int BatchSize = 1152;
+
     // Marks are batched for this long, plus a millisecond per member in a large cluster. The first mark after
     // a pause is sent at once.
     private static readonly TimeSpan _gatherTime = TimeSpan.FromMilliseconds(50);
 
-    // The timeout for a receipt. It doubles up to five times.
-    private static readonly TimeSpan _patience = TimeSpan.FromMilliseconds(100);
-
-    private readonly List<ItemMark> _marks = [];
+    private readonly List<JobUpdate> _marks = [];
 
     // The number of the first mark in the list, and the end of those that have been sent.
     private long _first;
@@ -49,16 +52,16 @@ internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(
     private ulong? _salt;
     private Instant _nextAt;
 
-    private long End => _first + _marks.Count;
+    /// <summary>The number of updates so far.</summary>
+    public long End => _first + _marks.Count;
 
     /// <summary>Other living members, and how many of them lack marks of this node.</summary>
-    public (int All, int Behind) CountPeers()
-    {
-        List<QueuePeer> others = Others();
-        return (others.Count, others.FindAll(peer => CursorOf(peer).Next < End).Count);
-    }
+    public (int All, int Behind) CountPeers() => (peers.Others.Count, Lacking(End).Count);
 
-    public void Add(ItemMark mark, Instant now)
+    /// <summary>The living members that have not confirmed the first <paramref name="end"/> updates.</summary>
+    public List<QueuePeer> Lacking(long end) => peers.Others.FindAll(peer => CursorOf(peer).Next < end);
+
+    public void Add(JobUpdate update, Instant now)
     {
         if (_marks.Count >= Limits.SentMarkCountMax)
         {
@@ -66,9 +69,12 @@ internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(
             _first += PastCount;
         }
 
-        _marks.Add(mark);
+        _marks.Add(update);
         Schedule(now);
     }
+
+    /// <summary>A member has returned. What it has missed while it was down says nothing about it now.</summary>
+    public static void NoteReturn(QueuePeer peer) => peer.Marks?.SendCount = 0;
 
     /// <summary>Schedules a check for members that lack marks.</summary>
     public void Schedule(Instant now) =>
@@ -82,7 +88,7 @@ internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(
         }
 
         (cursor.Next, cursor.SendCount, cursor.RepeatAt) = (cursor.SentEnd, 0, now);
-        if (End - cursor.Next >= Limits.ItemsPerMessageMax)
+        if (EndOfBatch(Math.Max(cursor.Next, _first)) < End)
         {
             Send(peer, cursor, now);
         }
@@ -95,7 +101,7 @@ internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(
 
     public override void Advance(Instant now)
     {
-        List<QueuePeer> others = Others();
+        List<QueuePeer> others = peers.Others;
         _nextAt = now + TimeSpan.FromMilliseconds(Math.Max(_gatherTime.TotalMilliseconds, others.Count));
         DueAt = Instant.Never;
         foreach (QueuePeer peer in others)
@@ -115,13 +121,11 @@ internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(
         _sentEnd = End;
     }
 
-    private List<QueuePeer> Others() => peers.Alive.FindAll(peer => peer.Member.Name != Node.Name);
-
     private MarkCursor CursorOf(QueuePeer peer) =>
         peer.Marks ??= new MarkCursor(Math.Max(_sentEnd - PastCount, 0));
 
     private ulong TokenOf(MarkCursor cursor) =>
-        (_salt ??= Node.Chance.NextUInt64() >> 32) + (ulong)cursor.SentEnd;
+        (_salt ??= (Node.Chance.NextUInt64() >> 32) + 1) + (ulong)cursor.SentEnd;
 
     private void Send(QueuePeer peer, MarkCursor cursor, Instant now)
     {
@@ -129,11 +133,28 @@ internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(
         long from = Math.Max(cursor.Next, _first);
         if (cursor.SendCount == 0 || cursor.SentEnd <= from)
         {
-            cursor.SentEnd = Math.Min(End, from + Limits.ItemsPerMessageMax);
+            (cursor.SentEnd, cursor.SentAt) = (EndOfBatch(from), cursor.SendCount == 0 ? now : cursor.SentAt);
         }
 
-        cursor.RepeatAt = now + (_patience * (1 << Math.Min(cursor.SendCount++, 5)));
-        List<ItemMark> marks = _marks.GetRange((int)(from - _first), (int)(cursor.SentEnd - from));
-        peers.Send(peer, new DoneMarks(TokenOf(cursor), marks));
+        int attempt = cursor.SendCount++;
+        cursor.RepeatAt = now + QueuePeers.TimeoutOf(attempt);
+        List<JobUpdate> updates = _marks.GetRange((int)(from - _first), (int)(cursor.SentEnd - from));
+        ItemMessage message = peer.ReplicatesJobs && updates.Exists(static update => update.State is not null)
+            ? new JobUpdates(TokenOf(cursor), updates)
+            : new DoneMarks(TokenOf(cursor), updates
+                .FindAll(static update => update.ForEarlierRelease is not null)
+                .ConvertAll(static update => update.ForEarlierRelease!.Value));
+        peers.Send(peer, message, now, attempt);
+    }
+
+    private long EndOfBatch(long from)
+    {
+        long end = from;
+        for (int size = 0; end < End && (size += _marks[(int)(end - _first)].Size) <= BatchSize;)
+        {
+            end++;
+        }
+
+        return end;
     }
 }

@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>A member that knows the messages of the work queue. It may be this node.</summary>
-internal sealed class QueuePeer(NodeContext node, ClusterMember member)
+internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant metAt)
 {
     // A live member that leaves questions unanswered for this long is waited for only briefly: a firewall may
     // drop the packets between two nodes that can reach each other through a third node.
@@ -14,6 +14,13 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member)
     // After a longer pause between two questions, the silence timer restarts.
     private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(5);
 
+    // How long a member may leave updates unconfirmed before it counts as out of reach.
+    private static readonly TimeSpan _receiptTimeout = TimeSpan.FromSeconds(1.5);
+
+    // How long messages go over TCP to a member whose packets were not answered.
+    private static readonly TimeSpan _streamTime = TimeSpan.FromSeconds(10);
+
+    private Instant _streamUntil = Swim.Member.LongAgo;
     private Instant _silentSince = Instant.Never;
     private Instant _askedAt;
     private uint _askedIncarnation;
@@ -37,9 +44,35 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member)
     /// </summary>
     public MarkCursor? Marks { get; set; }
 
+    /// <summary>When this node first dealt with the member.</summary>
+    public Instant MetAt { get; } = metAt;
+
+    /// <summary>The member and this node have job tables, and know the messages of release 1.14.</summary>
+    public bool ReplicatesJobs => Member.Release.ReplicatesJobs && node.Options.Release.ReplicatesJobs;
+
+    /// <summary>The member's latest hello; null before the first, and for this node itself.</summary>
+    public JobHello? Hello { get; set; }
+
+    public Greeting Greeting { get; set; }
+
+    /// <summary>The member is stopping, and waits for this node to fetch its table.</summary>
+    public bool HandsOver { get; set; }
+
+    /// <summary>The connections to the member that are open in place of packets.</summary>
+    public int StreamCount { get; set; }
+
     private uint Incarnation => node.Swim.Find(Member.Name.Span)?.Incarnation ?? 0;
 
     public bool IsSilent(Instant now) => _silentSince + _patience <= now && IsSameSilence(now);
+
+    /// <summary>The member answers no questions, or confirms no updates.</summary>
+    public bool IsUnresponsive(Instant now) =>
+        IsSilent(now) || (Marks is { SendCount: > 0 } cursor && cursor.SentAt + _receiptTimeout <= now);
+
+    /// <summary>The member has sent a <see cref="StreamedMessage"/>.</summary>
+    public void NoteStreamed(Instant now) => _streamUntil = now + _streamTime;
+
+    public bool NeedsStream(Instant now) => now < _streamUntil;
 
     public void NoteAsked(ulong token, Instant now)
     {
@@ -66,11 +99,20 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member)
 }
 
 /// <summary>The members that take part in the work queue, and how to send to them.</summary>
-internal sealed class QueuePeers(NodeContext node, IMemberView members)
+internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerCalls calls)
 {
+    // A message that was sent this often without an answer also goes over TCP.
+    private const int PacketAttemptCount = 3;
+
+    // Leaves room for the checksum, the label and encryption in a packet of 1,400 bytes.
+    private const int PacketSizeMax = 1300;
+
     private readonly Dictionary<uint, QueuePeer> _byHash = [];
     private List<QueuePeer>? _all;
     private List<QueuePeer>? _alive;
+    private List<QueuePeer>? _others;
+    private Instant _changedAt;
+    private int _streamCount;
 
     /// <summary>Handles the messages that this node sends to itself.</summary>
     public Action<ItemMessage, QueuePeer, Instant>? Loopback { get; set; }
@@ -83,7 +125,11 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members)
     /// <summary>The live peers, including this node, ordered by name.</summary>
     public List<QueuePeer> Alive => _alive ??= All.FindAll(static peer => peer.IsAlive);
 
-    private List<QueuePeer> All
+    /// <summary>The same without this node.</summary>
+    public List<QueuePeer> Others => _others ??= Alive.FindAll(peer => peer.Member.Name != node.Name);
+
+    /// <summary>The members of any status and release, ordered by name.</summary>
+    public List<QueuePeer> All
     {
         get
         {
@@ -98,9 +144,12 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members)
         }
     }
 
+    /// <summary>How long to wait for the answer to a message that was sent this often before.</summary>
+    public static TimeSpan TimeoutOf(int attempt) => TimeSpan.FromMilliseconds(100 << Math.Min(attempt, 5));
+
     public void NoteChange(ByteString name, Instant now)
     {
-        (_all, _alive) = (null, null);
+        (_all, _alive, _others, _changedAt) = (null, null, null, now);
         MetAt = name == node.Name ? MetAt : Instant.Min(MetAt, now);
     }
 
@@ -114,20 +163,55 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members)
     /// <summary>Finds a member of any status and release by the hash of its name.</summary>
     public QueuePeer? Find(uint hash) => All.Count > 0 ? _byHash.GetValueOrDefault(hash) : null;
 
-    public void Send(QueuePeer peer, ItemMessage message)
+    /// <summary>Sends a message that may get lost: in a packet, and over TCP where packets do not do.</summary>
+    /// <param name="attempt">How often the message was sent before.</param>
+    public void Send(QueuePeer peer, ItemMessage message, Instant now, int attempt = 0)
     {
         if (peer.Member.Name == node.Name)
         {
-            node.Later(now => Loopback!(message, peer, now));
+            node.Later(at => Loopback!(message, peer, at));
             return;
         }
 
         node.Scratch.Clear();
         message.Write(node.Name.Span, node.Scratch);
+        if (node.Scratch.Length > PacketSizeMax)
+        {
+            Stream(peer, message, now);
+            return;
+        }
 
-        // With a checksum, because one wrong bit could end an item that no node has run.
+        // With a checksum, because one wrong bit could end a job that no node has run.
         node.Swim.SendUserMessage(peer.Member.Address, node.Scratch.Written, checksum: true);
+        bool isUnanswered = attempt >= PacketAttemptCount;
+        if (isUnanswered || peer.NeedsStream(now))
+        {
+            Stream(peer, isUnanswered && peer.ReplicatesJobs ? new StreamedMessage(message) : message, now);
+        }
     }
 
-    private QueuePeer Of(ClusterMember member) => member.Queue ??= new QueuePeer(node, member);
+    /// <summary>Sends a message over TCP.</summary>
+    /// <param name="failed">Runs if the message has not left this node.</param>
+    public void Stream(QueuePeer peer, ItemMessage message, Instant now, Action<Instant>? failed = null)
+    {
+        using ByteBuffer bytes = new();
+        message.Write(node.Name.Span, bytes);
+        bool hasRoom = peer.StreamCount < Limits.JobStreamsPerMemberMax && _streamCount < Limits.JobStreamCountMax;
+        if (hasRoom && calls.Send(peer.Member.Address, bytes.Written, now, Ended) != Swim.StreamId.None)
+        {
+            (peer.StreamCount, _streamCount) = (peer.StreamCount + 1, _streamCount + 1);
+        }
+        else if (failed is not null)
+        {
+            node.Later(failed);
+        }
+
+        void Ended(Swim.PeerOutcome outcome, Instant at)
+        {
+            (peer.StreamCount, _streamCount) = (peer.StreamCount - 1, _streamCount - 1);
+            (outcome.Error is null ? null : failed)?.Invoke(at);
+        }
+    }
+
+    private QueuePeer Of(ClusterMember member) => member.Queue ??= new QueuePeer(node, member, _changedAt);
 }

@@ -157,6 +157,12 @@ internal sealed class RunDesk(
     {
         if (watch.Unasked.Count == 0)
         {
+            // A node that joins later may take the job.
+            if (watch is { IsItem: true, Follows: true })
+            {
+                selection.Apply(watch, now);
+            }
+
             (watch.IsBegun ? watch.Open() : [Node.Name]).ForEach(watch.Unasked.Enqueue);
         }
 

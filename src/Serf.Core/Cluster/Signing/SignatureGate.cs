@@ -43,8 +43,34 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
     /// <summary>Checks a live event, or an event that is read from the store for a handler.</summary>
     /// <returns>Null if the name needs no signature.</returns>
     public Admission? Admit(UserEvent happened, long wallTime) => _signers.Of(happened.Name) is { } signers
-        ? Admit(signers, happened.Signature, happened.Content, happened.Position, wallTime)
+        ? Admit(signers, happened.Signature, happened.Content, PlaceOf(happened), wallTime)
         : null;
+
+    /// <summary>
+    /// Checks a job that is about to run or to be retried, and sets its admission. The job may have come from
+    /// another member's table, and the retry may have been accepted by a node without signers.
+    /// </summary>
+    /// <returns>The decision about the retry; null if there is none, or if it needs no signature.</returns>
+    public Admission? AdmitJob(UserEvent job, RetryOrder retry, long wallTime)
+    {
+        if (_signers.Of(job.Name) is not { } signers)
+        {
+            return null;
+        }
+
+        // The key may have been added since the refusal, or the clock may have caught up.
+        if (job.Admission is null || (retry.Number != 0 && job.Admission.Refusal is not null))
+        {
+            ulong place = job.Position == EventStore.NoPosition ? JobPlaceOf(job) : PlaceOf(job);
+            job.Admission = Admit(signers, job.Signature, job.Content, place, wallTime);
+        }
+
+        // The job's state, not this node, remembers which retries were used.
+        Admission? found = retry.Number == 0 ? null
+            : retry.Signature is null ? new(null, "the retry is not signed")
+            : Verify(signers, retry.Signature, RetryOf(job.Id));
+        return found is { Refusal: null } ? found with { Refusal = TimeFault(retry.Signature!, wallTime) } : found;
+    }
 
     /// <param name="target">The filters of the query, as <see cref="EventTarget.Bytes"/>.</param>
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
@@ -82,7 +108,7 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
         return found.Refusal is not null ? found
             : used.Find(happened.Signature!) is not { } first
                 ? found with { Refusal = TimeFault(happened.Signature!, wallTime) }
-            : first == happened.Position ? found
+            : first == PlaceOf(happened) ? found
             : found with { Refusal = Replayed };
     }
 
@@ -100,7 +126,7 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
             _ => null,
         };
         return RefusalOf(invocation.Event.Admission, signers, wallTime)
-            ?? (invocation.IsRepeat ? RefusalOf(invocation.Retry, signers, wallTime) : null);
+            ?? (invocation is { IsRepeat: false, Retry: null } ? null : RefusalOf(invocation.Retry, signers, wallTime));
     }
 
     /// <summary>
@@ -112,6 +138,16 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
 
     /// <inheritdoc cref="ISignatureFile.Save"/>
     public string? Save() => file?.Save();
+
+    // Stands for the position of a job that is not in the event store. No store has that many events.
+    private static ulong JobPlaceOf(UserEvent job) => (job.Id.Mixed >> 2) | (1UL << 63);
+
+    // The event may arrive after another member's table has brought it as a job.
+    private ulong PlaceOf(UserEvent happened) =>
+        happened is { Signature: { } signature, Position: not EventStore.NoPosition }
+        && used.Find(signature) == JobPlaceOf(happened)
+            ? JobPlaceOf(happened)
+            : happened.Position;
 
     private static string? RefusalOf(Admission? admission, List<Signer>? signers, long wallTime) =>
         admission is null ? (signers is null ? null : "it arrived before this name needed a signature")

@@ -19,6 +19,9 @@ public sealed class BlockSums
     /// <summary>Receives everything that is added here; may be null.</summary>
     internal BlockSums? Changes { get; set; }
 
+    /// <summary>The sum over all blocks.</summary>
+    internal ulong Total { get; private set; }
+
     public static ulong BlockOf(ulong time) => time / BlockSize;
 
     public (ulong Block, ulong Sum) At(int index) => _sums[index];
@@ -44,6 +47,7 @@ public sealed class BlockSums
     internal void Add(ulong block, ulong amount)
     {
         Changes?.Add(block, amount);
+        Total = unchecked(Total + amount);
         int index = Count > 0 && _sums[^1].Block == block ? Count - 1 : IndexFrom(block);
         if (index == Count || _sums[index].Block != block)
         {
@@ -53,5 +57,24 @@ public sealed class BlockSums
         _sums[index] = (block, unchecked(_sums[index].Sum + amount));
     }
 
-    internal void DropBefore(ulong block) => _sums.RemoveRange(0, IndexFrom(block));
+    /// <summary>A block whose sum becomes 0 is removed.</summary>
+    internal void Subtract(ulong block, ulong amount)
+    {
+        Add(block, unchecked(0 - amount));
+        if (SumOf(block) == 0)
+        {
+            _sums.RemoveAt(IndexFrom(block));
+        }
+    }
+
+    internal void DropBefore(ulong block)
+    {
+        int count = IndexFrom(block);
+        for (int index = 0; index < count; index++)
+        {
+            Total = unchecked(Total - _sums[index].Sum);
+        }
+
+        _sums.RemoveRange(0, count);
+    }
 }

@@ -132,6 +132,7 @@ internal readonly ref struct EventRecord
         };
     }
 
-    private static ByteString Shared(ReadOnlySpan<byte> text, ByteString known) =>
+    /// <summary>A copy of the text, or an equal one that exists already.</summary>
+    public static ByteString Shared(ReadOnlySpan<byte> text, ByteString known) =>
         known.Equals(text) ? known : ByteString.Copy(text);
 }

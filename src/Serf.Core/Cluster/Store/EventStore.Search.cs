@@ -42,6 +42,31 @@ public sealed partial class EventStore
             }
         });
 
+    /// <summary>Visits all done marks in the files from the one that has a position on.</summary>
+    internal void VisitMarksFrom(ulong position, Action<ItemMark> visit)
+    {
+        foreach (StoreSegment segment in _segments.FindAll(segment => segment.End >= position))
+        {
+            segment.Damage?.VisitNotes(Take);
+            for (int chunk = 0; chunk < segment.Chunks.Length; chunk++)
+            {
+                ReadOnlySpan<byte> records = _chunks.Read(segment, chunk);
+                while (StoreRecord.TryRead(ref records, out StoreRecord record))
+                {
+                    Take(record, 0);
+                }
+            }
+        }
+
+        void Take(in StoreRecord record, ulong _)
+        {
+            if (record.Kind == StoreRecord.DoneKind && StoreNotes.ReadMark(record, out bool _) is { } mark)
+            {
+                visit(mark);
+            }
+        }
+    }
+
     /// <summary>The store contains the previous event of the given event's sender.</summary>
     public bool HoldsPrevious(EventOrigin origin)
     {

@@ -67,6 +67,12 @@ public sealed partial class EventStore
         EndRepair();
     }
 
+    /// <summary>The directory, which the work queue's journal shares.</summary>
+    internal IStoreFolder Folder => _folder;
+
+    /// <inheritdoc cref="StoreOptions.SizeMax"/>
+    internal long SizeMax => _options.SizeMax;
+
     /// <summary>The position of the oldest event.</summary>
     public ulong Start => _segments[0].First;
 
@@ -182,7 +188,7 @@ public sealed partial class EventStore
 
     /// <summary>Adds what <see cref="StoreNotes"/> has written.</summary>
     /// <returns>Null, or the reason why it was not written.</returns>
-    /// <param name="areMarks">They are done marks: without them, items could run again.</param>
+    /// <param name="areMarks">They are done marks, which an earlier release needs after a rollback.</param>
     public string? AddNotes(ReadOnlySpan<byte> records, bool areMarks = false)
     {
         // A segment without an event is never finished. Notes beyond its size are dropped, so that it does
@@ -190,7 +196,7 @@ public sealed partial class EventStore
         long sizeMax = areMarks ? Limits.StoreFileSizeMax / 2 : _options.FileSize;
         if (_segments[^1].Count == 0 && _segments[^1].Size >= sizeMax)
         {
-            return areMarks ? $"{_segments[^1].File} is full" : null;
+            return null;
         }
 
         _output.Clear();

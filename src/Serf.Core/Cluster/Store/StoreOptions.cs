@@ -6,11 +6,13 @@ namespace Serf.Cluster;
 /// <summary>Settings of an <see cref="EventStore"/>.</summary>
 public sealed record StoreOptions
 {
+    public const long SizeDefault = 64 * 1024 * 1024;
+
     /// <summary>The node that uses the store. It may have had another name before.</summary>
     public required ByteString Node { get; init; }
 
     /// <summary>The size limit on disk. Beyond it, the oldest events are dropped.</summary>
-    public long SizeMax { get; init; } = 64 * 1024 * 1024;
+    public long SizeMax { get; init; } = SizeDefault;
 
     /// <summary>Older events are dropped.</summary>
     public TimeSpan AgeMax { get; init; } = TimeSpan.FromDays(7);

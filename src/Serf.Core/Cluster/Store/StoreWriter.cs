@@ -197,16 +197,13 @@ internal sealed class StoreWriter : NodePart
     public void Arrive(ulong since) =>
         Run((store, _) => store.Arrive(since) is { } fault ? _ => Report(fault) : null);
 
-    /// <summary>Writes records of done marks. They are synced as soon as events are.</summary>
-    /// <param name="refused">Runs if they are lost.</param>
-    public void AddMarks(byte[] records, Instant now, Action refused)
+    /// <summary>
+    /// Writes records of done marks, for the history. The work queue's journal reports a disk that fails.
+    /// </summary>
+    public void AddMarks(byte[] records, Instant now)
     {
         _tidyAt = Instant.Min(_tidyAt, now + TidyInterval);
-        Run((store, _) => store.AddNotes(records, areMarks: true) is not { } fault ? null : at =>
-        {
-            Node.Refusals.Write(at, LogLevel.Err, $"serf: Event store: done marks not written: {fault}");
-            refused();
-        });
+        Run(store => _ = store.AddNotes(records, areMarks: true));
     }
 
     public void SetHistories(List<History> histories)

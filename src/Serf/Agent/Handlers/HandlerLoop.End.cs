@@ -61,23 +61,30 @@ internal sealed partial class HandlerLoop
         set => _isStopping = value;
     }
 
-    /// <summary>Describes all configured handlers, in the order of the configuration.</summary>
+    /// <summary>
+    /// Describes all configured handlers, in the order of the configuration. A handler has a further entry for
+    /// each further job that it runs, and a removed handler stays until its job has ended.
+    /// </summary>
     public static List<HandlerState> Describe(HandlerRuns runs)
     {
-        List<HandlerQueue> configured = [.. runs.Table.Queues];
-        configured.RemoveAll(static queue => queue.Filters.Count == 0);
-        return configured.ConvertAll(queue => new HandlerState(
-            queue.IsOnce ? $"{queue.FilterText},{HandlerRule.OnceWord}" : queue.FilterText,
+        List<HandlerQueue> shown = [.. runs.Table.Queues];
+        shown.RemoveAll(static queue =>
+            (queue.Filters.Count == 0 || queue.SlotNumber > 0) && queue is not { TakesItems: true, Running: not null });
+        return shown.ConvertAll(queue => new HandlerState(
+            queue is { Filters.Count: 0, Running: UserEvent job } ? $"one:{job.Name}"
+                : queue.IsOnce ? $"{queue.FilterText},{HandlerRule.OnceWord}"
+                : queue.FilterText,
             queue.Command,
             queue.IsWorker,
             queue.Running is not null,
             queue.CountWaiting(runs.StoredEnd),
-            queue.Stored is null ? -1 : (long)queue.Stored.Checkpoint.Progress.Next,
+            queue.Source is null ? -1 : (long)(queue.Stored?.Checkpoint.Progress.Next ?? runs.StoredEnd),
             queue.LastStatus,
-            queue.Stored?.Pause ?? "",
+            queue.Source?.Pause ?? "",
             queue is { TakesItems: true, Running: UserEvent item } ? item.Id.ToString() : "")
         {
             BegunAt = queue.BegunAt,
+            Queues = queue.SlotNumber == 0 ? queue.Slot?.Names : null,
         });
     }
 

@@ -174,7 +174,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         long now = Environment.TickCount64;
         if (WorkerOf(queue) is { } worker)
         {
-            worker.Begin(invocation, now, TimeoutMilliseconds);
+            worker.Begin(invocation, now, TimeoutOf(invocation.Options));
             NoteWorker(queue, invocation);
         }
         else
@@ -188,13 +188,16 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     IHandlerSurvivor? IHandlerHost.FindSurvivor(int process, ulong start, bool isWorker) =>
         Survivor.Find(process, start, isWorker);
 
+    private long TimeoutOf(HandlerOptions options) =>
+        options.Timeout is { } own ? (long)Math.Ceiling(own.TotalMilliseconds) : TimeoutMilliseconds;
+
     private static Worker? WorkerOf(HandlerQueue queue) => (Worker?)queue.Worker;
 
     private void StartProcess(HandlerQueue queue, HandlerInvocation invocation, long now)
     {
         HandlerProcess process = _pool.Get();
-        RunOutcome? fault =
-            process.Start(queue, invocation, _environment!, now, WatchesByDescriptor, TimeoutMilliseconds);
+        long timeout = TimeoutOf(invocation.Options);
+        RunOutcome? fault = process.Start(queue, invocation, _environment!, now, WatchesByDescriptor, timeout);
         if (fault is null)
         {
             _running.Add(process);
@@ -268,12 +271,13 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         long next = long.MaxValue;
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (queue.Stored is not { Survivor: Survivor survivor } stored)
+            if (queue.Source is not { Survivor: Survivor survivor } stored)
             {
                 continue;
             }
 
-            if (survivor.Watch(queue.Command, _observer, now, TimeoutMilliseconds, GraceMilliseconds))
+            long timeout = TimeoutOf(queue.OptionsFor(happened: null));
+            if (survivor.Watch(queue.Command, _observer, now, timeout, GraceMilliseconds))
             {
                 next = Math.Min(next, survivor.LookAt);
             }

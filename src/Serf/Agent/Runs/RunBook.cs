@@ -17,7 +17,7 @@ namespace Serf.Agent.Runs;
 /// <param name="post">Does work on the node's thread, after all results that came before.</param>
 internal sealed class RunBook(
     HandlerRunner handlers, IPastEvents past, Func<UserEvent, HandlerInvocation> invocation,
-    Action<Action> post, SignatureGate gate)
+    Action<Action> post, SignatureGate gate, JobReports jobs)
     : IRunBook
 {
     // A node that waits for results asks about once a second, and some of its packets get lost.
@@ -152,7 +152,7 @@ internal sealed class RunBook(
 
         past.FindRuns(id, (happened, results) =>
         {
-            happened ??= entry?.Event;
+            happened ??= entry?.Event ?? jobs.Find(id)?.Event;
             if (happened is null)
             {
                 // A node that was down receives the event later, if events are durable.
@@ -179,6 +179,7 @@ internal sealed class RunBook(
         EventHandling handling = runs.Table.Describe(entry.Event);
         post(() =>
         {
+            string? jobRefusal = jobs.Retry(entry.Event.Id, retry);
             EventReport report = Describe(entry, handling) with
             {
                 Target = entry.Event.Target,
@@ -191,10 +192,13 @@ internal sealed class RunBook(
                 return;
             }
 
+            bool isJob = jobs.Find(entry.Event.Id) is not null;
+            List<HandlerResult> failures =
+                report.LastResults.FindAll(result => !result.IsSuccess && !(isJob && IsOfItem(result, handling)));
             if (retry.Number == 0 || retry.Number == entry.LastRetry || report.State != RunState.Ended
-                || report.IsSuccess)
+                || failures.Count == 0)
             {
-                found(report);
+                found(jobRefusal is null ? report : Refused(report, jobRefusal));
                 return;
             }
 
@@ -202,13 +206,7 @@ internal sealed class RunBook(
             Admission? admission = gate.AdmitRetry(entry.Event, retry.Signature, now);
             if (admission?.Refusal is { } refusal)
             {
-                // This is sent only to the member that asked. The results stay as they are.
-                found(report with
-                {
-                    Results = report.LastResults.ConvertAll(result => result.IsSuccess
-                        ? result
-                        : result with { Failure = SignatureGate.Refused + refusal, Output = [] }),
-                });
+                found(Refused(report, SignatureGate.Refused + refusal));
                 return;
             }
 
@@ -219,10 +217,17 @@ internal sealed class RunBook(
             }
 
             entry.LastRetry = retry.Number;
-            Repeat(entry, report, admission);
+            Repeat(entry, failures, admission);
             Look(entry, retry, found);
         });
     });
+
+    // This is sent only to the member that asked. The results stay as they are.
+    private static EventReport Refused(EventReport report, string refusal) => report with
+    {
+        Results = report.LastResults.ConvertAll(
+            result => result.IsSuccess ? result : result with { Failure = refusal, Output = [] }),
+    };
 
     // An item is never replaced, so the newer event counts only for the other handlers.
     private void FindReplacement(
@@ -243,10 +248,10 @@ internal sealed class RunBook(
         handling.ItemCommands?.Exists(command => NameOf(command) == result.Command) == true;
 
     // Retries the handlers whose last run failed.
-    private void Repeat(Entry entry, EventReport report, Admission? admission)
+    private void Repeat(Entry entry, List<HandlerResult> failures, Admission? admission)
     {
         HandlerInvocation again = invocation(entry.Event) with { IsRepeat = true, Retry = admission };
-        foreach (HandlerResult result in report.LastResults.FindAll(static result => !result.IsSuccess))
+        foreach (HandlerResult result in failures)
         {
             entry.RepeatCount++;
             HandlerInvocation next = again with { Attempt = result.Attempt + 1 };
@@ -267,15 +272,22 @@ internal sealed class RunBook(
     private EventReport Describe(Entry entry, EventHandling handling)
     {
         entry.AskedAt = Environment.TickCount64;
-        bool isWaiting = entry.RepeatCount > 0
-            || (entry.IsStored ? handling.IsPending : entry.OverCount < (entry.RunCount ?? int.MaxValue));
-        if (handling.ItemCount > 0 && handling.ItemCount == handling.Count)
+        EventId id = entry.Event.Id;
+        bool isWaiting = entry.RepeatCount > 0 || (handling.ItemCount > 0 && jobs.MayBeOpen(id))
+            || (entry.IsStored || handling.ItemCount > 0
+                ? handling.IsPending
+                : entry.OverCount < (entry.RunCount ?? int.MaxValue));
+        List<HandlerResult> others = entry.Results.FindAll(result => !IsOfItem(result, handling));
+        List<HandlerResult>? ownRuns = handling.ItemCommands is [{ } command, ..]
+            ? jobs.DecisiveRuns(id, entry.Results.FindAll(result => IsOfItem(result, handling)), NameOf(command))
+            : null;
+        if (handling.ItemCount == handling.Count && (handling.Count > 0 || jobs.LacksWorker(id)))
         {
-            RunState item = handling.IsTaken || entry.RepeatCount > 0 ? RunState.Taken
-                : isWaiting ? RunState.Queued
-                : entry.Results is [.., { IsOver: true }] ? RunState.Ended
-                : RunState.Elsewhere;
-            return new EventReport(item, [.. entry.Results], past.IsDurable) { IsItem = true };
+            RunState item = jobs.Find(id)?.IsHeldHere == true || entry.RepeatCount > 0 ? RunState.Taken
+                : isWaiting || handling.Count == 0 ? RunState.Queued
+                : ownRuns is null ? RunState.Elsewhere
+                : RunState.Ended;
+            return new EventReport(item, ownRuns ?? [.. entry.Results], past.IsDurable) { IsItem = true };
         }
 
         // There is no need to wait for an event to be coalesced if no handler will receive it.
@@ -287,9 +299,9 @@ internal sealed class RunBook(
             : entry.Results.Count == 0 ? RunState.NotRun
             : RunState.Ended;
         EventId? disorder = state == RunState.Ended ? entry.Place?.OutOfOrderWith : null;
-        EventReport report = new(state, [.. entry.Results], past.IsDurable)
+        EventReport report = new(state, [.. others, .. ownRuns ?? []], past.IsDurable)
         {
-            HasRunItem = entry.Results.Exists(result => IsOfItem(result, handling)),
+            HasRunItem = ownRuns is not null,
             OutOfOrderWith = disorder,
             AllowsAnyOrder = disorder is not null && !entry.Event.Coalesce,
         };

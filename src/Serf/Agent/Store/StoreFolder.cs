@@ -13,12 +13,12 @@ internal sealed class StoreFolder : IStoreFolder, IDisposable
     private const uint FolderMode = 0x1C0; // rwx------
     private const uint FileMode = 0x180; // rw-------
     private const string LockFile = "lock";
-    private const int OpenCountMax = 2;
+    private const int OpenCountMax = 3;
 
     private readonly string _path;
     private int _lock = -1;
 
-    // The active file and the file next to it stay open.
+    // The active file, the file next to it and the journal of the work queue stay open.
     private readonly List<OpenFile> _open = [];
 
     /// <exception cref="SerfException">The directory cannot be created, or another agent uses it.</exception>

@@ -250,10 +250,17 @@ internal sealed class AgentLifecycle(
         }
 
         _handlersEndAt = MonotonicClock.Now + HandlerEndTime(agent);
-        agent.FinishItems(HandlerEndTime(agent));
+        agent.FinishItems(agent.JobEndTime ?? HandlerEndTime(agent));
         while (true)
         {
-            switch (_notices.Take().Kind)
+            if (!_notices.TryTake(ServiceNotifier.ExtensionPeriod, out AgentNotice notice))
+            {
+                _manager?.Stopping("Waiting for running jobs");
+                _manager?.ExtendTimeout();
+                continue;
+            }
+
+            switch (notice.Kind)
             {
                 case AgentNoticeKind.ItemsFinished or AgentNoticeKind.Shutdown:
                     return true;

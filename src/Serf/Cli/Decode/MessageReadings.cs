@@ -204,7 +204,7 @@ internal static class MessageReadings
             SerfMessageType.VoteAnswer => ("voteAnswer", ReadOwn(type, body, reading)),
             SerfMessageType.RunsRequest => ("runsRequest", ReadOwn(type, body, reading)),
             SerfMessageType.RunsAnswer => ("runsAnswer", ReadOwn(type, body, reading)),
-            >= SerfMessageType.ItemQuestion and <= SerfMessageType.DoneReceipt =>
+            _ when ItemMessage.HasType(type) =>
                 ItemReadings.Read(type, body, reading),
             _ => ((string?)null, (string?)null),
         };

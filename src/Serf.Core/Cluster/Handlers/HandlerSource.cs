@@ -1,0 +1,76 @@
+using System;
+using System.Collections.Generic;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Where a handler gets the events that outlive the agent: the event store, or the work queue. It moves to
+/// the new handler when a reload edits the command.
+/// </summary>
+public abstract class HandlerSource(IHandlerHost host, HandlerCheckpoint checkpoint)
+{
+    private static readonly TimeSpan _retryPauseMax = TimeSpan.FromMinutes(1);
+
+    public HandlerCheckpoint Checkpoint { get; } = checkpoint;
+
+    /// <summary>The filters of the current handler; empty after its removal.</summary>
+    public List<EventFilter> Filters { get; set; } = [];
+
+    /// <summary>The checkpoint has no file yet: <see cref="Open"/> follows.</summary>
+    public bool IsOpening { get; protected set; } = true;
+
+    /// <summary>A process from before the agent's restart. No run begins before it has ended.</summary>
+    public IHandlerSurvivor? Survivor { get; protected set; }
+
+    /// <summary>The outcome of the run that was in progress when an earlier agent exited.</summary>
+    public RunOutcome CutOutcome { get; private set; } = RunOutcome.Cut;
+
+    /// <summary>When the next run may begin, in the milliseconds of <see cref="IHandlerHost.Now"/>.</summary>
+    public abstract long ReadyAt { get; }
+
+    /// <summary>
+    /// Why the next run waits: <c>until TIME</c>, or <c>for process 123 of an earlier agent</c>. Empty
+    /// otherwise.
+    /// </summary>
+    public string Pause => Survivor is not null ? $"for process {Survivor.Process} of an earlier agent"
+        : ReadyAt > Host.Now && ReadyAt != long.MaxValue ? "until " + Host.TimeText(ReadyAt)
+        : "";
+
+    protected IHandlerHost Host { get; } = host;
+
+    protected HandlerProgress Progress => Checkpoint.Progress;
+
+    /// <summary>The handler is no longer configured. Its last run may continue.</summary>
+    protected bool IsRemoved => Filters.Count == 0;
+
+    /// <summary>Resumes where the handler stopped.</summary>
+    /// <param name="progress">The progress stored in the file; any other value for a new handler.</param>
+    /// <param name="isWorker">The process of the handler may be older than its last run.</param>
+    public abstract void Open(ReadOnlySpan<byte> progress, bool isWorker);
+
+    /// <summary>Dequeues the next event for its run.</summary>
+    public abstract HandlerInvocation Begin();
+
+    /// <summary>A run has ended.</summary>
+    /// <returns>False if the event is retried.</returns>
+    public abstract bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries);
+
+    /// <summary>The next run may begin.</summary>
+    public bool IsReady(long now) => ReadyAt <= now;
+
+    /// <summary>The run of the event has a process.</summary>
+    /// <param name="start">When it started, in the kernel's unit.</param>
+    public void NoteProcess(int process, ulong start) => Progress.NoteProcess(process, start);
+
+    /// <summary>The process from before the agent's restart has ended, or is no longer waited for.</summary>
+    /// <param name="failure">Null, or the reason why the agent has ended it.</param>
+    public void EndSurvivor(string? failure)
+    {
+        Survivor = null;
+        CutOutcome = failure is null ? RunOutcome.Cut : new RunOutcome(failure);
+    }
+
+    /// <summary>Exponential backoff in milliseconds: one second, then twice as long each time.</summary>
+    protected static long PauseAfter(int count) =>
+        (long)(Math.Min(Math.Pow(2, count), _retryPauseMax.TotalSeconds) * 1000);
+}

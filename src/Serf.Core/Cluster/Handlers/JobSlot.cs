@@ -1,0 +1,156 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Asks the work queue for jobs while a <c>one:</c> handler is free, and runs them one at a time. A handler
+/// has as many slots as it may run jobs at once.
+/// </summary>
+public sealed class JobSlot : HandlerSource, IItemHandler
+{
+    // A slot asks for as many jobs at once as it can finish in this time, to save round trips.
+    private const int BatchMilliseconds = 20;
+    private const int BatchCountMax = 32;
+
+    // Jobs that have not begun after this time go back to the other nodes.
+    private const int HoldMilliseconds = 1000;
+
+    private readonly Action<Action<IItemDesk, Instant>> _desk;
+    private readonly Queue<HandlerInvocation> _given = [];
+
+    // The filters for which jobs are wanted; null if none are.
+    private List<EventFilter>? _wanted;
+    private long _givenAt;
+    private long _retryAt;
+    private int _batchCount = 1;
+
+    // The number of consecutive failures to start a program.
+    private int _startFaultCount;
+    private bool _isRunning;
+    private bool _isGone;
+
+    /// <param name="next">The end of the event store. After a rollback, a new handler begins there.</param>
+    /// <param name="desk">Schedules work on the work queue on the node's thread.</param>
+    public JobSlot(
+        IHandlerHost host, HandlerCheckpoint checkpoint, ulong next, Action<Action<IItemDesk, Instant>> desk)
+        : base(host, checkpoint)
+    {
+        _desk = desk;
+        Progress.Reset(next);
+    }
+
+    public bool StartsProcesses { get; set; }
+
+    public override long ReadyAt => _given.Count == 0 || _isRunning ? long.MaxValue : 0;
+
+    /// <summary>The names of its queues.</summary>
+    public List<ByteString> Names => Filters.ConvertAll(static filter => filter.Name);
+
+    public override void Open(ReadOnlySpan<byte> progress, bool isWorker)
+    {
+        IsOpening = false;
+        if (Progress.TryRead(progress))
+        {
+            Survivor = Host.FindSurvivor(Progress.Process, Progress.ProcessStart, isWorker);
+            (List<ByteString> names, ulong first, ulong next) = (Names, Progress.First, Progress.Next);
+            HashSet<ulong> open = [.. Progress.Open.Keys];
+            _desk((desk, now) => desk.Inherit(names, first, one => one >= next || open.Contains(one), now));
+        }
+    }
+
+    /// <summary>Asks for jobs if the slot is free, and releases the jobs that it cannot start.</summary>
+    /// <param name="canStart">A run could begin now.</param>
+    /// <param name="isLeaving">No more runs begin, because the agent is shutting down.</param>
+    /// <returns>When to call this again at the latest.</returns>
+    public long Share(bool canStart, bool isLeaving)
+    {
+        long now = Host.Now;
+        if (_given.Count > 0 && (isLeaving || now >= _givenAt + HoldMilliseconds))
+        {
+            ReleaseAll();
+        }
+
+        bool isWanting = canStart && !isLeaving && !IsRemoved && !IsOpening && _given.Count == 0
+            && !_isRunning && Survivor is null && now >= _retryAt;
+        if ((isWanting ? Filters : null) != _wanted)
+        {
+            (List<ByteString> names, int count) = (Names, isWanting ? _batchCount : 0);
+            _wanted = isWanting ? Filters : null;
+            _desk((desk, at) => desk.Want(this, names, count, at));
+        }
+
+        return Math.Min(
+            _given.Count > 0 ? _givenAt + HoldMilliseconds : long.MaxValue,
+            _retryAt > now ? _retryAt : long.MaxValue);
+    }
+
+    public override HandlerInvocation Begin()
+    {
+        _isRunning = true;
+        return _given.Dequeue() with { Source = this };
+    }
+
+    public override bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries)
+    {
+        JobLease lease = invocation.Lease!;
+        _isRunning = false;
+        if (outcome.IsCut || !outcome.IsAttempt)
+        {
+            // The failure is local to this node, so the job goes back to all nodes.
+            _retryAt = Host.Now + PauseAfter(_startFaultCount++);
+            _desk((desk, at) => desk.Release(lease, at));
+            ReleaseAll();
+            return false;
+        }
+
+        bool isOver = outcome.IsSuccess || outcome.IsFinal || lease.FailureCount >= retries.Count;
+        _desk((desk, at) => desk.Finish(lease, outcome, isOver, at));
+        double fitting = BatchMilliseconds / Math.Max(outcome.Duration.TotalMilliseconds, 0.001);
+        (_batchCount, _startFaultCount) = ((int)Math.Clamp(fitting, 1, Math.Min(2 * _batchCount, BatchCountMax)), 0);
+
+        // The work queue decides whether this node backs off.
+        if (!outcome.IsSuccess && !outcome.IsFinal)
+        {
+            _batchCount = 1;
+            ReleaseAll();
+        }
+
+        return isOver;
+    }
+
+    /// <summary>Gives back the jobs that have not begun.</summary>
+    public void ReleaseAll()
+    {
+        _batchCount = _given.Count > 0 ? 1 : _batchCount;
+        while (_given.TryDequeue(out HandlerInvocation? run))
+        {
+            JobLease lease = run.Lease!;
+            _desk((desk, at) => desk.Release(lease, at));
+        }
+    }
+
+    /// <summary>The handler is gone permanently.</summary>
+    public void Remove()
+    {
+        _isGone = true;
+        ReleaseAll();
+        _desk((desk, at) => desk.Remove(this, at));
+    }
+
+    void IItemHandler.Give(List<HandlerInvocation> runs) => Host.Post(() =>
+    {
+        _wanted = null;
+        _givenAt = _given.Count == 0 ? Host.Now : _givenAt;
+        runs.ForEach(_given.Enqueue);
+
+        // A reload may have come in between.
+        if (_isGone || !Filters.Exists(filter => filter.Names(runs[0].Event)))
+        {
+            ReleaseAll();
+        }
+    });
+
+    void IItemHandler.Recall() => Host.Post(ReleaseAll);
+}

@@ -1,0 +1,275 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <inheritdoc cref="IJobQueues"/>
+/// <param name="scanner">Null without an event store.</param>
+internal sealed class JobControl(
+    NodeContext node, QueuePeers peers, JobTable table, JobIntake intake, JobUpdater updater, JobLeases leases,
+    WorkerRoster roster, QueueQuorum quorum, ItemSeeker seeker, MarkSender marks, JobScanner? scanner)
+    : NodePart(node), IJobQueues
+{
+    // For a member that confirms nothing at all in this time.
+    private static readonly TimeSpan _confirmTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _confirmInterval = TimeSpan.FromMilliseconds(5);
+
+    private readonly List<(Action<string?> Ended, long UpdateEnd, Instant Until)> _confirmations = [];
+
+    public bool IsDraining => (roster.Traits & HelloTraits.Draining) != 0;
+
+    public int HeldCount => leases.Held.Count;
+
+    private long WallTime => Math.Max(Node.Effects.WallTime, 0);
+
+    public string PauseOf(Instant now)
+    {
+        quorum.TakesFrom(now);
+        return table.Queues.Exists(static queue => queue.HasOwnHandler) ? quorum.Pause : "";
+    }
+
+    public List<QueueSummary> Summarize(Instant now)
+    {
+        List<QueueSummary> all = table.Queues.FindAll(IsShown).ConvertAll(queue => Summarize(queue, now));
+        all.Sort(static (left, right) => left.Name.CompareTo(right.Name));
+        return all;
+    }
+
+    public QueueSummary? Summarize(ByteString name, Instant now) =>
+        table.Find(name) is { } queue && IsShown(queue) ? Summarize(queue, now) : null;
+
+    public int CountOpen(ByteString name) => table.Find(name)?.Open.Count ?? 0;
+
+    public bool IsQueue(ByteString name) => table.Find(name) is { IsDeclared: true } or { HasOwnHandler: true };
+
+    public List<JobInfo> List(ByteString name, JobPhase? phase, int countMax)
+    {
+        List<Job> jobs = [];
+        foreach (JobQueue queue in table.Queues.FindAll(one => name.IsEmpty ? IsQueue(one.Name) : one.Name == name))
+        {
+            Collect(phase == JobPhase.Running ? queue.Running : phase == JobPhase.Failed ? [] : queue.Open);
+            Collect(phase is null or JobPhase.Failed ? queue.Failed : []);
+        }
+
+        jobs.Sort(Job.ById);
+        return jobs[..Math.Min(jobs.Count, countMax)].ConvertAll(Describe);
+
+        void Collect(SortedSet<Job> set)
+        {
+            int start = jobs.Count;
+            foreach (Job job in set)
+            {
+                if (jobs.Count - start >= countMax)
+                {
+                    break;
+                }
+
+                jobs.AddRange(phase is null || PhaseOf(job) == phase ? [job] : []);
+            }
+        }
+    }
+
+    public JobInfo? Find(EventId id) => table.Find(id) is { } job ? Describe(job) : null;
+
+    public ItemMark? FindEnd(EventId id) => table.Completions.Find(id);
+
+    public bool MayBeOpen(EventId id) => table.Find(id) is { } job
+        ? job.State.Phase != JobPhase.Failed
+        : scanner is { IsScanning: true } && !table.Completions.Contains(id);
+
+    public string? Retry(EventId id, RetryOrder retry, Instant now)
+    {
+        if (table.Find(id) is not { } job)
+        {
+            return Absence(id);
+        }
+
+        JobState last = job.State;
+        if (last.Retry.Number == retry.Number)
+        {
+            return null;
+        }
+
+        if (last.Phase != JobPhase.Failed)
+        {
+            return $"job {id} has not failed: it is {PhaseOf(job).Label()}";
+        }
+
+        if (retry.Signature?.SignedAt <= last.Retry.Signature?.SignedAt)
+        {
+            return SignatureGate.Refused + "the signature was used before";
+        }
+
+        if (Node.Effects.Gate?.AdmitJob(job.Event, retry, Node.Effects.WallTime)?.Refusal is { } refusal)
+        {
+            return SignatureGate.Refused + refusal;
+        }
+
+        // The operator has probably repaired something.
+        job.Queue.Backoff.Reset();
+        updater.Publish(
+            job,
+            last with
+            {
+                Turn = last.Turn + 1,
+                Phase = JobPhase.Waiting,
+                At = WallTime,
+                FailureCount = 0,
+                CrashCount = 0,
+                DelaySeconds = 0,
+                Retry = retry,
+            },
+            now);
+        return null;
+    }
+
+    public string? Cancel(EventId id, Instant now)
+    {
+        if (table.Find(id) is null)
+        {
+            return Absence(id);
+        }
+
+        updater.Publish(new ItemMark(id, ItemOutcome.Skipped, peers.Self.Hash, WallTime), now);
+        return null;
+    }
+
+    public string? Create(ByteString name, Instant now)
+    {
+        if (table.Journal is null && !peers.Others.Exists(static peer => peer.Hello?.Has(HelloTraits.HasStore) == true))
+        {
+            return "no live member has an event store";
+        }
+
+        if (!intake.IsInformed)
+        {
+            return "this node has not heard from its cluster yet";
+        }
+
+        if (name.IsEmpty || name.Length > Node.Options.UserEventSizeMax || table.QueueOf(name) is not { } queue)
+        {
+            return "the name is empty or too long, or there are too many queues";
+        }
+
+        intake.SetEpoch(queue, queue.Epoch | 1, now);
+        roster.NoteChange(now, isForced: true);
+        return null;
+    }
+
+    public string? Delete(ByteString name, Instant now)
+    {
+        if (table.Find(name) is not { } queue || !IsShown(queue))
+        {
+            return $"there is no queue named '{name}'";
+        }
+
+        if (WorkersOf(queue, now) is [{ } worker, ..])
+        {
+            return $"queue '{name}' has a worker: remove the one: handler from {worker.Node} first";
+        }
+
+        new List<Job>([.. queue.Open, .. queue.Failed]).ForEach(job => Cancel(job.Id, now));
+        intake.SetEpoch(queue, queue.Epoch + (queue.Epoch % 2), now);
+        roster.NoteChange(now, isForced: true);
+        return null;
+    }
+
+    public void SetDraining(bool isDraining, Instant now)
+    {
+        roster.Traits = isDraining ? roster.Traits | HelloTraits.Draining : roster.Traits & ~HelloTraits.Draining;
+        roster.NoteChange(now);
+        seeker.NoteTraits(now);
+    }
+
+    public void Confirm(Action<string?> ended, Instant now)
+    {
+        long updateEnd = marks.End;
+        if (table.Journal is { } journal)
+        {
+            journal.Sync(Await);
+        }
+        else
+        {
+            Await(now);
+        }
+
+        void Await(Instant at)
+        {
+            _confirmations.Add((ended, updateEnd, at + _confirmTimeout));
+            DueAt = at;
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        foreach ((Action<string?> Ended, long UpdateEnd, Instant Until) call in _confirmations.ToArray())
+        {
+            List<QueuePeer> behind = marks.Lacking(call.UpdateEnd);
+            if (behind.Count == 0 || (call.Until <= now && behind.TrueForAll(peer => peer.IsUnresponsive(now))))
+            {
+                _confirmations.Remove(call);
+                string? fault = behind.Count == 0 ? table.Journal?.Fault
+                    : $"{behind[0].Member.Name}{(behind.Count > 1 ? $" and {behind.Count - 1} more" : "")} did not confirm it";
+                Node.Later(_ => call.Ended(fault));
+            }
+        }
+
+        DueAt = _confirmations.Count == 0 ? Instant.Never : now + _confirmInterval;
+    }
+
+    private static bool IsShown(JobQueue queue) => queue.IsDeclared || queue.HasOwnHandler || queue.Size > 0;
+
+    private string Absence(EventId id) =>
+        table.Completions.Contains(id) ? $"job {id} has ended already" : $"there is no job {id}";
+
+    private JobPhase PhaseOf(Job job) => job.Holder is not null ? JobPhase.Running
+        : job.State.Phase == JobPhase.Running && peers.Find(job.State.Node) is not { IsAlive: true }
+            ? JobPhase.Waiting
+        : job.State.Phase;
+
+    private JobInfo Describe(Job job)
+    {
+        uint hash = job.State.Node;
+        string name = hash == 0 ? "" : peers.Find(hash)?.Member.Name.ToString() ?? $"{hash:x8}";
+        return new JobInfo(job.Id, job.Event, job.AcceptedAt, PhaseOf(job), name, job.State)
+        {
+            IsHeldHere = job.Holder is not null,
+        };
+    }
+
+    private QueueSummary Summarize(JobQueue queue, Instant now)
+    {
+        int runningCount = new List<Job>(queue.Running).FindAll(job => PhaseOf(job) == JobPhase.Running).Count;
+        return new QueueSummary(
+            queue.Name,
+            IsQueue(queue.Name),
+            queue.Open.Count - runningCount,
+            runningCount,
+            queue.Failed.Count,
+            List(queue.Name, JobPhase.Waiting, 1) is [{ } oldest] ? oldest.SentAt : 0,
+            queue.Rate.Total,
+            queue.Rate.InLastMinute(now),
+            WorkersOf(queue, now));
+    }
+
+    private List<WorkerSummary> WorkersOf(JobQueue queue, Instant now)
+    {
+        List<WorkerSummary> workers = [];
+        List<Job> running = [.. queue.Running];
+        foreach (QueuePeer peer in peers.Alive)
+        {
+            JobHello? hello = peer == peers.Self ? roster.HelloFor(peer, HelloTraits.None, now) : peer.Hello;
+            if (hello?.Find(queue.Name) is { } entry)
+            {
+                workers.Add(new WorkerSummary(
+                    peer.Member.Name,
+                    running.FindAll(job => job.State.Node == peer.Hash).Count,
+                    hello.Has(HelloTraits.Draining | HelloTraits.Stopping),
+                    entry.IsBackingOff));
+            }
+        }
+
+        return workers;
+    }
+}

@@ -1,0 +1,220 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Decides which events are jobs, and adds them to the table (<c>docs/protocol/queue.md#queues</c>). An event
+/// is a job if its name is a queue. An event that no handler in the cluster receives becomes a job when its
+/// name becomes a queue.
+/// </summary>
+internal sealed class JobIntake(
+    NodeContext node, EventHistory history, JobTable table, WorkerRoster roster, JobUpdater updater)
+{
+    // A member's handlers may be this much older than its first message about them.
+    private static readonly TimeSpan _helloDelay = TimeSpan.FromMilliseconds(100);
+
+    private Instant _fullLoggedAt = Swim.Member.LongAgo;
+
+    /// <summary>Runs when a queue has been declared or deleted.</summary>
+    public Action<JobQueue, Instant>? EpochChanged { get; set; }
+
+    /// <summary>Runs for each new job.</summary>
+    public Action<Job, Instant>? Added { get; set; }
+
+    /// <summary>
+    /// The node knows which events the cluster has handled, and may declare its own queues. Otherwise a
+    /// deploy that it has missed could turn into a job.
+    /// </summary>
+    public bool IsInformed { get; private set; }
+
+    /// <summary>This node was the first to declare a queue.</summary>
+    public bool HasFounded { get; private set; }
+
+    /// <summary>Jobs that this node has given up for lack of room.</summary>
+    public ulong LostCount { get; set; }
+
+    /// <summary>Sets the queues for which this node has a <c>one:</c> handler.</summary>
+    public void Configure(List<ByteString> names, Instant now)
+    {
+        table.Queues.ForEach(static queue => queue.HasOwnHandler = false);
+        foreach (ByteString name in names)
+        {
+            JobQueue? queue = table.QueueOf(name);
+            queue?.HasOwnHandler = true;
+            queue?.Backoff.Reset();
+            if (queue is null)
+            {
+                node.Log.Write(LogLevel.Err, $"serf: Work queue: no room for queue '{name}': too many queues");
+            }
+        }
+
+        if (IsInformed)
+        {
+            Inform(now);
+        }
+    }
+
+    /// <inheritdoc cref="IsInformed"/>
+    public void Inform(Instant now)
+    {
+        IsInformed = true;
+        foreach (JobQueue queue in table.Queues.FindAll(static one => one.HasOwnHandler && !one.IsDeclared))
+        {
+            HasFounded |= !table.HasQueues;
+            SetEpoch(queue, queue.Epoch + 1, now);
+        }
+    }
+
+    /// <summary>Merges what a member knows about a name.</summary>
+    public void Merge(QueueEntry entry, Instant now)
+    {
+        if (entry.Name.Length <= Limits.UserEventSizeMax && table.QueueOf(entry.Name) is { } queue)
+        {
+            table.NoteHandled(queue, entry.HandledUntil);
+            if (entry.Epoch > queue.Epoch)
+            {
+                // A queue that has a worker cannot be deleted.
+                bool isNeeded = queue is { HasOwnHandler: true, IsDeclared: true };
+                SetEpoch(queue, isNeeded ? entry.Epoch | 1 : entry.Epoch, now);
+            }
+        }
+    }
+
+    public void SetEpoch(JobQueue queue, ulong epoch, Instant now)
+    {
+        queue.NeedsScan = epoch % 2 == 1 && (queue.NeedsScan || !queue.IsDeclared);
+        table.SetEpoch(queue, epoch);
+        EpochChanged?.Invoke(queue, now);
+    }
+
+    /// <summary>A member has told its handlers. They may have received the latest events already.</summary>
+    /// <param name="since">When the member may have started with them.</param>
+    public void NoteHandlers(JobHello hello, Instant since)
+    {
+        foreach (JobQueue queue in table.Queues)
+        {
+            if (queue is { IsDeclared: false, Open.Max: { } newest } && hello.Handles(queue.Hash)
+                && since <= newest.CameAt + _helloDelay)
+            {
+                table.NoteHandled(queue, newest.Id.Time);
+            }
+        }
+    }
+
+    /// <summary>Takes an event that the node has accepted.</summary>
+    public void Accept(UserEvent happened, Instant now)
+    {
+        ulong time = happened.LamportTime;
+        JobQueue? queue = table.Find(happened.Name);
+        bool hasStore = table.Journal is not null;
+
+        // Without a store, the event gets another ID at the first contact, and nobody is told.
+        if (!hasStore && !history.IsContacted)
+        {
+            return;
+        }
+
+        bool isCertain = queue is { IsDeclared: true } || (queue is { HasOwnHandler: true }
+            && (happened.IsOwn || (history.IsContacted && time >= history.ContactedAt)));
+        if (!isCertain && roster.IsHandled(happened.Name, queue))
+        {
+            if ((queue ?? table.QueueOf(happened.Name)) is { } handled)
+            {
+                table.NoteHandled(handled, time);
+            }
+        }
+        else if ((isCertain || (hasStore && !(time <= queue?.HandledUntil)))
+            && (queue ?? table.QueueOf(happened.Name)) is { } kept)
+        {
+            Job? job = Add(kept, happened, now);
+            job?.IsCertain = isCertain;
+        }
+    }
+
+    /// <summary>Takes a job from another member's table.</summary>
+    public void Accept(JobRecord record, Instant now)
+    {
+        record.Event.Position = EventStore.NoPosition;
+        if (table.QueueOf(record.Event.Name) is { } queue
+            && (queue.IsDeclared || record.Event.LamportTime > queue.HandledUntil)
+            && (table.Find(record.Event.Id) ?? Add(queue, record.Event, now)) is { } job)
+        {
+            updater.Merge(job, record.State, now);
+        }
+    }
+
+    /// <returns>Null if the job has ended, or if there is no room.</returns>
+    public Job? Add(JobQueue queue, UserEvent happened, Instant now)
+    {
+        EventId id = happened.Id;
+        if (table.Find(id) is { } known)
+        {
+            // The copy from the event store has its position, and this node's decision about its signature.
+            known.Event = known.Event.Position == EventStore.NoPosition ? happened : known.Event;
+            return known;
+        }
+
+        if (table.Completions.Contains(id))
+        {
+            return null;
+        }
+
+        long wallTime = Math.Max(node.Effects.WallTime, 0);
+        long age = happened.AcceptedAt == 0 ? 0 : Math.Clamp(wallTime - happened.AcceptedAt, 0, int.MaxValue);
+        Job job = new(id, happened, queue)
+        {
+            AcceptedAt = happened.AcceptedAt == 0 ? wallTime : happened.AcceptedAt,
+            CameAt = now + -TimeSpan.FromMilliseconds(age),
+            AskAt = now,
+        };
+        if (!table.TryAdd(job))
+        {
+            NoteFull(job, now);
+            return null;
+        }
+
+        if (table.Find(id) is null)
+        {
+            return null;
+        }
+
+        Added?.Invoke(job, now);
+        updater.ApplyEarlierFailure(job, now);
+        return job;
+    }
+
+    /// <returns>Why this node does not send another event of that name; null if it does.</returns>
+    public EventRefusal? RefusalOf(ReadOnlySpan<byte> wireName)
+    {
+        if (table.JobSize < table.Room && table.Journal?.Fault is null)
+        {
+            return null;
+        }
+
+        ByteString name = new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false).Name;
+        return table.Find(name) is not { IsDeclared: true } queue ? null
+            : table.Journal?.Fault is { } fault ? new EventRefusal(EventRefusalKind.Unwritten, fault)
+            : table.HasRoomFor(queue) ? null
+            : new EventRefusal(
+                EventRefusalKind.Overload,
+                $"no room in work queue '{name}': {queue.Open.Count} jobs are open and {queue.Failed.Count} "
+                + "have failed. See 'serf queue', or raise event_store_size");
+    }
+
+    // A job from another member's table is still there, and is fetched again when there is room.
+    private void NoteFull(Job job, Instant now)
+    {
+        bool isReplica = job.Event is { Position: EventStore.NoPosition, IsFetched: true };
+        LostCount += isReplica ? 0UL : 1;
+        if (now - _fullLoggedAt >= TimeSpan.FromMinutes(1))
+        {
+            _fullLoggedAt = now;
+            node.Log.Write(
+                LogLevel.Err,
+                $"serf: Work queue: no room for further jobs of '{job.Queue.Name}', such as {job.Id}. They "
+                + "are lost unless another member has them. Raise event_store_size");
+        }
+    }
+}

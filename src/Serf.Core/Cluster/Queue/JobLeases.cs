@@ -1,0 +1,273 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>The state of one <c>one:</c> handler on the node's thread.</summary>
+internal sealed class ItemTaker(IItemHandler handler)
+{
+    public IItemHandler Handler { get; } = handler;
+
+    /// <summary>The names of its queues. The one that has waited longest for its turn is first.</summary>
+    public List<ByteString> Names { get; } = [];
+
+    /// <summary>How many jobs the handler wants now.</summary>
+    public int WantedCount { get; set; }
+}
+
+/// <summary>
+/// The jobs that this node's handlers hold, and what follows from their runs: a completion, a retry, or the
+/// end as a failed job (<c>docs/protocol/queue.md#attempts</c>).
+/// </summary>
+internal sealed class JobLeases(
+    NodeContext node, QueuePeers peers, JobTable table, JobUpdater updater, WorkerRoster roster, JobIntake intake)
+    : NodePart(node)
+{
+    /// <summary>A job is given up when this many nodes have died while they held it.</summary>
+    public const int CrashCountMax = 3;
+
+    private const int DelaySecondsMax = 60;
+
+    // Most jobs end sooner, and need no message about their start.
+    private static readonly TimeSpan _announceDelay = TimeSpan.FromMilliseconds(100);
+
+    private readonly List<(Job Job, JobState State)> _unannounced = [];
+    private bool _hasSynced;
+
+    /// <summary>The one that has waited longest for a job is first.</summary>
+    public List<ItemTaker> Takers { get; } = [];
+
+    public List<Job> Held { get; } = [];
+
+    private uint Self => peers.Self.Hash;
+
+    private long WallTime => Math.Max(Node.Effects.WallTime, 0);
+
+    public ItemTaker TakerOf(IItemHandler handler)
+    {
+        if (Takers.Find(known => known.Handler == handler) is not { } taker)
+        {
+            Takers.Insert(0, taker = new ItemTaker(handler));
+        }
+
+        return taker;
+    }
+
+    /// <summary>This node has won the jobs.</summary>
+    public void Give(ItemTaker taker, List<Job> won, Instant now)
+    {
+        // Winning a running job proves that its holder is gone. It is taken in a later round, alone.
+        List<Job> taken = won.FindAll(static job => job.State.Phase == JobPhase.Waiting);
+        won.FindAll(static job => job.State.Phase == JobPhase.Running).ForEach(job => NoteCrash(job, now));
+        if (taken is not [{ } first, ..])
+        {
+            return;
+        }
+
+        List<HandlerInvocation> runs = taken.ConvertAll(job => Take(job, taker, now));
+        taker.WantedCount = 0;
+        taker.Names.Remove(first.Queue.Name);
+        taker.Names.Add(first.Queue.Name);
+        Takers.Remove(taker);
+        Takers.Add(taker);
+        DueAt = Instant.Min(DueAt, now + _announceDelay);
+
+        // The job may end this agent or its machine at once. Then somebody must know that it has begun.
+        TellWitness(taken, now);
+        if (table.Journal is { } journal && (!_hasSynced || first.State.CrashCount > 0))
+        {
+            _hasSynced = true;
+            journal.Sync(_ => taker.Handler.Give(runs));
+        }
+        else
+        {
+            taker.Handler.Give(runs);
+        }
+    }
+
+    /// <summary>The node that held the job has died. That may be this node, before its restart.</summary>
+    public void NoteCrash(Job job, Instant now)
+    {
+        JobState last = job.State;
+        bool isOver = last.CrashCount + 1 >= CrashCountMax;
+        updater.Publish(
+            job,
+            last with
+            {
+                Phase = isOver ? JobPhase.Failed : JobPhase.Waiting,
+                At = WallTime,
+                RunCount = Increment(last.RunCount),
+                CrashCount = (byte)Math.Min(last.CrashCount + 1, CrashCountMax),
+                Reason = ByteString.FromText(isOver
+                    ? $"{CrashCountMax} agents have ended during its runs"
+                    : RunOutcome.Cut.Failure!),
+            },
+            now);
+        NoteIfFailed(job, now);
+    }
+
+    /// <inheritdoc cref="IItemDesk.Release"/>
+    public void Release(Job job, Instant now)
+    {
+        if (TryEndLease(job))
+        {
+            updater.Publish(job, job.State with { Phase = JobPhase.Waiting, At = WallTime }, now);
+        }
+    }
+
+    /// <inheritdoc cref="IItemDesk.Finish"/>
+    public void Finish(Job job, RunOutcome outcome, bool isOver, Instant now)
+    {
+        bool isOwn = TryEndLease(job);
+        JobState last = job.State;
+        NoteOutcome(job, outcome, now);
+        if (outcome.IsSuccess || (outcome.IsExpired && !table.Completions.Contains(job.Id)))
+        {
+            ItemOutcome end = outcome.IsSuccess ? ItemOutcome.Ok : ItemOutcome.Expired;
+            updater.Publish(new ItemMark(job.Id, end, Self, WallTime), now);
+        }
+        else if (isOwn)
+        {
+            uint[] failedOn = [Self, .. Array.FindAll(last.FailedOn, other => other != Self)];
+            updater.Publish(
+                job,
+                last with
+                {
+                    Phase = isOver ? JobPhase.Failed : JobPhase.Waiting,
+                    At = WallTime,
+                    RunCount = Increment(last.RunCount),
+                    FailureCount = Increment(last.FailureCount),
+                    DelaySeconds = (byte)Math.Min(Math.Pow(2, last.FailureCount), DelaySecondsMax),
+                    FailedOn = failedOn[..Math.Min(failedOn.Length, JobState.FailedOnCountMax)],
+                    Reason = ReasonOf(outcome),
+                },
+                now);
+            NoteIfFailed(job, now);
+        }
+    }
+
+    /// <summary>
+    /// Whether no other worker suits the job better. A worker that has not failed the job is best, and one
+    /// that fails all jobs is worst.
+    /// </summary>
+    public bool IsBestWorker(Job job, List<QueuePeer> others, Instant now)
+    {
+        int own = RankOf(job, Self, job.Queue.Backoff.IsActive(now));
+        return own == 0 || !others.Exists(peer =>
+            !peer.Hello!.Has(HelloTraits.Draining | HelloTraits.Stopping) && !peer.IsUnresponsive(now)
+            && job.Event.Target?.Selects(peer.Member.Name, peer.Member.Tags) != false
+            && RankOf(job, peer.Hash, peer.Hello.Find(job.Queue.Name)!.Value.IsBackingOff) < own);
+    }
+
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        _unannounced.FindAll(static one => one.Job.Holder is not null && one.Job.State == one.State)
+            .ForEach(one => updater.Send(new JobUpdate(one.Job.Id, null, one.State), now));
+        _unannounced.Clear();
+    }
+
+    private static int RankOf(Job job, uint worker, bool isBackingOff) =>
+        (isBackingOff ? 4 : 0) + (Array.IndexOf(job.State.FailedOn, worker) switch { < 0 => 0, 0 => 3, _ => 2 });
+
+    private static ushort Increment(ushort count) => (ushort)Math.Min(count + 1, ushort.MaxValue);
+
+    // The failure, and the last line of the output.
+    private static ByteString ReasonOf(RunOutcome outcome)
+    {
+        ReadOnlySpan<byte> output = outcome.Output.AsSpan().TrimEnd("\r\n "u8);
+        ReadOnlySpan<byte> line = output[(output.LastIndexOf((byte)'\n') + 1)..];
+        byte[] failure = ByteText.ToBytes(outcome.Failure!);
+        return JobState.Shorten(line.IsEmpty ? failure : [.. failure, .. ": "u8, .. line]);
+    }
+
+    private HandlerInvocation Take(Job job, ItemTaker taker, Instant now)
+    {
+        JobState last = job.State;
+        job.Holder = taker;
+        Held.Add(job);
+        updater.Merge(
+            job,
+            last with { Turn = last.Turn + 1, Phase = JobPhase.Running, Node = Self, At = WallTime, DelaySeconds = 0 },
+            now);
+        _unannounced.Add((job, job.State));
+        return new HandlerInvocation(job.Event, Node.Name, Node.Tags)
+        {
+            Attempt = last.RunCount + 1,
+            Lease = new JobLease(job, last.FailureCount),
+            Retry = Node.Effects.Gate?.AdmitJob(job.Event, last.Retry, Node.Effects.WallTime),
+        };
+    }
+
+    // Whoever takes the jobs next asks their sender, or all members.
+    private void TellWitness(List<Job> jobs, Instant now)
+    {
+        QueuePeer? witness = peers.Find(jobs[0].Sender) is { IsAlive: true, ReplicatesJobs: true } sender
+            && sender.Hash != Self
+                ? sender
+                : peers.Others.Find(static peer => peer.ReplicatesJobs);
+        if (witness is not null)
+        {
+            List<JobUpdate> updates = jobs.ConvertAll(static job => new JobUpdate(job.Id, null, job.State));
+            peers.Send(witness, new JobUpdates(Token: 0, updates), now);
+        }
+    }
+
+    /// <returns>False if the job has ended, or if another node has taken it over.</returns>
+    private bool TryEndLease(Job job)
+    {
+        job.Holder = null;
+        return Held.Remove(job) && table.Find(job.Id) == job
+            && job.State.Phase == JobPhase.Running && job.State.Node == Self;
+    }
+
+    // A job that has failed before says little about this node.
+    private void NoteOutcome(Job job, RunOutcome outcome, Instant now)
+    {
+        WorkerBackoff backoff = job.Queue.Backoff;
+        bool wasActive = backoff.IsActive(now);
+        if (outcome.IsSuccess)
+        {
+            backoff.Reset();
+        }
+        else if (!outcome.IsFinal && job.State.FailedOn.Length == 0)
+        {
+            backoff.NoteFailure(outcome.Duration, now);
+        }
+
+        if (backoff.IsActive(now) != wasActive)
+        {
+            roster.NoteChange(now);
+            Node.Log.Write(
+                wasActive ? LogLevel.Info : LogLevel.Warn,
+                wasActive
+                    ? $"serf: Work queue: a job of '{job.Queue.Name}' has succeeded, no longer backing off"
+                    : $"serf: Work queue: {backoff.FailureCount} jobs of '{job.Queue.Name}' in a row have "
+                        + "failed on this node, backing off");
+        }
+    }
+
+    private void NoteIfFailed(Job job, Instant now)
+    {
+        if (job.State.Phase != JobPhase.Failed)
+        {
+            return;
+        }
+
+        Node.Log.Write(
+            LogLevel.Err,
+            $"serf: Work queue: job {job.Queue.Name} {job.Id} is kept as failed: "
+            + GoText.Quote(job.State.Reason.Span));
+        if (job.Queue.Failed.Count > Limits.FailedJobCountMax)
+        {
+            Job oldest = job.Queue.Failed.Min!;
+            intake.LostCount++;
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: dropping failed job {oldest.Queue.Name} {oldest.Id}: a queue keeps "
+                + $"{Limits.FailedJobCountMax} failed jobs");
+            updater.Publish(new ItemMark(oldest.Id, ItemOutcome.Skipped, Self, WallTime), now);
+        }
+    }
+}

@@ -1,0 +1,113 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Prepares the end of the agent (<c>docs/protocol/queue.md#stopping</c>): it waits for the running jobs, for
+/// the members to confirm this node's updates, and for one member to store this node's table.
+/// </summary>
+internal sealed class QueueShutdown(
+    NodeContext node, QueuePeers peers, JobTable table, JobLeases leases, MarkSender marks, EqualItems equal,
+    WorkerRoster roster)
+    : NodePart(node)
+{
+    private const int HandoverCountMax = 3;
+
+    // How long to wait for all members to confirm this node's updates, and how long for any one member.
+    private static readonly TimeSpan _allTimeout = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan _anyTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(10);
+
+    // How long a member may pause while it fetches the table.
+    private static readonly TimeSpan _handoverTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly List<QueuePeer> _asked = [];
+    private Action<Instant>? _ended;
+    private Instant _endAt = Instant.Never;
+    private Instant _idleSince = Instant.Never;
+    private Instant _handoverUntil = Swim.Member.LongAgo;
+    private bool _isHandedOver;
+
+    private bool IsIdle => leases.Held.Count == 0 && equal.IsIdle;
+
+    /// <inheritdoc cref="SerfNode.FinishItems"/>
+    public void Begin(TimeSpan limit, Action<Instant> ended, Instant now)
+    {
+        _isHandedOver |= table.Journal is null || !roster.IsActive || (!table.HasQueues && table.UnhandledSize == 0);
+        if (IsIdle && _isHandedOver && marks.CountPeers().Behind == 0)
+        {
+            ended(now);
+            return;
+        }
+
+        roster.Traits |= HelloTraits.Stopping;
+        roster.NoteChange(now);
+        _ended += ended;
+        _endAt = Instant.Min(_endAt, now + limit);
+        DueAt = now;
+    }
+
+    public void NoteAsked(QueuePeer peer, TableSection section, Instant now)
+    {
+        if (_asked.Contains(peer))
+        {
+            _handoverUntil = now + _handoverTimeout;
+            _isHandedOver |= section == TableSection.Stored;
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        _idleSince = IsIdle ? Instant.Min(_idleSince, now) : Instant.Never;
+        if (IsIdle && !_isHandedOver && _handoverUntil <= now)
+        {
+            HandOver(now);
+        }
+
+        (int all, int behind) = marks.CountPeers();
+        bool isTold = _idleSince + (behind == 0 ? default : behind < all ? _allTimeout : _anyTimeout) <= now;
+        DueAt = now + _interval;
+
+        // A table that is being fetched is worth more than the limit, which is meant for the runs.
+        if ((isTold && _isHandedOver) || (_endAt <= now && (_isHandedOver || !IsIdle)))
+        {
+            Node.Later(_ended!);
+            (_ended, _endAt, DueAt) = (null, Instant.Never, Instant.Never);
+        }
+    }
+
+    private void HandOver(Instant now)
+    {
+        List<QueuePeer> stores = peers.Others.FindAll(peer => peer.ReplicatesJobs && !_asked.Contains(peer)
+            && peer.Hello?.Has(HelloTraits.HasStore) != false);
+        QueuePeer? next = stores.Find(static peer => peer.Hello?.Has(HelloTraits.Stopping) == false)
+            ?? stores.Find(static _ => true);
+        if (next is null || _asked.Count >= HandoverCountMax)
+        {
+            _isHandedOver = true;
+            WarnOfJobs();
+            return;
+        }
+
+        _asked.Add(next);
+        _handoverUntil = now + _handoverTimeout;
+        peers.Stream(
+            next,
+            roster.HelloFor(next, HelloTraits.HandsOver | HelloTraits.Reply, now),
+            now,
+            failed: at => _handoverUntil = _asked[^1] == next ? at : _handoverUntil);
+    }
+
+    private void WarnOfJobs()
+    {
+        foreach (JobQueue queue in table.Queues.FindAll(static one => one.IsDeclared && one.Size > 0))
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: no other member has confirmed that it stores the {queue.Open.Count} open and "
+                + $"{queue.Failed.Count} failed jobs of '{queue.Name}'. Keep this node's event store");
+        }
+    }
+}

@@ -1,0 +1,187 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Knows the handlers of all members, and tells them this node's (<c>docs/protocol/queue.md#hello</c>). A
+/// cluster without any event store has no queues, and sends none of these messages.
+/// </summary>
+internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueuePeers peers, JobTable table)
+    : NodePart(node)
+{
+    // A large cluster is told in groups, so that the answers do not arrive all at once.
+    private const int BurstCount = 64;
+    private static readonly TimeSpan _burstPause = TimeSpan.FromMilliseconds(20);
+
+    // How often one random member is asked to compare its table, while there are queues.
+    private static readonly TimeSpan _comparisonInterval = TimeSpan.FromSeconds(5);
+
+    private List<uint> _handled = [];
+    private ulong _session;
+    private ulong _version;
+    private string _told = "";
+    private Instant _compareAt = Instant.Never;
+
+    // The names that any member handles; null after a change.
+    private (HashSet<uint> Names, bool IsAll)? _coverage;
+
+    /// <summary>The traits of this node. Call <see cref="NoteChange"/> after setting them.</summary>
+    public HelloTraits Traits { get; set; }
+
+    /// <summary>The cluster has an event store, so members need to know each other's handlers.</summary>
+    public bool IsActive { get; private set; }
+
+    public override Instant Deadline => Instant.Min(DueAt, _compareAt);
+
+    public void Activate(Instant now)
+    {
+        if (!IsActive && Node.Options.Release.ReplicatesJobs)
+        {
+            (IsActive, _session) = (true, (Node.Chance.NextUInt64() >> 16) + 1);
+            NoteChange(now);
+        }
+    }
+
+    /// <param name="filters">Those of all handlers of this node.</param>
+    public void Configure(List<EventFilter> filters, Instant now)
+    {
+        filters = filters.FindAll(static filter => filter.Type is "user" or "*");
+        _handled = [.. new SortedSet<uint>(filters.ConvertAll(static one => EventOrigin.HashOf(one.Name.Span)))];
+        bool isAll = filters.Exists(static one => one.Name.IsEmpty) || _handled.Count > Limits.ItemNameCountMax;
+        _handled = isAll ? [] : _handled;
+        Traits = (Traits & ~HelloTraits.HandlesAll) | (isAll ? HelloTraits.HandlesAll : HelloTraits.None);
+        _coverage = null;
+        NoteChange(now);
+    }
+
+    /// <summary>Tells all members if this node's traits or queues differ from what they know.</summary>
+    /// <param name="isForced">Tells them in any case, so that they compare their tables.</param>
+    public void NoteChange(Instant now, bool isForced = false)
+    {
+        if (!IsActive)
+        {
+            return;
+        }
+
+        string facts = $"{(int)Traits} {string.Join(',', _handled)} " + string.Join(
+            ',', OwnQueues(now).ConvertAll(static one => $"{one.Queue.Name} {one.Queue.Epoch} {one.IsBackingOff}"));
+        if (facts != _told || isForced)
+        {
+            (_told, _version, DueAt) = (facts, _version + 1, Instant.Min(DueAt, now));
+            peers.Alive.ForEach(static peer => peer.Greeting = default);
+        }
+
+        if (_compareAt == Instant.Never && table.HasQueues)
+        {
+            _compareAt = now + _comparisonInterval;
+        }
+    }
+
+    /// <summary>A member has come, gone or changed.</summary>
+    public void NoteMember(ByteString name, Instant now)
+    {
+        _coverage = null;
+        if (IsActive)
+        {
+            members.Find(name.Span)?.Queue?.Greeting = default;
+            DueAt = Instant.Min(DueAt, now);
+        }
+    }
+
+    /// <summary>
+    /// Whether a handler other than <c>one:</c> receives events of a name, here or on another member. A
+    /// member that cannot tell its handlers is assumed to have one.
+    /// </summary>
+    public bool IsHandled(ByteString name, JobQueue? queue)
+    {
+        (HashSet<uint> names, bool isAll) = _coverage ??= FindCoverage();
+        return isAll || (names.Count > 0 && names.Contains(queue?.Hash ?? EventOrigin.HashOf(name.Span)));
+    }
+
+    /// <returns>The other live members that have a <c>one:</c> handler for a name.</returns>
+    public List<QueuePeer> WorkersOf(ByteString name) =>
+        peers.Alive.FindAll(peer => peer.Hello?.Find(name) is not null);
+
+    /// <returns>False if the hello is older than one that came before.</returns>
+    public bool Take(JobHello hello, QueuePeer peer, Instant now)
+    {
+        Activate(now);
+        if (peer.Hello is { } last && last.Session == hello.Session && last.Version > hello.Version)
+        {
+            return false;
+        }
+
+        _coverage = peer.Hello?.Stamp == hello.Stamp ? _coverage : null;
+        peer.Hello = hello;
+        peer.Greeting = peer.Greeting with { IsConfirmed = hello.Seen == _session + _version };
+        if (!hello.Has(HelloTraits.Reply))
+        {
+            Send(peer, HelloTraits.Reply, now);
+        }
+
+        // The member's next hello may confirm the reply.
+        DueAt = peer.Greeting.IsConfirmed ? DueAt : Instant.Min(DueAt, now + _burstPause);
+        return true;
+    }
+
+    public void Send(QueuePeer peer, HelloTraits further, Instant now, int attempt = 0) =>
+        peers.Send(peer, HelloFor(peer, further, now), now, attempt);
+
+    public JobHello HelloFor(QueuePeer peer, HelloTraits further, Instant now) => new(
+        _session, _version, peer.Hello?.Stamp ?? 0, Traits | further, table.Sum, table.UnhandledSums.Total,
+        _handled, OwnQueues(now));
+
+    public override void Advance(Instant now)
+    {
+        List<QueuePeer> others = peers.Others.FindAll(static peer => peer.ReplicatesJobs);
+        if (_compareAt <= now)
+        {
+            _compareAt = now + (_comparisonInterval / 2) + Node.Chance.NextDelay(_comparisonInterval);
+            NoteChange(now);
+            if (others.Count > 0)
+            {
+                others[Node.Chance.Next(others.Count)].Greeting = default;
+            }
+        }
+
+        DueAt = Instant.Never;
+        int sentCount = 0;
+        foreach (QueuePeer peer in others.FindAll(static peer => !peer.Greeting.IsConfirmed))
+        {
+            int attempt = peer.Greeting.SendCount;
+            if ((attempt == 0 || peer.Greeting.RepeatAt <= now) && sentCount++ < BurstCount)
+            {
+                peer.Greeting = new Greeting(false, attempt + 1, now + QueuePeers.TimeoutOf(attempt));
+                Send(peer, HelloTraits.None, now, attempt);
+            }
+
+            DueAt = Instant.Min(DueAt, Instant.Max(peer.Greeting.RepeatAt, now + _burstPause));
+        }
+    }
+
+    private List<WorkerEntry> OwnQueues(Instant now) => table.Queues
+        .FindAll(static queue => queue.HasOwnHandler)
+        .ConvertAll(queue => new WorkerEntry(queue.Entry, queue.Backoff.IsActive(now)));
+
+    // A failed member may come back and fetch the event.
+    private (HashSet<uint>, bool) FindCoverage()
+    {
+        HashSet<uint> names = [.. _handled];
+        bool isAll = (Traits & HelloTraits.HandlesAll) != 0;
+        foreach (ClusterMember member in IsActive ? members.All : [])
+        {
+            if (member.Status != MemberStatus.Left && member.Name != Node.Name)
+            {
+                isAll |= !member.Release.ReplicatesJobs || member.Queue?.Hello?.Has(HelloTraits.HandlesAll) == true;
+                names.UnionWith(member.Queue?.Hello?.Handled ?? []);
+            }
+        }
+
+        return (names, isAll);
+    }
+}
+
+/// <summary>Whether a member has this node's latest <see cref="JobHello"/>.</summary>
+internal readonly record struct Greeting(bool IsConfirmed, int SendCount, Instant RepeatAt);

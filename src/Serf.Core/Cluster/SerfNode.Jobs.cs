@@ -1,0 +1,33 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+// The work queue.
+public sealed partial class SerfNode
+{
+    /// <summary>The work queue, for the host's <c>one:</c> handlers.</summary>
+    public IItemDesk Items => _items;
+
+    /// <summary>The work queue, for clients.</summary>
+    public IJobQueues Jobs => _items.Control;
+
+    /// <inheritdoc cref="ItemDesk.Tables"/>
+    internal ItemTables ItemTables => _items.Tables;
+
+    /// <summary>Tells the node the host's handlers, which decide what is a job. Also before the start.</summary>
+    /// <param name="processCountMax">How many handlers may run at the same time, not counting workers.</param>
+    public void ConfigureJobs(IReadOnlyList<HandlerRule> handlers, int processCountMax, Instant now) =>
+        _items.Configure(
+            new List<HandlerRule>(handlers).ConvertAll(static rule => rule.Filter), processCountMax, now);
+
+    /// <summary>
+    /// Stops taking jobs, and waits until the handlers have finished theirs and other members have the open
+    /// ones. Call this before a leave or a shutdown, or jobs may run again, or stay behind on this node.
+    /// </summary>
+    /// <param name="limit">How long to wait for the handlers.</param>
+    /// <param name="ended">Runs at once if there is nothing to wait for.</param>
+    public void FinishItems(TimeSpan limit, Action<Instant> ended, Instant now) =>
+        _items.BeginEnd(limit, ended, now);
+}

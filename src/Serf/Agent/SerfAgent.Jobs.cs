@@ -1,0 +1,107 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using Serf.Cluster;
+using Serf.Host;
+using Serf.Primitives;
+using Serf.Rpc;
+
+namespace Serf.Agent;
+
+// The work queue, and the backlogs of handlers. On the node thread, unless a comment says otherwise.
+internal sealed partial class SerfAgent
+{
+    /// <summary>How long a stopping agent with an event store waits for its handlers by default.</summary>
+    public static readonly TimeSpan StoredEndTime = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
+
+    // Timeout for the runs of jobs to end after their signal. SIGKILL follows after two seconds.
+    private static readonly TimeSpan ItemEndTimeout = TimeSpan.FromSeconds(3);
+
+    /// <summary>
+    /// How long a stopping agent waits for running jobs; null if no setting says so. Main thread too, which
+    /// waits for each reload.
+    /// </summary>
+    public TimeSpan? JobEndTime { get; private set; }
+
+    /// <summary>Main thread: lets the handlers finish their jobs. A notice reports the end.</summary>
+    public void FinishItems(TimeSpan limit) => _loop.Post(now =>
+        FinishItems(limit, _ => _notices.Post(new AgentNotice(AgentNoticeKind.ItemsFinished)), now));
+
+    // On the handler thread.
+    void IHandlerObserver.RunAtDesk(Action<IItemDesk, Instant> work) =>
+        _loop.Post(now => work(_node.Items, now));
+
+    HandlerList IClientAgent.Handlers()
+    {
+        List<HandlerState> all = [.. _handlers.List()];
+        return new(
+            all.ConvertAll(one => one.Queues is null ? one : one with { Waiting = one.Waiting + CountJobs(one, all) }),
+            _eventCount);
+    }
+
+    void IClientAgent.SkipHandler(CallEnded ended, string command) => _handlers.Do(handlers =>
+    {
+        List<ByteString> queues = [];
+        long? count = handlers.Skip(command, queues);
+        _loop.Post(now =>
+        {
+            queues.ForEach(name => count += CancelWaiting(name, now));
+            if (count is not null)
+            {
+                _log.Write(
+                    LogLevel.Warn,
+                    $"agent: Script '{command}' skipped events on request: "
+                    + count.Value.ToString(CultureInfo.InvariantCulture));
+            }
+
+            ended(count is null ? RpcNames.NoSuchHandler : null, (int)Math.Min(count ?? 0, int.MaxValue), now);
+        });
+    });
+
+    // The open jobs of a handler's queues, except those that its entries show as running.
+    private long CountJobs(HandlerState handler, List<HandlerState> all)
+    {
+        long count = -all.FindAll(other => other.Command == handler.Command && other.Item.Length > 0).Count;
+        new List<ByteString>(new HashSet<ByteString>(handler.Queues!, ByteString.Comparer))
+            .ForEach(name => count += _node.Jobs.CountOpen(name));
+        return Math.Max(count, 0);
+    }
+
+    private int CancelWaiting(ByteString name, Instant now) => _node.Jobs
+        .List(name, JobPhase.Waiting, int.MaxValue)
+        .FindAll(job => _node.Jobs.Cancel(job.Id, now) is null)
+        .Count;
+
+    private void ConfigureJobs(AgentOptions options)
+    {
+        _node.ConfigureJobs(options.EventHandlers, options.Get(Settings.HandlerConcurrency), MonotonicClock.Now);
+
+        // A job that is running may have begun under the previous settings.
+        List<TimeSpan> times = new List<HandlerRule>(options.EventHandlers)
+            .FindAll(static rule => rule.Filter.IsForItems)
+            .ConvertAll(rule => rule.Options.Timeout ?? options.Get(Settings.HandlerTimeout));
+        times.Add(options.Config.Has(Settings.LeaveTimeout) ? options.Get(Settings.LeaveTimeout) : default);
+        times.Add(_node.Jobs.HeldCount > 0 ? JobEndTime ?? default : default);
+        times.Sort();
+        JobEndTime = times[^1] > StoredEndTime ? times[^1] : null;
+    }
+
+    private void FinishItems(TimeSpan limit, Action<Instant> ended, Instant start)
+    {
+        if (_node.Jobs.HeldCount > 0)
+        {
+            _log.Write(
+                LogLevel.Info,
+                $"agent: Waiting up to {GoDuration.ToText(limit)} for running jobs: {_node.Jobs.HeldCount}");
+        }
+
+        _node.FinishItems(
+            limit,
+            now =>
+            {
+                _handlers.EndItems();
+                _node.FinishItems(ItemEndTimeout, ended, now);
+            },
+            start);
+    }
+}
