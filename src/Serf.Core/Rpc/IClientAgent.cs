@@ -29,6 +29,9 @@ public interface IClientAgent
     /// <summary>The token of clients that may only read; empty for none.</summary>
     ByteString ReadAuthKey => default;
 
+    /// <summary>The work queues of the cluster.</summary>
+    IJobQueues Jobs { get; }
+
     /// <summary>Ordered by name.</summary>
     IReadOnlyList<MemberInfo> Members();
 

@@ -23,6 +23,8 @@ internal sealed partial class SerfAgent
     /// </summary>
     public TimeSpan? JobEndTime { get; private set; }
 
+    IJobQueues IClientAgent.Jobs => _node.Jobs;
+
     /// <summary>Main thread: lets the handlers finish their jobs. A notice reports the end.</summary>
     public void FinishItems(TimeSpan limit) => _loop.Post(now =>
         FinishItems(limit, _ => _notices.Post(new AgentNotice(AgentNoticeKind.ItemsFinished)), now));

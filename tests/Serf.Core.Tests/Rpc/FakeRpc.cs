@@ -29,6 +29,8 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public string? Obstacle { get; set; }
 
+    public IJobQueues Jobs => throw new NotSupportedException();
+
     public int JoinCount { get; set; }
 
     /// <summary>When set, calls that may end later wait for <see cref="Complete"/>.</summary>

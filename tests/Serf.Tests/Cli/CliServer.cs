@@ -34,6 +34,8 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
 
     public List<MemberInfo> MemberList { get; } = [];
 
+    public IJobQueues Jobs => throw new NotSupportedException();
+
     public List<string> Calls { get; } = [];
 
     public List<SerfEvent> Events { get; } = [];

@@ -549,6 +549,8 @@ public sealed class RpcServerTests : IDisposable
 
         public ILog Log => this;
 
+        public IJobQueues Jobs => throw new NotSupportedException();
+
         public ByteString Token { get; set; }
 
         public ByteString AuthKey => Token;
