@@ -41,7 +41,6 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
     private readonly Queue<StreamId> _dialled = [];
     private readonly Queue<StoreWork> _storeWork = [];
     private readonly Queue<Action> _itemWork = [];
-    private readonly Dictionary<ulong, EventId> _items = [];
     private readonly MemoryFolder _folder = new();
     private readonly EventStore? _store;
     private ulong _hash = 14695981039346656037;
@@ -76,7 +75,7 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
             UserCoalescePeriod = TimeSpan.Zero,
             UserEventSizeMax = Limits.UserEventSizeMax,
             HasSeeds = true,
-            Release = new ProgramRelease(1, 11, 0),
+            Release = new ProgramRelease(1, 14, 0),
             ReapInterval = TimeSpan.FromSeconds(2),
             ReconnectInterval = TimeSpan.FromSeconds(3),
             ReconnectTimeout = TimeSpan.FromSeconds(8),
@@ -84,7 +83,9 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
         };
         _store = hasStore ? OpenStore() : null;
         _node = new SerfNode(options, swim, this, this, 1, store: _store is null ? null : (_store, this));
+        _node.ConfigureJobs(hasStore ? HandlerRule.Parse("one:q=work") : [], processCountMax: 1, _now);
         _node.Start(_now);
+        WantJobs();
         for (int peer = 0; peer < PeerCount; peer++)
         {
             Introduce(peer);
@@ -385,28 +386,23 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
     public void Deliver(SerfEvent happened)
     {
         Note((uint)happened.Kind, ByteText.ToBytes(happened.ToString()!));
-        if (happened is UserEvent { Position: not EventStore.NoPosition } item && item.Name.Equals("q"u8))
-        {
-            _items[item.Position] = item.Id;
-            _itemWork.Enqueue(() =>
-            {
-                _node.Items.Offer(this, item, _now);
-                _node.Items.Want(this, 2, _now);
-            });
-        }
     }
 
-    void IItemHandler.Give(List<ulong> positions) => positions.ForEach(position =>
-    {
-        FuzzException.Check(_items.Remove(position, out EventId id), "an item is given that is not open");
-        _itemWork.Enqueue(() =>
-        {
-            _node.Items.Finish(id, ItemOutcome.Ok, _now);
-            _node.Items.Want(this, 2, _now);
-        });
-    });
+    bool IItemHandler.StartsProcesses => true;
 
-    void IItemHandler.Close(List<ulong> positions) => positions.ForEach(position => _items.Remove(position));
+    // Jobs with a payload fail, and are retried once.
+    void IItemHandler.Give(List<HandlerInvocation> runs) => runs.ForEach(run => _itemWork.Enqueue(() =>
+    {
+        UserEvent job = (UserEvent)run.Event;
+        FuzzException.Check(job.Name.Equals("q"u8), "a job of another queue is given");
+        RunOutcome outcome = new(job.Payload is null ? null : "exit status 1");
+        _node.Items.Finish(run.Lease!, outcome, isOver: outcome.IsSuccess || run.Lease!.FailureCount > 0, _now);
+        WantJobs();
+    }));
+
+    void IItemHandler.Recall() => Note(3, default);
+
+    private void WantJobs() => _node.Items.Want(this, [ByteString.FromText("q")], 2, _now);
 
     public void Write(LogLevel level, string text) => Note((uint)level, ByteText.ToBytes(text));
 
@@ -453,7 +449,7 @@ internal sealed class NodeBed : ISwimEffects, ISerfEffects, IEntropy, IQuerySink
             Node = "abc"u8.Slice(peer, 1),
             Address = [10, 0, 0, (byte)(2 + peer)],
             Port = 7946,
-            Meta = peer == 0 ? [0xFF, 0x80, 0x93, 1, 11, 0, 0xC1] : [0xFF, 0x80],
+            Meta = peer == 0 ? [0xFF, 0x80, 0x93, 1, 14, 0, 0xC1] : [0xFF, 0x80],
             Versions = [1, 5, 2, 2, 5, 5],
         };
         byte[] packet = new byte[WireCodec.SizeOf(alive)];

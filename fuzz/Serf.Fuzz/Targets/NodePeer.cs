@@ -94,13 +94,14 @@ internal sealed class NodePeer : IPacketSink
             LastPing = ping.SequenceNumber;
         }
 
-        if (type == MessageType.User && body is [>= (byte)SerfMessageType.ItemQuestion and <= (byte)SerfMessageType.DoneReceipt, ..])
+        if (type == MessageType.User && !body.IsEmpty && ItemMessage.HasType((SerfMessageType)body[0]))
         {
             LastToken = ItemMessage.Read((SerfMessageType)body[0], body[1..], out _) switch
             {
                 null => throw new FuzzException("the node sends a damaged message about items"),
                 ItemQuestion question => question.Token,
                 DoneMarks marks => marks.Token,
+                JobRequest request => request.Token,
                 _ => LastToken,
             };
         }

@@ -29,7 +29,7 @@ internal sealed class SerfCodecTarget : FuzzTarget
 
     public override void Run(ReadOnlySpan<byte> input)
     {
-        if (input is [>= (byte)SerfMessageType.ItemQuestion and <= (byte)SerfMessageType.DoneReceipt, ..])
+        if (!input.IsEmpty && ItemMessage.HasType((SerfMessageType)input[0]))
         {
             if (Rewrite(input) is { } once)
             {

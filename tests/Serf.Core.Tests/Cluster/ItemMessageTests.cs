@@ -13,10 +13,25 @@ public sealed class ItemMessageTests
     // Lamport time 300 and a hash; then "failed", a node, and the time 1000.
     private const string Id = "ac02" + "0807060504030201";
     private const string End = "01" + "ddccbbaa" + "e807";
+    private const string State = "02" + "01" + "ddccbbaa" + "e807" + "03040506" + "0178" + "07" + "00" + "01" + "44332211";
+    private const string Queue = "0171" + "01" + "ac02";
     private const string From = "026e31";
 
     private static readonly EventId _id = new(300, 0x0102030405060708);
     private static readonly ItemMark _mark = new(_id, ItemOutcome.Failed, 0xAABBCCDD, 1000);
+
+    private static readonly QueueEntry _queue = new(ByteString.FromText("q"), 1, 300);
+
+    private static readonly JobState _state = new(2, JobPhase.Waiting, 0xAABBCCDD, 1000)
+    {
+        RunCount = 3,
+        FailureCount = 4,
+        CrashCount = 5,
+        DelaySeconds = 6,
+        Reason = ByteString.FromText("x"),
+        Retry = new RetryOrder(7),
+        FailedOn = [0x11223344],
+    };
 
     private static readonly (ItemMessage Message, string Hex)[] _samples =
     [
@@ -27,6 +42,14 @@ public sealed class ItemMessageTests
         (new ItemCall(0x11223344, 300), "ce" + From + "44332211" + "ac02"),
         (new DoneMarks(7, [_mark]), "cf" + From + "07" + Id + End),
         (new DoneReceipt(7), "d0" + From + "07"),
+        (new ItemAnswer(7, 0, [(ItemState.Free, default)]) { States = [(0, _state)] }, "cd" + From + "07" + "00" + "08" + State + "00"),
+        (new StreamedMessage(new DoneReceipt(7)), "d1" + From + "d0" + "07"),
+        (
+            new JobHello(1, 2, 3, HelloTraits.HasStore, 4, 5, [0x11223344], [new(_queue, IsBackingOff: true)]),
+            "d4" + From + "010203" + "02" + "0400000000000000" + "0500000000000000" + "01" + "44332211" + Queue + "01"),
+        (new JobUpdates(7, [new(_id, _mark, null), new(_id, null, _state)]), "d5" + From + "07" + Id + "00" + End + Id + "01" + State),
+        (new JobRequest(7, TableSection.Jobs, _id, [_queue], [(2, 3)]), "d6" + From + "07" + "01" + Id + "01" + Queue + "02" + "0300000000000000"),
+        (new JobPiece(7, _id, [_queue], [9]), "d7" + From + "07" + "01" + Id + "01" + Queue + "0109"),
     ];
 
     public static TheoryData<int> Samples => [.. Enumerable.Range(0, _samples.Length)];
@@ -61,6 +84,7 @@ public sealed class ItemMessageTests
     [InlineData("cc" + From + "07" + "00" + "01" + "44332211" + "ffffffffffffffffff01" + "0807060504030201")] // no Lamport time
     [InlineData("cd" + From + "07" + "00" + "05")] // an unknown state
     [InlineData("cf" + From + "07" + Id + "04" + "ddccbbaa" + "e807")] // a mark that only a store may have
+    [InlineData("d1" + From + "d1" + "d0" + "07")] // a streamed message in another
     [InlineData("d0" + "056e31")] // the name is cut
     public void A_value_out_of_range_is_refused(string hex) => Assert.Null(Read(Convert.FromHexString(hex)));
 

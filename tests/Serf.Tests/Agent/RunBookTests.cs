@@ -142,7 +142,8 @@ public sealed class RunBookTests
         new RecentEvents(),
         happened => HandlerBed.Invocation(happened),
         work => work(),
-        new SignatureGate((_, _, _) => false, new UsedSignatures([], null, 0), null));
+        new SignatureGate((_, _, _) => false, new UsedSignatures([], null, 0), null),
+        new JobReports(new LonelyNode(NodeAddress.FromIPv4(0x7F000001, 7946)).Node));
 
     private static void End(RunBook book, HandlerInvocation run, string command, RunOutcome outcome, bool isOver) =>
         book.Ended(run, RunBook.ResultOf(run, command, outcome, isOver));
