@@ -106,6 +106,12 @@ public static partial class Limits
     /// </summary>
     public const int HttpFeedCountMax = 192;
 
+    /// <summary>Names whose last events stay in memory for new clients of the event stream.</summary>
+    public const int HttpEventNameCountMax = 100;
+
+    /// <summary>The events that stay in memory for each of these names.</summary>
+    public const int HttpEventsPerNameMax = 10;
+
     /// <summary>The request line and headers of an HTTP request, as in other servers.</summary>
     public const int HttpHeadSizeMax = 16 * 1024;
 

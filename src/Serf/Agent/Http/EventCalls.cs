@@ -22,8 +22,10 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
         bool withMembers = false;
         ByteString types = parameters.Take("type");
         int recentCount = 0;
+        int perNameCount = 0;
         HttpRefusal? refusal = parameters.Take("members", ref withMembers)
             ?? parameters.Take("recent", Limits.HistoryCountMax, ref recentCount)
+            ?? parameters.Take("per_name", Limits.HttpEventsPerNameMax, ref perNameCount)
             ?? parameters.Rest();
         List<EventFilter> filters = [.. EventFilter.ParseList(types.Span)];
         List<string> results = [HistoryEntry.Run, HistoryEntry.Done];
@@ -44,7 +46,7 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
             string access = request.IsReadOnly ? "Serf-Access: read-only\r\n" : "";
             if (request.Session.Begin(EventStreamType, feed, access))
             {
-                feed.Start(isResumed ? last : null, withMembers, recentCount);
+                feed.Start(isResumed ? last : null, withMembers, recentCount, perNameCount);
             }
         }
 
@@ -175,7 +177,7 @@ internal sealed class EventCalls(IClientAgent agent, EventFeeds feeds)
             ?? (isValid ? null : new HttpRefusal(400, "expect must be a number, a percentage or alive"));
     }
 
-    private static HttpRefusal? TakeSignature(HttpParameters parameters, out Signature? signature)
+    public static HttpRefusal? TakeSignature(HttpParameters parameters, out Signature? signature)
     {
         ByteString text = parameters.Take("signature");
         byte[] bytes = new byte[Signature.Size];

@@ -48,10 +48,11 @@ internal sealed class EventFeed(
     /// <param name="withMembers">Begins with the current members.</param>
     /// <param name="recentCount">Number of matching past events to send, if the client has not received any
     /// yet.</param>
-    public void Start(EventId? last, bool withMembers, int recentCount)
+    /// <param name="perNameCount">The same for each name, however many events came after them.</param>
+    public void Start(EventId? last, bool withMembers, int recentCount, int perNameCount)
     {
         feeds.Add(this);
-        _isCurrent = last is null && recentCount == 0;
+        _isCurrent = last is null && recentCount + perNameCount == 0;
         _isReading = !_isCurrent;
         if (withMembers || (last is not null && WantsMembers))
         {
@@ -67,11 +68,18 @@ internal sealed class EventFeed(
             _last = id;
             feeds.Past.FindPosition(id, Resume);
         }
+        else if (perNameCount > 0)
+        {
+            feeds.ByName.Find(perNameCount, entries => FindRecent(recentCount, position =>
+            {
+                entries.FindAll(entry => entry.Position < position && !_isGone)
+                    .ForEach(entry => Send(entry.Event, entry.CameAt));
+                BeginAt(position);
+            }));
+        }
         else if (recentCount > 0)
         {
-            feeds.Past.FindLast(
-                Limits.HistoryCountMax,
-                start => FindRecent(start, start + Limits.HistoryCountMax, recentCount, []));
+            FindRecent(recentCount, BeginAt);
         }
     }
 
@@ -201,10 +209,13 @@ internal sealed class EventFeed(
         ReadOn();
     }
 
-    /// <summary>Begins with the last <paramref name="count"/> events that pass the filters.</summary>
+    /// <summary>Finds the first of the last <paramref name="count"/> events that pass the filters.</summary>
+    private void FindRecent(int count, Action<ulong> ended) => feeds.Past.FindLast(
+        Limits.HistoryCountMax, start => FindRecent(start, start + Limits.HistoryCountMax, count, [], ended));
+
     /// <param name="end">The search stops at this position, even if new events keep arriving.</param>
     /// <param name="found">Positions of the matching events before <paramref name="start"/>.</param>
-    private void FindRecent(ulong start, ulong end, int count, Queue<ulong> found) =>
+    private void FindRecent(ulong start, ulong end, int count, Queue<ulong> found, Action<ulong> ended) =>
         feeds.Past.Read(start, (events, next, _) =>
         {
             ulong position = next - (ulong)events.Count;
@@ -224,11 +235,11 @@ internal sealed class EventFeed(
 
             if (start < next && next < end && !_isGone)
             {
-                FindRecent(next, end, count, found);
+                FindRecent(next, end, count, found, ended);
             }
             else
             {
-                BeginAt(found.TryPeek(out ulong first) ? first : next);
+                ended(found.TryPeek(out ulong first) ? first : next);
             }
         });
 

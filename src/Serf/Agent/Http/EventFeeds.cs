@@ -28,6 +28,8 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
 
     public ByteString Node => node;
 
+    public LastEventsByName ByName { get; } = new(past);
+
     /// <summary>Clients that read the history, or wait for a change of members.</summary>
     public List<IHttpFeed> Others { get; } = [];
 
@@ -54,6 +56,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
     {
         End = position + 1;
         LastId = happened.Id;
+        ByName.Take(happened, position);
 
         // By index, because a feed may end during the call.
         for (int index = _feeds.Count - 1; index >= 0; index--)

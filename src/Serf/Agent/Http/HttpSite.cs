@@ -113,6 +113,7 @@ internal sealed class HttpSite(
         MemberCalls members = new(agent, feeds);
         EventCalls events = new(agent, feeds);
         ControlCalls control = new(agent, gate);
+        QueueCalls queues = new(agent, gate);
         return
         [
             new("GET /", HttpRight.None, request => request.Parameters.Rest() ?? AnswerPage(request.Session)),
@@ -131,10 +132,20 @@ internal sealed class HttpSite(
             new("GET /v1/history", HttpRight.Read, request => HistoryFeed.Begin(request, agent, feeds)),
             new("GET /v1/info", HttpRight.Read, control.Info),
             new("GET /v1/handlers", HttpRight.Read, control.ListHandlers),
+            new("GET /v1/queues", HttpRight.Read, queues.List),
+            new("GET /v1/queues/*/jobs", HttpRight.Read, queues.ListJobs),
+            new("GET /v1/jobs/*", HttpRight.Read, queues.Show),
             new("POST /v1/event/*", HttpRight.Token, events.SendEvent) { TakesBody = true },
             new("POST /v1/query/*", HttpRight.Token, events.SendQuery) { TakesBody = true },
             new("POST /v1/events/*/retry", HttpRight.Token, request => events.FollowRuns(request, true)),
             new("POST /v1/members/*/force-leave", HttpRight.Token, control.ForceLeave),
+            new("POST /v1/jobs/*/retry", HttpRight.Token, queues.Retry),
+            new("POST /v1/jobs/*/cancel", HttpRight.Token, queues.Cancel),
+            new("POST /v1/queues/*/retry", HttpRight.Token, queues.RetryAll),
+            new("POST /v1/queues/*/create", HttpRight.Control, queues.Create),
+            new("POST /v1/queues/*/delete", HttpRight.Control, queues.Delete),
+            new("POST /v1/drain", HttpRight.Control, request => queues.SetDraining(request, true)),
+            new("POST /v1/resume", HttpRight.Control, request => queues.SetDraining(request, false)),
             new("POST /v1/handlers/skip", HttpRight.Control, control.Skip),
             new("POST /v1/join", HttpRight.Control, control.Join),
             new("POST /v1/leave", HttpRight.Control, control.Leave),

@@ -40,6 +40,7 @@ internal sealed class MetricsPage(
             WriteSigners();
             WriteTotals(metrics.Totals(out (Metric Metric, ByteString Name)[] names), names);
             WriteHandlers();
+            WriteJobs(now);
             WriteProcess();
             _kept = Encoding.UTF8.GetBytes(_text.ToString());
             _keptUntil = now + _keptTime;
@@ -134,6 +135,8 @@ internal sealed class MetricsPage(
         {
             Add("serf_lost_events_total", Number(stats, $"loss.{reason}_events"), ("reason", reason));
         }
+
+        Add("serf_lost_events_total", Number(stats, "loss.jobs"), ("reason", "jobs"));
     }
 
     private void WriteReload(string? result, string? time)
@@ -246,10 +249,10 @@ internal sealed class MetricsPage(
             Add("serf_handler_failures_total", failures, ("command", command));
         }
 
-        WriteQueues(handlers);
+        WriteBacklogs(handlers);
     }
 
-    private void WriteQueues(IReadOnlyList<HandlerState> handlers)
+    private void WriteBacklogs(IReadOnlyList<HandlerState> handlers)
     {
         // Two handlers may have one command.
         SortedDictionary<string, CommandLoad> loads = new(StringComparer.Ordinal);
@@ -276,6 +279,61 @@ internal sealed class MetricsPage(
             foreach ((string command, CommandLoad load) in loads)
             {
                 Add(metric, value(load), ("command", command));
+            }
+        }
+    }
+
+    private void WriteJobs(Instant now)
+    {
+        Begin("serf_draining", Gauge, "1 if this node has been told to take no jobs.");
+        Add("serf_draining", agent.Jobs.IsDraining ? 1 : 0);
+
+        // Clients can invent names, so only queues are labels. Names that look alike share one series.
+        SortedDictionary<string, List<QueueSummary>> queues = new(StringComparer.Ordinal);
+        long unhandledCount = 0;
+        foreach (QueueSummary queue in agent.Jobs.Summarize(now))
+        {
+            unhandledCount += queue.IsQueue ? 0 : queue.WaitingCount;
+            if (queue.IsQueue)
+            {
+                string name = VisibleText.Of(queue.Name.ToString());
+                queues[name] = [.. queues.GetValueOrDefault(name) ?? [], queue];
+            }
+        }
+
+        Begin("serf_unhandled_events", Gauge, "Kept events that no handler in the cluster has received.");
+        Add("serf_unhandled_events", unhandledCount);
+        Begin("serf_jobs", Gauge, "Jobs in the cluster, by queue and state.");
+        Write("serf_jobs", "waiting", static queue => queue.WaitingCount);
+        Write("serf_jobs", "running", static queue => queue.RunningCount);
+        Write("serf_jobs", "failed", static queue => queue.FailedCount);
+        Begin("serf_jobs_succeeded_total", Counter, "Jobs that have succeeded on any node, by queue.");
+        Write("serf_jobs_succeeded_total", "", static queue => queue.SucceededCount);
+        Begin("serf_job_workers", Gauge, "Live nodes with a handler for the queue, by state.");
+        foreach (string state in (string[])["active", "backing_off", "draining"])
+        {
+            Write("serf_job_workers", state, queue => queue.Workers.FindAll(one => StateOf(one) == state).Count);
+        }
+
+        Begin("serf_jobs_oldest_seconds", Gauge, "Age of the oldest waiting job, or 0.");
+        long wallTime = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        foreach ((string name, List<QueueSummary> alike) in queues)
+        {
+            long age = 0;
+            alike.ForEach(queue => age = Math.Max(age, queue.OldestAt == 0 ? 0 : wallTime - queue.OldestAt));
+            Add("serf_jobs_oldest_seconds", age / 1000.0, ("queue", name));
+        }
+
+        static string StateOf(WorkerSummary worker) =>
+            worker.IsDraining ? "draining" : worker.IsBackingOff ? "backing_off" : "active";
+
+        void Write(string metric, string state, Func<QueueSummary, double> value)
+        {
+            foreach ((string name, List<QueueSummary> alike) in queues)
+            {
+                double sum = 0;
+                alike.ForEach(queue => sum += value(queue));
+                Add(metric, sum, state.Length == 0 ? [("queue", name)] : [("queue", name), ("state", state)]);
             }
         }
     }
