@@ -225,7 +225,7 @@ public sealed class LivePageTests : BlackboxTest
     }
 
     [BrowserFact]
-    public void An_item_counts_only_the_node_that_has_taken_it()
+    public void A_job_counts_only_the_node_that_has_taken_it()
     {
         string[] Flags(string name) =>
             [$"-event-store={PathOf(name)}", "-event-handler=one:job=test $(cat) = good"];
@@ -239,10 +239,80 @@ public sealed class LivePageTests : BlackboxTest
         browser.AwaitText("#results", "1 node: assigned elsewhere");
         Assert.Equal("job: ✕ 1 failed", browser.Text("#wall-title"));
 
-        // Another item does not make up for it.
+        // Another job does not make up for it.
         first.Run("event", "job", "good");
         browser.AwaitText("#timeline", "job good\n✓ 1 ok");
-        browser.AwaitText("#handlers", "job failed on");
+        browser.AwaitText("#backlogs", "Queue job: 1 job failed");
+        Assert.Equal(string.Empty, browser.Text("#handlers"));
+    }
+
+    [BrowserFact]
+    public void Failed_jobs_are_shown_retried_and_cancelled_on_a_node_that_is_no_worker()
+    {
+        const string Image = "<img src=x onerror=alert(1)>";
+        Agent first = StartServing("first", $"-event-store={PathOf("first")}");
+        Agent worker = StartServing(
+            "second", $"-join={first.Gossip}", $"-event-store={PathOf("second")}",
+            "-config-file=" + Write("serf.json", """{"http_control": true}"""),
+            $"-event-handler=one:<b>mail,retries:0=test -e {PathOf("mended")}");
+        Browser browser = Open(first, width: 390);
+        browser.AwaitText("#verdict", "All 2 members alive");
+        Array.ForEach([Image, "two", "three", "four"], payload => first.Run("event", "<b>mail", payload));
+
+        browser.AwaitText("#backlogs", "Queue <b>mail: 4 jobs failed");
+        browser.Click("#backlogs button");
+        browser.AwaitText("#jobs li", Image);
+        browser.AwaitText("#jobs li", "exit status 1");
+        browser.Click("#jobs .action:last-child");
+        browser.AwaitText("#question", $"Cancel the job {Image}?");
+        browser.Click("#yes");
+        browser.AwaitText("#jobs li", "two");
+
+        Write("mended", "");
+        browser.Click("#jobs .action");
+        browser.Click("#yes");
+        browser.AwaitText("#queue-facts", "1 succeeded in the last minute");
+
+        using HttpPort port = new(worker.Address);
+        Assert.Equal(200, port.Post("/v1/drain", "").Status);
+        browser.AwaitText("#queue-facts", "draining, idle: second");
+        browser.Click("#retry-all");
+        browser.Click("#yes");
+        browser.AwaitText("#backlogs", "2 jobs waiting, all workers are draining");
+
+        Assert.Equal(200, port.Post("/v1/resume", "").Status);
+        browser.AwaitText("#queue-facts", "3 succeeded in the last minute");
+        Assert.Equal(string.Empty, browser.Text("#backlogs"));
+        Assert.Empty(browser.Surprises);
+        Assert.Equal(1, (int)browser.Evaluate("document.querySelectorAll('script, img').length")!);
+    }
+
+    [BrowserFact]
+    public void Jobs_do_not_hide_a_failed_deploy_even_after_a_restart()
+    {
+        string store = $"-event-store={PathOf("first")}";
+        Agent first = StartServing("first", store);
+        Agent second = Start(
+            "second", $"-join={first.Gossip}", $"-event-store={PathOf("second")}", "-event-handler=user:deploy=exit 2");
+        first.AwaitStatuses("first=alive second=alive", TimeSpan.FromSeconds(60));
+        first.Cli("event", "-wait", "-coalesce=false", "deploy", "v1");
+        Browser browser = Open(first);
+        browser.AwaitText("#handlers", "deploy failed on second");
+        using (HttpPort port = new(first.Address))
+        {
+            Assert.All(Enumerable.Range(1, 1200), number => Assert.Equal(200, port.Post("/v1/event/job", $"{number}").Status));
+        }
+
+        browser.AwaitText("#unhandled", "No handler has received 1,200 events: job.");
+        browser.AwaitText("#handlers", "deploy failed on second");
+
+        browser.Open("about:blank");
+        first.Process.Send(Signal.Kill);
+        first.Process.WaitForExit(TimeSpan.FromSeconds(60));
+        StartAt(first.Address, "first", store, $"-join={second.Gossip}");
+        browser.Open($"http://{first.Address}:{HttpPort}/");
+        browser.AwaitText("#handlers", "deploy failed on second");
+        Assert.Empty(browser.Surprises);
     }
 
     [BrowserFact]
@@ -333,7 +403,7 @@ public sealed class LivePageTests : BlackboxTest
         string path = Path.Combine(Binaries.RepositoryRoot(), "src", "Serf", "Agent", "Http", "page.html");
         string page = File.ReadAllText(path);
 
-        Assert.InRange(new FileInfo(path).Length, 1, 70_000);
+        Assert.InRange(new FileInfo(path).Length, 1, 80_000);
         string[] outside = ["://", "url(", "@import", "src=", "innerHTML", "style=\"", "onclick=\""];
         Assert.All(outside, text => Assert.DoesNotContain(text, page, StringComparison.Ordinal));
     }

@@ -41,9 +41,18 @@ public sealed class MonitoringPageTests : BlackboxTest
         - { series: 'serf_lost_pings_total{instance="good"}', values: 0+3x30 }
         - { series: 'serf_lost_pings_total{instance="brief"}', values: 0x25 30+30x4 }
         - { series: 'serf_lost_pings_total{instance="alone"}', values: 0x30 }
+        - { series: 'serf_jobs{instance="bad",queue="mail",state="failed"}', values: 0x10 2x20 }
+        - { series: 'serf_jobs{instance="good",queue="mail",state="failed"}', values: 0x10 2x20 }
+        - { series: 'serf_jobs_oldest_seconds{instance="bad",queue="mail"}', values: 0+60x30 }
+        - { series: 'serf_jobs_oldest_seconds{instance="bad",queue="video"}', values: 0+60x30 }
+        - { series: 'serf_jobs{instance="bad",queue="scan",state="failed"}', values: 0x10 1x20 }
+        - { series: 'serf_jobs{instance="good",queue="busy",state="waiting"}', values: 5000x30 }
+        - { series: 'serf_jobs{instance="good",queue="busy",state="failed"}', values: 0x30 }
+        - { series: 'serf_jobs_oldest_seconds{instance="good",queue="busy"}', values: 300x30 }
+        - { series: 'serf_jobs{instance="brief",queue="retried",state="failed"}', values: 0x27 1x2 }
         """;
 
-    // The only alert of each rule after 30 minutes.
+    // The only alerts of each rule after 30 minutes.
     private static readonly (string Name, string Labels, string Summary)[] _alerts =
     [
         ("SerfAgentDown", "job: serf, instance: bad", "Prometheus cannot scrape the agent at bad"),
@@ -53,6 +62,9 @@ public sealed class MonitoringPageTests : BlackboxTest
         ("SerfEventsLost", "instance: bad, reason: missed", "Events were lost on bad (missed)"),
         ("SerfReloadFailed", "instance: bad", "The configuration of bad is not in effect"),
         ("SerfPingsLost", "instance: bad", "Over 10% of the pings from bad are lost"),
+        ("SerfQueueStuck", "queue: mail", "Queue mail has failed jobs, or jobs that have waited for over 15 minutes"),
+        ("SerfQueueStuck", "queue: scan", "Queue scan has failed jobs, or jobs that have waited for over 15 minutes"),
+        ("SerfQueueStuck", "queue: video", "Queue video has failed jobs, or jobs that have waited for over 15 minutes"),
     ];
 
     private static readonly string _page = Path.Combine(Binaries.RepositoryRoot(), "docs", "monitoring.md");
@@ -62,16 +74,18 @@ public sealed class MonitoringPageTests : BlackboxTest
     [ToolFact("promtool")]
     public void Each_alert_fires_for_its_problem_and_for_nothing_else()
     {
-        Assert.Equal(_alerts.Select(alert => alert.Name), Matches(_rules, @"(?<=alert: )\w+"));
-        string expectations = string.Concat(_alerts.Select(alert => $$"""
-              - { eval_time: 5m, alertname: {{alert.Name}}, exp_alerts: [] }
+        Assert.Equal(_alerts.Select(alert => alert.Name).Distinct(), Matches(_rules, @"(?<=alert: )\w+"));
+        string expectations = string.Concat(_alerts.GroupBy(alert => alert.Name).Select(rule => $$"""
+              - { eval_time: 5m, alertname: {{rule.Key}}, exp_alerts: [] }
               - eval_time: 30m
-                alertname: {{alert.Name}}
+                alertname: {{rule.Key}}
                 exp_alerts:
+
+            """ + string.Concat(rule.Select(alert => $$"""
                 - exp_labels: { {{alert.Labels}} }
                   exp_annotations: { summary: "{{alert.Summary}}" }
 
-            """));
+            """))));
         string test = Write("test.yml", $"""
             rule_files: ["{Write(RulesFile, _rules)}"]
             tests:

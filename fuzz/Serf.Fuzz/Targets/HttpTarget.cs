@@ -40,6 +40,8 @@ internal sealed partial class HttpTarget : FuzzTarget
         "POST /v1/members/a/force-leave?prune=true HTTP/1.1\nHost: a\n\nPOST /v1/leave HTTP/1.0\n\n",
         "POST /v1/tags?set=a=b&delete=c HTTP/1.1\nHost: a\n\nPOST /v1/join?address=b&replay=true HTTP/1.0\n\n",
         "GET /v1/handlers HTTP/1.1\nHost: a\n\nPOST /v1/handlers/skip?command=b HTTP/1.0\n\n",
+        "GET /v1/queues/a/jobs?state=failed&limit=1 HTTP/1.1\nHost: a\n\nPOST /v1/drain HTTP/1.0\n\n",
+        "POST /v1/jobs/1-00000000000000ff/retry HTTP/1.1\nHost: a\n\nGET /v1/events?per_name=2 HTTP/1.0\n\n",
         "GET /v1/keys HTTP/1.1\nHost: a\n\nPOST /v1/keys/rotate?force=true HTTP/1.0\n\n",
         "POST /v1/keys/use HTTP/1.1\nHost: a\nContent-Length: 24\n\nAAAAAAAAAAAAAAAAAAAAAA==",
     ];

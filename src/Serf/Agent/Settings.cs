@@ -231,8 +231,8 @@ internal static class Settings
 
     public static readonly BoolSetting HttpControl = new("http_control", Commands)
     {
-        Help = "Also allow HTTP clients to join, leave, change tags, skip a handler's events, and list and "
-            + "change the gossip keys.",
+        Help = "Also allow HTTP clients to join, leave, change tags, skip a handler's events, drain the "
+            + "node, create and delete queues, cancel any job, and list and change the gossip keys.",
     };
 
     public static readonly ListSetting HttpHosts = new("http_hosts", Commands)

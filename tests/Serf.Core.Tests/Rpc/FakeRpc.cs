@@ -29,7 +29,9 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public string? Obstacle { get; set; }
 
-    public IJobQueues Jobs => throw new NotSupportedException();
+    public CannedQueues Queues => field ??= new(Calls);
+
+    public IJobQueues Jobs => Queues;
 
     public int JoinCount { get; set; }
 

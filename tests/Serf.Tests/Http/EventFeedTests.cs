@@ -68,6 +68,37 @@ public sealed class EventFeedTests
         Assert.Equal([.. expected.Split(',', StringSplitOptions.RemoveEmptyEntries), $"user {name}"], Read(bed, begun));
     }
 
+    [Theory]
+    [InlineData("per_name=1", "deploy,job")]
+    [InlineData("per_name=2&recent=3", "deploy,deploy,job,job,job")]
+    [InlineData("per_name=10&type=user:deploy", "deploy,deploy,deploy")]
+    public void Other_names_do_not_hide_the_last_events_of_a_name(string query, string expected)
+    {
+        HttpBed bed = new();
+        for (ulong time = 1; time <= 3 * Limits.HistoryCountMax; time++)
+        {
+            bed.Deliver(Happened(time, time <= 3 ? "deploy" : "job"));
+        }
+
+        string begun = bed.Get("/v1/events?" + query).Body;
+        bed.Deliver(Happened(9000, "deploy"));
+        Assert.Equal([.. expected.Split(',').Select(name => "user " + name), "user deploy"], Read(bed, begun));
+    }
+
+    [Fact]
+    public void The_name_that_was_used_least_recently_is_forgotten()
+    {
+        HttpBed bed = new();
+        string[] others = [.. Enumerable.Range(1, Limits.HttpEventNameCountMax).Select(number => $"e{number}")];
+        string[] names = ["deploy", .. others[..^1], "deploy", others[^1]];
+        for (int index = 0; index < names.Length; index++)
+        {
+            bed.Deliver(Happened((ulong)index + 1, names[index]));
+        }
+
+        Assert.Equal(names[2..].Select(name => "user " + name), Read(bed, bed.Get("/v1/events?per_name=1").Body));
+    }
+
     [Fact]
     public void A_past_event_has_the_time_at_which_it_came()
     {

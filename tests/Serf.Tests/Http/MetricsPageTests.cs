@@ -67,10 +67,12 @@ public sealed class MetricsPageTests
         [
             new(ByteString.FromText("missed_events"), ByteString.FromText("3")),
             new(ByteString.FromText("packets"), ByteString.FromText("9")),
+            new(ByteString.FromText("jobs"), ByteString.FromText("2")),
         ])));
 
         Assert.Equal(
-            ["{reason=\"handler\"} 0", "{reason=\"late\"} 0", "{reason=\"missed\"} 3", "{reason=\"refused\"} 0"],
+            ["{reason=\"handler\"} 0", "{reason=\"late\"} 0", "{reason=\"missed\"} 3", "{reason=\"refused\"} 0",
+                "{reason=\"jobs\"} 2"],
             Series("serf_lost_events_total"));
         Assert.Contains("{kind=\"missed_events\"} 3", Series("serf_lost_total"));
     }
@@ -94,6 +96,27 @@ public sealed class MetricsPageTests
         Assert.Equal([@"{name=""a\\nb""} 2"], Series("serf_queries_total"));
         Assert.EndsWith("} 2", Assert.Single(Series("serf_handler_failures_total")), StringComparison.Ordinal);
         Assert.EndsWith("} 4", Assert.Single(Series("serf_handler_waiting_events")), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Only_queues_are_labels()
+    {
+        long sentAt = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - 700_000;
+        _bed.Agent.Queues.Queues.AddRange(
+        [
+            new(ByteString.FromText("a\nb"), true, 1, 2, 3, sentAt, 4, 0, [new(default, 0, true, true)]),
+            new(ByteString.FromText("a\\nb"), true, 10, 0, 0, 0, 0, 0, []),
+            new(ByteString.FromText("stream1"), false, 5, 0, 0, 1, 0, 0, []),
+            new(ByteString.FromText("stream2"), false, 6, 0, 0, 1, 0, 0, []),
+        ]);
+
+        Assert.Equal(["11", "2", "3"], Values("serf_jobs"));
+        Assert.Equal(["0", "0", "1"], Values("serf_job_workers"));
+        Assert.Equal([@"{queue=""a\\nb""} 4"], Series("serf_jobs_succeeded_total"));
+        Assert.InRange(double.Parse(Assert.Single(Values("serf_jobs_oldest_seconds")), CultureInfo.InvariantCulture), 700, 1000);
+        Assert.Contains("\nserf_unhandled_events 11\n", _bed.Get("/metrics").Body, StringComparison.Ordinal);
+
+        string[] Values(string name) => [.. Series(name).Select(series => series.Split(' ')[1])];
     }
 
     private string[] Series(string name) =>

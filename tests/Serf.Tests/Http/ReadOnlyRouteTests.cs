@@ -17,7 +17,7 @@ public sealed class ReadOnlyRouteTests
     [
         "GET /", "GET /healthz", "GET /readyz", "GET /metrics", "GET /v1/members", "GET /v1/members/*",
         "GET /v1/coordinates", "GET /v1/targets", "GET /v1/events", "GET /v1/events/*", "GET /v1/history", "GET /v1/info",
-        "GET /v1/handlers",
+        "GET /v1/handlers", "GET /v1/queues", "GET /v1/queues/*/jobs", "GET /v1/jobs/*",
     ];
 
     public static TheoryData<string> Routes => [.. new HttpBed().Site.Routes.Select(route => route.Line)];
@@ -54,7 +54,10 @@ public sealed class ReadOnlyRouteTests
         bed.Put("web1");
         UserEvent happened = new(1, ByteString.FromText("deploy"), null, coalesce: false);
         bed.Deliver(happened);
-        string name = line.Contains("/events/", StringComparison.Ordinal) ? happened.Id.ToString() : "web1";
+        bed.Agent.Queues.Queues.Add(new(ByteString.FromText("web1"), true, 0, 0, 1, 0, 0, 0, []));
+        bed.Agent.Queues.Open.Add(new(happened.Id, happened, 5, JobPhase.Failed, "", JobState.New));
+        bool hasId = line.Contains("/events/", StringComparison.Ordinal) || line.Contains("/jobs/", StringComparison.Ordinal);
+        string name = hasId ? happened.Id.ToString() : "web1";
         line += line == "GET /v1/targets" ? "?port=80" : "";
         string answer = bed.Send($"{line.Replace("*", name, StringComparison.Ordinal)} HTTP/1.1\nHost: web1\n{token}\n");
         return (answer, bed.Agent.Calls.Count);

@@ -1,0 +1,74 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Primitives;
+
+namespace Serf.Core.Tests.Rpc;
+
+/// <summary>Work queues whose answers are set beforehand and whose changes are written down.</summary>
+internal sealed class CannedQueues(List<string> calls) : IJobQueues
+{
+    public List<QueueSummary> Queues { get; } = [];
+
+    public List<JobInfo> Open { get; } = [];
+
+    /// <summary>Why a job is not retried, by its ID.</summary>
+    public Dictionary<EventId, string> Refusals { get; } = [];
+
+    /// <summary>What a confirmation finds missing.</summary>
+    public string? Missing { get; set; }
+
+    public RetryOrder LastRetry { get; private set; }
+
+    public bool IsDraining { get; private set; }
+
+    public int HeldCount => 0;
+
+    public string PauseOf(Instant now) => "";
+
+    public List<QueueSummary> Summarize(Instant now) => Queues;
+
+    public QueueSummary? Summarize(ByteString name, Instant now) => Queues.Find(queue => queue.Name == name);
+
+    public int CountOpen(ByteString name) => 0;
+
+    public bool IsQueue(ByteString name) => Summarize(name, default)?.IsQueue == true;
+
+    public List<JobInfo> List(ByteString name, JobPhase? phase, int countMax)
+    {
+        List<JobInfo> jobs = Open.FindAll(job => job.Event.Name == name && job.Phase == (phase ?? job.Phase));
+        return jobs[..Math.Min(jobs.Count, countMax)];
+    }
+
+    public JobInfo? Find(EventId id) => Open.Find(job => job.Id == id);
+
+    public ItemMark? FindEnd(EventId id) => null;
+
+    public bool MayBeOpen(EventId id) => false;
+
+    public string? Retry(EventId id, RetryOrder retry, Instant now)
+    {
+        LastRetry = retry;
+        return Refusals.GetValueOrDefault(id) ?? Note($"retry {id}");
+    }
+
+    public string? Cancel(EventId id, Instant now) => Note($"cancel {id}");
+
+    public string? Create(ByteString name, Instant now) => Note($"create {name}");
+
+    public string? Delete(ByteString name, Instant now) => Note($"delete {name}");
+
+    public void SetDraining(bool isDraining, Instant now)
+    {
+        IsDraining = isDraining;
+        calls.Add($"draining {isDraining}");
+    }
+
+    public void Confirm(Action<string?> ended, Instant now) => ended(Missing);
+
+    private string? Note(string call)
+    {
+        calls.Add(call);
+        return null;
+    }
+}
