@@ -1,4 +1,3 @@
-using System;
 using Serf.Cluster;
 using Serf.Core.Tests.Rpc;
 using Serf.Primitives;

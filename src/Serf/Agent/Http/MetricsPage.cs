@@ -312,7 +312,8 @@ internal sealed class MetricsPage(
         Begin("serf_job_workers", Gauge, "Live nodes with a handler for the queue, by state.");
         foreach (string state in (string[])["active", "backing_off", "draining"])
         {
-            Write("serf_job_workers", state, queue => queue.Workers.FindAll(one => StateOf(one) == state).Count);
+            Write(
+                "serf_job_workers", state, queue => queue.Workers.FindAll(one => StateOf(one) == state).Count);
         }
 
         Begin("serf_jobs_oldest_seconds", Gauge, "Age of the oldest waiting job, or 0.");
