@@ -11,8 +11,8 @@ namespace Serf.Agent;
 // The work queue, and the backlogs of handlers. On the node thread, unless a comment says otherwise.
 internal sealed partial class SerfAgent
 {
-    /// <summary>How long a stopping agent with an event store waits for its handlers by default.</summary>
-    public static readonly TimeSpan StoredEndTime = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
+    private static readonly TimeSpan StoredEndTime =
+        TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
 
     // Timeout for the runs of jobs to end after their signal. SIGKILL follows after two seconds.
     private static readonly TimeSpan ItemEndTimeout = TimeSpan.FromSeconds(3);
@@ -83,13 +83,14 @@ internal sealed partial class SerfAgent
             .FindAll(static rule => rule.Filter.IsForItems)
             .ConvertAll(rule => rule.Options.Timeout ?? options.Get(Settings.HandlerTimeout));
         times.Add(options.Config.Has(Settings.LeaveTimeout) ? options.Get(Settings.LeaveTimeout) : default);
-        times.Add(_node.Jobs.HeldCount > 0 ? JobEndTime ?? default : default);
+        times.Add(_node.Jobs.HeldCount > 0 ? _jobEndTime : default);
         times.Sort();
-        JobEndTime = times[^1] > StoredEndTime ? times[^1] : null;
+        _jobEndTime = times[^1];
     }
 
     private void FinishItems(TimeSpan limit, Action<Instant> ended, Instant start)
     {
+        limit = limit > _jobEndTime ? limit : _jobEndTime;
         if (_node.Jobs.HeldCount > 0)
         {
             _log.Write(

@@ -67,7 +67,7 @@ internal sealed partial class SerfAgent : IClientAgent
     }
 
     void IClientAgent.Leave(CallEnded ended) =>
-        FinishItems(JobEndTime ?? StoredEndTime, now => LeaveAndEnd(ended, now), MonotonicClock.Now);
+        FinishItems(StoredEndTime, now => LeaveAndEnd(ended, now), MonotonicClock.Now);
 
     private void LeaveAndEnd(CallEnded ended, Instant start) => Leave(start, (error, count, now) =>
     {

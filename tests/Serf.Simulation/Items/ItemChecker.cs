@@ -210,7 +210,9 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
 
     private ItemSight? Excuse(ItemTurn earlier, ItemTurn later)
     {
-        if (earlier.ReturnedAt <= later.GivenAt && !earlier.IsDone && !earlier.IsRunning)
+        // If both senders of equal items run the first ID, a failure there does not count for the second ID.
+        if ((earlier.ReturnedAt <= later.GivenAt && !earlier.IsDone && !earlier.IsRunning)
+            || earlier is { HasFailed: true, Item.Senders.Length: > 1 })
         {
             return ItemSight.AgainAfterFailedRun;
         }

@@ -220,6 +220,7 @@ internal sealed class ItemWorld
         for (NoteWork(); _world.Now < _busyAt + (_restTime * 2);)
         {
             _world.RunUntil(_world.Now + _second);
+            Reconnect();
             if (Unfinished() is { } work)
             {
                 NoteWork();
@@ -231,6 +232,16 @@ internal sealed class ItemWorld
         }
 
         return Checker.Unrun(counts: true);
+    }
+
+    // A node may know only members that are gone for good. Its `retry_join` names the present ones.
+    private void Reconnect()
+    {
+        bool isSplit = Agents.Any(agent => agent.Host.Serf.Swim.AliveCount != Agents.Count());
+        if (isSplit && Options.OriginalCount < _machines.Length && _chance.Below(20) == 0 && Draw() is { } drawn)
+        {
+            Join(drawn);
+        }
     }
 
     private string? Unfinished()

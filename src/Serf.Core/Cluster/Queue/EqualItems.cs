@@ -7,8 +7,8 @@ namespace Serf.Cluster;
 /// <summary>
 /// Equal items that several senders sent with the same Lamport time share one ID, and all senders but one
 /// resend their item (<see cref="EqualEvents"/>). By then each sender may have given out the first ID. A
-/// resending node therefore holds back its new item while any node has the first ID. If the first ID has run
-/// once for each sender, the new item is considered done too.
+/// resending node therefore holds back its new item while any node has the first ID. If the first ID has
+/// succeeded once for each sender, the new item is considered done too.
 /// </summary>
 /// <param name="finish">Ends an item for all nodes.</param>
 internal sealed class EqualItems(
@@ -60,7 +60,8 @@ internal sealed class EqualItems(
 
     private void Look(Twin twin, Instant now)
     {
-        ItemMark[] runs = Array.FindAll(completions.MarksOf(twin.First), static mark => mark.IsRun);
+        ItemMark[] runs =
+            Array.FindAll(completions.MarksOf(twin.First), static mark => mark.Outcome == ItemOutcome.Ok);
         bool hasRun = runs.Length > twin.RivalCount;
         if ((hasRun || twin.EndAt <= now) && _twins.Remove(twin))
         {

@@ -287,6 +287,14 @@ internal sealed class ItemDesk : NodePart, IItemDesk
 
     private void Inform(Instant now)
     {
+        if (!_intake.IsInformed && HasHandlers && _peers.Others.Find(static one => !one.ReplicatesJobs) is { } earlier)
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: {earlier.Member.Name} runs release {earlier.Member.Release}, which does not "
+                + "hand over its waiting jobs. Upgrade it in place, or let them finish, before you remove it");
+        }
+
         DueAt = Instant.Never;
         _intake.Inform(now);
     }

@@ -116,8 +116,11 @@ internal sealed class JobIntake(
             return;
         }
 
-        bool isCertain = queue is { IsDeclared: true } || (queue is { HasOwnHandler: true }
-            && (happened.IsOwn || (history.IsContacted && time >= history.ContactedAt)));
+        // A node that was down fetches events from before the declaration, too.
+        bool isOwn = happened.Sender == node.Name && !happened.IsFetched;
+        bool isCertain = queue is { IsDeclared: true }
+            ? isOwn || time > queue.HandledUntil
+            : queue is { HasOwnHandler: true } && (isOwn || (history.IsContacted && time >= history.ContactedAt));
         if (!isCertain && roster.IsHandled(happened.Name, queue))
         {
             if ((queue ?? table.QueueOf(happened.Name)) is { } handled)

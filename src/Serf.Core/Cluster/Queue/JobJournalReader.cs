@@ -30,6 +30,7 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
         }
 
         // After a power failure, new events reuse the positions of those that the store has lost.
+        Progress.InheritedEnd = Math.Min(Progress.InheritedEnd, store.End);
         bool isAhead = Progress.Position > store.End;
         Progress.Position = Math.Min(Progress.Position, store.End);
 

@@ -29,7 +29,8 @@ internal sealed class JobScanner(
     public void Start(ulong end)
     {
         _liveEnd = end;
-        Scan(Journal.Progress.Position, end, static _ => true, intake.Accept, _ =>
+        ulong inheritedEnd = Journal.Progress.InheritedEnd;
+        Scan(Math.Max(Journal.Progress.Position, inheritedEnd), end, static _ => true, intake.Accept, _ =>
         {
             _isRecovering = false;
             Journal.Progress.Position = _liveEnd;

@@ -175,14 +175,15 @@ internal sealed class JobTable(long room)
     /// <summary>A handler has received an event of this name. It and earlier ones are not jobs.</summary>
     public void NoteHandled(JobQueue queue, ulong time)
     {
-        if (time <= queue.HandledUntil)
+        // A member that learns of a queue late may take its first jobs for handled events.
+        if (time <= queue.HandledUntil || queue.IsDeclared)
         {
             return;
         }
 
         queue.HandledUntil = time;
         NoteChange(queue);
-        if (!queue.IsDeclared && queue.Size > 0)
+        if (queue.Size > 0)
         {
             List<Job> handled = [];
             queue.Collect(0, time, handled);

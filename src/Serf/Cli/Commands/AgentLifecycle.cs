@@ -250,7 +250,7 @@ internal sealed class AgentLifecycle(
         }
 
         _handlersEndAt = MonotonicClock.Now + HandlerEndTime(agent);
-        agent.FinishItems(agent.JobEndTime ?? HandlerEndTime(agent));
+        agent.FinishItems(HandlerEndTime(agent));
         while (true)
         {
             if (!_notices.TryTake(ServiceNotifier.ExtensionPeriod, out AgentNotice notice))
