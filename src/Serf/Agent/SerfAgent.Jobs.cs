@@ -17,15 +17,11 @@ internal sealed partial class SerfAgent
     // Timeout for the runs of jobs to end after their signal. SIGKILL follows after two seconds.
     private static readonly TimeSpan ItemEndTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>
-    /// How long a stopping agent waits for running jobs; null if no setting says so. Main thread too, which
-    /// waits for each reload.
-    /// </summary>
-    public TimeSpan? JobEndTime { get; private set; }
-
-    IJobQueues IClientAgent.Jobs => _node.Jobs;
+    // How long the settings let a stopping agent wait for running jobs.
+    private TimeSpan _jobEndTime;
 
     /// <summary>Main thread: lets the handlers finish their jobs. A notice reports the end.</summary>
+    /// <param name="limit">How long to wait, unless the settings allow more.</param>
     public void FinishItems(TimeSpan limit) => _loop.Post(now =>
         FinishItems(limit, _ => _notices.Post(new AgentNotice(AgentNoticeKind.ItemsFinished)), now));
 

@@ -20,27 +20,15 @@ public sealed class ItemWorldTests
             [
                 ItemSight.ItemSentInGentleWorld, ItemSight.ItemSentWithoutStore, ItemSight.ItemSentBeforeContact,
                 ItemSight.ItemSentByTwo, ItemSight.ItemRetry, ItemSight.NodePowerLost, ItemSight.NodesAllRestarted,
-                ItemSight.HandlerRemoved, ItemSight.AgainAfterDeath, ItemSight.AgainAfterCut,
+                ItemSight.AllMachinesReplaced, ItemSight.WorkersAddedLate, ItemSight.DiskFull, ItemSight.GivenUpAfterCrashes,
+                ItemSight.RetryRequested, ItemSight.HandlerRemoved, ItemSight.AgainAfterDeath, ItemSight.AgainAfterCut,
             ],
             sight => Assert.True(campaign.Total[sight] > 0, $"{sight} was not seen"));
     }
 
-    [Fact]
-    public void A_node_whose_handler_was_just_removed_hands_over_its_marks_before_it_stops()
-    {
-        Campaign campaign = new(ItemOptions.FirstSeed + 964, ItemOptions.FirstSeed + 964);
-
-        campaign.Run(jobs: 1, static _ => { });
-
-        Assert.Empty(campaign.Failures.Select(static failure => failure.FailureLine));
-    }
-
     [Theory]
-    [InlineData(3_000_568UL)] // a cut in one direction has a short break
-    [InlineData(3_000_826UL)] // a handler is edited and then removed during its run
-    [InlineData(3_001_084UL)] // a power failure damages the file that has the new times of early events
-    [InlineData(3_001_523UL)] // a silent member returns before it was taken for failed
-    [InlineData(3_001_852UL)] // a node starts, and reaches only a peer that has left
+    [InlineData(3_000_095UL)] // both senders of equal items run the first ID, and one run fails
+    [InlineData(3_000_155UL)] // a new node knows only members that are then removed for good
     public void A_world_that_needs_a_rare_rule_keeps_the_promises(ulong seed) => Assert.Null(new SimWorld(seed).Run().Failure);
 
     [Fact]

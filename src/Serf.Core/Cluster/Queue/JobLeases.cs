@@ -29,10 +29,14 @@ internal sealed class JobLeases(
 
     private const int DelaySecondsMax = 60;
 
+    // The updates that fit into one packet.
+    private const int WitnessCountMax = 32;
+
     // Most jobs end sooner, and need no message about their start.
     private static readonly TimeSpan _announceDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly List<(Job Job, JobState State)> _unannounced = [];
+    private readonly List<JobUpdate> _untold = [];
     private bool _hasSynced;
 
     /// <summary>The one that has waited longest for a job is first.</summary>
@@ -73,8 +77,7 @@ internal sealed class JobLeases(
         Takers.Add(taker);
         DueAt = Instant.Min(DueAt, now + _announceDelay);
 
-        // The job may end this agent or its machine at once. Then somebody must know that it has begun.
-        TellWitness(taken, now);
+        // The job may take the machine down, and must still be counted.
         if (table.Journal is { } journal && (!_hasSynced || first.State.CrashCount > 0))
         {
             _hasSynced = true;
@@ -125,7 +128,9 @@ internal sealed class JobLeases(
         if (outcome.IsSuccess || (outcome.IsExpired && !table.Completions.Contains(job.Id)))
         {
             ItemOutcome end = outcome.IsSuccess ? ItemOutcome.Ok : ItemOutcome.Expired;
-            updater.Publish(new ItemMark(job.Id, end, Self, WallTime), now);
+            ItemMark mark = new(job.Id, end, Self, WallTime);
+            updater.Publish(mark, now);
+            TellWitness(job, new JobUpdate(job.Id, mark, null));
         }
         else if (isOwn)
         {
@@ -192,6 +197,7 @@ internal sealed class JobLeases(
             last with { Turn = last.Turn + 1, Phase = JobPhase.Running, Node = Self, At = WallTime, DelaySeconds = 0 },
             now);
         _unannounced.Add((job, job.State));
+        TellWitness(job, new JobUpdate(job.Id, null, job.State));
         return new HandlerInvocation(job.Event, Node.Name, Node.Tags)
         {
             Attempt = last.RunCount + 1,
@@ -200,18 +206,30 @@ internal sealed class JobLeases(
         };
     }
 
-    // Whoever takes the jobs next asks their sender, or all members.
-    private void TellWitness(List<Job> jobs, Instant now)
+    // Updates for all members are batched. If the next job ends this agent at once, one member must already
+    // know what it has begun and finished: whoever takes these jobs next asks all members.
+    private void TellWitness(Job job, JobUpdate update)
     {
-        QueuePeer? witness = peers.Find(jobs[0].Sender) is { IsAlive: true, ReplicatesJobs: true } sender
-            && sender.Hash != Self
-                ? sender
-                : peers.Others.Find(static peer => peer.ReplicatesJobs);
-        if (witness is not null)
+        _untold.Add(update);
+        if (_untold.Count > 1)
         {
-            List<JobUpdate> updates = jobs.ConvertAll(static job => new JobUpdate(job.Id, null, job.State));
-            peers.Send(witness, new JobUpdates(Token: 0, updates), now);
+            return;
         }
+
+        Node.Later(now =>
+        {
+            QueuePeer? witness = peers.Find(job.Sender) is { IsAlive: true, ReplicatesJobs: true } sender
+                && sender.Hash != Self
+                    ? sender
+                    : peers.Others.Find(static peer => peer.ReplicatesJobs);
+            for (int start = 0; witness is not null && start < _untold.Count; start += WitnessCountMax)
+            {
+                int count = Math.Min(WitnessCountMax, _untold.Count - start);
+                peers.Send(witness, new JobUpdates(Token: 0, _untold.GetRange(start, count)), now);
+            }
+
+            _untold.Clear();
+        });
     }
 
     /// <returns>False if the job has ended, or if another node has taken it over.</returns>

@@ -128,6 +128,48 @@ public class KeptStoreTests
         Assert.Empty(lines);
     }
 
+    // Release 1.14.0 wrote this store, and was killed while it ran the job "slow".
+    [Fact]
+    public void A_journal_of_version_1_opens_whole()
+    {
+        MemoryFolder folder = Load("version1-jobs");
+        List<string> lines = [];
+        EventStore store = Open(folder, "web1", lines);
+        List<UserEvent> events = EventsOf(store);
+        JobTable table = new(room: 1024 * 1024);
+        JobJournalReader reader = new(store, table, new ListLog(lines));
+
+        Assert.Equal(folder.Files["jobs"].Length, reader.Read());
+
+        Assert.Equal(["deploy v1", "queue good", "queue bad", "queue slow", "queue next", "mail letter"], events.Select(Describe));
+        Assert.Equal(
+            [("deploy", 0UL, 1UL), ("mail", 0UL, 0UL), ("queue", 1UL, 0UL)],
+            table.Queues.Select(queue => (queue.Name.ToString(), queue.Epoch, queue.HandledUntil)).Order());
+        Assert.Equal(
+            [null, null, JobPhase.Failed, JobPhase.Running, JobPhase.Waiting, JobPhase.Waiting],
+            events.Select(one => table.Find(one.Id)?.State.Phase));
+        Assert.Equal(ItemOutcome.Ok, table.Completions.Find(events[1].Id)?.Outcome);
+        JobState failed = table.Find(events[2].Id)!.State;
+        Assert.Equal((2, 2, "exit status 3: broken"), (failed.RunCount, failed.FailureCount, failed.Reason.ToString()));
+        Assert.Equal([EventOrigin.HashOf("web1"u8)], failed.FailedOn);
+        Assert.Equal((6UL, false), (reader.Progress.Position, reader.IsMissing));
+        Assert.Empty(lines);
+    }
+
+    [Fact]
+    public void A_journal_of_a_later_version_is_refused()
+    {
+        MemoryFolder folder = Load("version1-jobs");
+        using ByteBuffer head = new();
+        int start = StoreRecord.Begin((byte)JobRecordKind.Head, head);
+        head.WriteByte(JobJournal.Version + 1);
+        StoreRecord.End(start, head);
+        folder.Files["jobs"] = head.Written.ToArray();
+        JobJournalReader reader = new(Open(folder, "web1", []), new JobTable(room: 1024), new ListLog([]));
+
+        Assert.Contains("later version", Assert.Throws<SerfException>(() => reader.Read()).Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public void A_place_of_version_1_is_read()
     {
