@@ -16,8 +16,12 @@ public sealed partial class SerfNode
     /// <inheritdoc cref="ItemDesk.Tables"/>
     internal ItemTables ItemTables => _items.Tables;
 
-    /// <summary>Tells the node the host's handlers, which decide what is a job. Also before the start.</summary>
-    /// <param name="processCountMax">How many handlers may run at the same time, not counting workers.</param>
+    /// <summary>
+    /// Tells the node the host's handlers, which decide what is a job. Also before the start.
+    /// </summary>
+    /// <param name="processCountMax">
+    /// How many handlers may run at the same time, not counting workers.
+    /// </param>
     public void ConfigureJobs(IReadOnlyList<HandlerRule> handlers, int processCountMax, Instant now) =>
         _items.Configure(
             new List<HandlerRule>(handlers).ConvertAll(static rule => rule.Filter), processCountMax, now);

@@ -8,7 +8,9 @@ public static partial class Limits
     /// </summary>
     public const int ItemsPerMessageMax = 48;
 
-    /// <summary>Jobs whose done marks are in memory. Of older jobs, a node knows only that they ended.</summary>
+    /// <summary>
+    /// Jobs whose done marks are in memory. Of older jobs, a node knows only that they ended.
+    /// </summary>
     public const int DoneItemCountMax = 32768;
 
     /// <summary>Blocks of Lamport times that have tombstones, and sums in one request.</summary>
@@ -20,7 +22,9 @@ public static partial class Limits
     /// <summary>The bytes that a job counts for, besides its name and payload.</summary>
     public const int JobOverhead = 128;
 
-    /// <summary>The bytes of jobs that senders may add, however large the event store is. All are in memory.</summary>
+    /// <summary>
+    /// The bytes of jobs that senders may add, however large the event store is. All are in memory.
+    /// </summary>
     public const int JobRoomMax = 128 * 1024 * 1024;
 
     /// <summary>The journal of a table that holds twice its room, just before it is compacted.</summary>

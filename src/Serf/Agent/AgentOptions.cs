@@ -223,7 +223,8 @@ internal sealed record AgentOptions
     {
         const string Start = "Invalid event script: a one: handler ";
         if (Get(Settings.EventStore).Length == 0
-            && new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Options.Retries > 0) && !TakesItems)
+            && new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Options.Retries > 0)
+            && !TakesItems)
         {
             throw new SerfException("Invalid event script: a handler with retries needs an event store");
         }

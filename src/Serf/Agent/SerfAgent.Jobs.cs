@@ -20,6 +20,8 @@ internal sealed partial class SerfAgent
     // How long the settings let a stopping agent wait for running jobs.
     private TimeSpan _jobEndTime;
 
+    IJobQueues IClientAgent.Jobs => _node.Jobs;
+
     /// <summary>Main thread: lets the handlers finish their jobs. A notice reports the end.</summary>
     /// <param name="limit">How long to wait, unless the settings allow more.</param>
     public void FinishItems(TimeSpan limit) => _loop.Post(now =>
@@ -33,7 +35,8 @@ internal sealed partial class SerfAgent
     {
         List<HandlerState> all = [.. _handlers.List()];
         return new(
-            all.ConvertAll(one => one.Queues is null ? one : one with { Waiting = one.Waiting + CountJobs(one, all) }),
+            all.ConvertAll(
+                one => one.Queues is null ? one : one with { Waiting = one.Waiting + CountJobs(one, all) }),
             _eventCount);
     }
 
@@ -52,7 +55,8 @@ internal sealed partial class SerfAgent
                     + count.Value.ToString(CultureInfo.InvariantCulture));
             }
 
-            ended(count is null ? RpcNames.NoSuchHandler : null, (int)Math.Min(count ?? 0, int.MaxValue), now);
+            ended(
+                count is null ? RpcNames.NoSuchHandler : null, (int)Math.Min(count ?? 0, int.MaxValue), now);
         });
     });
 
@@ -72,7 +76,8 @@ internal sealed partial class SerfAgent
 
     private void ConfigureJobs(AgentOptions options)
     {
-        _node.ConfigureJobs(options.EventHandlers, options.Get(Settings.HandlerConcurrency), MonotonicClock.Now);
+        _node.ConfigureJobs(
+            options.EventHandlers, options.Get(Settings.HandlerConcurrency), MonotonicClock.Now);
 
         // A job that is running may have begun under the previous settings.
         List<TimeSpan> times = new List<HandlerRule>(options.EventHandlers)

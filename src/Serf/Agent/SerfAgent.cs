@@ -127,7 +127,8 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _handlers =
             new HandlerRunner(this) { Loop = { RpcAddress = _rpcPort.Address, Runs = { Gate = _gate } } };
         _runs = new RunBook(
-            _handlers, _past, StoredInvocationOf, work => _loop.Post(_ => work()), _gate, new JobReports(_node));
+            _handlers, _past, StoredInvocationOf, work => _loop.Post(_ => work()), _gate,
+            new JobReports(_node));
         _history = new HistoryBook(_past, _gate);
         _loop.Add(_history);
         if (_store is not null)

@@ -165,7 +165,9 @@ internal static class HandlerHint
             string name = bare[type.Length..];
             if ((_others.GetValueOrDefault(type) ?? NearestName.Of(type, _types)) is { } meant)
             {
-                return meant is "user" or "query" or "one" || HandlerOptions.IsOption(meant) ? meant + name : meant;
+                return meant is "user" or "query" or "one" || HandlerOptions.IsOption(meant)
+                    ? meant + name
+                    : meant;
             }
 
             // The equals sign may belong to a command without events.

@@ -10,7 +10,8 @@ namespace Serf.Cluster;
 /// <param name="Timeout">Null for <c>handler_timeout</c>; zero for no limit.</param>
 /// <param name="Retries">Null for <c>handler_retries</c>.</param>
 /// <param name="Concurrency">How many jobs run at once on this node; null for one.</param>
-public readonly record struct HandlerOptions(TimeSpan? Timeout = null, int? Retries = null, int? Concurrency = null)
+public readonly record struct HandlerOptions(
+    TimeSpan? Timeout = null, int? Retries = null, int? Concurrency = null)
 {
     public const string TimeoutWord = "timeout";
     public const string RetriesWord = "retries";
@@ -34,7 +35,8 @@ public readonly record struct HandlerOptions(TimeSpan? Timeout = null, int? Retr
         string value = parts.Length > 1 ? parts[1] : "";
         return parts[0] switch
         {
-            TimeoutWord when GoDuration.TryParse(value, out TimeSpan timeout, out _) && timeout >= TimeSpan.Zero =>
+            TimeoutWord when GoDuration.TryParse(value, out TimeSpan timeout, out _)
+                && timeout >= TimeSpan.Zero =>
                 this with { Timeout = timeout },
             TimeoutWord => throw Refuse(word, "a duration, such as timeout:10m"),
             RetriesWord => this with { Retries = Count(word, value, 0, RetryCountMax) },

@@ -91,7 +91,9 @@ public sealed class HandlerQueue
         HandlerOptions found = default;
         foreach (EventFilter filter in Filters)
         {
-            found = happened is null || filter.Names(happened) ? found.Or(Options.GetValueOrDefault(filter)) : found;
+            found = happened is null || filter.Names(happened)
+                ? found.Or(Options.GetValueOrDefault(filter))
+                : found;
         }
 
         return found;

@@ -33,7 +33,8 @@ public sealed record HandlerRule(
         int split = specification.IndexOf('=', StringComparison.Ordinal);
         string[] words = split < 0 ? [] : specification[..split].Split(',');
         string filters =
-            string.Join(',', Array.FindAll(words, word => word != OnceWord && !HandlerOptions.IsOption(word)));
+            string.Join(
+                ',', Array.FindAll(words, word => word != OnceWord && !HandlerOptions.IsOption(word)));
         HandlerOptions options = default;
         Array.ForEach(Array.FindAll(words, HandlerOptions.IsOption), word => options = options.With(word));
         bool isOnce = Array.IndexOf(words, OnceWord) >= 0;
@@ -61,7 +62,7 @@ public sealed record HandlerRule(
             {
                 throw new SerfException(isOnce && options.Retries > 0
                     ? $"Invalid event script: '{filter}' cannot have both {OnceWord} and retries"
-                    : $"Invalid event script: '{filter}' cannot have concurrency: only one: handlers run in parallel");
+                    : $"Invalid event script: '{filter}' cannot have concurrency: only one: handlers can");
             }
 
             handlers.Add(new(filter, command, isWorker, isOnce) { Options = options });

@@ -5,8 +5,8 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>
-/// Decides which handler runs for which event. After a run, <see cref="HandlerSource.End"/> decides whether to
-/// retry. The runs of one command keep the order of the events and never overlap. One thread owns this;
+/// Decides which handler runs for which event. After a run, <see cref="HandlerSource.End"/> decides whether
+/// to retry. The runs of one command keep the order of the events and never overlap. One thread owns this;
 /// <see cref="IHandlerHost"/> starts the programs.
 /// </summary>
 public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, int queueDepthMax)
@@ -438,7 +438,8 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
         ReadStored(queue);
 
         // The next run of a busy worker begins in this turn. One write then notes both.
-        bool isBusy = queue.IsWorker && outcome.IsSuccess && !LeavesStored && !isEnding && source.IsReady(host.Now);
+        bool isBusy =
+            queue.IsWorker && outcome.IsSuccess && !LeavesStored && !isEnding && source.IsReady(host.Now);
         if (!isBusy && !queue.TakesItems)
         {
             Table.Save(source.Checkpoint);

@@ -64,7 +64,8 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
         {
             for (int slot = 0; slot < (handler.Options.Concurrency ?? 1); slot++)
             {
-                HandlerQueue queue = known.GetValueOrDefault((handler.Group, slot)) ?? NewQueue(handler, slot);
+                HandlerQueue queue =
+                    known.GetValueOrDefault((handler.Group, slot)) ?? NewQueue(handler, slot);
                 known[(handler.Group, slot)] = queue;
                 if (queue.Filters.Count == 0)
                 {
@@ -72,7 +73,8 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
                 }
 
                 queue.Filters.Add(handler.Filter);
-                queue.Options[handler.Filter] = handler.Options.Or(queue.Options.GetValueOrDefault(handler.Filter));
+                queue.Options[handler.Filter] =
+                    handler.Options.Or(queue.Options.GetValueOrDefault(handler.Filter));
                 queue.IsOnce |= handler.IsOnce;
             }
         }
@@ -117,7 +119,9 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
                 && (queue.Stored?.IsOpen(happened.Position) == true
                     || (queue.Running is UserEvent running && running.Position == happened.Position));
             handling = new EventHandling(
-                handling.Count + 1, handling.ItemCount + (queue.TakesItems ? 1 : 0), handling.IsPending || isPending)
+                handling.Count + 1,
+                handling.ItemCount + (queue.TakesItems ? 1 : 0),
+                handling.IsPending || isPending)
             {
                 ItemCommands = queue.TakesItems
                     ? [.. handling.ItemCommands ?? [], queue.Command]
@@ -305,7 +309,9 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
 /// <summary>The handlers of a node for one event.</summary>
 /// <param name="Count">Handlers whose filters match.</param>
 /// <param name="ItemCount">The matching handlers for which the event is an item.</param>
-/// <param name="IsPending">A handler has not finished the event. The work queue knows the rest about jobs.</param>
+/// <param name="IsPending">
+/// A handler has not finished the event. The work queue knows the rest about jobs.
+/// </param>
 /// <param name="Nearest">If no handler matches: a similar name that has a handler, or null.</param>
 public readonly record struct EventHandling(int Count, int ItemCount, bool IsPending, string? Nearest = null)
 {

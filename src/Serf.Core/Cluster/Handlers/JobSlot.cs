@@ -108,7 +108,8 @@ public sealed class JobSlot : HandlerSource, IItemHandler
         bool isOver = outcome.IsSuccess || outcome.IsFinal || lease.FailureCount >= retries.Count;
         _desk((desk, at) => desk.Finish(lease, outcome, isOver, at));
         double fitting = BatchMilliseconds / Math.Max(outcome.Duration.TotalMilliseconds, 0.001);
-        (_batchCount, _startFaultCount) = ((int)Math.Clamp(fitting, 1, Math.Min(2 * _batchCount, BatchCountMax)), 0);
+        _batchCount = (int)Math.Clamp(fitting, 1, Math.Min(2 * _batchCount, BatchCountMax));
+        _startFaultCount = 0;
 
         // The work queue decides whether this node backs off.
         if (!outcome.IsSuccess && !outcome.IsFinal)

@@ -16,10 +16,14 @@ public interface IJobQueues
     /// <summary>The jobs that this node's handlers hold. A draining node is idle at 0.</summary>
     int HeldCount { get; }
 
-    /// <summary>Why this node waits for other members, such as <c>until most members answer</c>; or empty.</summary>
+    /// <summary>
+    /// Why this node waits for other members, such as <c>until most members answer</c>; or empty.
+    /// </summary>
     string PauseOf(Instant now);
 
-    /// <summary>The queues, and the names with events that no handler has received, ordered by name.</summary>
+    /// <summary>
+    /// The queues, and the names with events that no handler has received, ordered by name.
+    /// </summary>
     List<QueueSummary> Summarize(Instant now);
 
     /// <returns>Null if the name is no queue and has no unhandled events.</returns>
@@ -45,7 +49,9 @@ public interface IJobQueues
     /// </returns>
     ItemMark? FindEnd(EventId id);
 
-    /// <summary>Whether the job is waiting or running, or may be: the node is still reading its store.</summary>
+    /// <summary>
+    /// Whether the job is waiting or running, or may be: the node is still reading its store.
+    /// </summary>
     bool MayBeOpen(EventId id);
 
     /// <summary>Lets a failed job wait again, with all its attempts.</summary>
@@ -67,15 +73,21 @@ public interface IJobQueues
 
     void SetDraining(bool isDraining, Instant now);
 
-    /// <summary>Waits until the changes so far are on this node's disk, and known to all live members.</summary>
+    /// <summary>
+    /// Waits until the changes so far are on this node's disk, and known to all live members.
+    /// </summary>
     /// <param name="ended">Called within a few seconds, with null or with what is missing.</param>
     void Confirm(Action<string?> ended, Instant now);
 }
 
 /// <summary>The state of one queue.</summary>
-/// <param name="IsQueue">False for events that no handler has received. They become jobs with a worker.</param>
+/// <param name="IsQueue">
+/// False for events that no handler has received. They become jobs with a worker.
+/// </param>
 /// <param name="WaitingCount">Includes the jobs that wait for a retry, and those of dead nodes.</param>
-/// <param name="OldestAt">When the oldest waiting job was sent, in milliseconds since 1970; 0 for none.</param>
+/// <param name="OldestAt">
+/// When the oldest waiting job was sent, in milliseconds since 1970; 0 for none.
+/// </param>
 /// <param name="SucceededCount">Since the start of this agent.</param>
 /// <param name="Workers">The live nodes with a <c>one:</c> handler for the name, ordered by name.</param>
 public sealed record QueueSummary(
@@ -89,9 +101,12 @@ public sealed record WorkerSummary(ByteString Node, int RunningCount, bool IsDra
 
 /// <summary>A job that has not ended.</summary>
 /// <param name="SentAt">Milliseconds since 1970.</param>
-/// <param name="Node">The node that runs it or ran it last; empty for none. A hash if its name is unknown.</param>
+/// <param name="Node">
+/// The node that runs it or ran it last; empty for none. A hash if its name is unknown.
+/// </param>
 /// <param name="Phase">Differs from that of the state if the job's holder is gone.</param>
-public sealed record JobInfo(EventId Id, UserEvent Event, long SentAt, JobPhase Phase, string Node, JobState State)
+public sealed record JobInfo(
+    EventId Id, UserEvent Event, long SentAt, JobPhase Phase, string Node, JobState State)
 {
     /// <summary>A handler of this node has the job.</summary>
     public bool IsHeldHere { get; init; }

@@ -60,7 +60,8 @@ internal sealed class ItemDesk : NodePart, IItemDesk
             JobJournalReader reader = new(store, _table, node.Log);
             long? size = reader.Read();
             _table.Journal = new JobJournal(node, stored.Writer, _table, reader.Progress) { FileSize = size };
-            (_storeEnd, _isUpgraded, _hadQueues) = (store.End, reader.IsMissing && store.HasPast, _table.HasQueues);
+            (_storeEnd, _isUpgraded, _hadQueues) =
+                (store.End, reader.IsMissing && store.HasPast, _table.HasQueues);
             _roster.Traits = HelloTraits.HasStore;
             _scanner = new JobScanner(node, stored.Writer, _table, _intake, _updater)
             {
@@ -126,7 +127,8 @@ internal sealed class ItemDesk : NodePart, IItemDesk
     public void Configure(List<EventFilter> filters, int processCountMax, Instant now)
     {
         _seeker.ProcessCountMax = processCountMax;
-        _intake.Configure(filters.FindAll(static one => one.IsForItems).ConvertAll(static one => one.Name), now);
+        _intake.Configure(
+            filters.FindAll(static one => one.IsForItems).ConvertAll(static one => one.Name), now);
         _roster.Configure(filters, now);
         _seeker.Wake(now);
     }
@@ -287,12 +289,13 @@ internal sealed class ItemDesk : NodePart, IItemDesk
 
     private void Inform(Instant now)
     {
-        if (!_intake.IsInformed && HasHandlers && _peers.Others.Find(static one => !one.ReplicatesJobs) is { } earlier)
+        if (!_intake.IsInformed && HasHandlers
+            && _peers.Others.Find(static one => !one.ReplicatesJobs)?.Member is { } earlier)
         {
             Node.Log.Write(
                 LogLevel.Warn,
-                $"serf: Work queue: {earlier.Member.Name} runs release {earlier.Member.Release}, which does not "
-                + "hand over its waiting jobs. Upgrade it in place, or let them finish, before you remove it");
+                $"serf: Work queue: {earlier.Name} runs release {earlier.Release}, which does not hand over "
+                + "its waiting jobs. Upgrade it in place, or let them finish, before you remove it");
         }
 
         DueAt = Instant.Never;

@@ -206,7 +206,8 @@ internal sealed class ItemSeeker(
             won = round.Target is null ? round.Left : won;
             End(round);
             leases.Give(round.Taker, won, now);
-            _keepAt = leases.Held.Count == 0 ? _keepAt : Instant.Min(_keepAt, now + (ItemGiver.LeaseTime / 4));
+            _keepAt =
+                leases.Held.Count == 0 ? _keepAt : Instant.Min(_keepAt, now + (ItemGiver.LeaseTime / 4));
             Wake(now);
         }
     }
@@ -247,7 +248,8 @@ internal sealed class ItemSeeker(
     private bool HasProcess(ItemTaker taker) =>
         !taker.Handler.StartsProcesses || leases.Takers.Count <= ProcessCountMax
         || leases.Takers.FindAll(other => other != taker && other.Handler.StartsProcesses
-            && (leases.Held.Exists(job => job.Holder == other) || _rounds.Exists(round => round.Taker == other)))
+            && (leases.Held.Exists(job => job.Holder == other)
+                || _rounds.Exists(round => round.Taker == other)))
             .Count < ProcessCountMax;
 
     private void VisitOwn(Action<Job> visit)
@@ -288,7 +290,8 @@ internal sealed class ItemSeeker(
             {
                 next = Instant.Min(next, queue.Backoff.Until);
             }
-            else if (isReady && takesFrom != Instant.Never && TryBegin(taker, queue, takesFrom, rounds, now, ref next))
+            else if (isReady && takesFrom != Instant.Never
+                && TryBegin(taker, queue, takesFrom, rounds, now, ref next))
             {
                 return now + _patience;
             }
@@ -300,7 +303,8 @@ internal sealed class ItemSeeker(
     /// <summary>Begins a round about the oldest job that may be asked for, and similar jobs.</summary>
     /// <param name="next">Lowered to the time at which a job may be asked for.</param>
     private bool TryBegin(
-        ItemTaker taker, JobQueue queue, Instant takesFrom, List<ItemRound> rounds, Instant now, ref Instant next)
+        ItemTaker taker, JobQueue queue, Instant takesFrom, List<ItemRound> rounds, Instant now,
+        ref Instant next)
     {
         List<Job> items = [];
         List<QueuePeer>? workers = null;
@@ -308,7 +312,8 @@ internal sealed class ItemSeeker(
         int lookCount = 0;
 
         // If the oldest jobs are bad, rather than this node, a success with the newest ends the backoff.
-        bool isReversed = queue.Backoff.FailureCount >= WorkerBackoff.FailureCountMin && queue.Backoff.FailureCount % 2 == 1;
+        bool isReversed = queue.Backoff.FailureCount >= WorkerBackoff.FailureCountMin
+            && queue.Backoff.FailureCount % 2 == 1;
         foreach (Job item in isReversed ? queue.Open.Reverse() : queue.Open)
         {
             if (items.Count == Limits.ItemsPerMessageMax || (items.Count > 0 && ++lookCount > LookCountMax))
@@ -351,7 +356,8 @@ internal sealed class ItemSeeker(
     private bool Suits(Job job, ref List<QueuePeer>? workers, Instant now) =>
         job.Event.Target?.Selects(Node.Name, Node.Tags) != false
         && !(IsOnLastAttempt(job)
-            && (leases.Held.Exists(IsOnLastAttempt) || _rounds.Exists(round => round.Left.Exists(IsOnLastAttempt))))
+            && (leases.Held.Exists(IsOnLastAttempt)
+                || _rounds.Exists(round => round.Left.Exists(IsOnLastAttempt))))
         && (job.State.FailedOn.Length == 0 || job.State.Phase == JobPhase.Running
             || leases.IsBestWorker(job, workers ??= roster.WorkersOf(job.Queue.Name), now));
 
@@ -402,7 +408,8 @@ internal sealed class ItemSeeker(
         bool isLook = target is not null && wish == ItemWish.Claim;
         int count = isLook ? 0 : Math.Min(taker.WantedCount, items.Count);
         ItemQuestion question = new(
-            Node.Chance.NextUInt64(), wish, count, items[0].Queue.Hash, items.ConvertAll(static item => item.Id));
+            Node.Chance.NextUInt64(), wish, count, items[0].Queue.Hash,
+            items.ConvertAll(static item => item.Id));
         ItemRound round = new(taker, question, items, target, now);
 
         // A claim lists more items than it claims, so that a node that was away learns sooner which items are

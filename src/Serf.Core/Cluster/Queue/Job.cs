@@ -6,10 +6,8 @@ namespace Serf.Cluster;
 /// <summary>An event in the <see cref="JobTable"/>, and this node's efforts to get it.</summary>
 internal sealed class Job(EventId id, UserEvent happened, JobQueue queue)
 {
-    public static readonly Comparer<Job> ById = Comparer<Job>.Create(static (left, right) =>
-        left.Id.Time != right.Id.Time
-            ? left.Id.Time.CompareTo(right.Id.Time)
-            : left.Id.Hash.CompareTo(right.Id.Hash));
+    public static readonly Comparer<Job> ById =
+        Comparer<Job>.Create(static (left, right) => EventId.Compare(left.Id, right.Id));
 
     /// <summary>As other nodes know it.</summary>
     public EventId Id { get; set; } = id;

@@ -7,8 +7,9 @@ namespace Serf.Cluster;
 /// <inheritdoc cref="IJobQueues"/>
 /// <param name="scanner">Null without an event store.</param>
 internal sealed class JobControl(
-    NodeContext node, QueuePeers peers, JobTable table, JobIntake intake, JobUpdater updater, JobLeases leases,
-    WorkerRoster roster, QueueQuorum quorum, ItemSeeker seeker, MarkSender marks, JobScanner? scanner)
+    NodeContext node, QueuePeers peers, JobTable table, JobIntake intake, JobUpdater updater,
+    JobLeases leases, WorkerRoster roster, QueueQuorum quorum, ItemSeeker seeker, MarkSender marks,
+    JobScanner? scanner)
     : NodePart(node), IJobQueues
 {
     // For a member that confirms nothing at all in this time.
@@ -41,12 +42,14 @@ internal sealed class JobControl(
 
     public int CountOpen(ByteString name) => table.Find(name)?.Open.Count ?? 0;
 
-    public bool IsQueue(ByteString name) => table.Find(name) is { IsDeclared: true } or { HasOwnHandler: true };
+    public bool IsQueue(ByteString name) =>
+        table.Find(name) is { IsDeclared: true } or { HasOwnHandler: true };
 
     public List<JobInfo> List(ByteString name, JobPhase? phase, int countMax)
     {
         List<Job> jobs = [];
-        foreach (JobQueue queue in table.Queues.FindAll(one => name.IsEmpty ? IsQueue(one.Name) : one.Name == name))
+        foreach (JobQueue queue in table.Queues.FindAll(
+            one => name.IsEmpty ? IsQueue(one.Name) : one.Name == name))
         {
             Collect(phase == JobPhase.Running ? queue.Running : phase == JobPhase.Failed ? [] : queue.Open);
             Collect(phase is null or JobPhase.Failed ? queue.Failed : []);
@@ -137,7 +140,8 @@ internal sealed class JobControl(
 
     public string? Create(ByteString name, Instant now)
     {
-        if (table.Journal is null && !peers.Others.Exists(static peer => peer.Hello?.Has(HelloTraits.HasStore) == true))
+        if (table.Journal is null
+            && !peers.Others.Exists(static peer => peer.Hello?.Has(HelloTraits.HasStore) == true))
         {
             return "no live member has an event store";
         }
@@ -147,7 +151,8 @@ internal sealed class JobControl(
             return "this node has not heard from its cluster yet";
         }
 
-        if (name.IsEmpty || name.Length > Node.Options.UserEventSizeMax || table.QueueOf(name) is not { } queue)
+        if (name.IsEmpty || name.Length > Node.Options.UserEventSizeMax
+            || table.QueueOf(name) is not { } queue)
         {
             return "the name is empty or too long, or there are too many queues";
         }
@@ -177,7 +182,8 @@ internal sealed class JobControl(
 
     public void SetDraining(bool isDraining, Instant now)
     {
-        roster.Traits = isDraining ? roster.Traits | HelloTraits.Draining : roster.Traits & ~HelloTraits.Draining;
+        roster.Traits =
+            isDraining ? roster.Traits | HelloTraits.Draining : roster.Traits & ~HelloTraits.Draining;
         roster.NoteChange(now);
         seeker.NoteTraits(now);
     }
@@ -206,11 +212,14 @@ internal sealed class JobControl(
         foreach ((Action<string?> Ended, long UpdateEnd, Instant Until) call in _confirmations.ToArray())
         {
             List<QueuePeer> behind = marks.Lacking(call.UpdateEnd);
-            if (behind.Count == 0 || (call.Until <= now && behind.TrueForAll(peer => peer.IsUnresponsive(now))))
+            if (behind.Count == 0
+                || (call.Until <= now && behind.TrueForAll(peer => peer.IsUnresponsive(now))))
             {
                 _confirmations.Remove(call);
-                string? fault = behind.Count == 0 ? table.Journal?.Fault
-                    : $"{behind[0].Member.Name}{(behind.Count > 1 ? $" and {behind.Count - 1} more" : "")} did not confirm it";
+                string more = behind.Count > 1 ? $" and {behind.Count - 1} more" : "";
+                string? fault = behind.Count == 0
+                    ? table.Journal?.Fault
+                    : $"{behind[0].Member.Name}{more} did not confirm it";
                 Node.Later(_ => call.Ended(fault));
             }
         }
@@ -240,7 +249,8 @@ internal sealed class JobControl(
 
     private QueueSummary Summarize(JobQueue queue, Instant now)
     {
-        int runningCount = new List<Job>(queue.Running).FindAll(job => PhaseOf(job) == JobPhase.Running).Count;
+        int runningCount =
+            new List<Job>(queue.Running).FindAll(job => PhaseOf(job) == JobPhase.Running).Count;
         return new QueueSummary(
             queue.Name,
             IsQueue(queue.Name),

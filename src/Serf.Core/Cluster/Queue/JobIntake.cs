@@ -46,7 +46,8 @@ internal sealed class JobIntake(
             queue?.Backoff.Reset();
             if (queue is null)
             {
-                node.Log.Write(LogLevel.Err, $"serf: Work queue: no room for queue '{name}': too many queues");
+                node.Log.Write(
+                    LogLevel.Err, $"serf: Work queue: no room for queue '{name}': too many queues");
             }
         }
 
@@ -120,7 +121,8 @@ internal sealed class JobIntake(
         bool isOwn = happened.Sender == node.Name && !happened.IsFetched;
         bool isCertain = queue is { IsDeclared: true }
             ? isOwn || time > queue.HandledUntil
-            : queue is { HasOwnHandler: true } && (isOwn || (history.IsContacted && time >= history.ContactedAt));
+            : queue is { HasOwnHandler: true }
+                && (isOwn || (history.IsContacted && time >= history.ContactedAt));
         if (!isCertain && roster.IsHandled(happened.Name, queue))
         {
             if ((queue ?? table.QueueOf(happened.Name)) is { } handled)

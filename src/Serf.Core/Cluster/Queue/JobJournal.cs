@@ -9,7 +9,8 @@ namespace Serf.Cluster;
 /// file when most of it is outdated (<c>docs/protocol/queue.md#journal</c>). A new job needs no sync: the
 /// event store has it, and <see cref="JournalProgress.Position"/> says from where to look.
 /// </summary>
-internal sealed class JobJournal(NodeContext node, StoreWriter writer, JobTable table, JournalProgress progress)
+internal sealed class JobJournal(
+    NodeContext node, StoreWriter writer, JobTable table, JournalProgress progress)
     : NodePart(node)
 {
     public const string File = "jobs";

@@ -3,7 +3,9 @@ using Serf.Primitives;
 
 namespace Serf.Cluster;
 
-/// <summary>Fills a <see cref="JobTable"/> from the journal and the event store when the node is made.</summary>
+/// <summary>
+/// Fills a <see cref="JobTable"/> from the journal and the event store when the node is made.
+/// </summary>
 internal sealed class JobJournalReader(EventStore store, JobTable table, ILog log)
 {
     private UserEvent? _lastEvent;

@@ -21,7 +21,8 @@ internal sealed class ItemTaker(IItemHandler handler)
 /// end as a failed job (<c>docs/protocol/queue.md#attempts</c>).
 /// </summary>
 internal sealed class JobLeases(
-    NodeContext node, QueuePeers peers, JobTable table, JobUpdater updater, WorkerRoster roster, JobIntake intake)
+    NodeContext node, QueuePeers peers, JobTable table, JobUpdater updater, WorkerRoster roster,
+    JobIntake intake)
     : NodePart(node)
 {
     /// <summary>A job is given up when this many nodes have died while they held it.</summary>
@@ -174,7 +175,8 @@ internal sealed class JobLeases(
     }
 
     private static int RankOf(Job job, uint worker, bool isBackingOff) =>
-        (isBackingOff ? 4 : 0) + (Array.IndexOf(job.State.FailedOn, worker) switch { < 0 => 0, 0 => 3, _ => 2 });
+        (isBackingOff ? 4 : 0)
+            + (Array.IndexOf(job.State.FailedOn, worker) switch { < 0 => 0, 0 => 3, _ => 2 });
 
     private static ushort Increment(ushort count) => (ushort)Math.Min(count + 1, ushort.MaxValue);
 
@@ -192,10 +194,8 @@ internal sealed class JobLeases(
         JobState last = job.State;
         job.Holder = taker;
         Held.Add(job);
-        updater.Merge(
-            job,
-            last with { Turn = last.Turn + 1, Phase = JobPhase.Running, Node = Self, At = WallTime, DelaySeconds = 0 },
-            now);
+        JobState running = last with { Turn = last.Turn + 1, Phase = JobPhase.Running, Node = Self };
+        updater.Merge(job, running with { At = WallTime, DelaySeconds = 0 }, now);
         _unannounced.Add((job, job.State));
         TellWitness(job, new JobUpdate(job.Id, null, job.State));
         return new HandlerInvocation(job.Event, Node.Name, Node.Tags)

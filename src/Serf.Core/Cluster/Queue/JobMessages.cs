@@ -166,7 +166,8 @@ public sealed record JobRequest(
     internal static JobRequest Read(ref VarintReader parts)
     {
         JobRequest request = new(
-            parts.Number(), (TableSection)parts.Number((ulong)TableSection.Stored), ItemMark.ReadId(ref parts),
+            parts.Number(), (TableSection)parts.Number((ulong)TableSection.Stored),
+            ItemMark.ReadId(ref parts),
             ReadQueues(ref parts), []);
         while (!parts.Rest.IsEmpty && request.Sums.Count < Limits.JobBlockCountMax)
         {
@@ -210,7 +211,8 @@ public sealed record JobRequest(
 /// <summary>The answer to a <see cref="JobRequest"/>.</summary>
 /// <param name="Next">Where the next request continues; null at the end of the section.</param>
 /// <param name="Records">Jobs or tombstones, as in the journal.</param>
-public sealed record JobPiece(ulong Token, EventId? Next, List<QueueEntry> Queues, byte[] Records) : ItemMessage
+public sealed record JobPiece(ulong Token, EventId? Next, List<QueueEntry> Queues, byte[] Records)
+    : ItemMessage
 {
     internal override SerfMessageType Type => SerfMessageType.JobPiece;
 
@@ -242,7 +244,9 @@ public sealed record StreamedMessage(ItemMessage Inner) : ItemMessage
     internal static StreamedMessage? Read(ref VarintReader parts)
     {
         SerfMessageType type = (SerfMessageType)parts.Fixed(sizeof(byte));
-        return type != SerfMessageType.JobStreamed && ReadBody(type, ref parts) is { } inner ? new(inner) : null;
+        return type != SerfMessageType.JobStreamed && ReadBody(type, ref parts) is { } inner
+            ? new(inner)
+            : null;
     }
 
     private protected override void WriteBody(ByteBuffer output) => Inner.WriteUnnamed(output);

@@ -71,7 +71,8 @@ internal sealed class JobScanner(
             happened => happened.Name == name,
             (happened, now) =>
             {
-                if (happened.LamportTime > Math.Max(queue.HandledUntil, table.UnknownUntil) && queue.IsDeclared)
+                if (happened.LamportTime > Math.Max(queue.HandledUntil, table.UnknownUntil)
+                    && queue.IsDeclared)
                 {
                     foundCount += Add(queue, happened, now) ? 1UL : 0;
                 }

@@ -32,7 +32,9 @@ internal sealed class JobSync(
     /// <summary>Runs when a member's table has been fetched.</summary>
     public Action<Instant>? Fetched { get; set; }
 
-    /// <summary>Runs when a member has asked for a part of this node's table, or has stored all of it.</summary>
+    /// <summary>
+    /// Runs when a member has asked for a part of this node's table, or has stored all of it.
+    /// </summary>
     public Action<QueuePeer, TableSection, Instant>? Asked { get; set; }
 
     // Until then this node's early events may get other IDs.
@@ -89,7 +91,7 @@ internal sealed class JobSync(
 
         piece.Queues.ForEach(entry => intake.Merge(entry, now));
         Add(piece.Records, now);
-        if (piece.Next is { } next && (next.Time, next.Hash).CompareTo((transfer.From.Time, transfer.From.Hash)) > 0)
+        if (piece.Next is { } next && EventId.Compare(next, transfer.From) > 0)
         {
             Ask(transfer with { From = next }, now);
         }
@@ -129,7 +131,8 @@ internal sealed class JobSync(
     }
 
     private bool WantsUnhandled(JobHello hello, Instant now) =>
-        table.Journal is not null && hello.UnhandledSum != 0 && hello.UnhandledSum != table.UnhandledSums.Total
+        table.Journal is not null && hello.UnhandledSum != 0
+            && hello.UnhandledSum != table.UnhandledSums.Total
         && now < peers.MetAt + _arrivalTime && _unhandledFetchCount < Limits.JobFetchCandidateCountMax;
 
     private List<QueueEntry> Entries() => table.Queues
@@ -204,8 +207,9 @@ internal sealed class JobSync(
                 continue;
             }
 
-            List<Job> jobs = table.JobsOf(block, one => one.IsDeclared == (request.Section == TableSection.Jobs));
-            jobs.RemoveAll(job => (job.Id.Time, job.Id.Hash).CompareTo((request.From.Time, request.From.Hash)) < 0);
+            List<Job> jobs =
+                table.JobsOf(block, one => one.IsDeclared == (request.Section == TableSection.Jobs));
+            jobs.RemoveAll(job => EventId.Compare(job.Id, request.From) < 0);
             foreach (Job job in jobs)
             {
                 if (records.Length >= Limits.StorePieceSize)

@@ -206,7 +206,8 @@ internal sealed class JobTable(long room)
     {
         List<Job> jobs = [];
         ulong first = block * BlockSums.BlockSize;
-        Queues.FindAll(isWanted).ForEach(queue => queue.Collect(first, first + BlockSums.BlockSize - 1, jobs));
+        Queues.FindAll(isWanted).ForEach(
+            queue => queue.Collect(first, first + BlockSums.BlockSize - 1, jobs));
         jobs.Sort(Job.ById);
         return jobs;
     }

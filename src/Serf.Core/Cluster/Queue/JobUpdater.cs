@@ -132,8 +132,8 @@ internal sealed class JobUpdater(
     public void ApplyEarlierFailure(Job job, Instant now)
     {
         ItemMark[] marks = table.Completions.MarksOf(job.Id);
-        if (job.State is { Phase: not JobPhase.Failed, Retry.Number: 0 }
-            && Array.FindIndex(marks, static mark => mark.Outcome == ItemOutcome.Failed) is >= 0 and int index)
+        int index = Array.FindIndex(marks, static mark => mark.Outcome == ItemOutcome.Failed);
+        if (index >= 0 && job.State is { Phase: not JobPhase.Failed, Retry.Number: 0 })
         {
             Merge(
                 job,

@@ -58,7 +58,9 @@ internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(
     /// <summary>Other living members, and how many of them lack marks of this node.</summary>
     public (int All, int Behind) CountPeers() => (peers.Others.Count, Lacking(End).Count);
 
-    /// <summary>The living members that have not confirmed the first <paramref name="end"/> updates.</summary>
+    /// <summary>
+    /// The living members that have not confirmed the first <paramref name="end"/> updates.
+    /// </summary>
     public List<QueuePeer> Lacking(long end) => peers.Others.FindAll(peer => CursorOf(peer).Next < end);
 
     public void Add(JobUpdate update, Instant now)
@@ -73,7 +75,9 @@ internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(
         Schedule(now);
     }
 
-    /// <summary>A member has returned. What it has missed while it was down says nothing about it now.</summary>
+    /// <summary>
+    /// A member has returned. What it has missed while it was down says nothing about it now.
+    /// </summary>
     public static void NoteReturn(QueuePeer peer) => peer.Marks?.SendCount = 0;
 
     /// <summary>Schedules a check for members that lack marks.</summary>

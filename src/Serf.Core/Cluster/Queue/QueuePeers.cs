@@ -163,7 +163,9 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerCall
     /// <summary>Finds a member of any status and release by the hash of its name.</summary>
     public QueuePeer? Find(uint hash) => All.Count > 0 ? _byHash.GetValueOrDefault(hash) : null;
 
-    /// <summary>Sends a message that may get lost: in a packet, and over TCP where packets do not do.</summary>
+    /// <summary>
+    /// Sends a message that may get lost: in a packet, and over TCP where packets do not do.
+    /// </summary>
     /// <param name="attempt">How often the message was sent before.</param>
     public void Send(QueuePeer peer, ItemMessage message, Instant now, int attempt = 0)
     {
@@ -196,7 +198,8 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerCall
     {
         using ByteBuffer bytes = new();
         message.Write(node.Name.Span, bytes);
-        bool hasRoom = peer.StreamCount < Limits.JobStreamsPerMemberMax && _streamCount < Limits.JobStreamCountMax;
+        bool hasRoom =
+            peer.StreamCount < Limits.JobStreamsPerMemberMax && _streamCount < Limits.JobStreamCountMax;
         if (hasRoom && calls.Send(peer.Member.Address, bytes.Written, now, Ended) != Swim.StreamId.None)
         {
             (peer.StreamCount, _streamCount) = (peer.StreamCount + 1, _streamCount + 1);

@@ -89,7 +89,8 @@ internal sealed class QueueQuorum(NodeContext node, EventHistory history, QueueP
         if (Pause != _logged && (isFelt || Pause.Length == 0))
         {
             _logged = Pause;
-            node.Log.Write(LogLevel.Info, Pause.Length == 0 ? "serf: Work queue resumed" : $"serf: Work queue paused {Pause}");
+            string news = Pause.Length == 0 ? "resumed" : "paused " + Pause;
+            node.Log.Write(LogLevel.Info, "serf: Work queue " + news);
         }
     }
 
@@ -106,8 +107,9 @@ internal sealed class QueueQuorum(NodeContext node, EventHistory history, QueueP
         _minoritySince = isMinority ? Instant.Min(_minoritySince, now) : Instant.Never;
         return isMinority && lost.Exists(static peer => peer.IsAlive)
                 ? (Instant.Never, "until most members answer")
-            : isMinority ? (_minoritySince, "for earlier jobs: most members are gone, and may still run them (up to 1 minute)")
-            : _absent.Count > 0 ? (_startedAt, "for earlier jobs until the other workers are back (up to 1 minute)")
+            : isMinority
+                ? (_minoritySince, "for earlier jobs, because most members are gone (up to 1 minute)")
+            : _absent.Count > 0 ? (_startedAt, "for earlier jobs until all workers are back (up to 1 minute)")
             : (new Instant(long.MinValue), "");
     }
 
@@ -124,10 +126,12 @@ internal sealed class QueueQuorum(NodeContext node, EventHistory history, QueueP
             return false;
         }
 
-        // Of two equal halves, the one with the first name goes on. A closed port proves that an agent is dead.
+        // Of two equal halves, the one with the first name goes on. A closed port proves that an agent is
+        // dead.
         List<QueuePeer> reached = peers.Alive.FindAll(peer => !lost.Contains(peer));
         return reached.Count != lost.Count ? reached.Count < lost.Count
             : lost[0].Member.Name < reached[0].Member.Name
-                && lost.Exists(peer => peer.IsAlive || node.Swim.Find(peer.Member.Name.Span)?.Witness.IsEmpty != false);
+                && lost.Exists(
+                    peer => peer.IsAlive || node.Swim.Find(peer.Member.Name.Span)?.Witness.IsEmpty != false);
     }
 }

@@ -35,7 +35,8 @@ internal sealed class QueueShutdown(
     /// <inheritdoc cref="SerfNode.FinishItems"/>
     public void Begin(TimeSpan limit, Action<Instant> ended, Instant now)
     {
-        _isHandedOver |= table.Journal is null || !roster.IsActive || (!table.HasQueues && table.UnhandledSize == 0);
+        _isHandedOver |=
+            table.Journal is null || !roster.IsActive || (!table.HasQueues && table.UnhandledSize == 0);
         if (IsIdle && _isHandedOver && marks.CountPeers().Behind == 0)
         {
             ended(now);
@@ -106,8 +107,8 @@ internal sealed class QueueShutdown(
         {
             Node.Log.Write(
                 LogLevel.Warn,
-                $"serf: Work queue: no other member has confirmed that it stores the {queue.Open.Count} open and "
-                + $"{queue.Failed.Count} failed jobs of '{queue.Name}'. Keep this node's event store");
+                $"serf: Work queue: no other member has confirmed that it stores the {queue.Open.Count} "
+                + $"open and {queue.Failed.Count} failed jobs of '{queue.Name}'. Keep this event store");
         }
     }
 }

@@ -48,8 +48,10 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
     public void Configure(List<EventFilter> filters, Instant now)
     {
         filters = filters.FindAll(static filter => filter.Type is "user" or "*");
-        _handled = [.. new SortedSet<uint>(filters.ConvertAll(static one => EventOrigin.HashOf(one.Name.Span)))];
-        bool isAll = filters.Exists(static one => one.Name.IsEmpty) || _handled.Count > Limits.ItemNameCountMax;
+        _handled =
+            [.. new SortedSet<uint>(filters.ConvertAll(static one => EventOrigin.HashOf(one.Name.Span)))];
+        bool isAll =
+            filters.Exists(static one => one.Name.IsEmpty) || _handled.Count > Limits.ItemNameCountMax;
         _handled = isAll ? [] : _handled;
         Traits = (Traits & ~HelloTraits.HandlesAll) | (isAll ? HelloTraits.HandlesAll : HelloTraits.None);
         _coverage = null;
@@ -66,7 +68,8 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
         }
 
         string facts = $"{(int)Traits} {string.Join(',', _handled)} " + string.Join(
-            ',', OwnQueues(now).ConvertAll(static one => $"{one.Queue.Name} {one.Queue.Epoch} {one.IsBackingOff}"));
+            ',', OwnQueues(now).ConvertAll(
+                static one => $"{one.Queue.Name} {one.Queue.Epoch} {one.IsBackingOff}"));
         if (facts != _told || isForced)
         {
             (_told, _version, DueAt) = (facts, _version + 1, Instant.Min(DueAt, now));
@@ -174,7 +177,8 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
         {
             if (member.Status != MemberStatus.Left && member.Name != Node.Name)
             {
-                isAll |= !member.Release.ReplicatesJobs || member.Queue?.Hello?.Has(HelloTraits.HandlesAll) == true;
+                isAll |= !member.Release.ReplicatesJobs
+                    || member.Queue?.Hello?.Has(HelloTraits.HandlesAll) == true;
                 names.UnionWith(member.Queue?.Hello?.Handled ?? []);
             }
         }

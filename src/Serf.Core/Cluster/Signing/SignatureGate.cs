@@ -69,7 +69,9 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
         Admission? found = retry.Number == 0 ? null
             : retry.Signature is null ? new(null, "the retry is not signed")
             : Verify(signers, retry.Signature, RetryOf(job.Id));
-        return found is { Refusal: null } ? found with { Refusal = TimeFault(retry.Signature!, wallTime) } : found;
+        return found is { Refusal: null }
+            ? found with { Refusal = TimeFault(retry.Signature!, wallTime) }
+            : found;
     }
 
     /// <param name="target">The filters of the query, as <see cref="EventTarget.Bytes"/>.</param>
@@ -126,7 +128,9 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
             _ => null,
         };
         return RefusalOf(invocation.Event.Admission, signers, wallTime)
-            ?? (invocation is { IsRepeat: false, Retry: null } ? null : RefusalOf(invocation.Retry, signers, wallTime));
+            ?? (invocation is { IsRepeat: false, Retry: null }
+                ? null
+                : RefusalOf(invocation.Retry, signers, wallTime));
     }
 
     /// <summary>

@@ -27,6 +27,10 @@ public readonly record struct EventId(ulong Time, ulong Hash)
     public static EventId Of(ulong time, ReadOnlySpan<byte> name, ReadOnlySpan<byte> payload) =>
         new(time, Public.Of(name, payload));
 
+    /// <summary>Orders by Lamport time, then by hash.</summary>
+    internal static int Compare(EventId left, EventId right) =>
+        left.Time != right.Time ? left.Time.CompareTo(right.Time) : left.Hash.CompareTo(right.Hash);
+
     /// <summary>Reads the form that <see cref="ToString"/> writes.</summary>
     public static bool TryParse(ReadOnlySpan<char> text, out EventId id)
     {

@@ -62,14 +62,15 @@ internal sealed partial class HandlerLoop
     }
 
     /// <summary>
-    /// Describes all configured handlers, in the order of the configuration. A handler has a further entry for
-    /// each further job that it runs, and a removed handler stays until its job has ended.
+    /// Describes all configured handlers, in the order of the configuration. A handler has a further entry
+    /// for each further job that it runs, and a removed handler stays until its job has ended.
     /// </summary>
     public static List<HandlerState> Describe(HandlerRuns runs)
     {
         List<HandlerQueue> shown = [.. runs.Table.Queues];
         shown.RemoveAll(static queue =>
-            (queue.Filters.Count == 0 || queue.SlotNumber > 0) && queue is not { TakesItems: true, Running: not null });
+            (queue.Filters.Count == 0 || queue.SlotNumber > 0)
+                && queue is not { TakesItems: true, Running: not null });
         return shown.ConvertAll(queue => new HandlerState(
             queue is { Filters.Count: 0, Running: UserEvent job } ? $"one:{job.Name}"
                 : queue.IsOnce ? $"{queue.FilterText},{HandlerRule.OnceWord}"

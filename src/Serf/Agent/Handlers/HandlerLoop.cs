@@ -197,7 +197,8 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     {
         HandlerProcess process = _pool.Get();
         long timeout = TimeoutOf(invocation.Options);
-        RunOutcome? fault = process.Start(queue, invocation, _environment!, now, WatchesByDescriptor, timeout);
+        RunOutcome? fault =
+            process.Start(queue, invocation, _environment!, now, WatchesByDescriptor, timeout);
         if (fault is null)
         {
             _running.Add(process);

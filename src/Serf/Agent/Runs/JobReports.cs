@@ -22,11 +22,14 @@ internal sealed class JobReports(SerfNode node)
 
     /// <summary>Retries the event if it is a failed job. Every node that is asked does that.</summary>
     /// <returns>Null, or the reason for a refusal.</returns>
-    public string? Retry(EventId id, RetryOrder retry) => retry.Number != 0 && Find(id) is { Phase: JobPhase.Failed }
+    public string? Retry(EventId id, RetryOrder retry) =>
+        retry.Number != 0 && Find(id) is { Phase: JobPhase.Failed }
         ? Jobs.Retry(id, retry, MonotonicClock.Now)
         : null;
 
-    /// <summary>Returns this node's runs of a job if they decide its result. Another node's may be later.</summary>
+    /// <summary>
+    /// Returns this node's runs of a job if they decide its result. Another node's may be later.
+    /// </summary>
     /// <param name="runs">This node's runs of the job, oldest first.</param>
     /// <param name="command">Of the handler, for a run of which no result is left.</param>
     public List<HandlerResult>? DecisiveRuns(EventId id, List<HandlerResult> runs, string command)
@@ -42,8 +45,9 @@ internal sealed class JobReports(SerfNode node)
         JobState state = job.State;
         return job.Phase != JobPhase.Failed || job.Node != node.Name.ToString() ? null
             : runs is [.., { IsOver: true } end] && end.Attempt >= state.RunCount ? runs
-            : [.. runs, new(command, state.RunCount, ReasonOf(state), TimeSpan.Zero, state.At, [], IsOver: true)];
+            : [.. runs, new(command, state.RunCount, ReasonOf(state), default, state.At, [], IsOver: true)];
     }
 
-    private static string ReasonOf(JobState state) => state.Reason.IsEmpty ? "failed" : state.Reason.ToString();
+    private static string ReasonOf(JobState state) =>
+        state.Reason.IsEmpty ? "failed" : state.Reason.ToString();
 }

@@ -194,7 +194,8 @@ internal sealed class RunBook(
 
             bool isJob = jobs.Find(entry.Event.Id) is not null;
             List<HandlerResult> failures =
-                report.LastResults.FindAll(result => !result.IsSuccess && !(isJob && IsOfItem(result, handling)));
+                report.LastResults.FindAll(
+                    result => !result.IsSuccess && !(isJob && IsOfItem(result, handling)));
             if (retry.Number == 0 || retry.Number == entry.LastRetry || report.State != RunState.Ended
                 || failures.Count == 0)
             {
@@ -279,7 +280,8 @@ internal sealed class RunBook(
                 : entry.OverCount < (entry.RunCount ?? int.MaxValue));
         List<HandlerResult> others = entry.Results.FindAll(result => !IsOfItem(result, handling));
         List<HandlerResult>? ownRuns = handling.ItemCommands is [{ } command, ..]
-            ? jobs.DecisiveRuns(id, entry.Results.FindAll(result => IsOfItem(result, handling)), NameOf(command))
+            ? jobs.DecisiveRuns(
+                id, entry.Results.FindAll(result => IsOfItem(result, handling)), NameOf(command))
             : null;
         if (handling.ItemCount == handling.Count && (handling.Count > 0 || jobs.LacksWorker(id)))
         {
