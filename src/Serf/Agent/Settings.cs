@@ -341,7 +341,8 @@ internal static class Settings
     {
         Default = 64 * 1024 * 1024,
         Help = "Maximum size of the event store on disk. When the store is full, the oldest events are "
-            + "dropped, even if they have not been handled.",
+            + "dropped, even if they have not been handled. The jobs of work queues are kept apart, and may "
+            + "take half as much again.",
     };
 
     public static readonly DurationSetting EventStoreAge = new("event_store_age", Events)
@@ -422,7 +423,7 @@ internal static class Settings
         ComputedDefault = "13s",
         Help = "Timeout for leaving after a signal. When it expires, the agent exits with exit code 1. The "
             + "default depends on `broadcast_timeout` and `profile`, and is always long enough for a "
-            + "leave to finish.",
+            + "leave to finish. If set, it also extends the wait for running jobs.",
         IsReloaded = true,
     };
 

@@ -41,6 +41,8 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
           query:NAME=COMMAND       Runs for queries with this name.
           A,B=COMMAND              Runs for A and B. "*" matches every event.
           A,no-repeat=COMMAND      Never runs twice for an event of type A.
+          A,OPTION:VALUE=COMMAND   Sets timeout:TIME, retries:NUMBER or, for one:NAME,
+                                   concurrency:NUMBER for this handler.
 
           The type is in SERF_EVENT, the name in SERF_USER_EVENT or SERF_QUERY_NAME, and
           the members or payload on stdin. A query handler's output is its response.
