@@ -37,6 +37,7 @@ internal static class Program
             static flags => new MonitorCommand(flags)),
         new("once", "Run a command on only one node of the cluster", static flags => new OnceCommand(flags)),
         new("query", "Send a query and collect the responses", static flags => new QueryCommand(flags)),
+        new("queue", "Show and manage work queues and their jobs", static flags => new QueueCommand(flags)),
         new(
             "reachability", "Test that every live member is reachable",
             static flags => new ReachabilityCommand(flags)),

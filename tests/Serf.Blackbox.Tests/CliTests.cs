@@ -220,7 +220,7 @@ public sealed class CliTests : BlackboxTest
         [
             "agent", "members", "event", "query", "join", "leave",
             "completion", "decode", "force-leave", "handlers", "history", "info", "keygen", "keys", "monitor", "once",
-            "reachability", "reload", "rtt", "settings", "tags", "top", "version", "wait", "watch",
+            "queue", "reachability", "reload", "rtt", "settings", "tags", "top", "version", "wait", "watch",
         ];
         string[] listed = text.Split('\n')
             .Where(line => line.StartsWith("    ", StringComparison.Ordinal) && char.IsAsciiLetter(line[4]))

@@ -97,6 +97,15 @@ public static partial class Limits
     /// <summary>Histories that one RPC connection reads or follows.</summary>
     public const int RpcHistoryCountMax = 16;
 
+    /// <summary>Jobs in one RPC reply: all failed jobs of a queue fit.</summary>
+    public const int RpcJobCountMax = FailedJobCountMax;
+
+    /// <summary>Bytes of names and payloads after which a list of jobs is cut.</summary>
+    public const int RpcJobsSizeMax = RpcPendingSizeMax / 2;
+
+    /// <summary>Jobs that one RPC request retries. The node's thread checks a signature for each.</summary>
+    public const int RpcRetryCountMax = 500;
+
     /// <summary>HTTP connections open at the same time, each with a read buffer.</summary>
     public const int HttpConnectionCountMax = 256;
 

@@ -20,6 +20,9 @@ public interface IClientAgent
     /// <summary>The current time, which long-running work uses to detect that it has run too long.</summary>
     Instant Clock => default;
 
+    /// <summary>Milliseconds since 1970.</summary>
+    long WallTime => 0;
+
     /// <summary>Why the node does not know the members of its cluster yet; null if it does.</summary>
     string? Obstacle => null;
 
@@ -117,6 +120,12 @@ public interface IClientAgent
     /// Called with the number of skipped events, or with an error if no handler has the command.
     /// </param>
     void SkipHandler(CallEnded ended, string command);
+
+    /// <summary>Records a client's change in this node's log and history.</summary>
+    /// <param name="name">What was changed; empty for this node.</param>
+    void Audit(string kind, string name, string detail)
+    {
+    }
 
     /// <summary>A client is too slow: an event, a log line or an answer was not sent to it.</summary>
     void RecordDropped()

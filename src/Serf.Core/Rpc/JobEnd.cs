@@ -7,7 +7,7 @@ namespace Serf.Rpc;
 /// <param name="State">
 /// <c>succeeded</c>, <c>cancelled</c> or <c>expired</c>; <c>ended</c> if the outcome is no longer known.
 /// </param>
-/// <param name="Node">The node that has ended it; empty if unknown. A hash if it is no longer a member.</param>
+/// <param name="Node">The node that has ended it; empty if unknown. A hash for a former member.</param>
 /// <param name="At">Milliseconds since 1970; 0 if unknown.</param>
 public sealed record JobEnd(EventId Id, string State, string Node, long At)
 {

@@ -83,4 +83,13 @@ public static class RpcCommands
         new("history", RpcAnswerForm.Opening) { IsReadOnly = true };
     public static readonly RpcCommand<RotateKeysRequest> RotateKeys = new("rotate-keys", RpcAnswerForm.Body);
     public static readonly RpcCommand<OnceRequest> Once = new("once", RpcAnswerForm.Body);
+    public static readonly RpcCommand Queues = new("queues", RpcAnswerForm.Body) { IsReadOnly = true };
+    public static readonly RpcCommand<JobsRequest> Jobs =
+        new("jobs", RpcAnswerForm.Body) { IsReadOnly = true };
+    public static readonly RpcCommand<RetryJobsRequest> RetryJobs = new("retry-jobs", RpcAnswerForm.Body);
+    public static readonly RpcCommand<NamedJob> CancelJob = new("cancel-job", RpcAnswerForm.Body);
+    public static readonly RpcCommand<QueueRequest> CreateQueue = new("create-queue", RpcAnswerForm.Body);
+    public static readonly RpcCommand<QueueRequest> DeleteQueue = new("delete-queue", RpcAnswerForm.Body);
+    public static readonly RpcCommand Drain = new("drain", RpcAnswerForm.Body);
+    public static readonly RpcCommand Resume = new("resume", RpcAnswerForm.Body);
 }

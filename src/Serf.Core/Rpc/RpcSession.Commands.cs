@@ -80,6 +80,14 @@ public sealed partial class RpcSession
         { RpcCommands.History, static (session, request) => session.ReadHistory(request) },
         { RpcCommands.RotateKeys, static (session, request) => session.RotateKeys(request) },
         { RpcCommands.Once, static (session, request) => session.Once(request) },
+        { RpcCommands.Queues, static session => session.ListQueues() },
+        { RpcCommands.Jobs, static (session, request) => session.ListJobs(request) },
+        { RpcCommands.RetryJobs, static (session, request) => session.RetryJobs(request.Jobs) },
+        { RpcCommands.CancelJob, static (session, request) => session.CancelJob(request.Id) },
+        { RpcCommands.CreateQueue, static (session, request) => session.CreateQueue(request.Name) },
+        { RpcCommands.DeleteQueue, static (session, request) => session.DeleteQueue(request.Name) },
+        { RpcCommands.Drain, static session => session.SetDraining(true) },
+        { RpcCommands.Resume, static session => session.SetDraining(false) },
     };
 
     private delegate ReadStatus CommandWork(RpcSession session, ReadOnlySpan<byte> body);

@@ -50,7 +50,7 @@ internal static class QueueJson
             .Text("id"u8, job.Id.ToString())
             .Text("queue"u8, job.Event.Name.Span)
             .Text("state"u8, job.Phase.Label())
-            .Number("attempts"u8, AttemptsOf(job))
+            .Number("attempts"u8, job.AttemptCount)
             .Text("node"u8, job.Node)
             .Text("time"u8, TimeText(job.SentAt))
             .Text("since"u8, TimeText(job.State.At))
@@ -69,8 +69,6 @@ internal static class QueueJson
         .Text("since"u8, TimeText(end.At))
         .EndObject();
 
-    /// <summary>The runs of a job that have begun.</summary>
-    public static int AttemptsOf(JobInfo job) => job.State.RunCount + (job.Phase == JobPhase.Running ? 1 : 0);
-
-    private static string? TimeText(long milliseconds) => milliseconds == 0 ? null : WorkerLine.TimeText(milliseconds);
+    private static string? TimeText(long milliseconds) =>
+        milliseconds == 0 ? null : WorkerLine.TimeText(milliseconds);
 }

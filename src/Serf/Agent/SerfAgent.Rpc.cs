@@ -36,6 +36,8 @@ internal sealed partial class SerfAgent : IClientAgent
 
     Instant IClientAgent.Clock => MonotonicClock.Now;
 
+    long IClientAgent.WallTime => Now;
+
     string? IClientAgent.Obstacle => _joins.Obstacle;
 
     /// <summary>The token that clients must send; empty for none.</summary>
@@ -141,7 +143,12 @@ internal sealed partial class SerfAgent : IClientAgent
         new KeyRotation(_node, _entropy, request, ended).Begin();
     }
 
-    void ISerfEffects.Audit(HistoryEntry entry)
+    void IClientAgent.Audit(string kind, string name, string detail) =>
+        Audit(new HistoryEntry(Now, kind, name.Length > 0 ? name : _node.Name.ToString(), Detail: detail));
+
+    void ISerfEffects.Audit(HistoryEntry entry) => Audit(entry);
+
+    private void Audit(HistoryEntry entry)
     {
         _log.Write(LogLevel.Info, $"agent: Audit: {entry.Kind} {entry.Name}: {entry.Detail}");
         NoteEntry(entry);

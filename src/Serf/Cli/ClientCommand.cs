@@ -1,5 +1,6 @@
 using System;
 using System.IO;
+using Serf.Primitives;
 
 namespace Serf.Cli;
 
@@ -27,6 +28,12 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
 
     // Some commands connect many times. They warn of the token file once.
     private bool _hasReadFile;
+
+    /// <summary>The time of the flag <c>-wait</c>.</summary>
+    protected static TimeSpan PatienceOf(Flag<string> wait) =>
+        wait.Value.Length == 0 ? TimeSpan.FromMinutes(5)
+        : GoDuration.TryParse(wait.Value, out TimeSpan patience, out _) && patience > TimeSpan.Zero ? patience
+        : throw new CommandException($"Invalid time for -wait: '{wait.Value}'. Example: -wait=10m");
 
     /// <param name="failure">The next <see cref="Command.Failure"/>.</param>
     /// <param name="answerTimeout">Null for the default.</param>

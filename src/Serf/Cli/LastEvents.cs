@@ -11,8 +11,13 @@ internal static class LastEvents
 {
     /// <summary>Searches at most one day back.</summary>
     /// <param name="floor">Events before this time are ignored. Milliseconds since 1970.</param>
+    /// <param name="admits">
+    /// Decides on each event, given the events so far, of which it may remove some. Null admits all.
+    /// </param>
     /// <returns>The newest first.</returns>
-    public static List<HistoryEntry> Read(RpcClient client, int count, long floor = 0)
+    public static List<HistoryEntry> Read(
+        RpcClient client, int count, long floor = 0,
+        Func<HistoryEntry, List<HistoryEntry>, bool>? admits = null)
     {
         long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         List<HistoryEntry> events = [];
@@ -33,7 +38,7 @@ internal static class LastEvents
 
         bool Take(HistoryRecord record)
         {
-            if (record.Entry.Kind == HistoryEntry.Event)
+            if (record.Entry.Kind == HistoryEntry.Event && admits?.Invoke(record.Entry, events) != false)
             {
                 events.Insert(0, record.Entry);
                 events.RemoveRange(Math.Min(count, events.Count), Math.Max(events.Count - count, 0));

@@ -51,7 +51,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     private static readonly TimeSpan LongAnswerTimeout = TimeSpan.FromMinutes(10);
     private static readonly HashSet<RpcCommand> _longCommands =
     [
-        RpcCommands.Join, RpcCommands.ForceLeave, RpcCommands.Tags, RpcCommands.Leave, RpcCommands.ListKeys,
+        RpcCommands.Join, RpcCommands.ForceLeave, RpcCommands.Tags, RpcCommands.ListKeys,
         RpcCommands.InstallKey, RpcCommands.UseKey, RpcCommands.RemoveKey, RpcCommands.RotateKeys,
     ];
 
@@ -178,6 +178,43 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     /// <returns>The number of skipped events.</returns>
     public long SkipHandler(string command) =>
         Read<SkipHandlerReply>(Call(RpcCommands.SkipHandler, new(command))).Count;
+
+    public QueueList Queues() => Read<QueueList>(Call(RpcCommands.Queues));
+
+    public JobList Jobs(JobsRequest request) => Read<JobList>(Call(RpcCommands.Jobs, request));
+
+    /// <summary>Sends a command that changes queues or jobs.</summary>
+    public QueueChange Change(RpcCommand command) => Read<QueueChange>(Call(command));
+
+    /// <inheritdoc cref="Change(RpcCommand)"/>
+    public QueueChange Change<TRequest>(RpcCommand<TRequest> command, in TRequest request)
+        where TRequest : struct, IRecord => Read<QueueChange>(Call(command, request));
+
+    /// <param name="error">Null, or the first reason why a job was not retried.</param>
+    public QueueChange RetryJobs(List<NamedJob> jobs, out string? error)
+    {
+        RpcAnswer answer = AnswerTo(RpcCommands.RetryJobs, _calls.Send(RpcCommands.RetryJobs, new(jobs)));
+        error = answer.Error.Length == 0 ? null : answer.Error;
+        return Read<QueueChange>(answer.Body.Length > 0 ? answer : Accepted(answer));
+    }
+
+    /// <summary>Makes the agent leave. It first waits for its running jobs, which may take hours.</summary>
+    /// <param name="responds">Called after each timeout. Checks the agent over another connection.</param>
+    public void Leave(Func<bool> responds)
+    {
+        ulong sequence = _calls.Send(RpcCommands.Leave);
+        Send();
+        for (int missCount = 0; !socket.Poll(answerTimeout, SelectMode.SelectRead);)
+        {
+            missCount = responds() ? 0 : missCount + 1;
+            if (missCount >= LongAnswerTimeout / AnswerTimeoutDefault)
+            {
+                throw Timeout("read");
+            }
+        }
+
+        _ = Accepted(AnswerTo(RpcCommands.Leave, sequence));
+    }
 
     /// <returns>Null if the agent does not know the coordinate.</returns>
     public Coordinate? GetCoordinate(string node) =>

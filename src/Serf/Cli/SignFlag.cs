@@ -23,6 +23,8 @@ internal sealed class SignFlag(FlagSet flags)
     private readonly Flag<string> _source = flags.AddText("sign");
     private SigningKey? _key;
 
+    public bool IsSet => _source.IsSet;
+
     /// <summary>The signature's size in a message, including the bytes for the name's length.</summary>
     public int Size => _source.IsSet ? Signature.SizeInName + 2 : 0;
 

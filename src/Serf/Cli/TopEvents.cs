@@ -37,20 +37,28 @@ internal sealed class TopEvents(RpcClient client)
 
     /// <param name="count">The number of events that the agent has received since it started.</param>
     /// <param name="rate">The number of events in the last second.</param>
+    /// <param name="queues">
+    /// Their jobs are left out. Of a name that is not a queue yet, only the newest event is kept.
+    /// </param>
     /// <returns>The newest first.</returns>
-    public List<TopEvent> Look(long count, double rate, int memberCount)
+    public List<TopEvent> Look(long count, double rate, int memberCount, List<QueueSummary> queues)
     {
+        Dictionary<string, bool> isQueue = [];
+        queues.ForEach(queue => isQueue[queue.Name.ToString()] = queue.IsQueue);
+        _events.RemoveAll(known => isQueue.GetValueOrDefault(known.Entry.Name));
         try
         {
             if (rate > RateMax)
             {
                 _floor = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - Second;
-                _events.Clear();
+
+                // A burst of jobs does not outdate the other events.
+                _events.RemoveRange(0, queues.Count > 0 ? 0 : _events.Count);
             }
             else if (count != _readCount)
             {
                 _readCount = count;
-                ReadNew();
+                ReadNew(isQueue);
             }
         }
         catch (RpcClientException refusal) when (!refusal.IsAway)
@@ -129,16 +137,21 @@ internal sealed class TopEvents(RpcClient client)
         return new TopEvent(entry, string.Join(", ", parts) + failure, colour);
     }
 
-    private void ReadNew()
+    private void ReadNew(Dictionary<string, bool> isQueue)
     {
-        List<HistoryEntry> found = LastEvents.Read(client, CountMax, _floor);
-        found.RemoveAll(entry => _events.Exists(known => known.Entry.Id == entry.Id));
-        _events.InsertRange(0, found.ConvertAll(static entry => new TopEvent(entry)));
-        if (_events.Count > 0)
+        long newestAt = _floor;
+        List<HistoryEntry> found = LastEvents.Read(client, CountMax, _floor, (entry, earlier) =>
         {
-            _events.RemoveRange(Math.Min(CountMax, _events.Count), Math.Max(_events.Count - CountMax, 0));
-            _floor = _events[0].Entry.At;
-        }
+            newestAt = entry.At;
+            earlier.RemoveAll(other => other.Name == entry.Name && isQueue.ContainsKey(entry.Name));
+            return !isQueue.GetValueOrDefault(entry.Name);
+        });
+        _floor = newestAt;
+        found.RemoveAll(entry => _events.Exists(known => known.Entry.Id == entry.Id));
+        _events.RemoveAll(known =>
+            isQueue.ContainsKey(known.Entry.Name) && found.Exists(entry => entry.Name == known.Entry.Name));
+        _events.InsertRange(0, found.ConvertAll(static entry => new TopEvent(entry)));
+        _events.RemoveRange(Math.Min(CountMax, _events.Count), Math.Max(_events.Count - CountMax, 0));
     }
 
     // Each poll goes to all members, so back off. Never stop: a failed run may be retried at any time.

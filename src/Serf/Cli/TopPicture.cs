@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Text;
+using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Rpc;
 
@@ -20,6 +21,9 @@ internal sealed record TopState(
 
     /// <summary>Why the node is not ready; null if it is, or if the agent does not report it.</summary>
     public string? Obstacle { get; init; }
+
+    /// <summary>The work queues; the default if the agent does not report them.</summary>
+    public QueueList Queues { get; init; }
 
     public long WaitingCount
     {
@@ -77,8 +81,8 @@ internal static class TopPicture
         List<RpcMember> gone = state.Gone;
         bool isBad = state.Obstacle is not null
             || gone.Exists(static member => member.Status == "failed");
-        List<ScreenRow> rows =
-            [new($"{VisibleText.Of(state.Node)}: {Summary(state)}", isBad ? Colour.Bad : Colour.Good)];
+        string summary = $"{VisibleText.Of(state.Node)}: {Summary(state)}{JobSummary(state.Queues)}";
+        List<ScreenRow> rows = [new(summary, isBad ? Colour.Bad : Colour.Good)];
         Table table = new(rows, filter, fieldWidth);
         if (state.Obstacle is not (null or RpcNames.Leaving))
         {
@@ -101,6 +105,7 @@ internal static class TopPicture
         }
 
         table.End("EVENT", "AGE", "RESULT");
+        AddQueues(table, state.Queues, now);
         foreach (HandlerState handler in state.Handlers ?? [])
         {
             string status = handler.LastStatus.Length > 0 ? handler.LastStatus : "none";
@@ -136,6 +141,41 @@ internal static class TopPicture
             _ => (seconds / 86400, 'd'),
         };
         return since == 0 ? "-" : $"{count}{unit}";
+    }
+
+    private static void AddQueues(Table table, QueueList list, long now)
+    {
+        foreach (QueueSummary queue in list.Summaries)
+        {
+            bool isStuck = queue.WaitingCount > 0 && queue.Workers.TrueForAll(static one => one.IsDraining);
+            table.Add(
+                !queue.IsQueue ? Colour.Faint
+                : queue.FailedCount > 0 || isStuck ? Colour.Bad
+                : queue.WaitingCount > 0 ? Colour.Warning
+                : Colour.None,
+                QueueText.Row(queue, now));
+        }
+
+        table.End(QueueText.QueueHeading);
+        if (QueueText.NodeState(list) is { Length: > 0 } text)
+        {
+            table.Add(Colour.Warning, text);
+            table.End("NOT TAKING JOBS");
+        }
+    }
+
+    private static string JobSummary(QueueList list)
+    {
+        (long waiting, long running, long failed) = (0, 0, 0);
+        List<QueueSummary> queues = list.Summaries.FindAll(static queue => queue.IsQueue);
+        foreach (QueueSummary queue in queues)
+        {
+            waiting += queue.WaitingCount;
+            running += queue.RunningCount;
+            failed += queue.FailedCount;
+        }
+
+        return queues.Count == 0 ? "" : $"; jobs: {waiting} waiting, {running} running, {failed} failed";
     }
 
     private static string Summary(TopState state)

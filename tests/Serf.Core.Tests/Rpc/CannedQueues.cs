@@ -24,7 +24,9 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public int HeldCount => 0;
 
-    public string PauseOf(Instant now) => "";
+    public string Pause { get; set; } = "";
+
+    public string PauseOf(Instant now) => Pause;
 
     public List<QueueSummary> Summarize(Instant now) => Queues;
 
@@ -36,7 +38,8 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public List<JobInfo> List(ByteString name, JobPhase? phase, int countMax)
     {
-        List<JobInfo> jobs = Open.FindAll(job => job.Event.Name == name && job.Phase == (phase ?? job.Phase));
+        List<JobInfo> jobs = Open.FindAll(
+            job => (name.IsEmpty || job.Event.Name == name) && job.Phase == (phase ?? job.Phase));
         return jobs[..Math.Min(jobs.Count, countMax)];
     }
 
@@ -52,7 +55,7 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
         return Refusals.GetValueOrDefault(id) ?? Note($"retry {id}");
     }
 
-    public string? Cancel(EventId id, Instant now) => Note($"cancel {id}");
+    public string? Cancel(EventId id, Instant now) => Find(id) is null ? "no such job" : Note($"cancel {id}");
 
     public string? Create(ByteString name, Instant now) => Note($"create {name}");
 

@@ -18,7 +18,7 @@ public sealed class ReadOnlyTokenTests
     private static readonly string[] _permitted =
     [
         "handshake", "auth", "members", "members-filtered", "stream", "stop", "stats", "get-coordinate", "handlers",
-        "runs", "history", "ready",
+        "runs", "history", "ready", "queues", "jobs",
     ];
 
     private static readonly Dictionary<string, RpcCommand> _commands = typeof(RpcCommands).GetFields()

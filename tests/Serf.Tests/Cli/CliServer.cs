@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Threading;
 using Serf.Cluster;
 using Serf.Coordinates;
+using Serf.Core.Tests.Rpc;
 using Serf.Primitives;
 using Serf.Rpc;
 using Serf.Swim;
@@ -34,7 +35,9 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
 
     public List<MemberInfo> MemberList { get; } = [];
 
-    public IJobQueues Jobs => throw new NotSupportedException();
+    public CannedQueues Queues => field ??= new(Calls);
+
+    public IJobQueues Jobs => Queues;
 
     public List<string> Calls { get; } = [];
 

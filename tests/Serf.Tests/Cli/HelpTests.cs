@@ -25,8 +25,8 @@ public sealed class HelpTests
         Assert.Equal(
             [
                 "agent", "completion", "decode", "event", "force-leave", "handlers", "history", "info", "join", "keygen", "keys", "leave",
-                "members", "monitor", "once", "query", "reachability", "reload", "rtt", "settings", "tags", "top", "version",
-                "wait", "watch",
+                "members", "monitor", "once", "query", "queue", "reachability", "reload", "rtt", "settings", "tags", "top",
+                "version", "wait", "watch",
             ],
             names);
         Assert.All(Program.Commands, entry => Assert.InRange(entry.Synopsis.Length, 10, WidthMax - 20));

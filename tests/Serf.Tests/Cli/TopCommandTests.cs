@@ -94,13 +94,13 @@ public sealed class TopCommandTests
         using RpcClient client = RpcClient.Connect(server.Address, "");
         TopEvents events = new(client);
 
-        List<TopEvent> last = events.Look(7, 0, memberCount: 1000);
+        List<TopEvent> last = events.Look(7, 0, memberCount: 1000, []);
 
         Assert.Equal(["e7", "e6", "e5", "e4", "e3"], last.Select(one => one.Entry.Name));
         Assert.Equal(("1 failed, 1 ok, 1 down; b: exit status 3: no space", Colour.Bad), (last[0].Result, last[0].Colour));
         Assert.Single(server.Calls, call => call.StartsWith("runs ", StringComparison.Ordinal));
         server.Calls.Clear();
-        Assert.Empty(events.Look(9007, 9000, memberCount: 1000));
+        Assert.Empty(events.Look(9007, 9000, memberCount: 1000, []));
         Assert.Empty(server.Calls);
     }
 

@@ -110,4 +110,7 @@ public sealed record JobInfo(
 {
     /// <summary>A handler of this node has the job.</summary>
     public bool IsHeldHere { get; init; }
+
+    /// <summary>The runs that have begun.</summary>
+    public int AttemptCount => State.RunCount + (State.Phase == JobPhase.Running ? 1 : 0);
 }

@@ -11,12 +11,11 @@ namespace Serf.Cli.Commands;
 /// <summary><c>serf event</c>: sends a user event and optionally waits for its handlers.</summary>
 internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 {
-    private static readonly TimeSpan _patience = TimeSpan.FromMinutes(5);
-
     private readonly Flag<bool> _coalesce = flags.AddBool("coalesce", true);
     private readonly Flag<TimeSpan> _expires = flags.AddDuration("expires");
     private readonly Flag<string> _wait = flags.AddOptionalText("wait");
     private readonly Flag<string> _expect = flags.AddText("expect");
+    private readonly Flag<bool> _printsId = flags.AddBool("print-id");
     private readonly Flag<string> _retry = flags.AddText("retry");
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly Flag<List<string>> _nodes = flags.AddList("node");
@@ -36,8 +35,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
           -coalesce=true|false      Let nodes skip all but the last of several events
                                     with this name; applies to events that arrive close
-                                    together. Turn it off when every event matters.
-                                    Queue items are never skipped. Default: true.
+                                    together. Turn it off when a user: handler must see
+                                    every event. Jobs of a work queue are never
+                                    coalesced. Default: true.
           -expect=NUMBER            How many nodes must succeed with -wait or -batch: a
                                     number or a percentage, such as 5 or 90%. "alive"
                                     ignores nodes that were already down. Default: 100%.
@@ -52,6 +52,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     Matches anywhere in the value. May be repeated; all
                                     must match. Default: all nodes.
         {{RolloutFlags.Help}}
+          -print-id                 Print only the ID of the event or job, for scripts.
+                                    Default: false.
           -retry=ID                 Retry an earlier event on the nodes where it failed,
                                     and wait. Does not send a new event. Default: none.
         {{SignFlag.Help}}
@@ -69,10 +71,10 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
           $ serf event -tag=role=web -batch=3 deploy 1a2b3c4
 
-          Add an item to a queue, then send a payload that looks like a flag:
+          Add a job to a work queue, then one whose payload looks like a flag:
 
-          $ serf event queue-item 4711
-          $ serf event -- queue-item -v
+          $ serf event compress a.log
+          $ serf event -- compress -v
         """;
 
     protected override int Run(CliContext context)
@@ -92,12 +94,17 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         Expectation? expectation = ExpectFlag.Parse(_expect);
-        TimeSpan patience = Patience();
+        TimeSpan patience = PatienceOf(_wait);
         EventTarget target = new(_nodes.Value.ConvertAll(ByteString.FromText), Tags.From(ReadPairs(_tags)));
         bool isRollout = _rollout.IsWanted();
         if (isRetry && (isRollout || !target.IsEverybody))
         {
             throw Misuse("-retry cannot be used with -node, -tag or -batch.");
+        }
+
+        if (_printsId.Value && (isRetry || isRollout || _wait.IsSet))
+        {
+            throw Misuse("-print-id cannot be used with -wait, -retry or -batch, which print the ID anyway.");
         }
 
         using SigningKey? key = _sign.Open(context);
@@ -148,19 +155,20 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
     private int Send(CliContext context, EventTarget target)
     {
-        string? id = Send(context, Request(target), wantsId: context.IsTerminal);
+        string? hint = Send(context, Request(target), wantsId: context.IsTerminal || _printsId.Value);
         string merged = _coalesce.Value ? "true" : "false";
-        context.Output.Write(
-            "Event '" + Flags.Arguments[0] + "' dispatched! Coalescing enabled: " + merged + "\n");
-        if (id is not null && context.IsTerminal)
+        context.Output.Write(_printsId.Value
+            ? ""
+            : "Event '" + Flags.Arguments[0] + "' dispatched! Coalescing enabled: " + merged + "\n");
+        if (hint is not null)
         {
-            Hint.Write(context, $"to see the results, run: serf history -id={VisibleText.Of(id)}");
+            Hint.Write(context, hint);
         }
 
         return 0;
     }
 
-    /// <returns>The ID of the event; null if the agent did not report it.</returns>
+    /// <returns>The hint with the ID for a terminal; null for none.</returns>
     private string? Send(CliContext context, EventRequest request, bool wantsId)
     {
         using RpcClient client = Connect(context, "Error sending event: ");
@@ -172,13 +180,32 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
         try
         {
-            return client.Publish(_sign.Sign(request));
+            string id = VisibleText.Of(client.Publish(_sign.Sign(request)));
+            context.Output.Write(_printsId.Value ? id + "\n" : "");
+            return _printsId.Value || !context.IsTerminal ? null
+                : IsQueue(client, request.Name) ? $"to see the state of the job, run: serf queue -id={id}"
+                : $"to see the results, run: serf history -id={id}";
         }
         catch (RpcClientException refusal)
             when (refusal.Message == RpcNames.UnsupportedCommand && request.Target is null)
         {
             // An agent of HashiCorp Serf has sent nothing, and has closed the connection.
-            return Send(context, request, wantsId: false);
+            return _printsId.Value
+                ? throw new RpcClientException("-print-id needs an agent of Serf.Native")
+                : Send(context, request, wantsId: false);
+        }
+    }
+
+    private static bool IsQueue(RpcClient client, ByteString name)
+    {
+        try
+        {
+            return client.Queues().Summaries.Exists(queue => queue.IsQueue && queue.Name == name);
+        }
+        catch (RpcClientException)
+        {
+            // An earlier release does not say. The event is sent all the same.
+            return false;
         }
     }
 
@@ -190,16 +217,4 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     {
         Target = target.IsEverybody ? null : target,
     };
-
-    private TimeSpan Patience()
-    {
-        if (_wait.Value.Length == 0)
-        {
-            return _patience;
-        }
-
-        return GoDuration.TryParse(_wait.Value, out TimeSpan patience, out _) && patience > TimeSpan.Zero
-            ? patience
-            : throw new CommandException($"Invalid time for -wait: '{_wait.Value}'. Example: -wait=10m");
-    }
 }

@@ -23,7 +23,7 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
           -skip=COMMAND             Skip the backlog of this handler. Write COMMAND as
                                     the list shows it. A run in progress continues, but
                                     the handler stops waiting for a process started
-                                    before the agent restarted. Items of a one: handler
+                                    before the agent restarted. Jobs of a one: handler
                                     are skipped on all nodes. Default: none.
           -format=text|json         Output format. Default: text.
         {{ConnectionHelp}}

@@ -43,7 +43,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
           -name=NAME                Show only events and queries with this name.
                                     Default: all.
           -node=NODE                Show only entries about this node: its membership
-                                    changes, what it sent, the queue items it processed,
+                                    changes, what it sent, the jobs it processed,
                                     and its handler runs for the last 200 events.
                                     Default: all.
           -since=TIME               How far back to go. Default: 1h.
@@ -112,7 +112,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
 
         if (report.State is RunState.Queued or RunState.Elsewhere)
         {
-            string state = report.State == RunState.Queued ? "could take the item" : "has not run the item";
+            string state = report.State == RunState.Queued ? "the job is waiting" : "has not run the job";
             context.Output.Write(VisibleText.Of($"{node}: {state}") + "\n");
         }
 

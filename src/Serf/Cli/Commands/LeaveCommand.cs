@@ -1,16 +1,20 @@
-using Serf.Rpc;
+using System;
+using Serf.Primitives;
 
 namespace Serf.Cli.Commands;
 
 /// <summary><c>serf leave</c>: makes the agent leave its cluster and stop.</summary>
 internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
 {
+    private bool _hasHinted;
+
     public override string Help => $$"""
         Usage: serf leave [options]
 
-          Makes the agent leave the cluster gracefully and shut down. Returns after a
-          few seconds, when the agent has left. Other members mark the node as "left"
-          rather than "failed" and do not try to reconnect to it.
+          Makes the agent leave the cluster gracefully and shut down. Returns when the
+          agent has left: after a few seconds, or when its running jobs have ended.
+          Other members mark the node as "left" rather than "failed" and do not try to
+          reconnect to it.
 
         Options:
 
@@ -31,8 +35,31 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
     {
         Hint.IgnoredArguments(context, Flags.Arguments);
         using RpcClient client = Connect(context, "Error leaving: ");
-        client.Call(RpcCommands.Leave);
+        client.Leave(() => Responds(context));
         context.Output.Write("Graceful leave complete\n");
         return 0;
+    }
+
+    private bool Responds(CliContext context)
+    {
+        string failure = Failure;
+        try
+        {
+            using RpcClient client = Connect(context, failure);
+            int count = client.Queues().HeldCount;
+            if (count > 0 && !_hasHinted)
+            {
+                _hasHinted = true;
+                Hint.Write(context, $"the agent waits for {QueueText.Count(count)} to end");
+            }
+
+            return true;
+        }
+        catch (Exception refusal) when (refusal is RpcClientException or SerfException)
+        {
+            // Also an agent without the command, which does not wait long for jobs.
+            Failure = failure;
+            return false;
+        }
     }
 }

@@ -22,15 +22,17 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
     private string _node = "";
     private (long Count, Instant At)? _events;
     private TopEvents? _last;
+    private bool _hasHandlers;
+    private bool _hasQueues;
 
     public override string Help => $$"""
         Usage: serf top [options]
 
           Shows a live overview of the cluster: members that failed or left (with the
-          time and reason), user events per second, event handlers and their backlog,
-          and live members. In a terminal, the display refreshes every second and
-          includes recent events with their results. In a pipe or file, the command
-          prints the overview once.
+          time and reason), user events per second, work queues, event handlers and
+          their backlog, and live members. In a terminal, the display refreshes every
+          second and includes recent events with their results, except for jobs. In a
+          pipe or file, the command prints the overview once.
 
           Scroll with the arrow keys, Page Up, Page Down, Home and End. Press / to
           filter, Esc to clear the filter, and q or Ctrl-C to quit. To turn colours off,
@@ -56,7 +58,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
     {
         bool isJson = IsJson(_format);
         Hint.IgnoredArguments(context, Flags.Arguments);
-        Func<RpcClient> connect = () => Connect(context, "Error reading cluster state: ", PollTimeout);
+        Func<RpcClient> connect = () => Connect(context);
         if (context.IsTerminal && !isJson)
         {
             new TopSession(context, connect, LookWithEvents).Run();
@@ -75,11 +77,37 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         return 0;
     }
 
+    // An agent closes the connection after a command that it does not know, so try the commands first.
+    private RpcClient Connect(CliContext context)
+    {
+        const string Prefix = "Error reading cluster state: ";
+        (_hasHandlers, _hasQueues) = (false, false);
+        using (RpcClient probe = Connect(context, Prefix, PollTimeout))
+        {
+            try
+            {
+                _ = probe.Handlers();
+                _hasHandlers = true;
+                _ = probe.Queues();
+                _hasQueues = true;
+            }
+            catch (RpcClientException refusal) when (!refusal.IsAway)
+            {
+                // HashiCorp Serf knows neither command, and an earlier release only the first.
+            }
+        }
+
+        return Connect(context, Prefix, PollTimeout);
+    }
+
     private TopState LookWithEvents(RpcClient client)
     {
         TopState state = Look(client);
         return _events is { } events && state.EventRate is { } rate
-            ? state with { Events = _last!.Look(events.Count, rate, state.Members.Count) }
+            ? state with
+            {
+                Events = _last!.Look(events.Count, rate, state.Members.Count, state.Queues.Summaries),
+            }
             : state;
     }
 
@@ -95,27 +123,18 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
 
         List<RpcMember> members = client.FilterMembers(new() { Release = true }, out string? obstacle);
         members.Sort(static (left, right) => left.Name.CompareTo(right.Name));
-        HandlerList? handlers = HandlersOf(client);
+        HandlerList? handlers = _hasHandlers ? client.Handlers() : null;
         long? count = handlers?.EventCount;
         Instant now = MonotonicClock.Now;
         double? rate = _events is { } before && count >= before.Count
             ? (count - before.Count) / (now - before.At).TotalSeconds
             : null;
         _events = count is null ? null : (count.Value, now);
-        return new TopState(_node, members, handlers?.Handlers, rate) { Obstacle = obstacle };
-    }
-
-    // HashiCorp Serf does not know the command.
-    private static HandlerList? HandlersOf(RpcClient client)
-    {
-        try
+        return new TopState(_node, members, handlers?.Handlers, rate)
         {
-            return client.Handlers();
-        }
-        catch (RpcClientException refusal) when (!refusal.IsAway)
-        {
-            return null;
-        }
+            Obstacle = obstacle,
+            Queues = _hasQueues ? client.Queues() : default,
+        };
     }
 
     private static string Json(TopState state)
@@ -151,6 +170,14 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             : json.Literal("null"u8);
         json.Number("waiting"u8, state.WaitingCount).Key("handlers"u8);
         ReportJson.Handlers(json, state.Handlers ?? []);
+        QueueList list = state.Queues;
+        if (list.Queues is not null)
+        {
+            QueueJson.Node(json, list.IsDraining, list.HeldCount, list.Pause).Key("queues"u8).BeginArray();
+            list.Summaries.ForEach(queue => QueueJson.Queue(json, queue));
+            json.EndArray();
+        }
+
         return json.EndObject().ToString();
     }
 }

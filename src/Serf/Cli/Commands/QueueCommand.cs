@@ -1,0 +1,163 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Rpc;
+
+namespace Serf.Cli.Commands;
+
+/// <summary><c>serf queue</c>: shows and changes the work queues of the cluster.</summary>
+internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
+{
+    private readonly Flag<bool> _list = flags.AddBool("list");
+    private readonly Flag<string> _state = flags.AddText("state");
+    private readonly Flag<long> _limit = flags.AddInt("limit", 100);
+    private readonly Flag<string> _id = flags.AddText("id");
+    private readonly Flag<string> _retry = flags.AddText("retry");
+    private readonly Flag<bool> _retryFailed = flags.AddBool("retry-failed");
+    private readonly Flag<string> _cancel = flags.AddText("cancel");
+    private readonly Flag<bool> _create = flags.AddBool("create");
+    private readonly Flag<bool> _delete = flags.AddBool("delete");
+    private readonly Flag<bool> _drain = flags.AddBool("drain");
+    private readonly Flag<bool> _resume = flags.AddBool("resume");
+    private readonly Flag<string> _wait = flags.AddOptionalText("wait");
+    private readonly Flag<string> _format = flags.AddText("format", "text");
+    private readonly SignFlag _sign = new(flags);
+
+    public override string Help => $$"""
+        Usage: serf queue [options] [NAME]
+
+          Shows the cluster's work queues, or the queue NAME: the waiting, running and
+          failed jobs, the age of the oldest waiting job, the jobs that succeeded in the
+          last minute, and the workers. Works on any node. To add a job, use
+          "serf event NAME PAYLOAD". A change exits with 0 only if it is confirmed.
+
+        Options:
+
+          -list                     List the jobs, oldest first. Default: false.
+          -state=waiting|running|failed
+                                    List only the jobs in this state. Default: all.
+          -limit=NUMBER             List at most this many jobs, up to 10000.
+                                    Default: 100.
+          -id=ID                    Show this job, even if it has ended. Default: none.
+          -retry=ID                 Retry this failed job. Default: none.
+          -retry-failed             Retry all failed jobs of NAME. Default: false.
+        {{SignFlag.Help}}
+          -cancel=ID                Cancel this job on all nodes. A run in progress
+                                    continues, but is not retried. Default: none.
+          -create                   Make NAME a queue before it has a worker.
+                                    Default: false.
+          -delete                   Delete the queue NAME and cancel its jobs. It must
+                                    not have a worker. Default: false.
+          -drain                    Take no more jobs on this node, until -resume or a
+                                    restart. Running jobs continue. Default: false.
+          -wait=TIME                Wait up to this long until the draining node is
+                                    idle; -wait alone means 5m. Exits with 0 only if it
+                                    is idle. Default: do not wait.
+          -resume                   Take jobs on this node again. Default: false.
+          -format=text|json         Output format. Default: text.
+        {{ConnectionHelp}}
+
+        Examples:
+
+          Show all queues:
+
+          $ serf queue
+
+          See why jobs have failed, then retry them:
+
+          $ serf queue -state=failed compress
+          $ serf queue -retry-failed compress
+
+          Let this node finish its jobs before maintenance:
+
+          $ serf queue -drain -wait=1h && reboot
+        """;
+
+    private bool IsList => _list.Value || _state.IsSet || _limit.IsSet;
+
+    protected override int Run(CliContext context)
+    {
+        bool isJson = IsJson(_format);
+        CheckActions();
+        CheckValues();
+        TimeSpan? patience = _wait.IsSet ? PatienceOf(_wait) : null;
+        using SigningKey? key = _sign.Open(context);
+        using RpcClient client = Connect(context, "Error: ");
+        try
+        {
+            return Run(new QueueViews(context, client, isJson), new(context, client, isJson), patience);
+        }
+        catch (RpcClientException refusal) when (refusal.Message == RpcNames.UnsupportedCommand)
+        {
+            throw new CommandException(
+                "Error: the agent does not support 'serf queue', because it is HashiCorp Serf or an older "
+                + "Serf.Native. Restart it with this release, or use -rpc-addr to ask another agent");
+        }
+    }
+
+    private int Run(QueueViews views, QueueChanges changes, TimeSpan? patience)
+    {
+        ByteString name = Flags.Arguments.IsEmpty ? default : ByteString.FromText(Flags.Arguments[0]);
+        return IsList ? views.ListJobs(name, _state.Value, (int)_limit.Value)
+            : _id.IsSet ? views.ShowJob(_id.Value)
+            : _retry.IsSet ? changes.Retry(_retry.Value, _sign)
+            : _retryFailed.Value ? changes.RetryFailed(name, _sign)
+            : _cancel.IsSet ? changes.Cancel(_cancel.Value)
+            : _create.Value ? changes.Create(name)
+            : _delete.Value ? changes.Delete(name)
+            : _drain.Value || _wait.IsSet ? changes.Drain(_drain.Value, patience, PollInterval)
+            : _resume.Value ? changes.Resume()
+            : views.ShowQueues(name);
+    }
+
+    private void CheckActions()
+    {
+        List<string> actions =
+        [
+            !IsList ? "" : _list.Value ? "-list" : _state.IsSet ? "-state" : "-limit",
+            _id.IsSet ? "-id" : "",
+            _retry.IsSet ? "-retry" : "",
+            _retryFailed.Value ? "-retry-failed" : "",
+            _cancel.IsSet ? "-cancel" : "",
+            _create.Value ? "-create" : "",
+            _delete.Value ? "-delete" : "",
+            _drain.Value ? "-drain" : _wait.IsSet ? "-wait" : "",
+            _resume.Value ? "-resume" : "",
+        ];
+        actions.RemoveAll(static action => action.Length == 0);
+        bool needsName = _retryFailed.Value || _create.Value || _delete.Value;
+        string? fault = actions.Count > 1 ? $"{actions[0]} cannot be used with {actions[1]}."
+            : Flags.Arguments.Length > 1 ? "Too many command line arguments. Only one queue can be named."
+            : Flags.Arguments is [""] || (needsName && Flags.Arguments.IsEmpty)
+                ? "The name of a queue must be specified."
+            : actions.Count > 0 && !needsName && !IsList && !Flags.Arguments.IsEmpty
+                ? $"{actions[0]} cannot be used with the name of a queue."
+            : _sign.IsSet && !_retry.IsSet && !_retryFailed.Value ? "-sign needs -retry or -retry-failed."
+            : null;
+        if (fault is not null)
+        {
+            throw Misuse(fault);
+        }
+    }
+
+    private void CheckValues()
+    {
+        if (_state.IsSet && RpcJob.PhaseOf(_state.Value) is null)
+        {
+            throw Misuse("-state must be waiting, running or failed.");
+        }
+
+        if (_limit.Value is < 1 or > Limits.RpcJobCountMax)
+        {
+            throw Misuse($"-limit must be between 1 and {Limits.RpcJobCountMax}.");
+        }
+
+        Flag<string> id = _retry.IsSet ? _retry : _cancel.IsSet ? _cancel : _id;
+        if (id.IsSet && !EventId.TryParse(id.Value, out _))
+        {
+            throw new CommandException(
+                $"Invalid job ID: '{VisibleText.Of(id.Value)}'. Example: 1842-8f1d0c5be2a94f07");
+        }
+    }
+}
