@@ -34,4 +34,12 @@ public sealed partial class SerfNode
     /// <param name="ended">Runs at once if there is nothing to wait for.</param>
     public void FinishItems(TimeSpan limit, Action<Instant> ended, Instant now) =>
         _items.BeginEnd(limit, ended, now);
+
+    private ItemDesk NewItems(EventStore? store)
+    {
+        ItemDesk items = new(_node, _history, _members, _peers, store, _stored);
+        _outlet.Accepted = items.Accept;
+        _stored?.Unsent.Retimed = items.Retime;
+        return items;
+    }
 }

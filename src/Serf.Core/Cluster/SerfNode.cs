@@ -96,9 +96,7 @@ public sealed partial class SerfNode
         _equal = new EqualEvents(_node) { SendAgain = SendAgain };
         _gaps = new EventGaps(_node, _history, trim, _members);
         _stored = NewStored(store);
-        _items = new ItemDesk(_node, _history, _members, _peers, store?.Store, _stored);
-        _outlet.Accepted = _items.Accept;
-        _stored?.Unsent.Retimed = _items.Retime;
+        _items = NewItems(store?.Store);
         _early = new EarlyEvents(_node, _history, _outbox, _stored?.Unsent);
         _events = new EventIntake(
             _node, _history, _early, _gaps, trim, _members, _outbox, _outlet, _equal, _stored, _items);

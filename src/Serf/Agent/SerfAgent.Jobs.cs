@@ -17,9 +17,6 @@ internal sealed partial class SerfAgent
     // Timeout for the runs of jobs to end after their signal. SIGKILL follows after two seconds.
     private static readonly TimeSpan ItemEndTimeout = TimeSpan.FromSeconds(3);
 
-    // How long the settings let a stopping agent wait for running jobs.
-    private TimeSpan _jobEndTime;
-
     IJobQueues IClientAgent.Jobs => _node.Jobs;
 
     /// <summary>Main thread: lets the handlers finish their jobs. A notice reports the end.</summary>

@@ -65,6 +65,9 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     private Protection _protection;
     private Tags? _lastReload;
     private volatile HttpServer? _http;
+
+    // How long the settings let a stopping agent wait for running jobs.
+    private TimeSpan _jobEndTime;
     private int _leavingCount;
     private bool _isStopped;
 
@@ -126,9 +129,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _rpcPort = new RpcPort(options.Get(Settings.RpcAddress));
         _handlers =
             new HandlerRunner(this) { Loop = { RpcAddress = _rpcPort.Address, Runs = { Gate = _gate } } };
-        _runs = new RunBook(
-            _handlers, _past, StoredInvocationOf, work => _loop.Post(_ => work()), _gate,
-            new JobReports(_node));
+        _runs = new(_handlers, _past, StoredInvocationOf, work => _loop.Post(_ => work()), _gate, new(_node));
         _history = new HistoryBook(_past, _gate);
         _loop.Add(_history);
         if (_store is not null)

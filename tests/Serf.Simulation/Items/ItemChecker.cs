@@ -78,6 +78,7 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
         List<ItemSight?> excuses = item.Turns.ConvertAll(earlier => Excuse(earlier, turn));
         if (item is { Senders.Length: > 1, Turns.Count: > 1 } && !options.IsGentle
             && (world.Options.Loss > ItemOptions.GentleLossMax || item.Senders.Any(static sender => sender.IsKilled)
+                || item.Turns.Exists(static one => one.Agent.IsKilled)
                 || item.Turns.Append(turn).Any(one => WereSendersTroubled(item, one.Agent))))
         {
             excuses = excuses.ConvertAll<ItemSight?>(static excuse => excuse ?? ItemSight.AgainAsTwin);

@@ -124,7 +124,9 @@ internal sealed class ItemGiver(NodeContext node, QueuePeers peers) : NodePart(n
     {
         Line line = LineOf(question.Name);
         line.Waiting.Remove(asker);
-        if (isServed || !question.Ids.Exists(id => id.Time >= line.LastTime))
+
+        // A node that has never met a member gives out nothing, and calls nobody.
+        if (isServed || _firstTime is null || !question.Ids.Exists(id => id.Time >= line.LastTime))
         {
             return 0;
         }

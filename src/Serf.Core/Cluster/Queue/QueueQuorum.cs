@@ -89,8 +89,9 @@ internal sealed class QueueQuorum(NodeContext node, EventHistory history, QueueP
         if (Pause != _logged && (isFelt || Pause.Length == 0))
         {
             _logged = Pause;
-            string news = Pause.Length == 0 ? "resumed" : "paused " + Pause;
-            node.Log.Write(LogLevel.Info, "serf: Work queue " + news);
+            node.Log.Write(
+                LogLevel.Info,
+                Pause.Length == 0 ? "serf: Work queue resumed" : $"serf: Work queue paused {Pause}");
         }
     }
 

@@ -146,9 +146,9 @@ public class KeptStoreTests
             [("deploy", 0UL, 1UL), ("mail", 0UL, 0UL), ("queue", 1UL, 0UL)],
             table.Queues.Select(queue => (queue.Name.ToString(), queue.Epoch, queue.HandledUntil)).Order());
         Assert.Equal(
-            [null, null, JobPhase.Failed, JobPhase.Running, JobPhase.Waiting, JobPhase.Waiting],
+            [null, null, JobPhase.Failed, JobPhase.Running, null, JobPhase.Waiting],
             events.Select(one => table.Find(one.Id)?.State.Phase));
-        Assert.Equal(ItemOutcome.Ok, table.Completions.Find(events[1].Id)?.Outcome);
+        Assert.All([events[1], events[4]], one => Assert.Equal(ItemOutcome.Ok, table.Completions.Find(one.Id)?.Outcome));
         JobState failed = table.Find(events[2].Id)!.State;
         Assert.Equal((2, 2, "exit status 3: broken"), (failed.RunCount, failed.FailureCount, failed.Reason.ToString()));
         Assert.Equal([EventOrigin.HashOf("web1"u8)], failed.FailedOn);
