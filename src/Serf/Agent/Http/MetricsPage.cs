@@ -313,7 +313,9 @@ internal sealed class MetricsPage(
         foreach (string state in (string[])["active", "backing_off", "draining"])
         {
             Write(
-                "serf_job_workers", state, queue => queue.Workers.FindAll(one => StateOf(one) == state).Count);
+                "serf_job_workers",
+                state,
+                queue => queue.Workers.FindAll(one => StateOf(one) == state).Count);
         }
 
         Begin("serf_jobs_oldest_seconds", Gauge, "Age of the oldest waiting job, or 0.");
