@@ -253,7 +253,7 @@ public sealed class QueueEnduranceTests : QueueTest
             RemoveOldest(step % 2 == 0 ? Signal.Interrupt : Signal.Terminate);
         }
 
-        Assert.InRange(Ledger("end").Count, 1, JobCount - 1);
+        Assert.True(Ledger("end").Count is > 0 and < JobCount, $"{Ledger("end").Count} jobs have ended\n{DescribeAll()}");
         Write("hurry", "");
         Eventually.True("the queue is empty", TimeSpan.FromMinutes(4), IsEmpty, DescribeAll);
 

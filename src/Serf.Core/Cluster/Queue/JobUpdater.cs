@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Primitives;
 
 namespace Serf.Cluster;
@@ -13,6 +14,9 @@ internal sealed class JobUpdater(
     StoreWriter? writer)
 {
     private readonly ByteBuffer _notes = new();
+
+    // Jobs whose tombstones have come before their marks. Only a mark says whether a job has succeeded.
+    private readonly Dictionary<EventId, JobQueue> _unmarked = [];
 
     /// <summary>Runs when a job has a new state.</summary>
     public Action<Job, Instant>? Changed { get; set; }
@@ -79,13 +83,11 @@ internal sealed class JobUpdater(
         }
 
         giver.End(mark.Id);
-        if (table.End(mark) is { } job)
+        Job? job = table.End(mark);
+        JobQueue? queue = _unmarked.Remove(mark.Id, out JobQueue? earlier) ? earlier : job?.Queue;
+        (mark.Outcome == ItemOutcome.Ok ? queue : null)?.Rate.Add(now);
+        if (job is not null)
         {
-            if (mark.Outcome == ItemOutcome.Ok)
-            {
-                job.Queue.Rate.Add(now);
-            }
-
             Ended?.Invoke(job, now);
         }
 
@@ -96,6 +98,12 @@ internal sealed class JobUpdater(
     {
         foreach (Job job in table.End(block, keys))
         {
+            if (_unmarked.Count >= Limits.DoneItemCountMax)
+            {
+                _unmarked.Clear();
+            }
+
+            _unmarked[job.Id] = job.Queue;
             giver.End(job.Id);
             Ended?.Invoke(job, now);
         }
