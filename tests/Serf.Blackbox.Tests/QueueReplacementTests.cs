@@ -134,6 +134,23 @@ public sealed class QueueReplacementTests : QueueTest
     }
 
     [Fact]
+    public void A_new_queue_is_reported_as_unconfirmed_while_a_member_is_frozen()
+    {
+        Agent first = Life("n0", null);
+        Agent frozen = Life("n1", first);
+        AwaitWhole(first, frozen);
+        Eventually.True("a queue can be created", Patience, () => first.Cli("queue", "-create", "mail").ExitCode == 0);
+        Assert.Contains("mail", frozen.Run("queue"), StringComparison.Ordinal);
+        frozen.Process.Send(Signal.Stop);
+
+        CliResult result = first.Cli("queue", "-create", "video");
+
+        frozen.Process.Send(Signal.Continue);
+        Assert.Equal(1, result.ExitCode);
+        Assert.Contains("n1 did not confirm", result.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Options_set_the_concurrency_and_the_timeout_of_one_handler()
     {
         Agent agent = Life(
@@ -249,11 +266,13 @@ public sealed class QueueEnduranceTests : QueueTest
 
         for (int step = 0; step < 2 * (WorkerCount + 1); step++)
         {
+            int ended = Ledger("end").Count;
+            Eventually.True("the work goes on", Patience, () => Living() is not null && Ledger("end").Count > ended + 100, DescribeAll);
             Add($"g{1 + (step / (WorkerCount + 1))}-{step % (WorkerCount + 1)}");
             RemoveOldest(step % 2 == 0 ? Signal.Interrupt : Signal.Terminate);
         }
 
-        Assert.True(Ledger("end").Count is > 0 and < JobCount, $"{Ledger("end").Count} jobs have ended\n{DescribeAll()}");
+        Assert.InRange(Ledger("end").Count, 1, JobCount - 1);
         Write("hurry", "");
         Eventually.True("the queue is empty", TimeSpan.FromMinutes(4), IsEmpty, DescribeAll);
 

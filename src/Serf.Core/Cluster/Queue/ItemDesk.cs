@@ -311,6 +311,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
                 Hear(streamed.Inner, from, now);
                 break;
             case ItemQuestion question:
+                from.StoppedAt = Instant.Never;
                 _answers.Answer(question, from, now);
                 break;
             case ItemAnswer answer:
@@ -351,6 +352,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
     {
         JobHello? last = from.Hello;
         hello.Queues.ForEach(worker => _intake.Merge(worker.Queue, now));
+        hello.Changed.ForEach(queue => _intake.Merge(queue, now));
         if (!_roster.Take(hello, from, now))
         {
             return;
@@ -360,7 +362,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
         {
             _intake.NoteHandlers(hello, last is null ? from.MetAt : now);
             NoteWorkers(hello, now);
-            _seeker.Wake(now);
+            _seeker.NoteHello(from, now);
         }
 
         _sync.Take(hello, from, now);

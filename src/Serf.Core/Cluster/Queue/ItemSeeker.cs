@@ -133,6 +133,17 @@ internal sealed class ItemSeeker(
         Wake(now);
     }
 
+    /// <summary>A member has told news about itself.</summary>
+    public void NoteHello(QueuePeer peer, Instant now)
+    {
+        if (peer.StoppedAt != Instant.Never)
+        {
+            _rounds.FindAll(round => round.Awaited.Contains(peer)).ForEach(End);
+        }
+
+        Wake(now);
+    }
+
     /// <summary>A sender has items from a Lamport time on.</summary>
     public void Take(ItemCall call, QueuePeer sender, Instant now)
     {
@@ -369,7 +380,8 @@ internal sealed class ItemSeeker(
     private (QueuePeer? Target, ItemWish Wish) WayOf(Job item, Instant now, out Instant at)
     {
         at = now;
-        if (item.Witness is { IsAlive: true } witness && !witness.IsSilent(now))
+        if (item.Witness is { IsAlive: true } witness && !witness.IsSilent(now)
+            && !witness.HasStoppedAfter(item))
         {
             return (witness, ItemWish.Claim);
         }
@@ -377,7 +389,7 @@ internal sealed class ItemSeeker(
         if (!item.NeedsClaim)
         {
             QueuePeer? sender = peers.Find(item.Sender);
-            if (sender is { IsAlive: true } && !sender.IsSilent(now))
+            if (sender is { IsAlive: true } && !sender.IsSilent(now) && !sender.HasStoppedAfter(item))
             {
                 return (sender, ItemWish.Take);
             }
@@ -415,7 +427,8 @@ internal sealed class ItemSeeker(
         // A claim lists more items than it claims, so that a node that was away learns sooner which items are
         // done.
         items[..(target is null ? count : items.Count)].ForEach(item => item.Round = round);
-        round.Awaited.UnionWith(target is null ? peers.Alive : [target]);
+        round.Awaited.UnionWith(
+            target is null ? peers.Alive.FindAll(peer => !items.TrueForAll(peer.HasStoppedAfter)) : [target]);
         _rounds.Add(round);
     }
 

@@ -16,7 +16,8 @@ internal sealed class JobControl(
     private static readonly TimeSpan _confirmTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _confirmInterval = TimeSpan.FromMilliseconds(5);
 
-    private readonly List<(Action<string?> Ended, long UpdateEnd, Instant Until)> _confirmations = [];
+    private readonly List<Confirmation> _confirmations = [];
+    private bool _hasChangedQueue;
 
     public bool IsDraining => (roster.Traits & HelloTraits.Draining) != 0;
 
@@ -158,7 +159,8 @@ internal sealed class JobControl(
         }
 
         intake.SetEpoch(queue, queue.Epoch | 1, now);
-        roster.NoteChange(now, isForced: true);
+        roster.Announce(queue, now);
+        _hasChangedQueue = true;
         return null;
     }
 
@@ -176,7 +178,8 @@ internal sealed class JobControl(
 
         new List<Job>([.. queue.Open, .. queue.Failed]).ForEach(job => Cancel(job.Id, now));
         intake.SetEpoch(queue, queue.Epoch + (queue.Epoch % 2), now);
-        roster.NoteChange(now, isForced: true);
+        roster.Announce(queue, now);
+        _hasChangedQueue = true;
         return null;
     }
 
@@ -190,7 +193,8 @@ internal sealed class JobControl(
 
     public void Confirm(Action<string?> ended, Instant now)
     {
-        long updateEnd = marks.End;
+        Confirmation call = new(ended, marks.End, _hasChangedQueue, Until: default);
+        _hasChangedQueue = false;
         if (table.Journal is { } journal)
         {
             journal.Sync(Await);
@@ -202,18 +206,21 @@ internal sealed class JobControl(
 
         void Await(Instant at)
         {
-            _confirmations.Add((ended, updateEnd, at + _confirmTimeout));
+            _confirmations.Add(call with { Until = at + _confirmTimeout });
             DueAt = at;
         }
     }
 
     public override void Advance(Instant now)
     {
-        foreach ((Action<string?> Ended, long UpdateEnd, Instant Until) call in _confirmations.ToArray())
+        foreach (Confirmation call in _confirmations.ToArray())
         {
+            // A long list of updates takes its time, as long as the members keep confirming.
             List<QueuePeer> behind = marks.Lacking(call.UpdateEnd);
-            if (behind.Count == 0
-                || (call.Until <= now && behind.TrueForAll(peer => peer.IsUnresponsive(now))))
+            bool isUnderWay = behind.Exists(peer => !peer.IsUnresponsive(now));
+            behind.AddRange(roster.Uninformed().FindAll(peer => call.NeedsHello && !behind.Contains(peer)));
+            behind.RemoveAll(static peer => peer.StoppedAt != Instant.Never);
+            if (behind.Count == 0 || (call.Until <= now && !isUnderWay))
             {
                 _confirmations.Remove(call);
                 string more = behind.Count > 1 ? $" and {behind.Count - 1} more" : "";
@@ -282,4 +289,6 @@ internal sealed class JobControl(
 
         return workers;
     }
+
+    private sealed record Confirmation(Action<string?> Ended, long UpdateEnd, bool NeedsHello, Instant Until);
 }

@@ -76,6 +76,9 @@ public enum HelloTraits
 
     /// <summary>The node asks the receiver to fetch its table now.</summary>
     HandsOver = 64,
+
+    /// <summary>The agent holds no job, and all members have its updates. Claims need not ask it.</summary>
+    Stopped = 128,
 }
 
 /// <summary>A queue for which a node has a <c>one:</c> handler.</summary>
@@ -92,6 +95,11 @@ public sealed record JobHello(
     ulong Session, ulong Version, ulong Seen, HelloTraits Traits, ulong Sum, ulong UnhandledSum,
     List<uint> Handled, List<WorkerEntry> Queues) : ItemMessage
 {
+    private const byte NoWorker = 2;
+
+    /// <summary>The last queues that an operator has created or deleted on the node.</summary>
+    public List<QueueEntry> Changed { get; init; } = [];
+
     public ulong Stamp => Session + Version;
 
     internal override SerfMessageType Type => SerfMessageType.JobHello;
@@ -118,7 +126,9 @@ public sealed record JobHello(
         for (int size = parts.Rest.Length; !parts.Rest.IsEmpty && hello.Queues.Count < Limits.ItemNameCountMax
             && size - parts.Rest.Length < Limits.StorePieceSize;)
         {
-            hello.Queues.Add(new WorkerEntry(QueueEntry.Read(ref parts), parts.Number(1) == 1));
+            (QueueEntry queue, ulong role) = (QueueEntry.Read(ref parts), parts.Number(NoWorker));
+            hello.Changed.AddRange(role == NoWorker ? [queue] : []);
+            hello.Queues.AddRange(role == NoWorker ? [] : [new WorkerEntry(queue, IsBackingOff: role == 1)]);
         }
 
         return hello;
@@ -138,6 +148,12 @@ public sealed record JobHello(
         {
             worker.Queue.Write(output);
             output.WriteByte(worker.IsBackingOff ? (byte)1 : (byte)0);
+        }
+
+        foreach (QueueEntry queue in Changed)
+        {
+            queue.Write(output);
+            output.WriteByte(NoWorker);
         }
     }
 }

@@ -53,6 +53,11 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// <summary>The member's latest hello; null before the first, and for this node itself.</summary>
     public JobHello? Hello { get; set; }
 
+    /// <summary>
+    /// When the member said that it is <see cref="HelloTraits.Stopped"/>; never if it has not, or is back.
+    /// </summary>
+    public Instant StoppedAt { get; set; } = Instant.Never;
+
     public Greeting Greeting { get; set; }
 
     /// <summary>The member is stopping, and waits for this node to fetch its table.</summary>
@@ -64,6 +69,12 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     private uint Incarnation => node.Swim.Find(Member.Name.Span)?.Incarnation ?? 0;
 
     public bool IsSilent(Instant now) => _silentSince + _patience <= now && IsSameSilence(now);
+
+    /// <summary>
+    /// The member's agent has exited, although it may not have failed yet, and has no part in the job. A
+    /// later job may be from its next start.
+    /// </summary>
+    public bool HasStoppedAfter(Job job) => job.CameAt < StoppedAt && StoppedAt != Instant.Never;
 
     /// <summary>The member answers no questions, or confirms no updates.</summary>
     public bool IsUnresponsive(Instant now) =>

@@ -74,6 +74,12 @@ internal sealed class QueueShutdown(
         // A table that is being fetched is worth more than the limit, which is meant for the runs.
         if ((isTold && _isHandedOver) || (_endAt <= now && (_isHandedOver || !IsIdle)))
         {
+            if (IsIdle && behind == 0)
+            {
+                roster.Traits |= HelloTraits.Stopped;
+                roster.NoteChange(now);
+            }
+
             Node.Later(_ended!);
             (_ended, _endAt, DueAt) = (null, Instant.Never, Instant.Never);
         }

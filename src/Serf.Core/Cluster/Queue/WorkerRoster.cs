@@ -18,6 +18,10 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
     // How often one random member is asked to compare its table, while there are queues.
     private static readonly TimeSpan _comparisonInterval = TimeSpan.FromSeconds(5);
 
+    // Earlier changes of queues spread only when nodes compare their tables.
+    private const int ChangedCountMax = 8;
+
+    private readonly List<JobQueue> _changed = [];
     private List<uint> _handled = [];
     private ulong _session;
     private ulong _version;
@@ -82,6 +86,19 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
         }
     }
 
+    /// <summary>Tells all members that an operator has created or deleted a queue.</summary>
+    public void Announce(JobQueue queue, Instant now)
+    {
+        _changed.Remove(queue);
+        _changed.Add(queue);
+        _changed.RemoveRange(0, Math.Max(_changed.Count - ChangedCountMax, 0));
+        NoteChange(now, isForced: true);
+    }
+
+    /// <summary>The live members that have not confirmed this node's latest hello.</summary>
+    public List<QueuePeer> Uninformed() =>
+        peers.Others.FindAll(peer => IsActive && peer.ReplicatesJobs && !peer.Greeting.IsConfirmed);
+
     /// <summary>A member has come, gone or changed.</summary>
     public void NoteMember(ByteString name, Instant now)
     {
@@ -117,6 +134,7 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
         }
 
         _coverage = peer.Hello?.Stamp == hello.Stamp ? _coverage : null;
+        peer.StoppedAt = hello.Has(HelloTraits.Stopped) ? Instant.Min(peer.StoppedAt, now) : Instant.Never;
         peer.Hello = hello;
         peer.Greeting = peer.Greeting with { IsConfirmed = hello.Seen == _session + _version };
         if (!hello.Has(HelloTraits.Reply))
@@ -134,7 +152,10 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
 
     public JobHello HelloFor(QueuePeer peer, HelloTraits further, Instant now) => new(
         _session, _version, peer.Hello?.Stamp ?? 0, Traits | further, table.Sum, table.UnhandledSums.Total,
-        _handled, OwnQueues(now));
+        _handled, OwnQueues(now))
+    {
+        Changed = _changed.ConvertAll(static queue => queue.Entry),
+    };
 
     public override void Advance(Instant now)
     {

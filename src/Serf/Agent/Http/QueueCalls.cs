@@ -67,7 +67,8 @@ internal sealed class QueueCalls(IClientAgent agent, HttpGate gate)
     {
         HttpRefusal? unreadable = EventCalls.TakeSignature(request.Parameters, out Signature? signature);
         return unreadable ?? CheckJob(request, out EventId id)
-            ?? Confirm(request, Jobs.Retry(id, new RetryOrder(RetryNumber, signature), request.Now));
+            ?? Confirm(request, RpcCommands.RetryJobs,
+                Jobs.Retry(id, new RetryOrder(RetryNumber, signature), request.Now));
     }
 
     public HttpRefusal? RetryAll(HttpRequest request)
@@ -83,6 +84,7 @@ internal sealed class QueueCalls(IClientAgent agent, HttpGate gate)
         int count = faults.RemoveAll(static fault => fault is null);
         return Confirm(
             request,
+            RpcCommands.RetryJobs,
             faults.Count == 0 ? null : $"{faults.Count} of {failed.Count} jobs were not retried: {faults[0]}",
             json => json.Number("retried"u8, count));
     }
@@ -92,13 +94,15 @@ internal sealed class QueueCalls(IClientAgent agent, HttpGate gate)
         ?? (Jobs.Find(id) is { Phase: not JobPhase.Failed }
             ? gate.CheckControl("a job that has not failed")
             : null)
-        ?? Confirm(request, Jobs.Cancel(id, request.Now));
+        ?? Confirm(request, RpcCommands.CancelJob, Jobs.Cancel(id, request.Now));
 
     public HttpRefusal? Create(HttpRequest request) =>
-        request.Parameters.Rest() ?? Confirm(request, Jobs.Create(request.Name, request.Now));
+        request.Parameters.Rest()
+            ?? Confirm(request, RpcCommands.CreateQueue, Jobs.Create(request.Name, request.Now));
 
     public HttpRefusal? Delete(HttpRequest request) =>
-        CheckQueue(request) ?? Confirm(request, Jobs.Delete(request.Name, request.Now));
+        CheckQueue(request)
+            ?? Confirm(request, RpcCommands.DeleteQueue, Jobs.Delete(request.Name, request.Now));
 
     public HttpRefusal? SetDraining(HttpRequest request, bool isDraining)
     {
@@ -108,7 +112,8 @@ internal sealed class QueueCalls(IClientAgent agent, HttpGate gate)
         }
 
         Jobs.SetDraining(isDraining, request.Now);
-        return Confirm(request, null, json => WriteNode(json, agent.Clock));
+        return Confirm(request, isDraining ? RpcCommands.Drain : RpcCommands.Resume, null, json =>
+            WriteNode(json, agent.Clock));
     }
 
     private JsonBytes WriteNode(JsonBytes json, Instant now) =>
@@ -127,15 +132,18 @@ internal sealed class QueueCalls(IClientAgent agent, HttpGate gate)
                 : null);
 
     /// <summary>Answers a change when the disk and the live members have it.</summary>
+    /// <param name="change">Names the change in the log and the history.</param>
     /// <param name="fault">Null, or why the change has failed.</param>
     /// <param name="describe">Adds the keys of the answer.</param>
-    private HttpRefusal? Confirm(HttpRequest request, string? fault, Action<JsonBytes>? describe = null)
+    private HttpRefusal? Confirm(
+        HttpRequest request, RpcCommand change, string? fault, Action<JsonBytes>? describe = null)
     {
         if (fault is not null)
         {
             return new HttpRefusal(Conflict, fault);
         }
 
+        agent.Audit(change.Name.ToString(), request.Name.ToString(), "requested over HTTP");
         request.Hold();
         Jobs.Confirm(
             missing =>
