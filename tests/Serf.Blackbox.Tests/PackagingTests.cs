@@ -159,7 +159,7 @@ public sealed partial class PackagingTests : BlackboxTest
         string[] members = image.Execute("/serf", "members", "-format=json", rpc);
         CliResult asked = CliResult.Of(members[0], members[1..]);
 
-        Assert.Equal(["/data/README", "/data/snapshot", "/etc/group", "/etc/passwd", "/serf"], image.Files);
+        Assert.Equal(["/data/README", "/data/snapshot", "/data/snapshot.members", "/etc/group", "/etc/passwd", "/serf"], image.Files);
         Assert.Equal("65532:65532", image.User);
         Assert.Equal($"NSpid:\t{id}\t1", status.Single(line => line.StartsWith("NSpid:", StringComparison.Ordinal)));
         Assert.Equal(

@@ -69,13 +69,11 @@ internal static class MemberHints
     /// Fetches the members for a hint before the main call. If the agent does not respond, there is no hint:
     /// the main call then fails for the same reason and prints its error.
     /// </summary>
-    public static List<RpcMember>? TryMembers(RpcClient client, bool withUnseen = false)
+    public static List<RpcMember>? TryMembers(RpcClient client)
     {
         try
         {
-            return withUnseen
-                ? client.FilterMembers(new(Tags.Empty, default, default, Release: true, Unseen: true), out _)
-                : client.Members();
+            return client.Members();
         }
         catch (RpcClientException)
         {

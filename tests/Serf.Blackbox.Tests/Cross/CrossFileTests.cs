@@ -145,11 +145,12 @@ public sealed class CrossFileTests : CrossTest
         corner.First.Process.WaitForExit(Patience);
     }
 
-    /// <summary>Returns the files of an agent with their contents and modes.</summary>
+    /// <summary>Returns the files that both programs have, with their contents and modes.</summary>
     /// <param name="hasMembers">Whether to include the snapshot, which the agent writes with a delay.</param>
     private static CliResult Files(Corner corner, string name, bool hasMembers = false)
     {
         IEnumerable<string> files = Directory.GetFiles(corner.Folder, $"{name}.*")
+            .Where(file => !file.EndsWith(".snapshot.members", StringComparison.Ordinal))
             .Order(StringComparer.Ordinal)
             .Select(file => $"{Path.GetFileName(file)} {File.GetUnixFileMode(file)}\n"
                 + Content(file, hasMembers) + "\n");

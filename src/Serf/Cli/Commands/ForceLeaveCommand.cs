@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using Serf.Primitives;
 using Serf.Rpc;
+using Serf.Wire;
 
 namespace Serf.Cli.Commands;
 
@@ -45,8 +46,8 @@ internal sealed class ForceLeaveCommand(FlagSet flags) : ClientCommand(flags)
         using RpcClient client = Connect(context, "Error force leaving: ");
 
         // Look the member up first: after pruning, it is no longer listed.
-        string? hint =
-            MemberHints.TryMembers(client, withUnseen: true) is { } members ? HintFor(members, node) : null;
+        MembersFilteredRequest all = new(Tags.Empty, default, default, Release: true, Unseen: true);
+        string? hint = HintFor(client.FilterMembers(all, out _), node);
         client.Call(RpcCommands.ForceLeave, new ForceLeaveRequest(node, _prune.Value));
         if (hint is not null)
         {
