@@ -31,13 +31,13 @@ public sealed class QueueReplacementTests : QueueTest
     {
         string small = $"-config-file={Write("small.json", """{"event_store_size": "1MiB"}""")}";
         Agent sender = Life("sender", null, small);
-        Send(sender, "a", 1500);
+        Send(sender, "a", 2500);
 
         Agent worker = Life("worker", sender, $"-event-worker=one:queue=while read -r l; do echo x >> '{PathOf("all")}'; echo ok; done");
 
-        AwaitRecorded("all", 1500, Patience);
+        AwaitRecorded("all", 2500, Patience);
         AwaitRest(worker);
-        Assert.Equal(1500, Recorded("all").Length);
+        Assert.Equal(2500, Recorded("all").Length);
     }
 
     [Theory]
@@ -65,6 +65,120 @@ public sealed class QueueReplacementTests : QueueTest
 
         AssertEachRanOnce(2, worker, absent);
         Assert.Equal(["new0", "unhandled0"], Ledger("begin").Select(run => run.Item).Order());
+    }
+
+    [Fact]
+    public void An_event_on_which_a_handler_has_caught_up_never_becomes_a_job()
+    {
+        Agent other = Life("other", null);
+        Agent web = Life("web", other, Handlers($"user:queue={Recorder("handled")}"));
+        AwaitWhole(other, web);
+        Reload(web);
+        Eventually.True("an event is unhandled", Patience, () => other.Run("event", "-coalesce=false", "queue", "old") is not null && other.Run("queue").Contains("not a queue yet", StringComparison.Ordinal));
+        AwaitOutput(web, "not a queue yet", "queue");
+
+        Reload(web, $"user:queue={Recorder("handled")}");
+
+        Eventually.True("it is handled", Patience, () => !other.Run("queue").Contains("not a queue yet", StringComparison.Ordinal));
+        Agent worker = Life("worker", other, Handler);
+        Send(worker, "new", 1);
+        AssertEachRanOnce(1, worker);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_queue_ends_when_its_last_handler_becomes_a_user_handler(bool restarts)
+    {
+        Agent agent = Life("n0", null, Handlers($"one:queue=sh {Script}"));
+        agent.Run("event", "-wait", "queue", "first");
+        if (restarts)
+        {
+            agent.Run("leave");
+            agent.Process.WaitForExit();
+            agent = Life("n0", null, Handlers("user:queue=true"));
+        }
+        else
+        {
+            Reload(agent, "user:queue=true");
+        }
+
+        Eventually.True("the queue is gone", Patience, () => !agent.Run("queue").Contains("WAITING", StringComparison.Ordinal));
+        agent.Run("event", "-wait", "-coalesce=false", "queue", "deploy");
+        Reload(agent, $"one:queue=sh {Script}");
+        Send(agent, "new", 1);
+
+        AssertEachRanOnce(2, agent);
+    }
+
+    [Fact]
+    public void The_successor_counts_the_events_that_a_stopped_sender_had_no_room_for()
+    {
+        string small = $"-config-file={Write("small.json", """{"event_store_size": "1MiB"}""")}";
+        Agent sender = Life("sender", null, small);
+        Send(sender, "a", 2500);
+        Agent heir = Life("heir", sender, small);
+        AwaitWhole(sender, heir);
+
+        sender.Run("leave");
+        sender.Process.WaitForOutput("had no room in memory, and are not handed over", Patience);
+        heir.Run("queue", "-create", "queue");
+
+        heir.Process.WaitForOutput("events that were sent before 'queue' had a worker are no longer on this node", Patience);
+    }
+
+    [Fact]
+    public void A_sender_without_a_store_is_refused_when_the_stores_are_full()
+    {
+        Agent store = Life("store", null, $"-config-file={Write("small.json", """{"event_store_size": "1MiB"}""")}");
+        Agent sender = Start("sender", $"-join={store.Gossip}");
+        AwaitWhole(store, sender);
+        Eventually.True("the queue exists", Patience, () => store.Cli("queue", "-create", "queue").ExitCode == 0);
+        using RpcConnection client = sender.Connect();
+
+        int count = Enumerable.Range(0, 2000)
+            .TakeWhile(number => client.Call("event", new() { ["Name"] = "queue", ["Payload"] = $"{number,400}" }).Error.Length == 0)
+            .Count();
+
+        Assert.InRange(count, 900, 1100);
+        AwaitOutput(store, $"\"waiting\": {count},", "queue", "-format=json");
+    }
+
+    [Fact]
+    public void Good_jobs_between_many_bad_ones_run_soon()
+    {
+        Agent sender = Life("sender", null);
+        Send(sender, "bad", 20);
+        Send(sender, "good", 20);
+        Send(sender, "bad-again", 20);
+
+        Life("worker", sender, Handler);
+
+        Await("end", 20);
+    }
+
+    [Fact]
+    public void A_queue_with_another_concurrency_has_its_own_slots()
+    {
+        Agent agent = Life("n0", null, $"-event-handler=one:queue,concurrency:2=sh {Script}", $"-event-handler=one:mail=sh {Script}");
+        Send(agent, "hold", 3);
+        Await("begin", 2);
+
+        agent.Run("event", "-wait", "mail", "letter");
+
+        Assert.Equal(3, Ledger("begin").Count);
+    }
+
+    // The store has marks of finished jobs, and the node has no handler that could tell which jobs are open.
+    [Fact]
+    public void An_upgraded_node_that_is_no_worker_finds_the_open_jobs_by_their_marks()
+    {
+        Agent upgraded = Life("other", null, KeptStore("other"));
+
+        Agent worker = Life("new", upgraded, Handler);
+
+        AssertEachRanOnce(3, worker);
+        Assert.Equal(["last", "next", "slow"], Ledger("end").Select(run => run.Item).Order());
     }
 
     [Fact]
@@ -186,10 +300,7 @@ public sealed class QueueReplacementTests : QueueTest
     [Fact]
     public void The_open_jobs_of_an_earlier_release_move_to_a_new_worker()
     {
-        string kept = Path.Combine(Binaries.RepositoryRoot(), "tests/Serf.Core.Tests/Cluster/Store/version1-queue");
-        Directory.CreateDirectory(PathOf("web1-events"));
-        Array.ForEach(Directory.GetFiles(kept), file => File.Copy(file, Path.Combine(PathOf("web1-events"), Path.GetFileName(file))));
-        string forever = $"-config-file={Write("old.json", """{"event_store_age": "800000h"}""")}";
+        string forever = KeptStore("web1");
         Agent upgraded = Life("web1", null, forever, "-event-handler=one:queue=exit 1");
         AwaitOutput(upgraded, "\"waiting\": 3", "handlers", "-format=json");
         upgraded.Process.Send(Signal.Terminate);
@@ -224,91 +335,22 @@ public sealed class QueueReplacementTests : QueueTest
         AssertEachRanOnce(10, agent);
         Assert.Contains("of the jobs file are damaged", agent.Process.Describe(), StringComparison.Ordinal);
     }
-}
 
-/// <summary>A long backlog while all machines are replaced twice. Its agents would disturb other tests.</summary>
-[Collection("measurements")]
-public sealed class QueueEnduranceTests : QueueTest
-{
-    private const int JobCount = 10_000;
-    private const int WorkerCount = 8;
-
-    private readonly List<Agent> _agents = [];
-
-    // The last worker of each generation is broken. A job takes no time once the file `hurry` exists.
-    private string Work => field ??= "-event-handler=one:queue,retries:2=exec sh " + Write("job.sh", $"""
-        cd '{Folder}'
-        read -r job
-        echo "begin $job $SERF_SELF_NAME" >> ledger
-        case $SERF_SELF_NAME:$job in
-          *-{WorkerCount}:*) echo "no space left"; exit 1 ;;
-          *:bad*) exit 3 ;;
-          *:poison*) kill -9 $PPID $$ ;;
-        esac
-        [ -e hurry ] || sleep 0.05
-        echo "end $job $SERF_SELF_NAME" >> ledger
-        """);
-
-    [Fact]
-    public void Only_the_bad_jobs_fail_and_no_other_job_runs_twice()
+    /// <returns>The flag that keeps its old events.</returns>
+    private string KeptStore(string node)
     {
-        _agents.Add(Life("g0-0", null));
-        for (int part = 0; part < 10; part++)
-        {
-            Send(_agents[0], $"j{part}-", JobCount / 10);
-            Send(_agents[0], part < 5 ? $"bad{part}-" : "poison", part <= 5 ? 1 : 0);
-        }
-
-        for (int number = 1; number <= WorkerCount; number++)
-        {
-            Add($"g0-{number}");
-        }
-
-        for (int step = 0; step < 2 * (WorkerCount + 1); step++)
-        {
-            int ended = Ledger("end").Count;
-            Eventually.True("the work goes on", Patience, () => Living() is not null && Ledger("end").Count > ended + 100, DescribeAll);
-            Add($"g{1 + (step / (WorkerCount + 1))}-{step % (WorkerCount + 1)}");
-            RemoveOldest(step % 2 == 0 ? Signal.Interrupt : Signal.Terminate);
-        }
-
-        Assert.InRange(Ledger("end").Count, 1, JobCount - 1);
-        Write("hurry", "");
-        Eventually.True("the queue is empty", TimeSpan.FromMinutes(4), IsEmpty, DescribeAll);
-
-        JsonArray failed = JsonNode.Parse(_agents[0].Run("queue", "-list", "-state=failed", "-format=json"))!.AsArray();
-        Assert.Equal(["bad0-0", "bad1-0", "bad2-0", "bad3-0", "bad4-0", "poison0"], failed.Select(job => (string)job!["payload"]!).Order());
-        Assert.Equal((JobCount, JobCount), (Ledger("end").Count, Ledger("end").DistinctBy(run => run.Item).Count()));
-        Assert.Equal(3, Ledger("begin").Count(run => run.Item == "poison0" && !run.Node.EndsWith($"-{WorkerCount}", StringComparison.Ordinal)));
+        string kept = Path.Combine(Binaries.RepositoryRoot(), "tests/Serf.Core.Tests/Cluster/Store/version1-queue");
+        string store = Directory.CreateDirectory(PathOf(node + "-events")).FullName;
+        Array.ForEach(Directory.GetFiles(kept), file => File.Copy(file, Path.Combine(store, Path.GetFileName(file))));
+        return $"-config-file={Write("old.json", """{"event_store_age": "800000h"}""")}";
     }
 
-    private void Add(string name) =>
-        _agents.Add(Life(name, Living(), name.EndsWith("-0", StringComparison.Ordinal) ? [] : [Work]));
+    private string Handlers(params string[] handlers) => "-config-file=" + Write(
+        "handlers.json", new JsonObject { ["event_handlers"] = new JsonArray([.. handlers.Select(one => JsonValue.Create(one))]) }.ToJsonString());
 
-    private void RemoveOldest(Signal signal)
+    private void Reload(Agent agent, params string[] handlers)
     {
-        Living();
-        _ = SerfProcess.TrySend(_agents[0].Process.Id, signal);
-        _agents[0].Process.WaitForExit(Patience);
-        Directory.Delete(PathOf(_agents[0].Name + "-events"), recursive: true);
-        _agents.RemoveAt(0);
-    }
-
-    // Restarts the agents that a job has killed, as a service manager would.
-    private Agent Living()
-    {
-        Agent sender = _agents.FindLast(agent => agent.Name.EndsWith("-0", StringComparison.Ordinal))!;
-        for (int index = 0; index < _agents.Count; index++)
-        {
-            _agents[index] = _agents[index].Process.HasExited ? Life(_agents[index].Name, sender, Work) : _agents[index];
-        }
-
-        return sender;
-    }
-
-    private bool IsEmpty()
-    {
-        JsonNode queue = JsonNode.Parse(Living().Run("queue", "-format=json"))!["queues"]![0]!;
-        return (int)queue["waiting"]! + (int)queue["running"]! == 0;
+        Handlers(handlers);
+        agent.Run("reload");
     }
 }

@@ -32,7 +32,8 @@ internal static class ExpectFlag
             OutcomeVerdict.NoHandler => NoHandler(outcome, name, isQuery),
             OutcomeVerdict.NoRun => "no node has run a handler",
             OutcomeVerdict.ItemQueued => "the item is still waiting for a free node",
-            OutcomeVerdict.ItemWithoutResult => "no live node has a result for the item; see 'serf history'",
+            OutcomeVerdict.ItemWithoutResult =>
+                "no live node has a result for the item: it may have been cancelled; see 'serf history'",
             _ => null,
         };
         context.Error.Write(error is null ? "" : $"Error: {VisibleText.Of(error)}\n");

@@ -153,6 +153,8 @@ internal sealed class ItemHandlers : IHandlerHost, IHandlerObserver, IItemDesk
 
     void IHandlerObserver.RunAtDesk(Action<IItemDesk, Instant> work) => _desk.Post(() => work(this, _world.Now));
 
+    void IItemDesk.NoteResumed(List<EventFilter> filters, ulong first, Instant now) => Desk.NoteResumed(filters, first, now);
+
     void IItemDesk.Want(IItemHandler handler, List<ByteString> names, int count, Instant now) => Desk.Want(WatchOf(handler), names, count, now);
 
     void IItemDesk.Finish(JobLease lease, RunOutcome outcome, bool isOver, Instant now)

@@ -62,7 +62,8 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
 
         foreach (HandlerRule handler in handlers)
         {
-            for (int slot = 0; slot < (handler.Options.Concurrency ?? 1); slot++)
+            int first = FirstSlotOf(handler, handlers);
+            for (int slot = first; slot < first + (handler.Options.Concurrency ?? 1); slot++)
             {
                 HandlerQueue queue =
                     known.GetValueOrDefault((handler.Group, slot)) ?? NewQueue(handler, slot);
@@ -202,6 +203,24 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
         }
     }
 
+    // The queues of one command share its slots, unless their concurrency differs.
+    private static int FirstSlotOf(HandlerRule handler, IReadOnlyList<HandlerRule> handlers)
+    {
+        (int first, HashSet<int> seen) = (0, []);
+        foreach (HandlerRule other in handler.Filter.IsForItems ? handlers : [])
+        {
+            int count = other.Options.Concurrency ?? 1;
+            if (other.Group == handler.Group && count == (handler.Options.Concurrency ?? 1))
+            {
+                break;
+            }
+
+            first += other.Group == handler.Group && seen.Add(count) ? count : 0;
+        }
+
+        return first;
+    }
+
     private HandlerQueue NewQueue(HandlerRule handler, int slot) => new(handler.Command, queueDepthMax)
     {
         IsWorker = handler.IsWorker,
@@ -299,6 +318,11 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
             if (queue is { Filters.Count: > 0, Source: { IsOpening: true } source })
             {
                 source.Open(Checkpoints.Open(source.Checkpoint, keys), queue.IsWorker);
+                if (queue.Stored is { FirstNeeded: ulong first })
+                {
+                    List<EventFilter> filters = queue.Filters;
+                    observer.RunAtDesk((desk, now) => desk.NoteResumed(filters, first, now));
+                }
             }
         }
 

@@ -31,6 +31,10 @@ public interface IItemDesk
     /// <param name="first">The position of its first open event in the event store.</param>
     /// <param name="isOpen">Tests a position. May be called from any thread.</param>
     void Inherit(List<ByteString> names, ulong first, Predicate<ulong> isOpen, Instant now);
+
+    /// <summary>Another handler catches up on stored events, which therefore are not jobs.</summary>
+    /// <param name="first">The position of the first one.</param>
+    void NoteResumed(List<EventFilter> filters, ulong first, Instant now);
 }
 
 /// <summary>

@@ -111,6 +111,9 @@ public sealed record JobInfo(
     /// <summary>A handler of this node has the job.</summary>
     public bool IsHeldHere { get; init; }
 
+    /// <summary>It has failed on a live member with a release before 1.14, which retries it itself.</summary>
+    public bool HasEarlierWorker { get; init; }
+
     /// <summary>The runs that have begun.</summary>
     public int AttemptCount => State.RunCount + (State.Phase == JobPhase.Running ? 1 : 0);
 }

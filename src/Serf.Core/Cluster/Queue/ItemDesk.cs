@@ -127,9 +127,10 @@ internal sealed class ItemDesk : NodePart, IItemDesk
     public void Configure(List<EventFilter> filters, int processCountMax, Instant now)
     {
         _seeker.ProcessCountMax = processCountMax;
+        _roster.Configure(filters, now);
         _intake.Configure(
             filters.FindAll(static one => one.IsForItems).ConvertAll(static one => one.Name), now);
-        _roster.Configure(filters, now);
+        _roster.NoteChange(now);
         _seeker.Wake(now);
     }
 
@@ -243,6 +244,21 @@ internal sealed class ItemDesk : NodePart, IItemDesk
         }
     }
 
+    public void NoteResumed(List<EventFilter> filters, ulong first, Instant now) =>
+        _intake.NoteResumed(filters, first, now);
+
+    /// <summary>
+    /// A member has reported its runs. A release before 1.14 sends no mark when a requested retry succeeds.
+    /// </summary>
+    public void NoteReport(EventId id, ClusterMember member, EventReport report, Instant now)
+    {
+        if (report.IsSuccess && member.Queue is { ReplicatesJobs: false } peer
+            && _table.Find(id)?.State.FailedOn is [uint last, ..] && last == peer.Hash)
+        {
+            _updater.Publish(new ItemMark(id, ItemOutcome.Ok, last, Math.Max(Node.Effects.WallTime, 0)), now);
+        }
+    }
+
     /// <inheritdoc cref="SerfNode.FinishItems"/>
     public void BeginEnd(TimeSpan limit, Action<Instant> ended, Instant now)
     {
@@ -322,6 +338,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
                 _seeker.Take(call, from, now);
                 break;
             case DoneMarks done:
+                _scanner?.NoteEarlierMarks(done.Marks);
                 done.Marks.ForEach(mark => _updater.Apply(mark, now));
                 _peers.Send(from, new DoneReceipt(done.Token), now);
                 break;
@@ -363,6 +380,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
             _intake.NoteHandlers(hello, last is null ? from.MetAt : now);
             NoteWorkers(hello, now);
             _seeker.NoteHello(from, now);
+            _intake.DeleteConverted(now);
         }
 
         _sync.Take(hello, from, now);

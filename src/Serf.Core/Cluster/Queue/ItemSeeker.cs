@@ -321,11 +321,7 @@ internal sealed class ItemSeeker(
         List<QueuePeer>? workers = null;
         (QueuePeer? Target, ItemWish Wish) way = default;
         int lookCount = 0;
-
-        // If the oldest jobs are bad, rather than this node, a success with the newest ends the backoff.
-        bool isReversed = queue.Backoff.FailureCount >= WorkerBackoff.FailureCountMin
-            && queue.Backoff.FailureCount % 2 == 1;
-        foreach (Job item in isReversed ? queue.Open.Reverse() : queue.Open)
+        foreach (Job item in queue.Backoff.Probe is { } point ? queue.OpenBackwardsFrom(point) : queue.Open)
         {
             if (items.Count == Limits.ItemsPerMessageMax || (items.Count > 0 && ++lookCount > LookCountMax))
             {

@@ -110,6 +110,12 @@ internal sealed class JobControl(
             return SignatureGate.Refused + refusal;
         }
 
+        if (EarlierWorkerOf(job) is { } earlier && WorkersOf(job.Queue, now).Count == 0)
+        {
+            return $"job {id} has failed on {earlier.Name}, whose release {earlier.Release} needs "
+                + $"'serf event -retry={id}'";
+        }
+
         // The operator has probably repaired something.
         job.Queue.Backoff.Reset();
         updater.Publish(
@@ -236,6 +242,13 @@ internal sealed class JobControl(
 
     private static bool IsShown(JobQueue queue) => queue.IsDeclared || queue.HasOwnHandler || queue.Size > 0;
 
+    // Such a worker repeats its own failed job when it is asked for its results, and takes no other retry.
+    private ClusterMember? EarlierWorkerOf(Job job) =>
+        job.State.Phase == JobPhase.Failed
+        && peers.Find(job.State.Node) is { IsAlive: true, ReplicatesJobs: false } peer
+            ? peer.Member
+            : null;
+
     private string Absence(EventId id) =>
         table.Completions.Contains(id) ? $"job {id} has ended already" : $"there is no job {id}";
 
@@ -251,6 +264,7 @@ internal sealed class JobControl(
         return new JobInfo(job.Id, job.Event, job.AcceptedAt, PhaseOf(job), name, job.State)
         {
             IsHeldHere = job.Holder is not null,
+            HasEarlierWorker = EarlierWorkerOf(job) is not null,
         };
     }
 

@@ -51,6 +51,7 @@ internal sealed class JobIntake(
             }
         }
 
+        table.Queues.ForEach(SetRole);
         if (IsInformed)
         {
             Inform(now);
@@ -65,6 +66,80 @@ internal sealed class JobIntake(
         {
             HasFounded |= !table.HasQueues;
             SetEpoch(queue, queue.Epoch + 1, now);
+        }
+
+        DeleteConverted(now);
+    }
+
+    /// <summary>
+    /// Deletes the empty queues whose last <c>one:</c> handler has become a <c>user:</c> handler. Their
+    /// events would otherwise pile up as jobs, although they are handled.
+    /// </summary>
+    public void DeleteConverted(Instant now)
+    {
+        foreach (JobQueue queue in table.Queues.FindAll(one => IsInformed
+            && one is { Role: QueueRole.Converted, IsDeclared: true } && !roster.MayHaveWorker(one.Name)))
+        {
+            queue.Role = QueueRole.None;
+            table.NoteChange(queue);
+            if (queue.Size > 0)
+            {
+                node.Log.Write(
+                    LogLevel.Warn,
+                    $"serf: Work queue: '{queue.Name}' has jobs but no worker any more. Its events keep "
+                    + "becoming jobs until you run 'serf queue -delete'");
+                continue;
+            }
+
+            SetEpoch(queue, queue.Epoch + 1, now);
+            roster.Announce(queue, now);
+        }
+    }
+
+    /// <summary>
+    /// A member with a release before 1.14 has ended an event as a job, so its name is a queue from then on.
+    /// </summary>
+    /// <returns>Null if the name has ceased to be a queue since.</returns>
+    public JobQueue? DeclareFrom(UserEvent ended, Instant now)
+    {
+        if (table.QueueOf(ended.Name) is not { } queue || (queue.Epoch > 0 && !queue.IsDeclared)
+            || (roster.HandlesByName(queue) && !queue.HasOwnHandler))
+        {
+            return null;
+        }
+
+        queue.HandledUntil = Math.Min(queue.HandledUntil, Math.Max(ended.LamportTime, 1) - 1);
+        if (!queue.IsDeclared)
+        {
+            SetEpoch(queue, 1, now);
+            roster.Announce(queue, now);
+        }
+
+        return queue;
+    }
+
+    /// <summary>A member that stops has dropped events that no handler had received.</summary>
+    public void NoteDropped(QueueEntry entry, ulong count)
+    {
+        if (entry.Name.Length <= Limits.UserEventSizeMax
+            && table.QueueOf(entry.Name) is { IsDeclared: false } queue)
+        {
+            queue.DroppedCount = Math.Max(queue.DroppedCount, count);
+            table.NoteChange(queue);
+        }
+    }
+
+    /// <inheritdoc cref="IItemDesk.NoteResumed"/>
+    public void NoteResumed(List<EventFilter> filters, ulong first, Instant now)
+    {
+        foreach (JobQueue queue in table.Queues.FindAll(static one => !one.IsDeclared))
+        {
+            if (queue.Open.Max is { Event: { Position: not EventStore.NoPosition } newest } job
+                && newest.Position >= first && filters.Exists(filter => filter.Names(newest)))
+            {
+                table.NoteHandled(queue, job.Id.Time);
+                roster.Announce(queue, now);
+            }
         }
     }
 
@@ -85,6 +160,7 @@ internal sealed class JobIntake(
 
     public void SetEpoch(JobQueue queue, ulong epoch, Instant now)
     {
+        queue.Role = queue.Role == QueueRole.Converted ? QueueRole.None : queue.Role;
         queue.NeedsScan = epoch % 2 == 1 && (queue.NeedsScan || !queue.IsDeclared);
         table.SetEpoch(queue, epoch);
         EpochChanged?.Invoke(queue, now);
@@ -127,7 +203,14 @@ internal sealed class JobIntake(
         {
             if ((queue ?? table.QueueOf(happened.Name)) is { } handled)
             {
+                // While this node was away, the others may have seen no handler for the event.
+                bool isLate = happened.IsFetched && history.IsCatchingUp && !handled.IsDeclared
+                    && time > handled.HandledUntil && roster.HandlesByName(handled);
                 table.NoteHandled(handled, time);
+                if (isLate)
+                {
+                    roster.Announce(handled, now);
+                }
             }
         }
         else if ((isCertain || (hasStore && !(time <= queue?.HandledUntil)))
@@ -193,7 +276,7 @@ internal sealed class JobIntake(
     /// <returns>Why this node does not send another event of that name; null if it does.</returns>
     public EventRefusal? RefusalOf(ReadOnlySpan<byte> wireName)
     {
-        if (table.JobSize < table.Room && table.Journal?.Fault is null)
+        if (table.JobSize < roster.SendingRoom && table.Journal?.Fault is null)
         {
             return null;
         }
@@ -201,11 +284,26 @@ internal sealed class JobIntake(
         ByteString name = new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false).Name;
         return table.Find(name) is not { IsDeclared: true } queue ? null
             : table.Journal?.Fault is { } fault ? new EventRefusal(EventRefusalKind.Unwritten, fault)
-            : table.HasRoomFor(queue) ? null
+            : table.HasRoomFor(queue, roster.SendingRoom) ? null
             : new EventRefusal(
                 EventRefusalKind.Overload,
                 $"no room in work queue '{name}': {queue.Open.Count} jobs are open and {queue.Failed.Count} "
                 + "have failed. See 'serf queue', or raise event_store_size");
+    }
+
+    private void SetRole(JobQueue queue)
+    {
+        QueueRole role = (queue.HasOwnHandler, roster.HandlesByName(queue)) switch
+        {
+            (true, false) => QueueRole.Worker,
+            (false, true) when queue.Role != QueueRole.None => QueueRole.Converted,
+            _ => QueueRole.None,
+        };
+        if (role != queue.Role)
+        {
+            queue.Role = role;
+            table.NoteChange(queue);
+        }
     }
 
     // A job from another member's table is still there, and is fetched again when there is room.

@@ -108,11 +108,7 @@ internal sealed class JobJournal(
 
     private static void Write(JobQueue queue, ByteBuffer output)
     {
-        int start = StoreRecord.Begin((byte)JobRecordKind.Queue, output);
-        queue.Entry.Write(output);
-        Varint.Write(queue.DroppedCount, output);
-        output.WriteByte(queue.NeedsScan ? (byte)1 : (byte)0);
-        StoreRecord.End(start, output);
+        queue.Write(output);
         queue.IsUnsaved = false;
     }
 

@@ -95,7 +95,8 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
                 {
                     table.NoteHandled(queue, entry.HandledUntil);
                     table.SetEpoch(queue, entry.Epoch);
-                    (queue.DroppedCount, queue.NeedsScan) = (parts.Number(), parts.Number() != 0);
+                    (queue.DroppedCount, ulong flags) = (parts.Number(), parts.Number());
+                    (queue.NeedsScan, queue.Role) = ((flags & 1) != 0, (QueueRole)((flags >> 1) & 3));
                 }
 
                 break;

@@ -247,7 +247,7 @@ internal sealed class JobLeases(
         bool wasActive = backoff.IsActive(now);
         if (outcome.IsSuccess)
         {
-            backoff.Reset();
+            backoff.NoteSuccess(now);
         }
         else if (!outcome.IsFinal && job.State.FailedOn.Length == 0)
         {

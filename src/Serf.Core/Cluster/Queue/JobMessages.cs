@@ -97,8 +97,11 @@ public sealed record JobHello(
 {
     private const byte NoWorker = 2;
 
-    /// <summary>The last queues that an operator has created or deleted on the node.</summary>
+    /// <summary>The last names whose entries have changed on the node, out of the order of events.</summary>
     public List<QueueEntry> Changed { get; init; } = [];
+
+    /// <summary>See <see cref="JobTable.Room"/>.</summary>
+    public long Room { get; init; }
 
     public ulong Stamp => Session + Version;
 
@@ -117,7 +120,10 @@ public sealed record JobHello(
     {
         JobHello hello = new(
             parts.Number(), parts.Number(), parts.Number(), (HelloTraits)parts.Number(int.MaxValue),
-            parts.Fixed(sizeof(ulong)), parts.Fixed(sizeof(ulong)), [], []);
+            parts.Fixed(sizeof(ulong)), parts.Fixed(sizeof(ulong)), [], [])
+        {
+            Room = (long)parts.Number(uint.MaxValue),
+        };
         for (ulong count = parts.Number(Limits.ItemNameCountMax); count > 0; count--)
         {
             hello.Handled.Add((uint)parts.Fixed(sizeof(uint)));
@@ -142,6 +148,7 @@ public sealed record JobHello(
         Varint.Write((ulong)Traits, output);
         Varint.WriteFixed(Sum, sizeof(ulong), output);
         Varint.WriteFixed(UnhandledSum, sizeof(ulong), output);
+        Varint.Write((ulong)Room, output);
         Varint.Write((ulong)Handled.Count, output);
         Handled.ForEach(name => Varint.WriteFixed(name, sizeof(uint), output));
         foreach (WorkerEntry worker in Queues)

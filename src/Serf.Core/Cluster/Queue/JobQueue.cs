@@ -26,6 +26,9 @@ internal sealed class JobQueue(ByteString name)
     /// <summary>This node has a <c>one:</c> handler for the name.</summary>
     public bool HasOwnHandler { get; set; }
 
+    /// <summary>What this node's handlers for the name have been since the epoch began.</summary>
+    public QueueRole Role { get; set; }
+
     /// <summary>The event store is still to be searched for events from before the declaration.</summary>
     public bool NeedsScan { get; set; }
 
@@ -52,6 +55,35 @@ internal sealed class JobQueue(ByteString name)
 
     public QueueEntry Entry => new(Name, Epoch, HandledUntil);
 
+    /// <summary>All open jobs, backwards from a point between the oldest and the newest one.</summary>
+    /// <param name="fraction">0 for the oldest job, 1 for the newest.</param>
+    public IEnumerable<Job> OpenBackwardsFrom(double fraction)
+    {
+        (Job oldest, Job newest) = (Open.Min!, Open.Max!);
+        ulong span = newest.Id.Time - oldest.Id.Time;
+        ulong time = oldest.Id.Time + Math.Min((ulong)(span * fraction), span);
+        Job point = new(new EventId(time, ulong.MaxValue), oldest.Event, this);
+        foreach (Job job in Open.GetViewBetween(oldest, point).Reverse())
+        {
+            yield return job;
+        }
+
+        foreach (Job job in time < newest.Id.Time ? Open.GetViewBetween(point, newest).Reverse() : [])
+        {
+            yield return job;
+        }
+    }
+
+    /// <summary>Writes the journal record of the properties.</summary>
+    public void Write(ByteBuffer output)
+    {
+        int start = StoreRecord.Begin((byte)JobRecordKind.Queue, output);
+        Entry.Write(output);
+        Varint.Write(DroppedCount, output);
+        output.WriteByte((byte)((NeedsScan ? 1 : 0) | ((int)Role << 1)));
+        StoreRecord.End(start, output);
+    }
+
     /// <summary>Adds the open and the failed jobs in a range of Lamport times to a list.</summary>
     /// <param name="last">The last time, inclusive.</param>
     public void Collect(ulong first, ulong last, List<Job> jobs)
@@ -64,6 +96,17 @@ internal sealed class JobQueue(ByteString name)
             jobs.AddRange(Failed.GetViewBetween(lower, upper));
         }
     }
+}
+
+internal enum QueueRole : byte
+{
+    None = 0,
+
+    /// <summary>The node has a <c>one:</c> handler for the name, and no <c>user:NAME</c> handler.</summary>
+    Worker = 1,
+
+    /// <summary>That handler has been changed into a <c>user:NAME</c> handler.</summary>
+    Converted = 2,
 }
 
 /// <summary>What nodes tell each other about a name.</summary>

@@ -14,6 +14,8 @@ internal sealed class JobScanner(
     // New Lamport times of early events, for those that a scan has read but not yet added.
     private readonly Dictionary<EventId, ulong> _retimed = [];
     private readonly HashSet<JobQueue> _adopting = [];
+    private readonly HashSet<ByteString> _searched = new(ByteString.Comparer);
+    private bool _isLookingUp;
     private ulong _liveEnd;
     private int _scanCount;
     private bool _isRecovering = true;
@@ -37,6 +39,39 @@ internal sealed class JobScanner(
             Journal.NoteChange();
         });
         table.Queues.ForEach(Adopt);
+        if (table.Completions.Count > 0 && inheritedEnd > 0)
+        {
+            FindQueues(0, inheritedEnd, static _ => true);
+        }
+    }
+
+    /// <summary>
+    /// A member with a release before 1.14 has ended jobs. It does not tell its handlers, so this node may
+    /// not know that their name is a queue.
+    /// </summary>
+    public void NoteEarlierMarks(List<ItemMark> marks)
+    {
+        int index = marks.FindIndex(
+            mark => mark.IsFinal && table.Find(mark.Id) is not { Queue.IsDeclared: true });
+        if (index < 0 || _isLookingUp)
+        {
+            return;
+        }
+
+        _isLookingUp = true;
+        writer.Run((store, _) =>
+        {
+            UserEvent? ended = store.Find(marks[index].Id, []);
+            return _ =>
+            {
+                _isLookingUp = false;
+                if (ended is not null && _searched.Count < Limits.ItemNameCountMax
+                    && _searched.Add(ended.Name))
+                {
+                    FindQueues(ended.Position, ulong.MaxValue, happened => happened.Name == ended.Name);
+                }
+            };
+        });
     }
 
     /// <summary>The table has seen a live event.</summary>
@@ -65,8 +100,10 @@ internal sealed class JobScanner(
 
         ByteString name = queue.Name;
         ulong foundCount = 0;
+        EventId? unknown = null;
+        bool isUpgraded = table.UnknownUntil > queue.HandledUntil && !queue.HasOwnHandler;
         Scan(
-            queue.DroppedCount == 0 ? ulong.MaxValue : 0,
+            queue.DroppedCount > 0 || isUpgraded ? 0 : ulong.MaxValue,
             ulong.MaxValue,
             happened => happened.Name == name,
             (happened, now) =>
@@ -76,8 +113,12 @@ internal sealed class JobScanner(
                 {
                     foundCount += Add(queue, happened, now) ? 1UL : 0;
                 }
+                else if (isUpgraded && happened.LamportTime > queue.HandledUntil)
+                {
+                    unknown = happened.Id;
+                }
             },
-            _ => EndAdoption(queue, foundCount));
+            _ => EndAdoption(queue, foundCount, unknown));
     }
 
     /// <inheritdoc cref="IItemDesk.Inherit"/>
@@ -102,9 +143,42 @@ internal sealed class JobScanner(
         return intake.Add(queue, happened, now) is not null && !isKnown;
     }
 
-    private void EndAdoption(JobQueue queue, ulong foundCount)
+    // From its first event with a tombstone on, a name was a queue, and its other events are open jobs.
+    private void FindQueues(ulong from, ulong to, Predicate<UserEvent> isWanted)
+    {
+        Dictionary<ByteString, JobQueue?> found = new(ByteString.Comparer);
+        Scan(from, to, isWanted, Take, static _ => { });
+
+        void Take(UserEvent happened, Instant now)
+        {
+            if (!found.TryGetValue(happened.Name, out JobQueue? queue))
+            {
+                if (table.Completions.Contains(happened.Id))
+                {
+                    found.Add(happened.Name, intake.DeclareFrom(happened, now));
+                }
+            }
+            else if (queue is { IsDeclared: true }
+                && BlockSums.BlockOf(happened.LamportTime) >= table.Completions.Floor)
+            {
+                Add(queue, happened, now);
+            }
+        }
+    }
+
+    /// <param name="unknown">The last event of which nobody knows whether it has had a handler.</param>
+    private void EndAdoption(JobQueue queue, ulong foundCount, EventId? unknown)
     {
         _adopting.Remove(queue);
+        if (unknown is { } id && table.Find(id) is null && !table.Completions.Contains(id))
+        {
+            node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: the stored events of '{queue.Name}' up to {id} are from before the "
+                + "upgrade, and may have had a handler. If they are waiting jobs, start one of their earlier "
+                + "workers with its event store, or send them again");
+        }
+
         ulong lostCount = queue.DroppedCount - Math.Min(queue.DroppedCount, foundCount);
         if (lostCount > 0)
         {

@@ -77,6 +77,11 @@ internal sealed class JobSync(
 
         request.Queues.ForEach(entry => intake.Merge(entry, now));
         using ByteBuffer records = new();
+        if (request is { Section: TableSection.Unhandled, From.Time: 0 })
+        {
+            table.Queues.FindAll(static one => one.DroppedCount > 0).ForEach(queue => queue.Write(records));
+        }
+
         EventId? next = Copy(request, records);
         List<QueueEntry> queues = request.Section == TableSection.Tombstones ? Entries() : [];
         peers.Stream(peer, new JobPiece(request.Token, next, queues, records.Written.ToArray()), now);
@@ -90,7 +95,7 @@ internal sealed class JobSync(
         }
 
         piece.Queues.ForEach(entry => intake.Merge(entry, now));
-        Add(piece.Records, now);
+        Add(piece.Records, transfer.IsHandover, now);
         if (piece.Next is { } next && EventId.Compare(next, transfer.From) > 0)
         {
             Ask(transfer with { From = next }, now);
@@ -224,7 +229,7 @@ internal sealed class JobSync(
         return null;
     }
 
-    private void Add(ReadOnlySpan<byte> records, Instant now)
+    private void Add(ReadOnlySpan<byte> records, bool isHandover, Instant now)
     {
         UserEvent? before = null;
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
@@ -243,6 +248,11 @@ internal sealed class JobSync(
             {
                 before = job.Event;
                 intake.Accept(job, now);
+            }
+            else if (record.Kind == (byte)JobRecordKind.Queue && isHandover)
+            {
+                VarintReader parts = new(record.Body);
+                intake.NoteDropped(QueueEntry.Read(ref parts), parts.Number(uint.MaxValue));
             }
         }
     }

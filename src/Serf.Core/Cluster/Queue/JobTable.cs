@@ -72,8 +72,9 @@ internal sealed class JobTable(long room)
     }
 
     /// <summary>Whether a sender may add a job. A long queue leaves some room to the short ones.</summary>
-    public bool HasRoomFor(JobQueue queue) =>
-        JobSize < room || (queue.Size < room / 16 && JobSize < room * 3 / 2);
+    /// <param name="limit">The <see cref="Room"/> of the node that has to store it.</param>
+    public bool HasRoomFor(JobQueue queue, long limit) =>
+        JobSize < limit || (queue.Size < limit / 16 && JobSize < limit * 3 / 2);
 
     /// <returns>False if the table is full. Other nodes may have a larger one.</returns>
     public bool TryAdd(Job job)
@@ -94,7 +95,7 @@ internal sealed class JobTable(long room)
     {
         bool isJob = job.Queue.IsDeclared || job.Queue.HasOwnHandler;
         Link(job);
-        while (!isJob && UnhandledSize > room / 8 && LongestUnhandled() is { Open.Min: { } oldest } longest)
+        while (!isJob && UnhandledSize > room / 2 && LongestUnhandled() is { Open.Min: { } oldest } longest)
         {
             Unlink(oldest);
             longest.DroppedCount++;

@@ -35,8 +35,10 @@ internal sealed class QueueShutdown(
     /// <inheritdoc cref="SerfNode.FinishItems"/>
     public void Begin(TimeSpan limit, Action<Instant> ended, Instant now)
     {
-        _isHandedOver |=
-            table.Journal is null || !roster.IsActive || (!table.HasQueues && table.UnhandledSize == 0);
+        bool hasTable =
+            table.Journal is null ? table.JobSize > 0 : table.HasQueues || table.UnhandledSize > 0;
+        _isHandedOver |= !roster.IsActive || !hasTable;
+        WarnOfDropped();
         if (IsIdle && _isHandedOver && marks.CountPeers().Behind == 0)
         {
             ended(now);
@@ -107,6 +109,18 @@ internal sealed class QueueShutdown(
             failed: at => _handoverUntil = _asked[^1] == next ? at : _handoverUntil);
     }
 
+    private void WarnOfDropped()
+    {
+        foreach (JobQueue queue in table.Queues.FindAll(static one => one.DroppedCount > 0))
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: {queue.DroppedCount} events of '{queue.Name}' that no handler has "
+                + "received had no room in memory, and are not handed over. If they are jobs, keep this "
+                + "event store until the queue has a worker");
+        }
+    }
+
     private void WarnOfJobs()
     {
         foreach (JobQueue queue in table.Queues.FindAll(static one => one.IsDeclared && one.Size > 0))
@@ -114,7 +128,8 @@ internal sealed class QueueShutdown(
             Node.Log.Write(
                 LogLevel.Warn,
                 $"serf: Work queue: no other member has confirmed that it stores the {queue.Open.Count} "
-                + $"open and {queue.Failed.Count} failed jobs of '{queue.Name}'. Keep this event store");
+                + $"open and {queue.Failed.Count} failed jobs of '{queue.Name}'. "
+                + (table.Journal is null ? "They may be lost" : "Keep this event store"));
         }
     }
 }

@@ -9,12 +9,18 @@ namespace Serf.Cluster;
 /// </summary>
 internal sealed class WorkerBackoff
 {
-    public const int FailureCountMin = 3;
+    private const int ToleranceMin = 3;
+    private const int ToleranceMax = 32;
 
     private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(30);
 
-    // A node that has had no job for this long after its pause counts as healthy again.
+    // A node that has had no job for this long after its pause counts as healthy again. A raised tolerance
+    // lasts as long.
     private static readonly TimeSpan _memory = TimeSpan.FromMinutes(1);
+
+    // The failure in a row with which the backoff begins.
+    private int _tolerance = ToleranceMin;
+    private Instant _tolerantUntil = Swim.Member.LongAgo;
 
     /// <summary>Jobs that have failed their first run on this node since its last success.</summary>
     public int FailureCount { get; private set; }
@@ -22,16 +28,48 @@ internal sealed class WorkerBackoff
     /// <summary>No job is taken before this time.</summary>
     public Instant Until { get; private set; } = Swim.Member.LongAgo;
 
-    public bool IsActive(Instant now) => FailureCount >= FailureCountMin && now < Until + _memory;
+    /// <summary>
+    /// Where in the queue to take the next job, see <see cref="JobQueue.OpenBackwardsFrom"/>; null for the
+    /// oldest. The jobs may be bad rather than the node, and bad jobs tend to lie together. So the node tries
+    /// the end, the middle, the quarters and so on (the van der Corput sequence).
+    /// </summary>
+    public double? Probe
+    {
+        get
+        {
+            double fraction = 1;
+            for (int rest = FailureCount - _tolerance, part = 2; rest > 0; rest /= 2, part *= 2)
+            {
+                fraction -= (double)(rest % 2) / part;
+            }
+
+            return FailureCount >= _tolerance ? fraction : null;
+        }
+    }
+
+    public bool IsActive(Instant now) => FailureCount >= _tolerance && now < Until + _memory;
 
     /// <param name="duration">How long the run took. A slow failure needs no further pause.</param>
     public void NoteFailure(TimeSpan duration, Instant now)
     {
-        if (++FailureCount >= FailureCountMin)
+        _tolerance = FailureCount == 0 && _tolerantUntil <= now ? ToleranceMin : _tolerance;
+        if (++FailureCount >= _tolerance)
         {
-            double seconds = Math.Min(Math.Pow(2, FailureCount - FailureCountMin), _pauseMax.TotalSeconds);
+            double seconds = Math.Min(Math.Pow(2, FailureCount - _tolerance), _pauseMax.TotalSeconds);
             Until = now + TimeSpan.FromSeconds(Math.Max(seconds - duration.TotalSeconds, 0));
         }
+    }
+
+    /// <summary>The failures before a success were the jobs' own, and more like them may follow.</summary>
+    public void NoteSuccess(Instant now)
+    {
+        if (FailureCount >= ToleranceMin - 1)
+        {
+            _tolerance = Math.Clamp(3 * FailureCount, _tolerance, ToleranceMax);
+            _tolerantUntil = now + _memory;
+        }
+
+        Reset();
     }
 
     public void Reset() => (FailureCount, Until) = (0, Swim.Member.LongAgo);

@@ -23,6 +23,7 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
 
     private readonly List<JobQueue> _changed = [];
     private List<uint> _handled = [];
+    private List<uint> _named = [];
     private ulong _session;
     private ulong _version;
     private string _told = "";
@@ -30,12 +31,18 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
 
     // The names that any member handles; null after a change.
     private (HashSet<uint> Names, bool IsAll)? _coverage;
+    private long? _storeRoom;
 
     /// <summary>The traits of this node. Call <see cref="NoteChange"/> after setting them.</summary>
     public HelloTraits Traits { get; set; }
 
     /// <summary>The cluster has an event store, so members need to know each other's handlers.</summary>
     public bool IsActive { get; private set; }
+
+    /// <summary>
+    /// The room for the jobs that this node sends: its own, or without a store that of the largest store.
+    /// </summary>
+    public long SendingRoom => table.Journal is null ? _storeRoom ??= FindStoreRoom() : table.Room;
 
     public override Instant Deadline => Instant.Min(DueAt, _compareAt);
 
@@ -52,11 +59,11 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
     public void Configure(List<EventFilter> filters, Instant now)
     {
         filters = filters.FindAll(static filter => filter.Type is "user" or "*");
-        _handled =
+        _named =
             [.. new SortedSet<uint>(filters.ConvertAll(static one => EventOrigin.HashOf(one.Name.Span)))];
         bool isAll =
-            filters.Exists(static one => one.Name.IsEmpty) || _handled.Count > Limits.ItemNameCountMax;
-        _handled = isAll ? [] : _handled;
+            filters.Exists(static one => one.Name.IsEmpty) || _named.Count > Limits.ItemNameCountMax;
+        _handled = isAll ? [] : _named;
         Traits = (Traits & ~HelloTraits.HandlesAll) | (isAll ? HelloTraits.HandlesAll : HelloTraits.None);
         _coverage = null;
         NoteChange(now);
@@ -86,7 +93,7 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
         }
     }
 
-    /// <summary>Tells all members that an operator has created or deleted a queue.</summary>
+    /// <summary>Tells all members a change of a name that they cannot derive from the events.</summary>
     public void Announce(JobQueue queue, Instant now)
     {
         _changed.Remove(queue);
@@ -102,10 +109,13 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
     /// <summary>A member has come, gone or changed.</summary>
     public void NoteMember(ByteString name, Instant now)
     {
-        _coverage = null;
+        (_coverage, _storeRoom) = (null, null);
         if (IsActive)
         {
-            members.Find(name.Span)?.Queue?.Greeting = default;
+            // After a rollback, the member's last hello is no longer true.
+            QueuePeer? peer = members.Find(name.Span)?.Queue;
+            peer?.Hello = peer.ReplicatesJobs ? peer.Hello : null;
+            peer?.Greeting = default;
             DueAt = Instant.Min(DueAt, now);
         }
     }
@@ -120,6 +130,14 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
         return isAll || (names.Count > 0 && names.Contains(queue?.Hash ?? EventOrigin.HashOf(name.Span)));
     }
 
+    /// <summary>Whether this node has a <c>user:NAME</c> handler for exactly this name.</summary>
+    public bool HandlesByName(JobQueue queue) => _named.Contains(queue.Hash);
+
+    /// <summary>Whether another member that has not left has a <c>one:</c> handler, or may have.</summary>
+    public bool MayHaveWorker(ByteString name) => peers.All.Exists(peer =>
+        peer != peers.Self && peer.Member is { Status: not MemberStatus.Left, Release.SharesWork: true }
+        && (peer.Hello is not { } hello || hello.Find(name) is not null));
+
     /// <returns>The other live members that have a <c>one:</c> handler for a name.</returns>
     public List<QueuePeer> WorkersOf(ByteString name) =>
         peers.Alive.FindAll(peer => peer.Hello?.Find(name) is not null);
@@ -133,7 +151,7 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
             return false;
         }
 
-        _coverage = peer.Hello?.Stamp == hello.Stamp ? _coverage : null;
+        (_coverage, _storeRoom) = peer.Hello?.Stamp == hello.Stamp ? (_coverage, _storeRoom) : (null, null);
         peer.StoppedAt = hello.Has(HelloTraits.Stopped) ? Instant.Min(peer.StoppedAt, now) : Instant.Never;
         peer.Hello = hello;
         peer.Greeting = peer.Greeting with { IsConfirmed = hello.Seen == _session + _version };
@@ -154,6 +172,7 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
         _session, _version, peer.Hello?.Stamp ?? 0, Traits | further, table.Sum, table.UnhandledSums.Total,
         _handled, OwnQueues(now))
     {
+        Room = table.Room,
         Changed = _changed.ConvertAll(static queue => queue.Entry),
     };
 
@@ -188,6 +207,14 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
     private List<WorkerEntry> OwnQueues(Instant now) => table.Queues
         .FindAll(static queue => queue.HasOwnHandler)
         .ConvertAll(queue => new WorkerEntry(queue.Entry, queue.Backoff.IsActive(now)));
+
+    private long FindStoreRoom()
+    {
+        long room = 0;
+        peers.Others.ForEach(peer =>
+            room = peer.Hello?.Has(HelloTraits.HasStore) == true ? Math.Max(room, peer.Hello.Room) : room);
+        return room == 0 ? table.Room : Math.Min(room, table.Room);
+    }
 
     // A failed member may come back and fetch the event.
     private (HashSet<uint>, bool) FindCoverage()

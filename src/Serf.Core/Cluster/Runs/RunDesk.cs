@@ -36,6 +36,9 @@ internal sealed class RunDesk(
     /// <summary>Read-only clients get only half of the watches, so that they cannot block a deploy.</summary>
     public bool HasRoomForReader => _watches.Count < Limits.RunWatchCountMax / 2;
 
+    /// <summary>Runs for each report of a member.</summary>
+    public Action<EventId, ClusterMember, EventReport, Instant>? Heard { get; init; }
+
     public RunSelection Selection => selection;
 
     public RunAnswers Answers => field ??= new RunAnswers(Node, members, history, peers, HearOwn);
@@ -120,6 +123,7 @@ internal sealed class RunDesk(
         if (_watches.Find(watch => watch.Token == token) is { } watch && members.Find(from) is { } member)
         {
             member.KeepsEvents = report.KeepsEvents;
+            Heard?.Invoke(watch.Id, member, report, now);
             if (RunSelection.IsBystander(watch, member, report) && watch.TryDismiss(member.Name))
             {
                 EndIfComplete(watch, now);

@@ -316,10 +316,11 @@ internal sealed class Worker(
         {
             _wasRead = true;
             string hint = isLate && !hasAnswered ? FlushHint : "";
+            string? late = isLate ? HandlerProcess.LimitText(_timeout) : null;
             End(
                 $"did not answer for {happened}{hint}",
                 now,
-                (status, _) => Finish(new RunOutcome(status.ToString())));
+                (status, _) => Finish(new RunOutcome(late ?? status.ToString())));
             return;
         }
 

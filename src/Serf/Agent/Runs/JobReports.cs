@@ -22,7 +22,7 @@ internal sealed class JobReports(SerfNode node)
     /// <summary>Retries the event if it is a failed job. Every node that is asked does that.</summary>
     /// <returns>Null, or the reason for a refusal.</returns>
     public string? Retry(EventId id, RetryOrder retry) =>
-        retry.Number != 0 && Find(id) is { Phase: JobPhase.Failed }
+        retry.Number != 0 && Find(id) is { Phase: JobPhase.Failed, HasEarlierWorker: false }
         ? Jobs.Retry(id, retry, MonotonicClock.Now)
         : null;
 

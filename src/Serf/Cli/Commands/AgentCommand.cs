@@ -40,9 +40,7 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
           one:NAME=COMMAND         Runs each event on only one node (a work queue).
           query:NAME=COMMAND       Runs for queries with this name.
           A,B=COMMAND              Runs for A and B. "*" matches every event.
-          A,no-repeat=COMMAND      Never runs twice for an event of type A.
-          A,OPTION:VALUE=COMMAND   Sets timeout:TIME, retries:NUMBER or, for one:NAME,
-                                   concurrency:NUMBER for this handler.
+          A,OPTION=COMMAND         no-repeat, timeout:TIME, retries:N or concurrency:N.
 
           The type is in SERF_EVENT, the name in SERF_USER_EVENT or SERF_QUERY_NAME, and
           the members or payload on stdin. A query handler's output is its response.
