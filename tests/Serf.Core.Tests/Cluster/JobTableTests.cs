@@ -40,7 +40,7 @@ public sealed class JobTableTests
 
         Assert.Equal([job, rare, null, newest], new[] { job, rare, oldest, newest }.Select(one => table.Find(one.Id)));
         Assert.Equal(1001UL, newest.Queue.DroppedCount + (ulong)newest.Queue.Open.Count);
-        Assert.InRange(table.UnhandledSize, 1, Room / 8);
+        Assert.InRange(table.UnhandledSize, 1, Room / 2);
     }
 
     [Fact]

@@ -302,7 +302,9 @@ internal sealed class ItemSeeker(
                 next = Instant.Min(next, queue.Backoff.Until);
             }
             else if (isReady && takesFrom != Instant.Never
-                && TryBegin(taker, queue, takesFrom, rounds, now, ref next))
+                && ((queue.Backoff.Probe is { } point
+                        && TryBegin(taker, queue.OpenBackwardsFrom(point), takesFrom, rounds, now, ref next))
+                    || TryBegin(taker, queue.Open, takesFrom, rounds, now, ref next)))
             {
                 return now + _patience;
             }
@@ -311,17 +313,17 @@ internal sealed class ItemSeeker(
         return next;
     }
 
-    /// <summary>Begins a round about the oldest job that may be asked for, and similar jobs.</summary>
+    /// <summary>Begins a round about the first job that may be asked for, and similar jobs.</summary>
     /// <param name="next">Lowered to the time at which a job may be asked for.</param>
     private bool TryBegin(
-        ItemTaker taker, JobQueue queue, Instant takesFrom, List<ItemRound> rounds, Instant now,
+        ItemTaker taker, IEnumerable<Job> jobs, Instant takesFrom, List<ItemRound> rounds, Instant now,
         ref Instant next)
     {
         List<Job> items = [];
         List<QueuePeer>? workers = null;
         (QueuePeer? Target, ItemWish Wish) way = default;
         int lookCount = 0;
-        foreach (Job item in queue.Backoff.Probe is { } point ? queue.OpenBackwardsFrom(point) : queue.Open)
+        foreach (Job item in jobs)
         {
             if (items.Count == Limits.ItemsPerMessageMax || (items.Count > 0 && ++lookCount > LookCountMax))
             {

@@ -55,23 +55,13 @@ internal sealed class JobQueue(ByteString name)
 
     public QueueEntry Entry => new(Name, Epoch, HandledUntil);
 
-    /// <summary>All open jobs, backwards from a point between the oldest and the newest one.</summary>
+    /// <summary>The open jobs, backwards from a point between the oldest and the newest one.</summary>
     /// <param name="fraction">0 for the oldest job, 1 for the newest.</param>
     public IEnumerable<Job> OpenBackwardsFrom(double fraction)
     {
-        (Job oldest, Job newest) = (Open.Min!, Open.Max!);
-        ulong span = newest.Id.Time - oldest.Id.Time;
+        (Job oldest, ulong span) = (Open.Min!, Open.Max!.Id.Time - Open.Min!.Id.Time);
         ulong time = oldest.Id.Time + Math.Min((ulong)(span * fraction), span);
-        Job point = new(new EventId(time, ulong.MaxValue), oldest.Event, this);
-        foreach (Job job in Open.GetViewBetween(oldest, point).Reverse())
-        {
-            yield return job;
-        }
-
-        foreach (Job job in time < newest.Id.Time ? Open.GetViewBetween(point, newest).Reverse() : [])
-        {
-            yield return job;
-        }
+        return Open.GetViewBetween(oldest, new Job(new(time, ulong.MaxValue), oldest.Event, this)).Reverse();
     }
 
     /// <summary>Writes the journal record of the properties.</summary>

@@ -37,7 +37,7 @@ internal sealed class RunDesk(
     public bool HasRoomForReader => _watches.Count < Limits.RunWatchCountMax / 2;
 
     /// <summary>Runs for each report of a member.</summary>
-    public Action<EventId, ClusterMember, EventReport, Instant>? Heard { get; init; }
+    public Action<EventId, ClusterMember, EventReport, Instant>? Heard { get; set; }
 
     public RunSelection Selection => selection;
 
