@@ -109,8 +109,8 @@ public sealed partial class SerfNode
             _node, _queryClock, _answers, new InternalQueries(_node, _members, _answers), _outlet);
         _queries = new QueryDesk(_node, _queryClock, _members, _openQueries, _queryInbox, _outbox);
         _keys = new KeyOperations(_node, _members, _queries);
-        _runs = new(_node, _members, new(_node, _members, _earlyIntents, _lost, _history), _history, _peers);
-        _runs.Heard = _items.NoteReport;
+        RunSelection selection = new(_node, _members, _earlyIntents, _lost, _history);
+        _runs = new RunDesk(_node, _members, selection, _history, _peers, _items);
         _once = new OnceDesk(_node, _members, _earlyIntents);
         _vote = new NameVote(_node, _members, _queries, _peers, Shutdown);
         Dialer dialer = new(_node, _peers, _book, _intents);

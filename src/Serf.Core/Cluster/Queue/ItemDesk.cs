@@ -247,6 +247,10 @@ internal sealed class ItemDesk : NodePart, IItemDesk
     public void NoteResumed(List<EventFilter> filters, ulong first, Instant now) =>
         _intake.NoteResumed(filters, first, now);
 
+    /// <summary>The event is a job that has neither ended nor failed.</summary>
+    public bool IsOpen(EventId id) =>
+        _table.Find(id) is { Queue.IsDeclared: true, State.Phase: not JobPhase.Failed };
+
     /// <summary>
     /// A member has reported its runs. A release before 1.14 sends no mark when a requested retry succeeds.
     /// </summary>

@@ -10,7 +10,8 @@ namespace Serf.Cluster;
 /// (<c>docs/protocol/extensions.md#results</c>).
 /// </summary>
 internal sealed class RunDesk(
-    NodeContext node, IMemberView members, RunSelection selection, EventHistory history, PeerCalls peers)
+    NodeContext node, IMemberView members, RunSelection selection, EventHistory history, PeerCalls peers,
+    ItemDesk jobs)
     : NodePart(node)
 {
     /// <summary>
@@ -35,9 +36,6 @@ internal sealed class RunDesk(
 
     /// <summary>Read-only clients get only half of the watches, so that they cannot block a deploy.</summary>
     public bool HasRoomForReader => _watches.Count < Limits.RunWatchCountMax / 2;
-
-    /// <summary>Runs for each report of a member.</summary>
-    public Action<EventId, ClusterMember, EventReport, Instant>? Heard { get; set; }
 
     public RunSelection Selection => selection;
 
@@ -123,7 +121,14 @@ internal sealed class RunDesk(
         if (_watches.Find(watch => watch.Token == token) is { } watch && members.Find(from) is { } member)
         {
             member.KeepsEvents = report.KeepsEvents;
-            Heard?.Invoke(watch.Id, member, report, now);
+            jobs.NoteReport(watch.Id, member, report, now);
+
+            // A new member may be about to fetch the job.
+            if (report.State is RunState.Unknown or RunState.JoinedLater && AwaitsJob(watch))
+            {
+                return;
+            }
+
             if (RunSelection.IsBystander(watch, member, report) && watch.TryDismiss(member.Name))
             {
                 EndIfComplete(watch, now);
@@ -262,11 +267,19 @@ internal sealed class RunDesk(
         }
     }
 
+    private bool AwaitsJob(RunWatch watch) => watch.Follows && jobs.IsOpen(watch.Id);
+
     private void EndIfComplete(RunWatch watch, Instant now)
     {
         if (watch.ComparisonCount > 0 && now < watch.ComparesUntil)
         {
             return;
+        }
+
+        // A worker may have joined since the last round.
+        if (AwaitsJob(watch))
+        {
+            selection.Apply(watch, now);
         }
 
         // A member that is down may stay down for days. It can be asked for its results when it is back.
