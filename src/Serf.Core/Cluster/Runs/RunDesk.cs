@@ -276,27 +276,25 @@ internal sealed class RunDesk(
             return;
         }
 
-        // A worker may have joined since the last round.
-        if (AwaitsJob(watch))
+        if (MayAnswer(watch, now))
+        {
+            return;
+        }
+
+        // A worker may have joined since the last round, and may even have finished the job.
+        if (watch is { IsItem: true, Follows: true } || AwaitsJob(watch))
         {
             selection.Apply(watch, now);
         }
 
-        // A member that is down may stay down for days. It can be asked for its results when it is back.
-        foreach (ByteString name in watch.Open())
-        {
-            ClusterMember? member = members.Find(name.Span);
-            bool mayAnswer = member is null
-                ? now < watch.JoinsUntil && !selection.IsGone(name)
-                : member.Status == MemberStatus.Alive;
-            if (mayAnswer)
-            {
-                return;
-            }
-        }
-
-        watch.End = default;
+        watch.End = MayAnswer(watch, now) ? watch.End : default;
     }
+
+    // A member that is down may stay down for days. It can be asked for its results when it is back.
+    private bool MayAnswer(RunWatch watch, Instant now) => watch.Open().Exists(
+        name => members.Find(name.Span) is { } member
+            ? member.Status == MemberStatus.Alive
+            : now < watch.JoinsUntil && !selection.IsGone(name));
 
     private void End(RunWatch watch)
     {

@@ -152,7 +152,8 @@ internal sealed class RunBook(
 
         past.FindRuns(id, (happened, results) =>
         {
-            happened ??= entry?.Event ?? jobs.Find(id)?.Event;
+            // A job that this node has fetched is not in its store, and may have ended during the search.
+            happened ??= (_entries.GetValueOrDefault(id) ?? entry)?.Event ?? jobs.Find(id)?.Event;
             if (happened is null)
             {
                 // A node that was down receives the event later, if events are durable.
