@@ -127,14 +127,14 @@ public sealed partial class RecipeTests : BlackboxTest
 
         AwaitMembers(3);
         Run("serf wait -rpc-addr=127.0.0.2:7373 -alive=3 && kill -KILL $agent3");
-        long firstMinute = DateTime.UtcNow.Ticks / TimeSpan.TicksPerMinute;
+        DateTime firstDay = DateTime.Now.AddMinutes(-90).Date;
 
         string output = Run($"(for n in 1 2; do (SERF_RPC_ADDR=127.0.0.$n:7373 {command}; echo $?) & done; wait)");
 
-        // Cron starts both calls in the same minute. This test may not, and then both calls may run the job.
-        bool isSameMinute = DateTime.UtcNow.Ticks / TimeSpan.TicksPerMinute == firstMinute;
+        // The job's day may end between the two calls.
+        bool isSameDay = DateTime.Now.AddMinutes(-90).Date == firstDay;
         int runCount = Recorded("backups").Length;
-        Assert.InRange(runCount, 1, isSameMinute ? 1 : 2);
+        Assert.InRange(runCount, 1, isSameDay ? 1 : 2);
         Assert.Equal(runCount == 1 ? ["0", "3"] : ["0", "0"], SortedLines(output));
     }
 

@@ -6,6 +6,9 @@ namespace Serf.Simulation;
 /// <summary>The program around a <see cref="SimHost"/> in a world that has its own stores and handlers.</summary>
 public interface ISimAgent
 {
+    /// <inheritdoc cref="ISerfEffects.Votes"/>
+    VoteBook? Votes { get; }
+
     SerfOptions Adjust(SerfOptions options);
 
     /// <returns>Null for a node without an event store.</returns>

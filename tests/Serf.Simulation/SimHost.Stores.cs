@@ -14,6 +14,8 @@ public sealed partial class SimHost
 
     long ISerfEffects.WallTime => Store?.WallTime ?? SimStore.TimeOf(_world.Now);
 
+    VoteBook? ISerfEffects.Votes => _agent?.Votes;
+
     /// <summary>Sends an event whose result comes when it is on disk.</summary>
     public void BeginUserEvent(ByteString name, byte[] payload, bool coalesce, Action<string?> ended) => Enter(() =>
     {

@@ -7,8 +7,8 @@ using Serf.Primitives;
 namespace Serf.Fuzz.Targets;
 
 /// <summary>
-/// The messages and the file of <c>serf once</c>. The first byte chooses a request, an answer or the file. A
-/// message reads the same after it was written, and a vote that was given is in the file.
+/// The messages and the file of <c>serf once</c>. The first byte chooses a request, an answer, the file or
+/// a message of agreed voters. A message reads the same after it was written, and a vote that was given is in the file.
 /// </summary>
 internal sealed class VoteTarget : FuzzTarget, ILog
 {
@@ -20,6 +20,22 @@ internal sealed class VoteTarget : FuzzTarget, ILog
         yield return [0, .. Bytes(_request.Write)];
         yield return [1, .. Bytes(new VoteAnswer(300, _vote, 5, Text("b")).Write)];
         yield return [2, .. Cast([], _request)];
+        VoterSet set = new VoterSet(7, 1, [new(Text("a"), 1)]).Next(new(Text("b"), 3));
+        VoterStatus status = new(1, 2, VoterTraits.Fit, set);
+        VoteBook book = new(Cast([], _request), static (_, _, _) => { }, () => 0, () => 0, this);
+        OnceMessage[] messages =
+        [
+            new BallotRequest(9, set.Stamp, 60, 2, Text("key"), _vote),
+            new BallotAnswer(9, WinnerState.Ended, _vote, [new(Text("key@1"), _vote.Winner)]),
+            status,
+            new VotePull(9, Text("key"), status),
+            new VotePiece(9, default, status, Bytes(output => book.Export(default, output))),
+            new RunNote(RunNews.Ended, 300, Text("key"), Text("ended")),
+        ];
+        foreach (OnceMessage message in messages)
+        {
+            yield return [3, .. Body(message)];
+        }
     }
 
     public override void Run(ReadOnlySpan<byte> input)
@@ -30,7 +46,7 @@ internal sealed class VoteTarget : FuzzTarget, ILog
         }
 
         byte[] content = input[1..].ToArray();
-        switch (input[0] % 3)
+        switch (input[0] % 4)
         {
             case 0 when VoteRequest.Read(content) is { } request:
                 FuzzException.Check(VoteRequest.Read(Bytes(request.Write)) == request, "a request reads otherwise");
@@ -43,6 +59,13 @@ internal sealed class VoteTarget : FuzzTarget, ILog
                 StoreTarget.RepairRecords(content);
                 _ = Cast(content, _request);
                 break;
+            case 3 when OnceMessage.Read(content, out _) is { } message:
+                byte[] body = Body(message);
+                FuzzException.Check(
+                    OnceMessage.Read(body, out _) is { } again && Body(again).AsSpan().SequenceEqual(body), "a message reads otherwise");
+                new VoteBook([], static (_, _, ended) => ended(null), () => 0, () => 0, this)
+                    .Import((message as VotePiece)?.Votes, wantsOpen: true);
+                break;
         }
     }
 
@@ -51,6 +74,8 @@ internal sealed class VoteTarget : FuzzTarget, ILog
     }
 
     private static ByteString Text(string text) => ByteString.FromText(text);
+
+    private static byte[] Body(OnceMessage message) => Bytes(output => message.Write("a"u8, output))[1..];
 
     private static byte[] Bytes(Action<ByteBuffer> write)
     {
@@ -77,7 +102,7 @@ internal sealed class VoteTarget : FuzzTarget, ILog
         FuzzException.Check(given == Open().Find(request.Key), "another vote after a restart");
         return file;
 
-        VoteBook Open() => new(file, Store, () => 1_800_000_000_000, this);
+        VoteBook Open() => new(file, Store, () => 1_800_000_000_000, () => 0, this);
 
         void Store(byte[] bytes, bool replaces, Action<string?> ended)
         {

@@ -50,8 +50,8 @@ internal sealed class NodeContext
     /// <summary>Null when the node keeps no snapshot.</summary>
     public SnapshotLog? Snapshot { get; init; }
 
-    /// <summary>Null when the node cannot store votes. Set once, before any part is used.</summary>
-    public VoterRoll? Voters { get; set; }
+    /// <summary>Set once, before any part is used.</summary>
+    public OnceDesk? Once { get; set; }
 
     /// <summary>Null when the node cannot store its members. Set once, before the start.</summary>
     public MemberRoll? Roll { get; set; }

@@ -167,8 +167,8 @@ public sealed partial class SerfNode : ISwimObserver
                 return true;
             case SerfMessageType type when ItemMessage.HasType(type):
                 return _items.Hear(type, body, now);
-            case SerfMessageType.VoteRequest or SerfMessageType.VoteAnswer:
-                return TryHandleVote((SerfMessageType)message[0], body);
+            case SerfMessageType.VoteRequest or SerfMessageType.VoteAnswer or SerfMessageType.Once:
+                return TryHandleVote((SerfMessageType)message[0], body, now);
             case SerfMessageType.Relay:
                 return _answers.Forward(body, now);
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Primitives;
 using Serf.Wire;
 
@@ -14,8 +15,24 @@ public sealed partial class SerfNode
     public string? BeginOnce(in OnceOrder order, OnceClient client, Instant now) =>
         _once.Begin(order, client, now);
 
+    /// <summary>A client tells what has become of the command of a call that has won.</summary>
+    /// <param name="detail">The exit status, or why it could not start.</param>
+    /// <param name="isThere">False when the client is gone. Its command then counts as ended.</param>
+    /// <returns>Null, or the reason for a refusal.</returns>
+    public string? ReportOnceRun(
+        in OnceOrder order, OnceTicket ticket, RunNews news, string detail, Func<bool> isThere,
+        Instant now) =>
+        _once.Report(order, ticket, news, detail, isThere, now);
+
+    /// <summary>Makes new voters from the live members, if no majority of the present ones answers.</summary>
+    /// <param name="ended">Receives null or the error, and the names of the voters.</param>
+    public void BeginVoterReset(Action<string?, string> ended, Instant now) => _once.BeginReset(ended, now);
+
+    /// <inheritdoc cref="OnceDesk.Stats"/>
+    public IReadOnlyList<KeyValuePair<string, string>> OnceStats() => _once.Stats();
+
     /// <returns>False if the message cannot be decoded.</returns>
-    private bool TryHandleVote(SerfMessageType type, ReadOnlySpan<byte> body)
+    private bool TryHandleVote(SerfMessageType type, ReadOnlySpan<byte> body, Instant now)
     {
         switch (type)
         {
@@ -26,7 +43,7 @@ public sealed partial class SerfNode
                 _once.Hear(answer);
                 return true;
             default:
-                return false;
+                return type == SerfMessageType.Once && _once.Hear(body, now);
         }
     }
 }

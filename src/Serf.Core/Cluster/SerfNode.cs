@@ -111,7 +111,7 @@ public sealed partial class SerfNode
         _keys = new KeyOperations(_node, _members, _queries);
         RunSelection selection = new(_node, _members, _earlyIntents, _lost, _history);
         _runs = new RunDesk(_node, _members, selection, _history, _peers, _items);
-        _once = new OnceDesk(_node, _members, _earlyIntents);
+        _once = new OnceDesk(_node, _members, _earlyIntents, _peers);
         _vote = new NameVote(_node, _members, _queries, _peers, Shutdown);
         Dialer dialer = new(_node, _peers, _book, _intents);
         _search = new PeerSearch(_node, _members, _lost, dialer, _peers);
@@ -312,7 +312,8 @@ public sealed partial class SerfNode
         IReadOnlyList<JoinTarget> targets, bool ignoreOld, CallEnded ended, Instant now) =>
         _joins.Begin(targets, ignoreOld, ended, now);
 
-    public void BeginLeave(CallEnded ended, Instant now) => _leave.Begin(ended, now);
+    public void BeginLeave(CallEnded ended, Instant now) =>
+        _leave.Begin((error, count, at) => _once.HandOver(end => ended(error, count, end), at), now);
 
     /// <summary>
     /// Changes a failed member to left. With <paramref name="prune"/>, also removes it from the list.

@@ -113,6 +113,14 @@ public interface IClientAgent
     /// <inheritdoc cref="SerfNode.BeginOnce"/>
     string? Once(in OnceOrder order, OnceClient client) => "this agent does not vote";
 
+    /// <inheritdoc cref="SerfNode.ReportOnceRun"/>
+    string? ReportOnceRun(
+        in OnceOrder order, OnceTicket ticket, RunNews news, string detail, Func<bool> isThere) =>
+        "this agent does not vote";
+
+    /// <inheritdoc cref="SerfNode.BeginVoterReset"/>
+    void ResetVoters(Action<string?, string> ended) => ended("this agent does not vote", "");
+
     HandlerList Handlers();
 
     /// <summary>Skips the events that wait for a handler.</summary>

@@ -83,6 +83,8 @@ public static class RpcCommands
         new("history", RpcAnswerForm.Opening) { IsReadOnly = true };
     public static readonly RpcCommand<RotateKeysRequest> RotateKeys = new("rotate-keys", RpcAnswerForm.Body);
     public static readonly RpcCommand<OnceRequest> Once = new("once", RpcAnswerForm.Body);
+    public static readonly RpcCommand<OnceRunRequest> OnceRun = new("once-run");
+    public static readonly RpcCommand ResetVoters = new("reset-voters", RpcAnswerForm.Body);
     public static readonly RpcCommand Queues = new("queues", RpcAnswerForm.Body) { IsReadOnly = true };
     public static readonly RpcCommand<JobsRequest> Jobs =
         new("jobs", RpcAnswerForm.Body) { IsReadOnly = true };

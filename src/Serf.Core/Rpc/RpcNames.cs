@@ -22,6 +22,7 @@ public static class RpcNames
     /// <summary>Outcomes of <c>once</c>.</summary>
     public const string Won = "won";
     public const string Taken = "taken";
+    public const string Busy = "busy";
     public const string NoMajority = "no-majority";
 
     public const string UnsupportedCommand = "Unsupported command";

@@ -241,16 +241,6 @@ public record struct RotateKeysReply(IReadOnlyList<ByteString> Lines) : IRecord
     }
 }
 
-/// <summary>Reply to <c>once</c>. Both strings are empty if the call was refused.</summary>
-public record struct OnceReply(string Outcome, string Detail) : IRecord
-{
-    void IRecord.Visit<TFields>(ref TFields fields)
-    {
-        Detail = fields.Text(1, "Detail"u8, Detail);
-        Outcome = fields.Text(0, "Outcome"u8, Outcome);
-    }
-}
-
 /// <summary>Reply to <c>publish</c>: the ID of the event, or nothing if it was refused.</summary>
 public record struct PublishReply(string Id) : IRecord
 {

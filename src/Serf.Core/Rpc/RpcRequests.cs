@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Primitives;
@@ -217,18 +216,6 @@ public record struct RotateKeysRequest(bool IsForced, IReadOnlyList<ByteString> 
     {
         Allowed = fields.Includes(Allowed is { Count: > 0 }) ? fields.Texts(1, "Allow"u8, Allowed) : [];
         IsForced = fields.Flag(0, "Force"u8, IsForced);
-    }
-}
-
-/// <summary>Body of <c>once</c>. The fields are those of <see cref="Cluster.OnceOrder"/>.</summary>
-public record struct OnceRequest(ByteString Key, int VoterCountMin, TimeSpan Keep, TimeSpan Timeout) : IRecord
-{
-    void IRecord.Visit<TFields>(ref TFields fields)
-    {
-        Keep = fields.Duration(2, "Keep"u8, Keep);
-        Key = fields.Text(0, "Key"u8, Key);
-        VoterCountMin = fields.Number(1, "Of"u8, VoterCountMin);
-        Timeout = fields.Duration(3, "Timeout"u8, Timeout);
     }
 }
 

@@ -80,6 +80,8 @@ public sealed partial class RpcSession
         { RpcCommands.History, static (session, request) => session.ReadHistory(request) },
         { RpcCommands.RotateKeys, static (session, request) => session.RotateKeys(request) },
         { RpcCommands.Once, static (session, request) => session.Once(request) },
+        { RpcCommands.OnceRun, static (session, request) => session.ReportOnceRun(request) },
+        { RpcCommands.ResetVoters, static session => session.ResetVoters() },
         { RpcCommands.Queues, static session => session.ListQueues() },
         { RpcCommands.Jobs, static (session, request) => session.ListJobs(request) },
         { RpcCommands.RetryJobs, static (session, request) => session.RetryJobs(request.Jobs) },
@@ -160,27 +162,6 @@ public sealed partial class RpcSession
         ulong sequence = _header.Sequence;
         _agent.RotateKeys(request, (error, lines) => Send(
             error, sequence, new RotateKeysReply(lines.ConvertAll(ByteString.FromText))));
-    }
-
-    private void Once(OnceRequest request)
-    {
-        ulong sequence = _header.Sequence;
-        OnceOrder order = new(request.Key, request.VoterCountMin, request.Keep, request.Timeout);
-        if (_agent.Once(order, new OnceClient(() => !_isClosed, End)) is { } error)
-        {
-            Reply(error, new OnceReply("", ""));
-        }
-
-        void End(OnceResult result)
-        {
-            string outcome = result.Outcome switch
-            {
-                OnceOutcome.Won => RpcNames.Won,
-                OnceOutcome.Taken => RpcNames.Taken,
-                _ => RpcNames.NoMajority,
-            };
-            Send(null, sequence, new OnceReply(outcome, result.Detail));
-        }
     }
 
     private void FilterMembers(MembersFilteredRequest request)

@@ -34,6 +34,9 @@ public sealed partial class RpcSession : IClientSession
     private ByteString _heldToken;
     private bool _isBodyNext;
     private bool _isRefused;
+
+    // The command of `serf once` inherits the connection, and may have fewer rights than its caller.
+    private bool _isForRun;
     private bool _isShaken;
     private ClientAccess _granted;
     private bool _isClosed;
@@ -206,6 +209,11 @@ public sealed partial class RpcSession : IClientSession
             Reply(RpcNames.UnsupportedCommand);
             Fail("Failed to evaluate request: command '" + _header.Command + "' not recognized");
             return;
+        }
+        else if (_isForRun && command != RpcCommands.OnceRun)
+        {
+            _isRefused = true;
+            Refuse("this connection belongs to the command of a once call");
         }
         else if (Access == ClientAccess.ReadOnly && !command.IsReadOnly)
         {

@@ -329,6 +329,7 @@ public enum SerfMessageType : byte
     JobUpdates = 213,
     JobRequest = 214,
     JobPiece = 215,
+    Once = 216,
 }
 
 /// <summary>

@@ -1,3 +1,4 @@
+using System;
 using Serf.Cluster;
 using Serf.Host;
 using Serf.Rpc;
@@ -11,4 +12,20 @@ internal sealed partial class SerfAgent
 
     string? IClientAgent.Once(in OnceOrder order, OnceClient client) =>
         _node.BeginOnce(order, client, MonotonicClock.Now);
+
+    string? IClientAgent.ReportOnceRun(
+        in OnceOrder order, OnceTicket ticket, RunNews news, string detail, Func<bool> isThere) =>
+        _node.ReportOnceRun(order, ticket, news, detail, isThere, MonotonicClock.Now);
+
+    void IClientAgent.ResetVoters(Action<string?, string> ended) => _node.BeginVoterReset(
+        (error, voters) =>
+        {
+            if (error is null)
+            {
+                Audit(new HistoryEntry(Now, "reset-voters", _node.Name.ToString(), Detail: "now " + voters));
+            }
+
+            ended(error, voters);
+        },
+        MonotonicClock.Now);
 }

@@ -199,6 +199,9 @@ internal sealed partial class SerfAgent : IClientAgent
         new("event_handlers", HandlerStats()),
         .. _store is null ? (Section[])[] : [new("event_store", AgentOptions.ToTags(_node.StoreStats()))],
         .. LossStats(),
+        .. _node.OnceStats() is { Count: > 0 } once
+            ? [new("once", AgentOptions.ToTags(once))]
+            : (Section[])[],
         .. ReloadStats(),
         new("runtime", RuntimeStats()),
         new("serf", AgentOptions.ToTags(_node.Stats(MonotonicClock.Now))),

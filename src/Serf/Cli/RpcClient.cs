@@ -95,6 +95,10 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         _calls.Dispose();
     }
 
+    /// <summary>Programs that this process starts keep the connection open, even if it is killed.</summary>
+    public void ShareWithChildren() =>
+        _ = Posix.Libc.DescriptorControl((int)socket.Handle, Posix.Libc.DescriptorSetFlags, 0);
+
     /// <summary>
     /// Closes the connection, even while <see cref="TryTakeRecord"/> is waiting. Safe on any thread.
     /// </summary>
@@ -170,6 +174,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     }
 
     public OnceReply Once(OnceRequest request) => Read<OnceReply>(Call(RpcCommands.Once, request));
+
+    public string ResetVoters() => Read<VotersReply>(Call(RpcCommands.ResetVoters)).Voters;
 
     public ReloadReply Reload() => Read<ReloadReply>(Call(RpcCommands.Reload));
 

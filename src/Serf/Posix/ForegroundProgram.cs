@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using System.Threading;
+using Serf.Primitives;
 
 namespace Serf.Posix;
 
@@ -11,25 +12,43 @@ namespace Serf.Posix;
 /// </summary>
 internal static unsafe class ForegroundProgram
 {
+    private const int ErrorNoProgram = 8;
+
+    // The kernel reads no more of a script.
+    private const int FirstLineSizeMax = 256;
+
     private static readonly int[] _forwarded =
     [
         Libc.SignalHangup, Libc.SignalInterrupt, Libc.SignalQuit, Libc.SignalTerminate, Libc.SignalUser1,
         Libc.SignalUser2,
     ];
 
-    /// <summary>Whether the program exists, and this process may run it.</summary>
+    /// <summary>Checks what can be known before the start.</summary>
     /// <param name="path">The variable PATH; null for the default of the C library.</param>
-    public static bool Exists(string program, string? path) => Array.Exists(
-        program.Contains('/', StringComparison.Ordinal) ? [""] : (path ?? "/bin:/usr/bin").Split(':'),
-        directory =>
+    /// <param name="file">The file of the program.</param>
+    /// <returns>Null, or why the program cannot start.</returns>
+    public static string? Check(string program, string? path, out string file)
+    {
+        string[] files = program.Contains('/', StringComparison.Ordinal) ? [program] : Array.ConvertAll(
+            (path ?? "/bin:/usr/bin").Split(':'), one => (one.Length == 0 ? "." : one) + "/" + program);
+        file = Array.Find(files, IsExecutable) ?? "";
+        if (file.Length == 0)
         {
-            string file = directory.Length == 0 ? program : directory + "/" + program;
-            return Libc.TryGetFacts(file, out FileFacts facts) && facts.IsRegular
-                && Libc.CheckAccess(file, Libc.AccessRun) == 0;
-        });
+            return "was not found or is not executable";
+        }
 
+        ReadOnlySpan<byte> line = FirstLineOf(file);
+        ReadOnlySpan<byte> words = line.StartsWith("#!"u8) ? line[2..].TrimStart(" \t"u8) : [];
+        ReadOnlySpan<byte> interpreter = words.IndexOfAny(" \t"u8) is >= 0 and int end ? words[..end] : words;
+        return interpreter.IsEmpty || IsExecutable(ByteText.FromBytes(interpreter))
+            ? null
+            : $"needs {GoText.Quote(interpreter)}, which was not found or is not executable";
+    }
+
+    /// <param name="file">From <see cref="Check"/>.</param>
+    /// <param name="hasStarted">False if no process has run.</param>
     /// <returns>Null, or why the program has failed.</returns>
-    public static string? Run(ReadOnlySpan<string> words)
+    public static string? Run(ReadOnlySpan<string> words, string file, out bool hasStarted)
     {
         Spawn.KeepExitStatuses();
         Lock gate = new();
@@ -57,6 +76,15 @@ internal static unsafe class ForegroundProgram
             byte** environment = Libc.GetEnvironment();
             error = Spawn.Program(
                 words, environment, input: 0, output: 1, ownGroup: false, out process, keepsIgnored: true);
+
+            // Shells and cron run a text file without "#!" as a script.
+            if (error == ErrorNoProgram && !FirstLineOf(file).Contains((byte)0))
+            {
+                error = Spawn.Program(
+                    ["/bin/sh", file, .. words[1..]], environment, input: 0, output: 1, ownGroup: false,
+                    out process, keepsIgnored: true);
+            }
+
             Libc.FreeEnvironment(environment);
         }
 
@@ -67,6 +95,21 @@ internal static unsafe class ForegroundProgram
         }
 
         registrations.ForEach(static registration => registration.Dispose());
+        hasStarted = error == 0;
         return error != 0 ? Spawn.ErrorText(error) : status == 0 ? null : new ExitStatus(status).ToString();
+    }
+
+    private static bool IsExecutable(string file) => Libc.TryGetFacts(file, out FileFacts facts)
+        && facts.IsRegular && Libc.CheckAccess(file, Libc.AccessRun) == 0;
+
+    // Empty if the file cannot be read.
+    private static ReadOnlySpan<byte> FirstLineOf(string file)
+    {
+        byte[] start = new byte[FirstLineSizeMax];
+        int descriptor = Libc.OpenFile(file, 0);
+        int count = 0;
+        _ = descriptor < 0 ? 0 : Libc.ReadAt(descriptor, 0, start, out count);
+        Spawn.Close(ref descriptor);
+        return start.AsSpan(0, Array.IndexOf(start, (byte)'\n', 0, count) is >= 0 and int end ? end : count);
     }
 }

@@ -46,6 +46,7 @@ internal static unsafe partial class Libc
     public const int WaitAnyProcess = -1;
 
     public const int DescriptorSetStatusFlags = 4;
+    public const int DescriptorSetFlags = 2;
     public const int DescriptorDuplicateCloseOnExec = 1030;
 
     public const short SpawnSetGroup = 2;

@@ -98,6 +98,16 @@ internal static unsafe partial class Libc
         return Format("%Y-%m-%d %H:%M:%S\0"u8, time) + fraction + Format(" %z %Z\0"u8, time);
     }
 
+    /// <summary>How far the local zone is ahead of UTC at a time.</summary>
+    public static TimeSpan LocalOffset(long unixSeconds)
+    {
+        // The field tm_gmtoff follows nine integers.
+        byte* time = stackalloc byte[BrokenDownTimeSize];
+        return BreakDownLocally(&unixSeconds, time) is null
+            ? TimeSpan.Zero
+            : TimeSpan.FromSeconds(*(long*)(time + (5 * sizeof(long))));
+    }
+
     /// <summary>The version of the C library.</summary>
     public static string Version() => Marshal.PtrToStringUTF8((nint)GetVersion()) ?? "";
 

@@ -41,8 +41,14 @@ public sealed class RpcCodecTests
         AssertAnyOrder(new RespondRequest(3, [1]));
         AssertAnyOrder(new QueryRequest([Text("n1")], _tags, true, 2, 5, Text("load"), [], Prompt: true, Reports: true));
         AssertAnyOrder(new FollowRunsRequest("12-00000000000000ff", Follow: true, Retry: true, 9, 100));
-        AssertAnyOrder(new OnceRequest(Text("backup"), 5, TimeSpan.FromHours(1), TimeSpan.FromSeconds(15)));
-        AssertAnyOrder(new OnceReply("taken", "n1"));
+        AssertAnyOrder(new OnceRequest(Text("backup"), 5, TimeSpan.FromHours(1), TimeSpan.FromSeconds(15))
+        {
+            NameSize = 3,
+            AllowsOverlap = true,
+            ReportsRun = true,
+        });
+        AssertAnyOrder(new OnceReply("won", "n1", "ticket"));
+        AssertAnyOrder(new OnceRunRequest(Text("backup"), 3, TimeSpan.FromHours(1), "ticket", "ended", "exit status 0"));
         AssertAnyOrder(new HistoryRequest(1_700_000_000_000, "deploy", Follow: true));
         AssertAnyOrder(new QueryRecord("response", Text("n1"), [1]));
         AssertAnyOrder(new RunsRecord(Text("n1"), new EventReport(RunState.Ended, [_result, _result], KeepsEvents: true)));

@@ -22,13 +22,13 @@ public sealed class ItemWorldTests
                 ItemSight.ItemSentByTwo, ItemSight.ItemRetry, ItemSight.NodePowerLost, ItemSight.NodesAllRestarted,
                 ItemSight.AllMachinesReplaced, ItemSight.WorkersAddedLate, ItemSight.DiskFull, ItemSight.GivenUpAfterCrashes,
                 ItemSight.RetryRequested, ItemSight.HandlerRemoved, ItemSight.AgainAfterDeath, ItemSight.AgainAfterCut,
+                ItemSight.OnceTakenAfterAllVotersChanged, ItemSight.OnceVotersReset,
             ],
             sight => Assert.True(campaign.Total[sight] > 0, $"{sight} was not seen"));
     }
 
     [Theory]
-    [InlineData(3_000_095UL)] // both senders of equal items run the first ID, and one run fails
-    [InlineData(3_000_155UL)] // a new node knows only members that are then removed for good
+    [InlineData(3_000_748UL)] // a node dies after it has won a job, and before its handler has it
     public void A_world_that_needs_a_rare_rule_keeps_the_promises(ulong seed) => Assert.Null(new SimWorld(seed).Run().Failure);
 
     [Fact]

@@ -31,6 +31,9 @@ internal sealed class Item(int number, ItemAgent[] senders, Instant sentAt)
     /// <summary>How often a node has taken it, whether or not a run began.</summary>
     public int TakeCount { get; set; }
 
+    /// <summary>Nodes that have died while they held it, also before a handler had taken it.</summary>
+    public int DeathCount { get; set; }
+
     /// <summary>Its failed runs since it was sent, or since an operator retried it.</summary>
     public int FailureCount { get; set; }
 

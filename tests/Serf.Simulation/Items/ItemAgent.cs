@@ -43,6 +43,8 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
 
     public SimHost Host { get; }
 
+    public VoteBook? Votes { get; private set; }
+
     public Instant StartedAt { get; }
 
     public Instant EndedAt { get; private set; } = Instant.Never;
@@ -143,6 +145,8 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
     {
         Note(isPowerLost ? "loses power" : "is killed");
         IsKilled = true;
+        Host.Serf.Jobs.List(default, JobPhase.Running, int.MaxValue).FindAll(static job => job.IsHeldHere)
+            .ForEach(job => _items.Checker.Find(job.Id).DeathCount++);
         Remove(isSilent: isPowerLost);
         Machine.Snapshot?.Crash(isPowerLost);
         if (isPowerLost)
@@ -175,6 +179,7 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
         }
 
         _store = StoreOpening.Open(Machine.Disk, new StoreOptions { Node = host.Name }, host);
+        Votes = new VoteBook(Machine.VoteFile, WriteVotes, () => SimStore.TimeOf(_world.Now), () => _world.Now.Nanoseconds / 1_000_000, host);
         return (_store, this);
     }
 
@@ -229,6 +234,13 @@ internal sealed class ItemAgent : ISimAgent, IStoreRunner, IPacketSink
     }
 
     void IPacketSink.Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part) => Host.Require($"it sends a packet with {fault}");
+
+    private void WriteVotes(byte[] bytes, bool replaces, Action<string?> ended) => Run((_, _) =>
+    {
+        string? fault = Machine.Disk!.IsFull ? "no space left on device" : null;
+        Machine.VoteFile = fault is not null ? Machine.VoteFile : replaces ? bytes : [.. Machine.VoteFile, .. bytes];
+        return _ => ended(fault);
+    });
 
     private List<Item> OpenItems() => [.. _items.Checker.Items.Where(item => !Machine.Kept.Contains(item) && JobsOf(item).Count > 0)];
 

@@ -168,7 +168,7 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
 
             List<JobInfo> failed = views[0];
             bool hasCrashed = failed.Exists(static job => job.State.CrashCount >= 3);
-            if (hasCrashed && (options.IsGentle || item.TakeCount < 3))
+            if (hasCrashed && (options.IsGentle || Math.Max(item.TakeCount, item.DeathCount) < 3))
             {
                 return $"{item} is given up after {item.TakeCount} turns";
             }

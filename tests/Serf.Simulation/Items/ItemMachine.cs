@@ -33,6 +33,9 @@ internal sealed class ItemMachine
 
     public int Slot { get; }
 
+    /// <summary>Every write to it is synced.</summary>
+    public byte[] VoteFile { get; set; } = [];
+
     /// <summary>It starts empty when an older machine is about to go.</summary>
     public bool IsReplacement { get; }
 

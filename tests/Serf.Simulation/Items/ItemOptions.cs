@@ -80,7 +80,7 @@ public sealed record ItemOptions
         {
             NodeCount = originalCount * generationCount,
             Swim = SwimOptions.Lan with { Compression = false },
-            Serf = new SerfOptions { Release = new ProgramRelease(1, 14, 0), HasSeeds = true },
+            Serf = new SerfOptions { Release = new ProgramRelease(1, 15, 0), HasSeeds = true },
             Chaos = TimeSpan.FromSeconds(chance.Between(20, 45)),
             LatencyMin = TimeSpan.FromSeconds(latency),
             LatencyMax = TimeSpan.FromSeconds(latency + chance.Between(0, 0.005)),

@@ -63,4 +63,16 @@ public enum ItemSight
 
     /// <summary>Two equal items have stayed one event: a sender did not hear the other, or ended first.</summary>
     UnrunTwin,
+
+    OnceStarted,
+    OnceTaken,
+
+    /// <summary>A key is taken although none of the voters of its start is a voter any more.</summary>
+    OnceTakenAfterAllVotersChanged,
+
+    /// <summary>Nodes that had never met the cluster have had voters of their own, and have started a key again.</summary>
+    OnceAgainInOtherCluster,
+
+    /// <summary>The majority of the voters was gone for good.</summary>
+    OnceVotersReset,
 }

@@ -23,6 +23,7 @@ internal sealed class ItemWorld
     private readonly SimChance _chance;
     private readonly ItemMachine[] _machines;
     private readonly ItemLinks _links;
+    private readonly ItemOnceCalls _once;
     private readonly Dictionary<Item, List<ItemMachine>> _knowers = [];
 
     // Nodes that have started, and have not tried to join yet.
@@ -43,6 +44,7 @@ internal sealed class ItemWorld
         (_world, _chance, Options) = (world, world.Chance, options);
         _machines = [.. Enumerable.Range(0, world.Options.NodeCount).Select(slot => new ItemMachine(world, slot, options))];
         _links = new ItemLinks(world);
+        _once = new ItemOnceCalls(world);
         Checker = new ItemChecker(world, options, _machines, _links);
         world.FoundDead = (judge, name) =>
         {
@@ -90,6 +92,7 @@ internal sealed class ItemWorld
         _world.RunUntil(_world.Now + _settling);
         Repeat(Options.Items, () => Send(Draw(), 1));
         Repeat(Options.Twins, SendTwins);
+        Repeat(rate: 1, () => _once.Call(Draw()));
         Repeat(Options.Reloads, Reload);
         Repeat(options.Leaves, EndOne);
         Repeat(options.Crashes, KillOne);
@@ -104,7 +107,7 @@ internal sealed class ItemWorld
         _world.RunUntil(_world.Now + (options.Chaos / 2) + _settling);
         Replace();
         _world.RunUntil(_world.Now + (options.Chaos / 2));
-        return RunCalm();
+        return RunCalm() ?? _once.Examine([.. Agents], mayReset: !Options.IsGentle);
     }
 
     /// <summary>A job kills the agent that runs it.</summary>

@@ -12,13 +12,23 @@ public enum OnceMachineKind
 {
     Voter,
     WithoutStore,
+
+    /// <summary>It does not know <c>serf once</c>.</summary>
     EarlierRelease,
+
+    /// <summary>It votes, but knows no agreed set of voters.</summary>
+    LegacyVoter,
 }
 
 /// <summary>A machine with a disk and a clock. They outlast its processes.</summary>
 public sealed class OnceMachine(OnceNetwork network, int number, OnceMachineKind kind)
 {
-    public OnceMachineKind Kind => kind;
+    /// <summary>Takes effect at the next start.</summary>
+    public OnceMachineKind Kind { get; set; } = kind;
+
+    public bool HasStore => Kind is OnceMachineKind.Voter or OnceMachineKind.LegacyVoter;
+
+    public VoterSet? Set => Process?.Votes?.Set;
 
     public string Name { get; } = $"n{number}";
 
@@ -70,11 +80,29 @@ public sealed class OnceMachine(OnceNetwork network, int number, OnceMachineKind
 
     public void Leave() => Process?.Enter(node => node.BeginLeave((_, _, _) => Kill(), network.Now));
 
+    public static OnceOrder OrderOf(string key, int of = 0) =>
+        new(ByteString.FromText(key), of, TimeSpan.FromHours(1), TimeSpan.FromSeconds(15))
+        {
+            ReportsRun = true,
+            NameSize = Math.Max(key.IndexOf('@', StringComparison.Ordinal), 0),
+        };
+
+    /// <returns>A list that gets the error or null, when the reset has ended.</returns>
+    public List<string?> ResetVoters()
+    {
+        List<string?> errors = [];
+        Process?.Enter(node => node.BeginVoterReset((error, _) => errors.Add(error), network.Now));
+        return errors;
+    }
+
+    public void Report(string key, OnceResult won, RunNews news) =>
+        Process?.Enter(node => node.ReportOnceRun(OrderOf(key), won.Ticket!.Value, news, "", () => true, network.Now));
+
     /// <returns>A list that gets the result, unless the process ends or refuses the call.</returns>
     public List<OnceResult> Call(string key, int of = 0, Action<OnceResult>? ended = null, Func<bool>? waits = null)
     {
         List<OnceResult> results = [];
-        OnceOrder order = new(ByteString.FromText(key), of, TimeSpan.FromHours(1), TimeSpan.FromSeconds(15));
+        OnceOrder order = OrderOf(key, of);
         Process?.Enter(node => node.BeginOnce(order, new OnceClient(waits ?? (() => true), End), network.Now));
         return results;
 
@@ -103,10 +131,14 @@ public sealed class OnceProcess : ISerfEffects, ISwimEffects, ILog
     {
         (_network, _machine) = (network, machine);
         Entropy = new SeededEntropy(network.Chance.Seed());
-        Votes = machine.Kind == OnceMachineKind.Voter ? new VoteBook(machine.File, Write, () => WallTime, this) : null;
+        Votes = machine.HasStore
+            ? new VoteBook(machine.File, Write, () => WallTime, () => network.Now.Nanoseconds / 1_000_000, this)
+            : null;
+        byte minor = machine.Kind switch { OnceMachineKind.EarlierRelease => 10, OnceMachineKind.LegacyVoter => 12, _ => 15 };
         SerfOptions options = new()
         {
-            Release = new ProgramRelease(1, machine.Kind == OnceMachineKind.EarlierRelease ? (byte)10 : (byte)11, 0),
+            Release = new ProgramRelease(1, minor, 0),
+            ExpectsPeers = network.Machines.Count > 1,
             ReconnectTimeout = machine.ReapTime,
         };
         SwimOptions swim = SwimOptions.Lan with
@@ -217,6 +249,7 @@ public sealed class OnceProcess : ISerfEffects, ISwimEffects, ILog
 
     public void Write(LogLevel level, string text)
     {
+        _network.Log?.Invoke($"{_machine.Name} [{level}] {text}");
         if (text.Contains("decoding", StringComparison.Ordinal) || text.Contains("damaged", StringComparison.Ordinal))
         {
             throw new SimFailureException($"{_machine.Name} logs: {text}");

@@ -16,6 +16,10 @@ public sealed class OnceNetwork(ulong seed)
 
     public List<OnceMachine> Machines { get; } = [];
 
+    public Action<string>? Log { get; set; }
+
+    public long PacketCount { get; private set; }
+
     /// <summary>The share of packets that are lost.</summary>
     public double Loss { get; set; }
 
@@ -51,6 +55,7 @@ public sealed class OnceNetwork(ulong seed)
 
     public void Send(OnceMachine from, NodeAddress target, byte[] packet)
     {
+        PacketCount++;
         if (!Chance.Happens(Loss))
         {
             After(Chance.Between(0.0002, 0.005), Deliver);

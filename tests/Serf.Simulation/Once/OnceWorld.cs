@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using System.Text;
 using Serf.Cluster;
+using Serf.Primitives;
 
 namespace Serf.Simulation.Once;
 
@@ -11,8 +11,8 @@ namespace Serf.Simulation.Once;
 /// period of faults a minority is cut off or killed, and the majority must start exactly one command.
 /// </summary>
 /// <remarks>
-/// In half of the worlds the calls name the number of voters, and any nodes join and leave. In the others they do
-/// not, and one node joins or leaves in each period.
+/// Machines join, leave, lose their disks and are replaced. A quarter of the worlds begin with release 1.12 and fixed
+/// voters instead, and are upgraded at each restart.
 /// </remarks>
 public sealed class OnceWorld
 {
@@ -22,9 +22,12 @@ public sealed class OnceWorld
 
     private readonly OnceNetwork _network;
     private readonly SimChance _chance;
-    private readonly Dictionary<string, string> _starts = [];
+
+    // The node of each start, by key and lineage. The lineage of the earlier release is 0, and so is its successor.
+    private readonly Dictionary<(string Key, ulong Lineage), string> _starts = [];
     private readonly List<OnceMachine> _members = [];
     private readonly int _of;
+    private readonly bool _isUpgrade;
 
     /// <param name="disksLie">Breaks the rule that a vote is on disk before it is given.</param>
     public OnceWorld(ulong seed, bool disksLie = false)
@@ -32,13 +35,15 @@ public sealed class OnceWorld
         _network = new OnceNetwork(seed);
         _chance = _network.Chance;
         int voterCount = 3 + _chance.Below(5);
-        _of = _chance.Happens(0.5) ? voterCount : 0;
-        bool reapsSoon = _of > 0 && _chance.Happens(0.5);
+        _isUpgrade = _chance.Happens(0.25);
+        _of = _isUpgrade || _chance.Happens(0.25) ? voterCount : 0;
+        bool reapsSoon = _chance.Happens(0.3);
+        OnceMachineKind voter = _isUpgrade ? OnceMachineKind.LegacyVoter : OnceMachineKind.Voter;
         double diskSecondsMax = _chance.Happens(0.5) ? 0.005 : 0.2;
         for (int index = voterCount + _chance.Below(3); index > 0; index--)
         {
             OnceMachine machine = _network.Add(
-                _members.Count < voterCount ? OnceMachineKind.Voter : (OnceMachineKind)(1 + _chance.Below(2)));
+                _members.Count < voterCount ? voter : (OnceMachineKind)(1 + _chance.Below(2)));
             machine.ClockOffsetSeconds = _chance.Between(-30, 30);
             (machine.DiskSecondsMax, machine.DiskLies) = (diskSecondsMax, disksLie);
             machine.ReapTime = reapsSoon ? TimeSpan.FromSeconds(5) : machine.ReapTime;
@@ -47,30 +52,42 @@ public sealed class OnceWorld
     }
 
     /// <summary>The calls that have ended, by outcome.</summary>
-    public int[] Counts { get; } = new int[3];
+    public int[] Counts { get; } = new int[4];
 
-    private List<OnceMachine> Voters => _members.FindAll(machine => machine.Kind == OnceMachineKind.Voter);
+    /// <summary>How often the majority of the voters was gone for good.</summary>
+    public int ResetCount { get; private set; }
+
+    /// <summary>Keys that have started again after a reset, or on nodes that had never met the cluster.</summary>
+    public int ExcusedCount { get; private set; }
+
+    private List<OnceMachine> Voters => _members.FindAll(machine => machine.HasStore);
+
+    private bool IsLegacy => _members.Exists(machine => machine.Kind == OnceMachineKind.LegacyVoter);
+
+    private double Seconds => (_network.Now - SimWorld.Origin).TotalSeconds;
 
     /// <returns>The exit code.</returns>
     public static int RunMany(ulong first, ulong last)
     {
-        long[] counts = new long[3];
+        long[] counts = new long[6];
         int failureCount = 0;
         for (ulong seed = first; seed <= last; seed++)
         {
             OnceWorld world = new(seed);
+            world._network.Log = first < last ? null : text => Console.WriteLine($"{world.Seconds,9:F3} {text}");
             if (world.Run() is { } failure)
             {
                 failureCount++;
                 Console.WriteLine($"{failure}; repeat with: serf-sim -once {seed}..{seed}");
             }
 
-            counts = [.. counts.Zip(world.Counts, (sum, count) => sum + count)];
+            counts = [.. counts.Zip([.. world.Counts, world.ResetCount, world.ExcusedCount], (sum, count) => sum + count)];
         }
 
         Console.WriteLine(
             $"{counts[(int)OnceOutcome.Won]} calls have started, {counts[(int)OnceOutcome.Taken]} have found their "
-            + $"key taken, {counts[(int)OnceOutcome.NoMajority]} have had no majority; {failureCount} seeds failed");
+            + $"key taken, {counts[(int)OnceOutcome.NoMajority]} have had no majority; {counts[4]} resets, "
+            + $"{counts[5]} keys have started again with unrelated voters; {failureCount} seeds failed");
         return failureCount == 0 ? 0 : 1;
     }
 
@@ -85,6 +102,12 @@ public sealed class OnceWorld
                 Disturb(period);
                 Calm();
                 Examine($"exam{period}");
+                if (period == PeriodCount - 2 && IsLegacy)
+                {
+                    Calm();
+                    Voters.ForEach(Upgrade);
+                }
+
                 Calm();
             }
 
@@ -92,7 +115,7 @@ public sealed class OnceWorld
         }
         catch (SimFailureException failure)
         {
-            return $"at {(_network.Now - SimWorld.Origin).TotalSeconds:F3} s: {failure.Message}";
+            return $"at {Seconds:F3} s: {failure.Message}";
         }
     }
 
@@ -101,11 +124,22 @@ public sealed class OnceWorld
     private List<OnceResult> Call(OnceMachine machine, string key) => machine.Call(key, _of, result =>
     {
         Counts[(int)result.Outcome]++;
-        if (result.Outcome == OnceOutcome.Won && !_starts.TryAdd(key, machine.Name))
+        ulong lineage = machine.Set is null or { InheritsVotes: true, Generation: 0 } ? 0 : machine.Set.Lineage;
+        bool isWon = result.Outcome == OnceOutcome.Won;
+        ExcusedCount += isWon && _starts.Keys.Any(start => start.Key == key) ? 1 : 0;
+        if (isWon && !_starts.TryAdd((key, lineage), machine.Name))
         {
-            throw new SimFailureException($"{key} has started twice: on {_starts[key]} and on {machine.Name}");
+            throw new SimFailureException($"{key} has started twice: on {_starts[(key, lineage)]} and on {machine.Name}");
         }
     });
+
+    private void Upgrade(OnceMachine machine)
+    {
+        machine.Kill();
+        machine.Kind = OnceMachineKind.Voter;
+        Restart(machine);
+        _network.Run(_chance.Between(0, 5));
+    }
 
     private void Calm()
     {
@@ -125,7 +159,7 @@ public sealed class OnceWorld
         for (int index = 0; index < KeyCount; index++)
         {
             // Most calls of a key come together, and faults come in the middle of them.
-            string key = $"key{(_of > 0 ? _chance.Below(period + 1) : period)}.{index}";
+            string key = $"key{_chance.Below(period + 1)}.{index}";
             double time = _chance.Between(0, PeriodSeconds - 10);
             double spread = _chance.Happens(0.5) ? 0.005 : 2;
             for (int count = 1 + _chance.Below(8); count > 0; count--)
@@ -138,12 +172,66 @@ public sealed class OnceWorld
             _network.After(_chance.Between(0, PeriodSeconds - 10), Fault);
         }
 
-        if (_of == 0)
+        for (int count = IsLegacy ? 0 : _chance.Below(4); count > 0; count--)
         {
             _network.After(_chance.Between(0, PeriodSeconds - 10), ChangeMembers);
         }
 
         _network.Run(PeriodSeconds + 15);
+        if (!IsLegacy && _chance.Happens(0.3))
+        {
+            ReplaceAll(period);
+        }
+    }
+
+    // Without faults, and at any pace: a node leaves as soon as its successor has joined.
+    private void ReplaceAll(int period)
+    {
+        Calm();
+        EnsureMajority();
+        double pause = _chance.Between(0.1, 3);
+        foreach (OnceMachine old in Voters)
+        {
+            Add(old, 0);
+            _network.Run(pause);
+            _members.Remove(old);
+            old.Leave();
+            Call(Draw(Voters), $"key{period}.{_chance.Below(KeyCount)}");
+            _network.Run(pause);
+            while (old.Process is not null)
+            {
+                _network.Run(0.1);
+            }
+        }
+
+        _network.Run(5);
+        if (EnsureMajority())
+        {
+            throw new SimFailureException("the majority was lost in a replacement without faults");
+        }
+    }
+
+    /// <returns>Whether a reset was needed.</returns>
+    private bool EnsureMajority()
+    {
+        if (IsLegacy || VoterMajority.Exists(Voters.ConvertAll(machine => machine.Process!.Votes!)))
+        {
+            return false;
+        }
+
+        ResetCount++;
+        List<string?> errors = Draw(Voters).ResetVoters();
+        _network.Run(15);
+        return errors is [null] ? true : throw new SimFailureException($"a reset has ended with [{string.Join(", ", errors)}]");
+    }
+
+    private void Add(OnceMachine seed, double delay)
+    {
+        OnceMachine joiner = _network.Add();
+        joiner.Side = seed.Side;
+        _members.Add(joiner);
+        joiner.Start();
+        _network.After(delay, () => joiner.Join([seed]));
     }
 
     private void ChangeMembers()
@@ -152,21 +240,20 @@ public sealed class OnceWorld
         {
             OnceMachine leaver = Draw(Voters);
             _members.Remove(leaver);
-            leaver.Leave();
-
-            // An operator removes a member whose leave the others have missed.
-            _network.After(PeriodSeconds + 15, leaver.Kill);
-            _network.After(PeriodSeconds + 20, () => _members.ForEach(machine => machine.Process?.Enter(node =>
-                node.BeginForceLeave(Encoding.UTF8.GetBytes(leaver.Name), prune: false, (_, _, _) => { }, _network.Now))));
-            return;
+            (_chance.Happens(0.5) ? leaver.Leave : (Action)leaver.Kill)();
+            _network.After(10, leaver.Kill);
         }
-
-        OnceMachine seed = Draw(Voters);
-        OnceMachine joiner = _network.Add();
-        joiner.Side = seed.Side;
-        _members.Add(joiner);
-        joiner.Start();
-        _network.After(_chance.Between(0, 3), () => joiner.Join([seed]));
+        else if (_chance.Happens(0.3))
+        {
+            OnceMachine wiped = Draw(Voters);
+            wiped.Kill();
+            wiped.File = [];
+            _network.After(_chance.Between(0, 5), () => Restart(wiped));
+        }
+        else
+        {
+            Add(Draw(Voters), _chance.Between(0, 3));
+        }
     }
 
     private void Fault()
@@ -186,7 +273,7 @@ public sealed class OnceWorld
             case 4:
                 machine.DiskFault = machine.DiskFault is null ? "no space left on device" : null;
                 break;
-            case 5 when _of > 0:
+            case 5:
                 machine.Leave();
                 _network.After(_chance.Between(2, 15), () => Restart(machine));
                 break;
@@ -205,6 +292,8 @@ public sealed class OnceWorld
     {
         if (_members.Contains(machine))
         {
+            bool upgrades = machine is { Kind: OnceMachineKind.LegacyVoter, Process: null } && _chance.Happens(0.2);
+            machine.Kind = upgrades ? OnceMachineKind.Voter : machine.Kind;
             machine.Start();
             _network.After(_chance.Between(0, _chance.Happens(0.7) ? 0.05 : 5), () => machine.Join(_members));
         }
@@ -213,9 +302,16 @@ public sealed class OnceWorld
     private void Examine(string key)
     {
         _network.Run(15);
-        _network.Loss = _chance.Swarm(0.05, 0.2);
+        EnsureMajority();
         OnceMachine[] voters = _chance.Shuffled([.. Voters]);
-        OnceMachine[] minority = voters[..((voters.Length - 1) / 2)];
+        OnceMachine[] agreed = [.. voters.Where(machine => IsLegacy || machine.Set?.Has(ByteString.FromText(machine.Name)) == true)];
+        if (!IsLegacy && (agreed.Length != Math.Min(voters.Length, Limits.VoterCountMax) || agreed[0].Set!.Voters.Length != agreed.Length))
+        {
+            throw new SimFailureException($"the voters are {voters[0].Set} among {string.Join(", ", voters.Select(one => one.Name))}");
+        }
+
+        _network.Loss = _chance.Swarm(0.05, 0.2);
+        OnceMachine[] minority = agreed[..((agreed.Length - 1) / 2)];
         bool isCut = _chance.Happens(0.5);
         Array.ForEach(minority, machine => (isCut ? () => machine.Side = 1 : (Action)machine.Kill)());
         _network.Run(_chance.Happens(0.5) ? 0 : 20);
@@ -235,7 +331,7 @@ public sealed class OnceWorld
             }
         }
 
-        if (!_starts.ContainsKey(key))
+        if (!_starts.Keys.Any(start => start.Key == key))
         {
             throw new SimFailureException($"{key} has not started, although a majority lives");
         }

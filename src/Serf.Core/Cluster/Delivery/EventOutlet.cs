@@ -44,7 +44,7 @@ internal sealed class EventOutlet : NodePart
     {
         MemberEvent happened = new(kind, [member.Info]);
         Node.Snapshot?.Record(happened, _memberClock.Time, now);
-        Node.Voters?.Note(kind, member, now);
+        Node.Once?.NoteMember(kind, member, now);
         Node.Roll?.Note(member.Name.Span);
         Node.Effects.MemberChanged(kind, member.Info);
         if (_members is null)

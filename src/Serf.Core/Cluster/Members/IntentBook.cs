@@ -64,6 +64,7 @@ internal sealed class IntentBook(
         // would be passed on forever.
         members.SetStatusTime(record, intent.LamportTime);
         book.ApplyLeave(record, intent.Prune, now);
+        Node.Once?.NoteLeave(intent.Node, isMember: true, now);
         return true;
     }
 
@@ -240,7 +241,7 @@ internal sealed class IntentBook(
         bool isNews = name.Length is > 0 and <= Limits.NameSizeMax && early.Offer(name, kind, time, now);
         if (isNews && kind == IntentKind.Leave)
         {
-            Node.Voters?.Book.SetVoter(ByteString.Copy(name), isVoter: false);
+            Node.Once?.NoteLeave(name, isMember: false, now);
             Node.Roll?.Note(name);
         }
 

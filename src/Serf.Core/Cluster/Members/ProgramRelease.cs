@@ -24,6 +24,9 @@ public readonly record struct ProgramRelease(byte Major, byte Minor, byte Patch)
     /// <summary>The node has a job table, and tells its handlers.</summary>
     public bool ReplicatesJobs => (Major, Minor) is ( > 1, _) or (1, >= 14);
 
+    /// <summary>The node knows an agreed set of voters for <c>serf once</c>.</summary>
+    public bool AgreesOnVoters => (Major, Minor) is ( > 1, _) or (1, >= 15);
+
     /// <summary>The node reads results of a replacing event, and of nodes that joined later.</summary>
     public bool KnowsReplacements => (Major, Minor) is ( > 1, _) or (1, >= 13);
 

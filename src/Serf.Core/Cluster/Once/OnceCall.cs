@@ -5,9 +5,28 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>A client asks for the right to start the command of a key.</summary>
-/// <param name="VoterCountMin">The minimum number of voters; 0 for the default.</param>
+/// <param name="VoterCountMin">How many voters the client expects at least; 0 for any number.</param>
 /// <param name="Keep">The time for which the key stays taken after this call.</param>
-public readonly record struct OnceOrder(ByteString Key, int VoterCountMin, TimeSpan Keep, TimeSpan Timeout);
+public readonly record struct OnceOrder(ByteString Key, int VoterCountMin, TimeSpan Keep, TimeSpan Timeout)
+{
+    /// <summary>The client reports the end of its command, and the history shows the run.</summary>
+    public bool ReportsRun { get; init; }
+
+    /// <inheritdoc cref="KeptVote.NameSize"/>
+    public int NameSize { get; init; }
+
+    /// <summary>The command may start while that of another period is still running.</summary>
+    public bool AllowsOverlap { get; init; }
+
+    /// <summary>Votes must outlast the call, and that of a run the time until it is renewed.</summary>
+    internal int KeepSeconds => (int)Math.Clamp(
+        Math.Ceiling((Keep + Timeout).TotalSeconds),
+        NameSize > 0 ? 4 * OnceRuns.RenewInterval.TotalSeconds : 0,
+        Limits.OnceKeepSecondsMax);
+
+    /// <summary>The key under which the voters decide, after this many winners have released it.</summary>
+    internal ByteString KeyOf(int instance) => instance == 0 ? Key : new([.. Key.Span, 0, (byte)instance]);
+}
 
 /// <summary>The end of a call.</summary>
 public enum OnceOutcome : byte
@@ -15,48 +34,84 @@ public enum OnceOutcome : byte
     NoMajority,
     Won,
     Taken,
+
+    /// <summary>The command of another period is still running. The key stays free.</summary>
+    Busy,
 }
 
-/// <param name="Detail">The node of the winner, or why there was no majority.</param>
-public readonly record struct OnceResult(OnceOutcome Outcome, string Detail);
+/// <summary>Identifies the win of a call.</summary>
+/// <param name="Instance">See <see cref="OnceOrder.KeyOf"/>.</param>
+public readonly record struct OnceTicket(ulong Call, int Instance);
+
+/// <param name="Detail">
+/// The node of the winner, the run that is in the way, or why there was no majority.
+/// </param>
+public readonly record struct OnceResult(OnceOutcome Outcome, string Detail)
+{
+    /// <summary>Null unless the call has won, and its client is to report its run.</summary>
+    public OnceTicket? Ticket { get; init; }
+}
 
 /// <summary>Waits for the end of a call.</summary>
-/// <param name="IsWaiting">False when the client is gone. The call ends then, without a result.</param>
+/// <param name="IsWaiting">
+/// False when the client is gone. The call ends then, without a result, and its command counts as ended.
+/// </param>
 public readonly record struct OnceClient(Func<bool> IsWaiting, Action<OnceResult> Ended);
 
 /// <summary>One call on its way to a decision: the proposer of single-decree Paxos.</summary>
-internal sealed class OnceCall(ulong id, OnceOrder order, OnceClient client, Instant start)
+/// <param name="proposal">The winner that the call proposes if no other may have been chosen.</param>
+internal sealed class OnceCall(Winner proposal, OnceOrder order, OnceClient client, Instant start)
 {
-    /// <summary>
-    /// How long a call waits for all live voters rather than just a majority. After many joins and leaves,
-    /// only a few voters may know the winner.
-    /// </summary>
+    /// <summary>How long a call waits for the decision of another one, before it outbids it.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan _pauseMin = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan _pauseMax = TimeSpan.FromMilliseconds(500);
 
-    private readonly Instant _patientUntil = start + Patience;
     private TimeSpan _pause = _pauseMin;
 
-    public ulong Id { get; } = id;
+    public Winner Proposal { get; } = proposal;
 
     public OnceOrder Order { get; } = order;
 
     public OnceClient Client => client;
 
+    public Instant Start { get; } = start;
+
     public Instant End { get; } = start + order.Timeout;
 
-    /// <summary>The vote that the call asks for: first a promise, then also a winner.</summary>
-    public Vote Wanted { get; private set; } = new(new Ballot(1, id), default, default);
+    /// <summary>Called with the chosen change, for a call that changes the voters.</summary>
+    public Action<Winner, Instant>? Decided { get; init; }
+
+    /// <summary>
+    /// The number in its ballots and answers. It changes with the instance and with the voters.
+    /// </summary>
+    public ulong Token { get; private set; }
+
+    /// <summary>The voters that are asked; null while there is no agreed set.</summary>
+    public VoterSet? Set { get; private set; }
+
+    public int Instance { get; set; }
+
+    public bool AvoidsOverlap => Set is not null && Order is { NameSize: > 0, AllowsOverlap: false };
+
+    public ByteString Key => Order.KeyOf(Instance);
+
+    /// <summary>
+    /// What the call asks for: a promise, then also a winner, and at last the final winner.
+    /// </summary>
+    public Vote Wanted { get; private set; }
 
     /// <summary>The last answer of each voter.</summary>
-    public Dictionary<ByteString, VoteAnswer> Answers { get; } = new(ByteString.Comparer);
+    public Dictionary<ByteString, BallotAnswer> Answers { get; } = new(ByteString.Comparer);
 
-    /// <summary>Members that have answered that they are not voters.</summary>
+    /// <summary>Without an agreed set: the members that have answered that they are not voters.</summary>
     public HashSet<ByteString> Abstainers { get; } = new(ByteString.Comparer);
 
-    public Instant AskAt { get; private set; } = start;
+    /// <summary>Without an agreed set: the most voters that any answer has reported.</summary>
+    public int RememberedCount { get; set; }
+
+    public Instant AskAt { get; private set; }
 
     /// <summary>When the call outbids another call that has not finished.</summary>
     public Instant OutbidAt { get; set; } = Instant.Never;
@@ -66,14 +121,26 @@ internal sealed class OnceCall(ulong id, OnceOrder order, OnceClient client, Ins
 
     public Instant Deadline => HasNews ? default : Instant.Min(AskAt, End);
 
-    public bool IsPatient(Instant now) => now < _patientUntil;
+    /// <summary>Begins anew with a promise, or with the final winner if that is known.</summary>
+    public void Restart(VoterSet? set, ulong token, Instant now)
+    {
+        (Set, Token) = (set, token);
+        Answers.Clear();
+        Want(Wanted.IsFinal ? Wanted : PromiseAfter(Wanted.Promised), now);
+    }
+
+    /// <summary>
+    /// The request for a promise in the next round. The last round is that of final winners.
+    /// </summary>
+    public Vote PromiseAfter(Ballot last) =>
+        new(new Ballot(Math.Min(last.Round, ulong.MaxValue - 2) + 1, Token), default, default);
 
     public void Want(in Vote vote, Instant now) =>
         (Wanted, AskAt, OutbidAt, _pause) = (vote, now, Instant.Never, _pauseMin);
 
     public void Postpone(Instant now)
     {
-        AskAt = Instant.Min(now + _pause, IsPatient(now) ? _patientUntil : Instant.Never);
+        AskAt = Instant.Min(now + _pause, now < Start + Patience ? Start + Patience : Instant.Never);
         _pause = _pause < _pauseMax / 2 ? _pause * 2 : _pauseMax;
     }
 

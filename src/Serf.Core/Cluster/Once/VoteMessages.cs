@@ -16,7 +16,7 @@ public readonly record struct Ballot(ulong Round, ulong Call)
 /// <summary>A call that is to start the command, and its node. The default is none.</summary>
 public readonly record struct Winner(ulong Call, ByteString Node);
 
-/// <summary>The state of one key at one voter (<c>docs/protocol/extensions.md#votes</c>).</summary>
+/// <summary>The state of one key at one voter (<c>docs/protocol/once.md#calls</c>).</summary>
 /// <param name="Promised">The voter refuses lower ballots.</param>
 /// <param name="Accepted">The ballot with which it has accepted the winner.</param>
 public readonly record struct Vote(Ballot Promised, Ballot Accepted, Winner Winner)
@@ -47,7 +47,10 @@ public readonly record struct Vote(Ballot Promised, Ballot Accepted, Winner Winn
     }
 }
 
-/// <summary>Asks a voter to promise a ballot, and to accept a winner if there is one.</summary>
+/// <summary>
+/// Asks a voter to promise a ballot, and to accept a winner if there is one. As a message, it is used only
+/// while there is no agreed set of voters.
+/// </summary>
 /// <param name="Wanted">The vote that the sender wants the voter to have.</param>
 /// <param name="KeepSeconds">The voter keeps its vote for at least this long.</param>
 public readonly record struct VoteRequest(ByteString Key, Vote Wanted, int KeepSeconds, ByteString Node)

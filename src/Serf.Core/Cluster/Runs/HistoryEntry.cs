@@ -7,7 +7,8 @@ namespace Serf.Cluster;
 /// change of a member.</summary>
 /// <param name="At">Milliseconds since 1970.</param>
 /// <param name="Kind"><c>event</c>, <c>run</c>, <c>query</c>, <c>query-run</c>, <c>done</c>, <c>gap</c>,
-/// <c>force-leave</c>, a change of keys such as <c>use-key</c>, or the type of a member event.</param>
+/// <c>force-leave</c>, <c>once</c>, a change of keys such as <c>use-key</c>, or the type of a member
+/// event.</param>
 /// <param name="Name">The name of the event or the member; empty for a run from the event store.</param>
 /// <param name="Id">The ID of the event; the default for a member.</param>
 /// <param name="Payload">Null for none.</param>
@@ -30,6 +31,7 @@ public sealed record HistoryEntry(
     public const string Done = "done";
     public const string Gap = "gap";
     public const string ForceLeave = "force-leave";
+    public const string Once = "once";
 
     /// <summary>The item of a <c>done</c> entry had run before.</summary>
     public bool IsAgain { get; init; }

@@ -270,6 +270,8 @@ internal sealed class HistoryBook(IPastEvents past, SignatureGate? gate = null) 
         private bool IsNamed(HistoryEntry entry) => Request.Name.Length == 0
             || ((entry.IsOfQuery || entry.Kind is HistoryEntry.Event or HistoryEntry.Run)
                 && entry.Name == Request.Name)
+            || (entry.Kind == HistoryEntry.Once
+                && (entry.Name + "@").StartsWith(Request.Name + "@", StringComparison.Ordinal))
             || (entry.Kind is HistoryEntry.Run or HistoryEntry.Done && _events.Contains(entry.Id));
 
         // The store records a different time for an event than its delivery time. The ID alone identifies an
@@ -280,6 +282,7 @@ internal sealed class HistoryBook(IPastEvents past, SignatureGate? gate = null) 
             HistoryEntry.Run => (entry.Id, entry.At, entry.Kind, entry.Command),
             HistoryEntry.Query or HistoryEntry.QueryRun =>
                 (new EventId(entry.QueryTime, 0), entry.At, entry.SenderName, entry.Command),
+            HistoryEntry.Once => (entry.Id, entry.At, entry.Detail, entry.Name),
             _ => (entry.Id, entry.At, entry.Kind, entry.Name),
         };
     }

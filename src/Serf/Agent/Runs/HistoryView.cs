@@ -56,6 +56,7 @@ internal sealed class HistoryView
             HistoryEntry.Run => _isOwn || entry.SenderName == _node,
             HistoryEntry.QueryRun => _isOwn,
             HistoryEntry.Event or HistoryEntry.Query or HistoryEntry.Done => NodeOf(entry) == _node,
+            HistoryEntry.Once => PartsOfRun(entry).Node == _node,
             _ => entry.Name == _node,
         };
         _isKnown |= isShown;
@@ -113,6 +114,10 @@ internal sealed class HistoryView
                 json.Text("outcome"u8, entry.Detail);
                 json.Key("again"u8).Bool(entry.IsAgain);
                 break;
+            case HistoryEntry.Once:
+                (string state, string node, string reason) = PartsOfRun(entry);
+                json.Text("state"u8, state).Text("node"u8, node).Text("reason"u8, reason);
+                break;
             default:
                 json.Text("reason"u8, entry.Detail);
                 break;
@@ -120,5 +125,13 @@ internal sealed class HistoryView
 
         json.EndObject();
         return json.Take() + "\n";
+    }
+
+    // Such as "ended on web1: exit status 0".
+    private static (string State, string Node, string Reason) PartsOfRun(HistoryEntry entry)
+    {
+        string[] halves = entry.Detail.Split(": ", 2);
+        string[] words = halves[0].Split(" on ", 2);
+        return (words[0], words[^1], halves.Length > 1 ? halves[1] : "");
     }
 }

@@ -17,6 +17,7 @@ internal static class VoteFile
             RecordFile.Read(path, Limits.OnceFileSizeMax),
             Write,
             static () => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
+            static () => Environment.TickCount64,
             log);
 
         void Write(byte[] bytes, bool replaces, Action<string?> ended) => runner.Run((_, _) =>

@@ -19,43 +19,66 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
     // With -every, a key is kept this much longer than its period, for nodes whose clocks are behind.
     private static readonly TimeSpan _clockMargin = TimeSpan.FromHours(1);
 
+    // A day of -daily begins this long before its time: when summer time ends, the clock goes back that far.
+    private static readonly TimeSpan _dayMargin = TimeSpan.FromHours(1);
+
+    private readonly Flag<string> _daily = flags.AddText("daily");
     private readonly Flag<TimeSpan> _every = flags.AddDuration("every");
     private readonly Flag<TimeSpan> _keep = flags.AddDuration("keep", TimeSpan.FromDays(7));
     private readonly Flag<long> _of = flags.AddInt("of");
+    private readonly Flag<bool> _overlap = flags.AddBool("overlap");
+    private readonly Flag<bool> _reset = flags.AddBool("reset-voters");
     private readonly Flag<TimeSpan> _timeout = flags.AddDuration("timeout", TimeSpan.FromSeconds(15));
 
     public override string Help => $$"""
         Usage: serf once [options] KEY -- COMMAND [ARGUMENTS]
 
           Runs a command on only one node. If several nodes call "serf once" with the
-          same key, at most one runs the command, even during a network partition. The
-          agents that have an event store choose the node by majority vote.
+          same key, at most one runs the command, even during a network partition. Up to
+          five agents that have an event store choose the node by majority vote.
 
           The exit code is 0 if the command ran here and succeeded, 2 if it ran here and
-          failed, 3 if another call took the key, 4 if there was no majority, and 1 for
-          any other error, such as an unreachable agent.
+          failed, 3 if another call took the key or an earlier period is still running,
+          4 if there was no majority, and 1 for any other error, such as an unreachable
+          agent. In a systemd unit, set SuccessExitStatus=3.
 
         Options:
 
-          -every=TIME               Allow one run per period of this length. Use 1m for
-                                    any crontab line. Default: none.
+          -daily=HH:MM              Allow one run per day, for a job that is due at this
+                                    local time and may start up to 23 hours late.
+                                    Default: none.
+          -every=TIME               Allow one run per period of this length, in UTC. All
+                                    calls for a run must fall into the same period.
+                                    Default: none.
           -keep=TIME                How long the key stays taken after the last call.
                                     Default: 168h; with -every, the period plus 1h.
-          -of=NUMBER                Number of voters, in case the agent knows of fewer.
-                                    Use 1 for a single node. Default: 2.
+          -of=NUMBER                Wait until the cluster has had a majority of this
+                                    many voters. Default: any number.
+          -overlap                  Start even while the command of an earlier period is
+                                    still running. Default: false.
+          -reset-voters             Make new voters from the live members, when most
+                                    voters are gone for good. A command that only they
+                                    voted for can then run again. Takes no KEY.
+                                    Default: false.
           -timeout=TIME             How long to wait for a majority. Default: 15s.
         {{ConnectionHelp}}
 
         Examples:
 
-          Run a cron job on one of five machines that share the same crontab line:
+          Run a nightly job on one of the machines that share the same crontab line:
 
-          $ serf once -every=1m -of=5 backup -- /usr/local/bin/backup
+          $ serf once -daily=02:30 backup -- /usr/local/bin/backup
 
           Migrate a database once per release:
 
           $ serf once migrate-v12 -- ./migrate.sh v12
         """;
+
+    /// <summary>The key with the local date on which the job was due last.</summary>
+    /// <param name="due">The time of day.</param>
+    /// <param name="now">With the offset of the local zone.</param>
+    internal static string KeyOfDay(string key, TimeSpan due, DateTimeOffset now) =>
+        key + "@" + (now.DateTime - due + _dayMargin).ToString("s", CultureInfo.InvariantCulture)[..10];
 
     /// <summary>The key with the start of the period, in UTC.</summary>
     internal static string KeyAt(string key, TimeSpan period, DateTimeOffset now)
@@ -67,41 +90,65 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
 
     protected override int Run(CliContext context)
     {
+        if (_reset.Value)
+        {
+            return ResetVoters(context);
+        }
+
         OnceRequest request = ReadRequest();
         ReadOnlySpan<string> words = Flags.Arguments[2..];
 
         // A machine without the program must not take the key from those that have it.
-        if (!ForegroundProgram.Exists(words[0], context.Environment("PATH")))
+        if (ForegroundProgram.Check(words[0], context.Environment("PATH"), out string file) is { } obstacle)
         {
-            return Fail(context, 1, $"Error: {words[0]} was not found or is not executable");
+            return Fail(context, 1, $"Error: {words[0]} {obstacle}");
         }
 
+        RpcClient? client = null;
         OnceReply reply;
         try
         {
             TimeSpan patience = TimeSpan.FromSeconds(
                 Math.Clamp(_timeout.Value.TotalSeconds, 0, Limits.OnceWaitSecondsMax));
-            using RpcClient client = Connect(context, "Error: ", patience + PollTimeout);
+            client = Connect(context, "Error: ", patience + PollTimeout);
             reply = client.Once(request);
         }
         catch (Exception refusal) when (refusal is SerfException or RpcClientException)
         {
             // stdout belongs to the command.
+            client?.Dispose();
             return Fail(context, 1, Failure + refusal.Message);
         }
 
+        if (reply.Outcome == RpcNames.Won)
+        {
+            using OnceReporter reporter =
+                new(client, () => Connect(context, "Error: ", PollTimeout), request, reply.Ticket ?? "");
+            return RunCommand(context, words, file, reporter);
+        }
+
+        client.Dispose();
         return reply.Outcome switch
         {
-            RpcNames.Won => ForegroundProgram.Run(words) is { } fault
-                ? Fail(context, CommandFailed, $"Error: {words[0]} has failed: {fault}")
-                : 0,
-
             // Cron sends a mail for any output.
             RpcNames.Taken => context.IsTerminal
                 ? Fail(context, Taken, $"{request.Key} is taken by {reply.Detail}")
                 : Taken,
+            RpcNames.Busy => Fail(context, Taken, $"{request.Key} is skipped: {reply.Detail}"),
             _ => Fail(context, NoMajority, $"Error: no majority for {request.Key}: {reply.Detail}"),
         };
+    }
+
+    private static int RunCommand(
+        CliContext context, ReadOnlySpan<string> words, string file, OnceReporter reporter)
+    {
+        string? fault = ForegroundProgram.Run(words, file, out bool hasStarted);
+        bool isTold = reporter.End(
+            hasStarted ? OnceRunRequest.Ended : OnceRunRequest.NotStarted, fault ?? "exit status 0");
+        return fault is null ? 0
+            : hasStarted ? Fail(context, CommandFailed, $"Error: {words[0]} has failed: {fault}")
+            : Fail(
+                context, 1, $"Error: {words[0]} cannot start: {fault}{(isTold ? "" : "; its key is taken")}");
     }
 
     private static int Fail(CliContext context, int exitCode, string text)
@@ -110,26 +157,60 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         return exitCode;
     }
 
+    private static TimeSpan? TimeOfDay(string text) =>
+        text.Split(':') is [string hours, { Length: 2 } minutes]
+        && byte.TryParse(hours, NumberStyles.None, null, out byte hour) && hour < 24
+        && byte.TryParse(minutes, NumberStyles.None, null, out byte minute) && minute < 60
+            ? new TimeSpan(hour, minute, 0)
+            : null;
+
+    private int ResetVoters(CliContext context)
+    {
+        if (Flags.Arguments.Length > 0)
+        {
+            throw Misuse("-reset-voters takes no key and no command.");
+        }
+
+        using RpcClient client = Connect(context, "Error resetting the voters: ");
+        context.Output.Write($"The voters are now {VisibleText.Of(client.ResetVoters())}\n");
+        return 0;
+    }
+
     private OnceRequest ReadRequest()
     {
-        if (Flags.Arguments is not [string key, "--", _, ..])
+        if (Flags.Arguments is not [string name, "--", _, ..])
         {
             throw Misuse("Expected KEY -- COMMAND after the options.");
         }
 
-        TimeSpan period = _every.Value;
-        string? mistake = ByteText.ToBytes(key).Length is 0 or > KeySizeMax
-                ? $"The key must be 1 to {KeySizeMax} bytes long."
+        int nameSize = ByteText.ToBytes(name).Length;
+        TimeSpan period = _daily.IsSet ? TimeSpan.FromDays(1) : _every.Value;
+        string? mistake = nameSize is 0 or > KeySizeMax ? $"The key must be 1 to {KeySizeMax} bytes long."
+            : _daily.IsSet && _every.IsSet ? "-daily cannot be used with -every."
+            : _daily.IsSet && TimeOfDay(_daily.Value) is null ? "-daily must be a time of day, such as 02:30."
             : _every.IsSet && (period <= TimeSpan.Zero || period.Ticks % TimeSpan.TicksPerSecond != 0)
                 ? "-every must be a whole number of seconds, at least 1s."
-            : _every.IsSet && _keep.IsSet && _keep.Value < period ? "-keep must not be less than -every."
+            : _keep.IsSet && _keep.Value < period
+                ? $"-keep must not be less than {(_daily.IsSet ? "24h" : "-every")}."
             : _of.IsSet && _of.Value is < 1 or > Limits.OnceVoterCountMax
                 ? $"-of must be 1 to {Limits.OnceVoterCountMax}."
             : null;
-        return mistake is not null ? throw Misuse(mistake) : new OnceRequest(
-            ByteString.FromText(_every.IsSet ? KeyAt(key, period, DateTimeOffset.UtcNow) : key),
-            (int)_of.Value,
-            _every.IsSet && !_keep.IsSet ? period + _clockMargin : _keep.Value,
-            _timeout.Value);
+        if (mistake is not null)
+        {
+            throw Misuse(mistake);
+        }
+
+        DateTimeOffset now = DateTimeOffset.UtcNow;
+        string key = _every.IsSet ? KeyAt(name, period, now)
+            : _daily.IsSet && TimeOfDay(_daily.Value) is { } due
+                ? KeyOfDay(name, due, now.ToOffset(Libc.LocalOffset(now.ToUnixTimeSeconds())))
+            : name;
+        TimeSpan keep = _every.IsSet && !_keep.IsSet ? period + _clockMargin : _keep.Value;
+        return new OnceRequest(ByteString.FromText(key), (int)_of.Value, keep, _timeout.Value)
+        {
+            ReportsRun = true,
+            NameSize = key == name ? 0 : nameSize,
+            AllowsOverlap = _overlap.Value,
+        };
     }
 }

@@ -202,6 +202,7 @@ internal static class MessageReadings
             SerfMessageType.StorePiece => ("storePiece", ReadOwn(type, body, reading)),
             SerfMessageType.VoteRequest => ("voteRequest", ReadOwn(type, body, reading)),
             SerfMessageType.VoteAnswer => ("voteAnswer", ReadOwn(type, body, reading)),
+            SerfMessageType.Once => ("once", ReadOwn(type, body, reading)),
             SerfMessageType.RunsRequest => ("runsRequest", ReadOwn(type, body, reading)),
             SerfMessageType.RunsAnswer => ("runsAnswer", ReadOwn(type, body, reading)),
             _ when ItemMessage.HasType(type) =>
@@ -344,6 +345,7 @@ internal static class MessageReadings
             ],
             SerfMessageType.VoteRequest => VoteReadings.Request(body),
             SerfMessageType.VoteAnswer => VoteReadings.Answer(body),
+            SerfMessageType.Once => VoteReadings.Message(body),
             SerfMessageType.RunsRequest when RunsRequest.TryRead(body, out RunsRequest request) =>
             [
                 new("Token", request.Token),

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Primitives;
 
 namespace Serf.Cli.Decode;
 
@@ -26,6 +27,33 @@ internal static class VoteReadings
             new("Node", answer.Node),
         ]
         : null;
+
+    public static List<Reading>? Message(ReadOnlySpan<byte> body) =>
+        OnceMessage.Read(body, out ReadOnlySpan<byte> from) is { } message
+            ? [new("Node", ByteString.Copy(from)), .. Of(message)]
+            : null;
+
+    private static Reading[] Of(OnceMessage message) => message switch
+    {
+        BallotRequest request =>
+            [Kind("request"), new("Epoch", request.Stamp.Epoch), new("Key", request.Key),
+                .. Of(request.Wanted)],
+        BallotAnswer answer => [Kind("answer"), new("Token", answer.Token), .. Of(answer.Vote)],
+        VoterStatus status =>
+        [
+            Kind("status"),
+            new("Epoch", status.Set?.Epoch ?? 0),
+            new("ReadyEpoch", status.ReadyEpoch),
+            new("Voters", ByteString.FromText($"{status.Set}")),
+        ],
+        VotePull pull => [Kind("pull"), new("After", pull.After)],
+        VotePiece piece => [Kind("piece"), new("Size", (long)piece.Votes.Length)],
+        RunNote note =>
+            [Kind("run"), new("News", (long)note.News), new("Key", note.Key), new("Text", note.Text)],
+        _ => [],
+    };
+
+    private static Reading Kind(string name) => new("Kind", ByteString.FromText(name));
 
     private static Reading[] Of(in Vote vote) =>
     [

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Primitives;
 using Serf.Simulation.Once;
 using Xunit;
 
@@ -16,30 +17,181 @@ public sealed class OnceTests
         Assert.All(Enumerable.Range(1, 20), seed => Assert.Null(new OnceWorld((ulong)seed).Run()));
 
     [Fact]
+    public void A_voter_fetches_again_from_a_source_that_has_become_ready() => Assert.Null(new OnceWorld(480).Run());
+
+    [Fact]
     public void The_checker_notices_votes_that_are_given_before_they_are_on_disk() => Assert.Contains(
         Enumerable.Range(1, 40).Select(seed => new OnceWorld((ulong)seed, disksLie: true).Run() ?? ""),
         failure => failure.Contains("has started twice", StringComparison.Ordinal));
 
     [Fact]
-    public void A_node_that_has_met_nobody_needs_to_be_told_that_it_is_alone()
+    public void A_node_alone_is_its_own_voter_unless_the_call_expects_more()
     {
         OnceMachine alone = Form(1)[0];
 
-        Assert.Equal(
-            new OnceResult(OnceOutcome.NoMajority, "1 of 2 voters have answered; a node alone needs -of=1"),
-            Call(alone, "key"));
-        Assert.Equal(new OnceResult(OnceOutcome.Won, "n0"), Call(alone, "key", of: 1));
+        Assert.Equal(OnceOutcome.NoMajority, Call(alone, "key", of: 3).Outcome);
+        Assert.Equal(OnceOutcome.Won, Call(alone, "key").Outcome);
         Assert.Equal(new OnceResult(OnceOutcome.Taken, "n0"), Call(alone, "key", of: 1));
+        Assert.Equal(OnceOutcome.NoMajority, Call(alone, "other", of: 3).Outcome);
     }
 
     [Fact]
-    public void Restarted_nodes_and_one_that_joins_them_count_the_voters_that_they_do_not_see()
+    public void A_key_stays_taken_while_the_cluster_shrinks_to_one_new_node()
     {
-        OnceMachine[] machines = Form(7);
+        OnceMachine[] old = Form(6);
+        Assert.Equal(OnceOutcome.Won, Call(old[5], "key").Outcome);
+        OnceMachine last = Form(1)[^1];
+
+        foreach (OnceMachine machine in old)
+        {
+            machine.Leave();
+            _network.Run(3);
+        }
+
+        Assert.Equal("n6", $"{last.Set}");
+        Assert.Equal(new OnceResult(OnceOutcome.Taken, "n5"), Call(last, "key"));
+    }
+
+    [Fact]
+    public void A_call_needs_no_more_packets_in_a_large_cluster()
+    {
+        OnceMachine caller = Form(80)[^1];
+        _network.Run(60);
+        long before = _network.PacketCount;
+
+        List<OnceResult> results = caller.Call("key");
+        _network.Run(0.05);
+
+        // Three requests and a note to each voter, two answers from each, and the cluster's probes in that time.
+        Assert.Equal(OnceOutcome.Won, Assert.Single(results).Outcome);
+        Assert.InRange(_network.PacketCount - before, 30, 79);
+    }
+
+    [Fact]
+    public void A_reset_is_refused_until_the_majority_is_gone_and_keeps_the_votes_of_the_living()
+    {
+        OnceMachine[] machines = Form(5);
+        Assert.Equal(OnceOutcome.Won, Call(machines[0], "key").Outcome);
+        Assert.Contains("no need", Reset(machines[4]), StringComparison.Ordinal);
+        Array.ForEach(machines[..3], machine => machine.Kill());
+
+        Assert.Matches("no answer from n0, n1, n2.*-reset-voters.*run again", Call(machines[4], "next").Detail);
+        Assert.Null(Reset(machines[4]));
+
+        Assert.Equal((OnceOutcome.Taken, OnceOutcome.Won), (Call(machines[3], "key").Outcome, Call(machines[3], "next").Outcome));
+    }
+
+    [Fact]
+    public void The_keys_of_two_clusters_stay_taken_when_they_are_joined()
+    {
+        OnceMachine[] all = [.. Enumerable.Range(0, 12).Select(_ => _network.Add())];
+        Array.ForEach(all, machine => machine.Start());
+        Array.ForEach(all[1..6], machine => machine.Join(all[..1]));
+        _network.Run(5);
+        Array.ForEach(all[7..], machine => machine.Join(all[6..7]));
+        Assert.Equal((OnceOutcome.Won, OnceOutcome.Won), (Call(all[0], "a").Outcome, Call(all[6], "b").Outcome));
+
+        all[5].Join(all[^1..]);
+        _network.Run(5);
+
+        Assert.All(all, machine => Assert.Equal(all[0].Set!.Stamp, machine.Set!.Stamp));
+        Assert.Equal((OnceOutcome.Taken, OnceOutcome.Taken), (Call(all[11], "a").Outcome, Call(all[5], "b").Outcome));
+    }
+
+    [Fact]
+    public void A_machine_from_a_cluster_that_is_gone_adopts_the_voters_of_a_working_one()
+    {
+        OnceMachine[] gone = Form(3);
+        Assert.Equal(OnceOutcome.Won, Call(gone[0], "old").Outcome);
+        Array.ForEach(gone, machine => machine.Kill());
+        OnceMachine[] working = [_network.Add(), _network.Add(), _network.Add()];
+        Array.ForEach(working, machine => machine.Start());
+        working[0].Join(working);
+        _network.Run(70);
+
+        gone[0].Start();
+        gone[0].Join(working);
+
+        Assert.Equal((OnceOutcome.Won, OnceOutcome.Won), (Call(working[1], "a").Outcome, Call(gone[0], "b").Outcome));
+        Assert.Equal(OnceOutcome.Taken, Call(working[2], "old").Outcome);
+    }
+
+    [Fact]
+    public void A_node_that_was_told_to_join_does_not_vote_alone_after_the_loss_of_its_disk()
+    {
+        OnceMachine wiped = Form(3)[2];
+        wiped.Kill();
+        (wiped.File, wiped.Side) = ([], 1);
+        wiped.Start();
+
+        Assert.Contains("has not met its cluster", Call(wiped, "key").Detail, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Agreed_voters_yield_to_a_majority_with_an_earlier_release_and_fetch_its_keys_later()
+    {
+        OnceMachine[] agreed = Form(2);
+        OnceMachine[] earlier = Form(3, kind: OnceMachineKind.LegacyVoter)[2..];
+        Array.ForEach(agreed, machine => machine.Side = 1);
+        Restart(agreed[0], OnceMachineKind.Voter);
+
+        Assert.Equal((OnceOutcome.Won, OnceOutcome.NoMajority), (Call(earlier[0], "key").Outcome, Call(agreed[0], "key").Outcome));
+
+        Array.ForEach(agreed, machine => machine.Side = 0);
+        Array.ForEach(earlier, machine => Restart(machine, OnceMachineKind.Voter));
+        Assert.Equal(OnceOutcome.Taken, Call(agreed[0], "key").Outcome);
+    }
+
+    [Fact]
+    public void A_period_is_skipped_while_an_earlier_one_runs_on_a_live_node()
+    {
+        OnceMachine[] machines = Form(6);
+        OnceResult first = Call(machines[5], "job@1");
+        _network.Run(2 * 3600);
+
+        Assert.Equal(new OnceResult(OnceOutcome.Busy, "job@1 is still running on n5"), Call(machines[0], "job@2"));
+        Assert.Equal(default, machines[0].Process!.Votes!.Find(ByteString.FromText("job@2")).Winner);
+        machines[5].Report("job@1", first, RunNews.Ended);
+        Assert.Equal(OnceOutcome.Won, Call(machines[1], "job@2").Outcome);
+        machines[1].Kill();
+        Assert.Equal(OnceOutcome.Won, Call(machines[2], "job@3").Outcome);
+    }
+
+    [Fact]
+    public void A_command_that_has_not_started_leaves_its_key_to_one_other_call()
+    {
+        OnceMachine[] machines = Form(3);
+        machines[0].Report("key", Call(machines[0], "key"), RunNews.Released);
+
+        Assert.Equal(OnceOutcome.Won, Call(machines[1], "key").Outcome);
+        Assert.Equal(new OnceResult(OnceOutcome.Taken, "n1"), Call(machines[2], "key"));
+    }
+
+    [Fact]
+    public void Keys_stay_taken_through_an_upgrade_and_for_a_late_node_of_the_earlier_release()
+    {
+        OnceMachine[] machines = Form(3, kind: OnceMachineKind.LegacyVoter);
+        for (int count = 0; count < 3; count++)
+        {
+            Assert.Equal(OnceOutcome.Won, Call(machines[0], $"key{count}").Outcome);
+            Restart(machines[count], OnceMachineKind.Voter);
+        }
+
+        Assert.Equal("n0, n1, n2", $"{machines[0].Set}");
+        Assert.All([0, 1, 2], count => Assert.Equal(OnceOutcome.Taken, Call(machines[count], $"key{count}").Outcome));
+        OnceMachine late = Form(1, kind: OnceMachineKind.LegacyVoter)[^1];
+        Assert.Equal((OnceOutcome.Taken, OnceOutcome.Won), (Call(late, "key0").Outcome, Call(late, "late").Outcome));
+        Assert.Equal(OnceOutcome.Taken, Call(machines[1], "late").Outcome);
+    }
+
+    [Fact]
+    public void Before_an_agreed_set_restarted_nodes_and_one_that_joins_them_count_the_voters_that_they_do_not_see()
+    {
+        OnceMachine[] machines = Form(7, kind: OnceMachineKind.LegacyVoter);
         Array.ForEach(machines, machine => machine.Kill());
         Array.ForEach(machines[..2], machine => machine.Start());
         machines[0].Join(machines[..2]);
-        OnceMachine fresh = _network.Add();
+        OnceMachine fresh = _network.Add(OnceMachineKind.LegacyVoter);
         fresh.Start();
         fresh.Join(machines[..1]);
 
@@ -93,7 +245,7 @@ public sealed class OnceTests
 
         Assert.Equal(OnceOutcome.Won, Call(voters[0], "key").Outcome);
         voters[1].Kill();
-        Assert.Equal("1 of 3 voters have answered; no answer from n7, n8", Call(voters[0], "next").Detail);
+        Assert.StartsWith("1 of 3 voters have answered; no answer from n7, n8.", Call(voters[0], "next").Detail, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -132,17 +284,33 @@ public sealed class OnceTests
     }
 
     // Adds voters, and joins all machines.
-    private OnceMachine[] Form(int count, int reapSeconds = 86_400)
+    private OnceMachine[] Form(int count, int reapSeconds = 86_400, OnceMachineKind kind = OnceMachineKind.Voter)
     {
         for (int index = 0; index < count; index++)
         {
-            _network.Add().ReapTime = TimeSpan.FromSeconds(reapSeconds);
+            _network.Add(kind).ReapTime = TimeSpan.FromSeconds(reapSeconds);
         }
 
         _network.Machines.ForEach(machine => machine.Start());
         _network.Machines.ForEach(machine => machine.Join(_network.Machines[..1]));
         _network.Run(10);
         return [.. _network.Machines];
+    }
+
+    private void Restart(OnceMachine machine, OnceMachineKind kind)
+    {
+        machine.Kill();
+        machine.Kind = kind;
+        machine.Start();
+        machine.Join(_network.Machines);
+        _network.Run(10);
+    }
+
+    private string? Reset(OnceMachine machine)
+    {
+        List<string?> errors = machine.ResetVoters();
+        _network.Run(15);
+        return Assert.Single(errors);
     }
 
     private OnceResult Call(OnceMachine machine, string key, int of = 0)

@@ -14,6 +14,7 @@ public sealed class VoteBookTests : ILog
     private readonly List<Vote> _given = [];
     private byte[] _file = [];
     private long _seconds = 1_800_000_000;
+    private long _jumpSeconds;
 
     private static byte[] Kept => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes"));
 
@@ -27,6 +28,32 @@ public sealed class VoteBookTests : ILog
         Assert.Equal(new Vote(new(3, 700), new(2, 500), new(500, Text("n1"))), book.Find(Text("open")));
         Assert.Equal(new Vote(Ballot.Final, Ballot.Final, new(900, Text("n2"))), book.Find(Text("done")));
         Assert.Empty(_lines);
+    }
+
+    // Release 1.15.0 wrote this file, as the only voter.
+    [Fact]
+    public void A_file_with_agreed_voters_is_read()
+    {
+        _file = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes-agreed"));
+        VoteBook book = Open();
+
+        Assert.Equal([new Voter(Text("web1"), book.Id)], book.Set!.Voters);
+        Assert.Equal((1UL, 1UL), (book.Set.Epoch, book.ReadyEpoch));
+        Assert.Equal((Text("web1"), WinnerState.Ended), (book.Find(Text("done")).Winner.Node, book.StateOf(Text("done"))));
+        Assert.Equal(WinnerState.Released, book.StateOf(Text("released")));
+        Assert.Empty(_lines);
+    }
+
+    [Fact]
+    public void A_jump_of_the_wall_clock_frees_no_key()
+    {
+        VoteBook book = Open();
+        Cast(book, "key");
+        Sync();
+
+        _jumpSeconds = 400 * 86_400;
+
+        Assert.All([book, Open()], one => Assert.NotEqual(default, one.Find(Text("key"))));
     }
 
     [Fact]
@@ -83,16 +110,17 @@ public sealed class VoteBookTests : ILog
         Assert.InRange(_file.Length, 1, 70 * 1024);
         Assert.Equal(9u, Open().Find(Text("again")).Promised.Round);
         Assert.NotEqual(default, Open().Find(Text("job@9999")));
-        Assert.Equal(default, Open().Find(Text("job@9998")));
+        Assert.Equal(default, book.Find(Text("job@9998")));
+        Assert.Equal(default, Open().Find(Text("job@9997")));
     }
 
     [Fact]
-    public void A_full_book_drops_no_vote_and_gives_none_for_a_new_key_until_some_expire()
+    public void A_full_book_drops_no_vote_and_gives_none_for_a_like_key_until_some_expire()
     {
         VoteBook book = Open();
         for (int number = 0; number <= Limits.OnceKeyCountMax; number++)
         {
-            Cast(book, $"{number}");
+            Cast(book, $"order-{number}");
             if (number % 1024 == 1023)
             {
                 Sync();
@@ -101,12 +129,16 @@ public sealed class VoteBookTests : ILog
 
         Sync();
         Assert.Equal(Limits.OnceKeyCountMax, _given.Count);
-        Assert.NotEqual(default, book.Find(Text("0")));
+        Assert.NotEqual(default, book.Find(Text("order-0")));
 
-        _seconds += 61;
-        Cast(book, "later");
+        Cast(book, "backup");
         Sync();
         Assert.Equal(Limits.OnceKeyCountMax + 1, _given.Count);
+
+        _seconds += 61;
+        Cast(book, "order-later");
+        Sync();
+        Assert.Equal(Limits.OnceKeyCountMax + 2, _given.Count);
     }
 
     void ILog.Write(LogLevel level, string text) => _lines.Add(text);
@@ -131,6 +163,7 @@ public sealed class VoteBookTests : ILog
             _file = fault is not null ? _file : replaces ? bytes : [.. _file, .. bytes];
             ended(fault);
         }),
+        () => (_seconds + _jumpSeconds) * 1000,
         () => _seconds * 1000,
         this);
 }

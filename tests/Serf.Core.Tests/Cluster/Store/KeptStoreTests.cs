@@ -242,7 +242,7 @@ public class KeptStoreTests
     }
 
     private static IEnumerable<string> VotersOf(MemoryFolder folder, List<string> lines) =>
-        new VoteBook(folder.Files["votes"], (_, _, _) => { }, () => 0, new ListLog(lines)).Voters.Select(name => name.ToString());
+        new VoteBook(folder.Files["votes"], (_, _, _) => { }, () => 0, () => 0, new ListLog(lines)).Voters.Select(name => name.ToString());
 
     private static string Describe(UserEvent one) => $"{one.Name} {Encoding.UTF8.GetString(one.Payload!)}";
 

@@ -1,0 +1,148 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Wire;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// The voters of releases before 1.15, which agree on no set: all members that have an event store
+/// (<c>docs/protocol/once.md#earlier-releases</c>). They vote while any has such a release. Their names
+/// are stored on disk, because a node that has restarted, or has reaped the other side of a partition, must
+/// not assume that the members it sees are the whole cluster.
+/// </summary>
+internal sealed class LegacyVoters(NodeContext node, VoteBook book, IMemberView members, RecentIntents early)
+    : NodePart(node)
+{
+    // A node that has never met another one may be about to join a cluster.
+    private const int VoterCountDefault = 2;
+
+    private Instant _startedAt = Instant.Never;
+
+    /// <summary>Handles the requests that this node sends to itself.</summary>
+    public Action<VoteRequest>? Loopback { get; set; }
+
+    /// <summary>Calls go to these voters, because the calls of some members may do so.</summary>
+    public bool IsInUse => book.HasEarlierVoters || !Node.Options.Release.AgreesOnVoters
+        || book is { Set: null, IsInherited: true };
+
+    /// <summary>A member has changed. This is first called for the node itself, at its start.</summary>
+    public void Note(SerfEventKind kind, ClusterMember member, Instant now)
+    {
+        bool isReaped = kind == SerfEventKind.MemberReap;
+        if (member.Name == Node.Name)
+        {
+            _startedAt = Instant.Min(_startedAt, now);
+        }
+        else if (member.Status != MemberStatus.Failed)
+        {
+            bool isEarlier = member.Release is { SharesWork: true, AgreesOnVoters: false };
+            bool hasLeft = isReaped || member.Status == MemberStatus.Left;
+            if (isEarlier && hasLeft && book.Set is null && book.Voters.Contains(member.Name)
+                && Node.Options.Release.AgreesOnVoters)
+            {
+                Node.Log.Write(
+                    LogLevel.Info,
+                    $"serf: Once: {member.Name} has left with release {member.Release}, which does not hand "
+                    + "over its votes. Upgrade it in place to keep them");
+            }
+
+            book.IsInherited |= book.Set is null && isEarlier;
+            book.SetVoter(member.Name, member.Release.SharesWork && !hasLeft, isEarlier);
+        }
+        else if (isReaped)
+        {
+            DueAt = now;
+        }
+    }
+
+    /// <summary>The voters other than this node, in any order.</summary>
+    public HashSet<ByteString> Others()
+    {
+        // Nodes that failed before this node joined may be voters.
+        HashSet<ByteString> names = new(book.Voters, ByteString.Comparer);
+        names.UnionWith(early.Strangers(Instant.Never));
+        names.Remove(Node.Name);
+        return names;
+    }
+
+    /// <summary>
+    /// The voters that keep the members from making their first set: they are down, or too old.
+    /// </summary>
+    public List<ByteString> Missing() => new List<ByteString>(Others()).FindAll(
+        name => !OncePeers.IsLive(members.Find(name.Span))
+            && members.Find(name.Span)?.Queue?.Hello?.Has(HelloTraits.HasStore) != false);
+
+    /// <summary>An operator has started afresh without the members that are down.</summary>
+    public void ForgetAbsent() => new List<ByteString>(book.Voters)
+        .FindAll(name => members.Find(name.Span)?.Status != MemberStatus.Alive)
+        .ForEach(name => book.SetVoter(name, isVoter: false));
+
+    /// <summary>A member has said whether it stores votes.</summary>
+    public void NoteVoter(ClusterMember member, bool isVoter)
+    {
+        if (member.Name != Node.Name && member.Status == MemberStatus.Alive)
+        {
+            book.SetVoter(member.Name, isVoter, isEarlier: !member.Release.AgreesOnVoters);
+        }
+    }
+
+    /// <summary>A new node may have joined a node that is partitioned from the rest of the cluster.</summary>
+    public int VoterCountOf(OnceCall call) =>
+        Math.Max(KnownCountOf(call), call.RememberedCount - call.Abstainers.Count);
+
+    /// <summary>At first a call waits for all live members, because only a few may know the winner.</summary>
+    public bool HasHeardEnough(OnceCall call, Instant now) => now >= call.Start + OnceCall.Patience
+        || members.FindOthers(member =>
+            IsAsked(member) && !call.Answers.ContainsKey(member.Name)
+                && !call.Abstainers.Contains(member.Name)).Count == 0;
+
+    public void AskAll(OnceCall call, in Vote wanted)
+    {
+        VoteRequest request = new(call.Key, wanted, call.Order.KeepSeconds, Node.Name);
+        using ByteBuffer message = new();
+        message.WriteByte((byte)SerfMessageType.VoteRequest);
+        request.Write(message);
+        foreach (ClusterMember member in members.FindOthers(IsAsked))
+        {
+            if (!call.Abstainers.Contains(member.Name))
+            {
+                Node.Swim.SendUserMessage(member.Address, message.Written, checksum: true);
+            }
+        }
+
+        Loopback!(request);
+    }
+
+    /// <summary>Further reasons why a call has found no majority.</summary>
+    public string Explain(OnceCall call) =>
+        (VoterCountOf(call) > Math.Max(KnownCountOf(call), VoterCountDefault)
+            ? "; other agents remember voters that this one does not know"
+            : "")
+        + (Others().Count == 0 && call.Order.VoterCountMin == 0 ? "; a node alone needs -of=1" : "");
+
+    /// <summary>Forgets voters that are long gone. Only the larger side of a partition may do that.</summary>
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        if (now - _startedAt <= Node.Options.ReconnectTimeout)
+        {
+            return;
+        }
+
+        List<ByteString> names = [.. book.Voters];
+        int aliveCount = names.FindAll(name => members.Find(name.Span)?.Status == MemberStatus.Alive).Count;
+        if ((aliveCount + 1) * 2 > names.Count + 1)
+        {
+            names.FindAll(name => members.Find(name.Span) is null)
+                .ForEach(name => book.SetVoter(name, isVoter: false));
+        }
+    }
+
+    private static bool IsAsked(ClusterMember member) =>
+        member.Release.SharesWork && member.Status is (MemberStatus.Alive or MemberStatus.Leaving);
+
+    private int KnownCountOf(OnceCall call) =>
+        Math.Max(
+            Others().Count + 1, call.Order.VoterCountMin > 0 ? call.Order.VoterCountMin : VoterCountDefault);
+}

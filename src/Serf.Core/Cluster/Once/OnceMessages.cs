@@ -1,0 +1,232 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Wire;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// A message of <c>serf once</c> between members of release 1.15 or later
+/// (<c>docs/protocol/once.md#messages</c>).
+/// </summary>
+public abstract record OnceMessage
+{
+    private protected abstract byte Kind { get; }
+
+    /// <returns>Null if the message is damaged.</returns>
+    public static OnceMessage? Read(ReadOnlySpan<byte> body, out ReadOnlySpan<byte> from)
+    {
+        VarintReader parts = new(body);
+        from = parts.Text();
+        OnceMessage? message = parts.Fixed(sizeof(byte)) switch
+        {
+            0 => BallotRequest.Read(ref parts),
+            1 => BallotAnswer.Read(ref parts),
+            2 => VoterStatus.Read(ref parts),
+            3 => VotePull.Read(ref parts),
+            4 => VotePiece.Read(ref parts),
+            5 => RunNote.Read(ref parts),
+            _ => null,
+        };
+        return parts.IsDamaged || !parts.Rest.IsEmpty ? null : message;
+    }
+
+    /// <summary>Writes the whole message, with its type.</summary>
+    public void Write(ReadOnlySpan<byte> from, ByteBuffer output)
+    {
+        output.WriteByte((byte)SerfMessageType.Once);
+        Varint.WriteText(from, output);
+        output.WriteByte(Kind);
+        WriteBody(output);
+    }
+
+    private protected static void WriteNumbers(ByteBuffer output, params ReadOnlySpan<ulong> numbers)
+    {
+        foreach (ulong number in numbers)
+        {
+            Varint.Write(number, output);
+        }
+    }
+
+    private protected static ByteString ReadKey(ref VarintReader parts)
+    {
+        ReadOnlySpan<byte> key = parts.Text();
+        return ByteString.Copy(key[..Math.Min(key.Length, Limits.OnceInstanceKeySizeMax)]);
+    }
+
+    private protected abstract void WriteBody(ByteBuffer output);
+}
+
+/// <summary>Asks a voter to promise a ballot, to accept a winner, or to store the final winner.</summary>
+/// <param name="Token">Echoed in the answer; 0 if none is wanted.</param>
+/// <param name="NameSize">See <see cref="KeptVote.NameSize"/>.</param>
+/// <param name="Key">Empty for the next change of the voters.</param>
+public sealed record BallotRequest(
+    ulong Token, VoterStamp Stamp, int KeepSeconds, int NameSize, ByteString Key, Vote Wanted) : OnceMessage
+{
+    private protected override byte Kind => 0;
+
+    internal static BallotRequest Read(ref VarintReader parts) => new(
+        parts.Number(), new VoterStamp(parts.Number(), parts.Number()),
+        (int)parts.Number(Limits.OnceKeepSecondsMax),
+        (int)parts.Number(Limits.OnceKeySizeMax), ReadKey(ref parts), Vote.Read(ref parts));
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        WriteNumbers(output, Token, Stamp.Lineage, Stamp.Epoch, (ulong)KeepSeconds, (ulong)NameSize);
+        Varint.WriteText(Key.Span, output);
+        Wanted.Write(output);
+    }
+}
+
+/// <summary>The answer to a <see cref="BallotRequest"/>.</summary>
+/// <param name="Vote">As it is on the voter's disk; the default if it has no room for the key.</param>
+public sealed record BallotAnswer(ulong Token, WinnerState State, Vote Vote, List<OpenRun> OpenRuns)
+    : OnceMessage
+{
+    private protected override byte Kind => 1;
+
+    internal static BallotAnswer Read(ref VarintReader parts)
+    {
+        BallotAnswer answer = new(
+            parts.Number(), (WinnerState)parts.Number((ulong)WinnerState.Released), Vote.Read(ref parts), []);
+        for (ulong count = parts.Number(Limits.OnceOpenRunCountMax); count > 0; count--)
+        {
+            answer.OpenRuns.Add(
+                new OpenRun(ReadKey(ref parts), new Winner(parts.Number(), Vote.Shorten(parts.Text()))));
+        }
+
+        return answer;
+    }
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        WriteNumbers(output, Token, (ulong)State);
+        Vote.Write(output);
+        Varint.Write((ulong)OpenRuns.Count, output);
+        foreach (OpenRun run in OpenRuns)
+        {
+            Varint.WriteText(run.Key.Span, output);
+            Varint.Write(run.Winner.Call, output);
+            Varint.WriteText(run.Winner.Node.Span, output);
+        }
+    }
+}
+
+/// <summary>The facts about a node in its <see cref="VoterStatus"/>.</summary>
+[Flags]
+public enum VoterTraits
+{
+    None = 0,
+    WantsReply = 1,
+
+    /// <summary>The node can write its votes, and is not leaving.</summary>
+    Fit = 2,
+
+    /// <summary>
+    /// The node knows of a member that is down or has an earlier release, and may have votes.
+    /// </summary>
+    MissesMember = 4,
+
+    /// <inheritdoc cref="VoteBook.IsInherited"/>
+    Inherited = 8,
+
+    /// <summary>
+    /// The node has just come from another lineage, or from none, with keys that are taken.
+    /// </summary>
+    HasForeignVotes = 16,
+}
+
+/// <summary>Tells a member which set of voters this node knows.</summary>
+/// <param name="Id">See <see cref="Voter.Id"/>; 0 for a node without an event store.</param>
+/// <param name="ReadyEpoch">See <see cref="VoteBook.ReadyEpoch"/>.</param>
+public sealed record VoterStatus(ulong Id, ulong ReadyEpoch, VoterTraits Traits, VoterSet? Set) : OnceMessage
+{
+    private protected override byte Kind => 2;
+
+    public bool Has(VoterTraits trait) => (Traits & trait) != 0;
+
+    internal static VoterStatus Read(ref VarintReader parts) =>
+        new(parts.Number(), parts.Number(), (VoterTraits)parts.Number(int.MaxValue),
+            VoterSet.Read(ref parts));
+
+    internal void WriteFields(ByteBuffer output) => WriteBody(output);
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        WriteNumbers(output, Id, ReadyEpoch, (ulong)Traits);
+        VoterSet.Write(Set, output);
+    }
+}
+
+/// <summary>
+/// Asks a member for its votes. The member first adopts the set, and so leaves the previous one.
+/// </summary>
+/// <param name="After">Only later keys are wanted.</param>
+public sealed record VotePull(ulong Token, ByteString After, VoterStatus Status) : OnceMessage
+{
+    private protected override byte Kind => 3;
+
+    internal static VotePull Read(ref VarintReader parts) =>
+        new(parts.Number(), ReadKey(ref parts), VoterStatus.Read(ref parts));
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.Write(Token, output);
+        Varint.WriteText(After.Span, output);
+        Status.WriteFields(output);
+    }
+}
+
+/// <summary>The answer to a <see cref="VotePull"/>.</summary>
+/// <param name="Last">The key after which the next request continues; empty at the end.</param>
+/// <param name="Votes">See <see cref="VoteBook.Export"/>.</param>
+public sealed record VotePiece(ulong Token, ByteString Last, VoterStatus Status, byte[] Votes) : OnceMessage
+{
+    private protected override byte Kind => 4;
+
+    internal static VotePiece Read(ref VarintReader parts) =>
+        new(parts.Number(), ReadKey(ref parts), VoterStatus.Read(ref parts), parts.Text().ToArray());
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.Write(Token, output);
+        Varint.WriteText(Last.Span, output);
+        Status.WriteFields(output);
+        Varint.WriteText(Votes, output);
+    }
+}
+
+/// <summary>What a <see cref="RunNote"/> says about the command of a call.</summary>
+public enum RunNews : byte
+{
+    /// <summary>To the call's node: is it running, or may it still start?</summary>
+    Question = 0,
+
+    Running = 1,
+    Ended = 2,
+
+    /// <summary>It has not started, and never will.</summary>
+    Released = 3,
+}
+
+/// <summary>Tells or asks about the command of a call that has won its key.</summary>
+/// <param name="Text">For the history; empty for no entry.</param>
+public sealed record RunNote(RunNews News, ulong Call, ByteString Key, ByteString Text) : OnceMessage
+{
+    private protected override byte Kind => 5;
+
+    internal static RunNote Read(ref VarintReader parts) => new(
+        (RunNews)parts.Number((ulong)RunNews.Released), parts.Number(), ReadKey(ref parts),
+        Shorten(parts.Text()));
+
+    internal static ByteString Shorten(ReadOnlySpan<byte> text) =>
+        ByteString.Copy(text[..Math.Min(text.Length, Limits.OnceNoteSizeMax)]);
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        WriteNumbers(output, (ulong)News, Call);
+        Varint.WriteText(Key.Span, output);
+        Varint.WriteText(Text.Span, output);
+    }
+}

@@ -1,0 +1,124 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>What has become of the winner of a key. A later value replaces an earlier one.</summary>
+public enum WinnerState : byte
+{
+    /// <summary>Its command may be running.</summary>
+    Open = 0,
+
+    Ended = 1,
+
+    /// <summary>
+    /// It will never start its command, so the key's next instance may choose another call.
+    /// </summary>
+    Released = 2,
+}
+
+/// <summary>All that a voter keeps for one key.</summary>
+/// <param name="Until">In the seconds of <see cref="VoteBook"/>'s clock.</param>
+/// <param name="NameSize">
+/// The start of the key that all its periods share; 0 for a key without periods.
+/// </param>
+public readonly record struct KeptVote(
+    Vote Vote, long Until, int NameSize = 0, WinnerState State = WinnerState.Open)
+{
+    /// <summary>What a voter may assume that has this vote and learns of another voter's.</summary>
+    public KeptVote Merge(KeptVote other)
+    {
+        KeptVote later = other.Vote.Accepted.IsAbove(Vote.Accepted) ? other : this;
+        bool isSameWinner = other.Vote.Winner == Vote.Winner;
+        Ballot promised = other.Vote.Promised.IsAbove(Vote.Promised) ? other.Vote.Promised : Vote.Promised;
+        return new(
+            later.Vote with { Promised = promised },
+            Math.Max(Until, other.Until),
+            Math.Max(NameSize, other.NameSize),
+            isSameWinner ? (WinnerState)Math.Max((byte)State, (byte)other.State) : later.State);
+    }
+}
+
+/// <summary>The winner of another period of a key, whose command may still be running.</summary>
+public readonly record struct OpenRun(ByteString Key, Winner Winner);
+
+/// <summary>The votes in memory, with the indexes for limits and for the runs of periodic keys.</summary>
+internal sealed class VoteTable
+{
+    private readonly Dictionary<ByteString, KeptVote> _votes = new(ByteString.Comparer);
+    private readonly Dictionary<ByteString, int> _groupCounts = new(ByteString.Comparer);
+
+    // The keys of each name whose winners are open, oldest first.
+    private readonly Dictionary<ByteString, List<ByteString>> _open = new(ByteString.Comparer);
+
+    public int Count => _votes.Count;
+
+    /// <summary>In any order, including those that have expired since the last purge.</summary>
+    public IEnumerable<KeyValuePair<ByteString, KeptVote>> All => _votes;
+
+    /// <returns>The default if there is none, or if it has expired.</returns>
+    public KeptVote Find(ByteString key, long now) =>
+        _votes.TryGetValue(key, out KeptVote kept) && kept.Until >= now ? kept : default;
+
+    public void Set(ByteString key, KeptVote kept)
+    {
+        Remove(key);
+        _votes.Add(key, kept);
+        ByteString group = GroupOf(key, kept.NameSize);
+        _groupCounts[group] = _groupCounts.GetValueOrDefault(group) + 1;
+        if (IsOpen(kept))
+        {
+            _open.TryAdd(group, []);
+            _open[group].Add(key);
+        }
+    }
+
+    public void Remove(ByteString key)
+    {
+        if (!_votes.Remove(key, out KeptVote kept))
+        {
+            return;
+        }
+
+        ByteString group = GroupOf(key, kept.NameSize);
+        _ = --_groupCounts[group] == 0 && _groupCounts.Remove(group);
+        _ = IsOpen(kept) && _open[group].Remove(key) && _open[group].Count == 0 && _open.Remove(group);
+    }
+
+    public void Purge(long now) => new List<ByteString>(_votes.Keys)
+        .FindAll(key => _votes[key].Until < now)
+        .ForEach(Remove);
+
+    /// <summary>Beyond the usual limit, only keys that have few others like them get a vote.</summary>
+    public bool HasRoomFor(ByteString key, int nameSize) =>
+        _votes.Count < Limits.OnceKeyCountMax || key.IsEmpty
+        || _votes.ContainsKey(key)
+        || (_votes.Count < Limits.OnceKeyReserveCountMax
+            && _groupCounts.GetValueOrDefault(GroupOf(key, nameSize)) < Limits.OnceGroupKeyCountMax);
+
+    /// <summary>The open winners of the other periods of a key. If there are too many, the latest.</summary>
+    public List<OpenRun> OpenRunsBeside(ByteString key, int nameSize, long now)
+    {
+        List<ByteString> keys = nameSize == 0 ? [] : _open.GetValueOrDefault(GroupOf(key, nameSize), []);
+        keys = keys.FindAll(other => other != key && _votes[other].Until >= now);
+        return keys[Math.Max(keys.Count - Limits.OnceOpenRunCountMax, 0)..]
+            .ConvertAll(other => new OpenRun(other, _votes[other].Vote.Winner));
+    }
+
+    private static bool IsOpen(KeptVote kept) =>
+        kept is { NameSize: > 0, State: WinnerState.Open } && kept.Vote.Accepted != default;
+
+    // The keys of one application usually begin with the same word: order-1, order-2.
+    private static ByteString GroupOf(ByteString key, int nameSize)
+    {
+        int size = 0;
+        while (size < key.Length
+            && (nameSize > 0 ? size < nameSize : char.IsAsciiLetter((char)key.Span[size])))
+        {
+            size++;
+        }
+
+        return ByteString.Copy(key.Span[..size]);
+    }
+}

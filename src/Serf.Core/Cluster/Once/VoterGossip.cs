@@ -1,0 +1,172 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Spreads the latest set of voters, and adopts later ones (<c>docs/protocol/once.md#learning-the-set</c>).
+/// </summary>
+internal sealed class VoterGossip(NodeContext node, VoteBook book, OncePeers peers, LegacyVoters legacy)
+    : NodePart(node)
+{
+    private const int SampleCount = 3;
+    private const int GreetingCountMax = 8;
+
+    /// <summary>How long a node offers the voters the keys that were decided without them.</summary>
+    public static readonly TimeSpan ForeignTime = TimeSpan.FromMinutes(1);
+
+    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan _establishedTime = TimeSpan.FromMinutes(1);
+
+    // Members that are asked for their status until they answer.
+    private readonly List<(ByteString Name, Instant Since, int SendCount, Instant RepeatAt)> _greetings = [];
+    private Instant _sampleAt = Instant.Never;
+    private Instant _foreignUntil = Swim.Member.LongAgo;
+
+    /// <summary>Runs when this node has adopted a set.</summary>
+    public Action<Instant>? Adopted { get; set; }
+
+    public Voter Self => new(Node.Name, book.Id);
+
+    /// <summary>This node is a voter of the latest set that it knows, and has the votes for it.</summary>
+    public bool Votes => book.Set is { } set && set.Has(Self) && book.ReadyEpoch == set.Epoch;
+
+    public override Instant Deadline =>
+        Instant.Min(_sampleAt, Earliest(_greetings, static one => one.RepeatAt));
+
+    public VoterStatus Status(Instant now, bool wantsReply = false) => new(
+        book.Id,
+        book.ReadyEpoch,
+        (wantsReply ? VoterTraits.WantsReply : 0)
+            | (Node.IsAlive && book.Fault is null ? VoterTraits.Fit : 0)
+            | (book.Set is null && legacy.Missing().Count > 0 ? VoterTraits.MissesMember : 0)
+            | (book.IsInherited ? VoterTraits.Inherited : 0)
+            | (now < _foreignUntil ? VoterTraits.HasForeignVotes : 0),
+        book.Set);
+
+    /// <summary>A member has come or returned.</summary>
+    public void NoteAlive(ByteString name, Instant now)
+    {
+        _sampleAt = Instant.Min(_sampleAt, now + _interval);
+        if (book.Set is { } set && (set.Has(name) || set.Has(Node.Name)))
+        {
+            Greet(name, now);
+        }
+    }
+
+    /// <summary>Asks members for their status.</summary>
+    public void Ask(List<ClusterMember> members, Instant now)
+    {
+        VoterStatus status = Status(now, wantsReply: true);
+        members.ForEach(member => peers.Send(member.Name, status, now));
+    }
+
+    /// <summary>Asks a few members, because this node may not know the latest set.</summary>
+    public void Sample(Instant now) => Ask(peers.Some(peers.Live, SampleCount), now);
+
+    public void Take(VoterStatus status, ClusterMember from, Instant now)
+    {
+        peers.Note(from.Name, status, now);
+        book.IsInherited |= book.Set is null && status.Has(VoterTraits.Inherited);
+        if (status.Set is { } set && IsPreferred(set))
+        {
+            Adopt(set, isAnnounced: false, now);
+        }
+
+        // Two nodes may each prefer their own lineage, and must not answer each other for ever.
+        bool isBehind = status.Id != 0 && book.Set?.Supersedes(status.Set) == true
+            && (status.Set is null || status.Set.Lineage == book.Set.Lineage);
+        if (status.Has(VoterTraits.WantsReply) || isBehind)
+        {
+            peers.Send(from.Name, Status(now), now);
+        }
+    }
+
+    /// <summary>Asks the voters to fetch the keys that have been decided without them.</summary>
+    public void OfferVotes(Instant now)
+    {
+        _foreignUntil = book is { Set: not null, Count: > 0 } ? now + ForeignTime : _foreignUntil;
+        Array.ForEach(book.Set?.Voters ?? [], voter => Greet(voter.Name, now));
+    }
+
+    /// <param name="isAnnounced">This node has made the set, and tells all members.</param>
+    public void Adopt(VoterSet set, bool isAnnounced, Instant now)
+    {
+        VoterSet? before = book.Set;
+        bool isOtherLineage = before is not null && before.Lineage != set.Lineage;
+        _foreignUntil =
+            (before is null || isOtherLineage) && book.Count > 0 ? now + ForeignTime : _foreignUntil;
+        book.Adopt(set, freshId: Node.Chance.NextUInt64() | 1);
+        if (set.Generation > (before?.Generation ?? 0))
+        {
+            legacy.ForgetAbsent();
+        }
+
+        Node.Log.Write(
+            isOtherLineage && book.Count > 0 ? LogLevel.Warn : LogLevel.Debug,
+            isOtherLineage
+                ? $"serf: Once: the voters {set} replace {before}, who have voted apart from them"
+                : $"serf: Once: the voters are {set}");
+
+        // A voter that changes its lineage has been in a cluster whose other members do not know yet.
+        if (isAnnounced || (isOtherLineage && before!.Has(Node.Name)))
+        {
+            VoterStatus status = Status(now);
+            peers.Live.ForEach(member => peers.Send(member.Name, status, now));
+        }
+
+        if (isAnnounced || now < _foreignUntil || (set.Has(Node.Name) && !set.Has(Self)))
+        {
+            Array.ForEach(set.Voters, voter => Greet(voter.Name, now));
+        }
+
+        Adopted?.Invoke(now);
+    }
+
+    public override void Advance(Instant now)
+    {
+        if (_sampleAt <= now)
+        {
+            _sampleAt = now + (_interval / 2) + Node.Chance.NextDelay(_interval);
+            Ask(peers.Some(book.Set is null ? [] : peers.Live, 1), now);
+        }
+
+        _greetings.RemoveAll(one => one.SendCount >= GreetingCountMax
+            || (one.SendCount > 0 && peers.StatusOf(one.Name, one.Since) is { } status
+                && (status.Id == 0 || status.Set?.Stamp == book.Set?.Stamp)));
+        for (int index = 0; index < _greetings.Count; index++)
+        {
+            (ByteString name, Instant since, int count, Instant repeatAt) = _greetings[index];
+            if (repeatAt <= now)
+            {
+                _greetings[index] = (name, since, count + 1, now + QueuePeers.TimeoutOf(count));
+                peers.Send(name, Status(now, wantsReply: true), now);
+            }
+        }
+    }
+
+    // A machine from a cluster that is long gone must not take a working cluster's voters away.
+    private bool IsPreferred(VoterSet other) => book.Set is not { } own || own.Lineage == other.Lineage
+            ? other.Supersedes(book.Set)
+        : HasLiveMajority(other) == HasLiveMajority(own) ? other.Supersedes(own)
+        : HasLiveMajority(other) ? IsEstablished(other) || other.Supersedes(own)
+        : !IsEstablished(own) && other.Supersedes(own);
+
+    private bool HasLiveMajority(VoterSet set) =>
+        Array.FindAll(set.Voters, voter => OncePeers.IsLive(peers.Find(voter.Name))).Length
+        >= VoterSet.MajorityOf(set.Voters.Length);
+
+    // New nodes may make a set just before they meet the minority of their cluster, and must then yield.
+    private bool IsEstablished(VoterSet set) => set.Voters.Length > 1
+        && (ulong)Math.Max(Node.Effects.WallTime - _establishedTime.TotalMilliseconds, 0) > set.FoundedAt;
+
+    private void Greet(ByteString name, Instant now)
+    {
+        _greetings.RemoveAll(one => one.Name == name);
+        if (name != Node.Name && OncePeers.IsLive(peers.Find(name)))
+        {
+            _greetings.Add((name, now, 0, now));
+        }
+    }
+}

@@ -1,0 +1,52 @@
+using System;
+using Serf.Cluster;
+
+namespace Serf.Rpc;
+
+// The commands of `serf once`.
+public sealed partial class RpcSession
+{
+    private void Once(OnceRequest request)
+    {
+        ulong sequence = _header.Sequence;
+        if (_agent.Once(request.Order, new OnceClient(() => !_isClosed, End)) is { } error)
+        {
+            Reply(error, new OnceReply("", ""));
+        }
+
+        void End(OnceResult result)
+        {
+            string outcome = result.Outcome switch
+            {
+                OnceOutcome.Won => RpcNames.Won,
+                OnceOutcome.Taken => RpcNames.Taken,
+                OnceOutcome.Busy => RpcNames.Busy,
+                _ => RpcNames.NoMajority,
+            };
+            _isForRun |= result.Ticket is not null;
+            Send(null, sequence, new OnceReply(outcome, result.Detail, OnceReply.TextOf(result.Ticket)));
+        }
+    }
+
+    private void ReportOnceRun(OnceRunRequest request)
+    {
+        RunNews? news = request.State switch
+        {
+            OnceRunRequest.Running => RunNews.Running,
+            OnceRunRequest.Ended => RunNews.Ended,
+            OnceRunRequest.NotStarted => RunNews.Released,
+            _ => null,
+        };
+        OnceOrder order =
+            new(request.Key, 0, request.Keep, TimeSpan.FromSeconds(1)) { NameSize = request.NameSize };
+        Reply(news is null ? "invalid state"
+            : OnceReply.Parse(request.Ticket ?? "") is not { } ticket ? "invalid ticket"
+            : _agent.ReportOnceRun(order, ticket, news.Value, request.Detail ?? "", () => !_isClosed));
+    }
+
+    private void ResetVoters()
+    {
+        ulong sequence = _header.Sequence;
+        _agent.ResetVoters((error, voters) => Send(error, sequence, new VotersReply(voters)));
+    }
+}
