@@ -51,7 +51,7 @@ QUIET := --nologo -v quiet
 # Includes directories, whose modification time changes when a file is added or removed.
 SOURCES := $(shell find src rd.xml build/cipher.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
-.PHONY: all help run demo build test lint aot order blackbox partition soak endure network outcomes balancer deb sim simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
+.PHONY: all help run demo build test lint aot order blackbox partition soak endure network outcomes balancer deb sim model simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
 
 all: out/serf texts ## build the program: out/serf
 
@@ -140,6 +140,9 @@ balancer: prerequisites-partition out/serf ## test twelve web servers behind HAP
 sim: prerequisites-test ## simulate clusters: SEEDS=1..100 JOBS=2
 	dotnet build tests/Serf.Simulation -c Release $(QUIET)
 	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -seeds $(SEEDS) -jobs $(JOBS)
+
+model: ## check the model of the voters of serf once; needs spin and gcc
+	sh tests/models/check.sh
 
 simtrace: prerequisites-aot prerequisites-test ## check that the simulator behaves the same when compiled ahead of time as under the JIT
 	dotnet build tests/Serf.Simulation -c Release $(QUIET)
