@@ -229,6 +229,19 @@ public sealed class QueueReplacementTests : QueueTest
     }
 
     [Fact]
+    public void A_retry_does_not_wait_for_a_new_node_that_has_only_fetched_the_job()
+    {
+        Agent worker = Life("worker", null, $"-event-handler=one:queue=test -e '{PathOf("fixed")}'");
+        string id = worker.Cli("event", "-wait", "queue", "a").Output.Split(' ', '\n')[1];
+        AwaitOutput(Life("new", worker), id, "queue", "-list");
+        Write("fixed", "");
+
+        CliResult result = worker.Cli("event", "-wait=20s", $"-retry={id}");
+
+        Assert.True(result.ExitCode == 0, result.Output + result.Error);
+    }
+
+    [Fact]
     public void A_wait_follows_a_job_to_a_worker_that_joins_later()
     {
         Agent sender = Life("sender", null);

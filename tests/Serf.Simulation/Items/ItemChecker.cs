@@ -116,9 +116,13 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
     {
         item.WasRetried = true;
         item.Turns.FindAll(static turn => turn.HasFailed).ForEach(static turn => turn.IsDone = false);
-        if (!item.Turns.Exists(static turn => turn.IsDone))
+
+        // A power failure may have taken all marks of an earlier success. Those of the failure do not replace them.
+        bool hasSucceeded = item.Turns.Exists(static turn => turn.IsDone);
+        foreach (ItemMachine machine in machines.Where(
+            one => !hasSucceeded || (one.Agent is { } agent && item.Ids.All(id => agent.Host.Serf.Jobs.FindEnd(id) is null))))
         {
-            Array.ForEach(machines, machine => machine.Marks.Remove(item));
+            machine.Marks.Remove(item);
         }
     }
 

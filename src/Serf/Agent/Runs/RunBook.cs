@@ -296,6 +296,9 @@ internal sealed class RunBook(
         // There is no need to wait for an event to be coalesced if no handler will receive it.
         RunState state = entry.State != RunState.Unknown && handling.Count == 0 ? RunState.NoHandler
             : entry.State != RunState.Unknown ? entry.State
+
+            // The node has only fetched it as a job. The event itself may come later, or never.
+            : entry is { IsStored: false, RunCount: null, Results.Count: 0 } ? RunState.Unknown
             : entry.Results.Count == 0 && (entry.IsStored ? handling.Count : entry.RunCount) == 0
             ? RunState.NoHandler
             : isWaiting ? RunState.Waiting
