@@ -242,6 +242,19 @@ public sealed class QueueReplacementTests : QueueTest
     }
 
     [Fact]
+    public void A_sender_without_a_store_and_handlers_does_not_wait_for_itself()
+    {
+        Agent worker = Life("worker", null, "-event-handler=one:queue=sleep 0.3");
+        Agent sender = Start("sender", $"-join={worker.Gossip}");
+        AwaitOutput(sender, "WAITING", "queue");
+
+        CliResult result = sender.Cli("event", "-wait=10s", "-coalesce=false", "queue", "a");
+
+        Assert.True(result.ExitCode == 0, result.Output + result.Error);
+        Assert.Contains("sender: no handler for it", result.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void A_wait_follows_a_job_to_a_worker_that_joins_later()
     {
         Agent sender = Life("sender", null);

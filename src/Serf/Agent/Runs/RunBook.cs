@@ -37,6 +37,10 @@ internal sealed class RunBook(
     /// <summary>Somebody may be waiting for the end of a run. Any thread.</summary>
     public bool IsAsked => Volatile.Read(ref _askedAt) + AskedMilliseconds > Environment.TickCount64;
 
+    // A node that was down receives the event later, if events are durable.
+    private RunState StateOfUnseen =>
+        handlers.IsEmpty && !past.IsDurable ? RunState.NoHandler : RunState.Unknown;
+
     /// <summary>Describes the end of a run. Any thread.</summary>
     public static HandlerResult ResultOf(
         HandlerInvocation run, string command, in RunOutcome outcome, bool isOver)
@@ -156,9 +160,7 @@ internal sealed class RunBook(
             happened ??= (_entries.GetValueOrDefault(id) ?? entry)?.Event ?? jobs.Find(id)?.Event;
             if (happened is null)
             {
-                // A node that was down receives the event later, if events are durable.
-                RunState state = handlers.IsEmpty && !past.IsDurable ? RunState.NoHandler : RunState.Unknown;
-                found(new EventReport(state, [], past.IsDurable));
+                found(new EventReport(StateOfUnseen, [], past.IsDurable));
                 return;
             }
 
@@ -298,7 +300,7 @@ internal sealed class RunBook(
             : entry.State != RunState.Unknown ? entry.State
 
             // The node has only fetched it as a job. The event itself may come later, or never.
-            : entry is { IsStored: false, RunCount: null, Results.Count: 0 } ? RunState.Unknown
+            : entry is { IsStored: false, RunCount: null, Results.Count: 0 } ? StateOfUnseen
             : entry.Results.Count == 0 && (entry.IsStored ? handling.Count : entry.RunCount) == 0
             ? RunState.NoHandler
             : isWaiting ? RunState.Waiting
