@@ -134,8 +134,11 @@ internal sealed class OnceDesk : NodePart
             _voting?.Book.SetVoter(ByteString.Copy(name), isVoter: false);
         }
 
-        _voting?.Founder.NoteMember(now);
-        _voting?.Planner.Wake(now);
+        if (Agrees)
+        {
+            _voting?.Founder.NoteMember(now);
+            _voting?.Planner.Wake(now);
+        }
     }
 
     /// <inheritdoc cref="VoterPlanner.HandOver"/>
@@ -209,7 +212,7 @@ internal sealed class OnceDesk : NodePart
         // Only members get answers. Otherwise a forged request could direct them at a victim.
         OnceMessage? message = OnceMessage.Read(body, out ReadOnlySpan<byte> name);
         if (message is not null && Agrees && !Node.Name.Equals(name)
-            && _peers.Find(ByteString.Copy(name)) is { } from)
+            && _peers.Find(ByteString.Copy(name)) is { Release.AgreesOnVoters: true } from)
         {
             Hear(message, from, now);
         }
