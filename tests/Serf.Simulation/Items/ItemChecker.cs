@@ -233,7 +233,15 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
             return earlier.Agent.IsKilled || earlier.Agent.WasFrozenSince(earlier.GivenAt) ? ItemSight.AgainAfterDeath : null;
         }
 
-        List<ItemAgent> witnesses = hasEnded ? later.Witnesses : [earlier.Agent, .. later.Witnesses];
+        // The witnesses of equal items may know only the other ID.
+        if (earlier.Item.Senders.Length > 1 && later.Rifts[earlier.Agent.Machine.Slot] is { } apart)
+        {
+            return apart;
+        }
+
+        // A node that has announced its leave is no longer asked.
+        List<ItemAgent> witnesses = hasEnded ? [.. later.Witnesses] : [earlier.Agent, .. later.Witnesses];
+        witnesses.RemoveAll(static witness => witness.Host.Serf.LocalMember.Status == MemberStatus.Left);
         if (witnesses.Count == 0)
         {
             return ItemSight.AgainAsNobodyKnew;
