@@ -34,6 +34,71 @@ public sealed class QueueCommandTests : QueueTest
     }
 
     [Fact]
+    public void A_job_expires_without_a_worker()
+    {
+        Agent first = Life("n0", null);
+        Agent sender = Life("n1", first);
+        AwaitWhole(first, sender);
+        Eventually.True("the queue exists", Patience, () => sender.Cli("queue", "-create", "queue").ExitCode == 0, DescribeAll);
+        sender.Run("event", "-expires=1s", "other");
+        string[] ids = [Submit(sender, "a", "-expires=1s"), Submit(sender, "b", "-expires=1h")];
+
+        AssertFails(sender, "expired", "event", "-wait=1m", "-expires=1s", "queue", "c");
+
+        AwaitState(sender, ids[0], "expired");
+        Assert.Matches(@"WORKERS\nqueue +1 +0 +0 [^\n]*\n$", sender.Run("queue"));
+        Life("worker", first, Handler);
+        AwaitState(sender, ids[1], "succeeded");
+        Assert.Equal(["b"], Ledger("begin").Select(run => run.Item));
+    }
+
+    [Fact]
+    public void Deleting_events_that_had_no_handler_does_not_make_their_name_a_queue()
+    {
+        Agent first = Life("n0", null);
+        Agent second = Life("n1", first);
+        AwaitWhole(first, second);
+        string id = Submit(first, "a");
+        AwaitState(second, id, "waiting");
+
+        first.Run("queue", "-delete", "queue");
+
+        AwaitState(second, id, "cancelled");
+        AwaitState(second, Submit(first, "b"), "waiting");
+        Assert.Contains("not a queue yet", second.Run("queue"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Jobs_that_no_member_could_store_are_reported_when_a_worker_joins()
+    {
+        Agent sender = Start("sender");
+        AwaitWhole(sender, Start("other", $"-join={sender.Gossip}"));
+        Send(sender, "a", 3);
+
+        Life("worker", sender, Handler);
+
+        sender.Process.WaitForOutput("3 events of 'queue' that this node has sent were not kept", Patience);
+        Assert.Matches(@"\bjobs = 3\n", sender.Run("info"));
+    }
+
+    [Fact]
+    public void A_worker_that_stops_alone_warns_that_its_jobs_can_run_again()
+    {
+        Agent other = Life("other", null);
+        Agent worker = Life("worker", other, Handler);
+        AwaitWhole(other, worker);
+        AwaitState(other, Submit(other, "hold"), "running");
+        other.Process.Send(Signal.Kill);
+        other.Process.WaitForExit();
+        Write("go", "");
+        Await("end", 1);
+
+        worker.Process.Send(Signal.Terminate);
+
+        worker.Process.WaitForOutput("no other member has confirmed the last results", Patience);
+    }
+
+    [Fact]
     public void Failed_jobs_of_a_protected_name_are_retried_with_a_signature()
     {
         string key = CliResult.Of(Binaries.Ours, "keygen", "-sign", PathOf("anna")).Output.Trim();

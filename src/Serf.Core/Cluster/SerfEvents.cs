@@ -142,6 +142,11 @@ public sealed class UserEvent : SerfEvent
     public long SentAt => Admission?.Signer is not null ? Signature!.SignedAt
         : Origin.SentAt != 0 ? Origin.SentAt : AcceptedAt;
 
+    /// <summary>No run begins after this time; <see cref="long.MaxValue"/> for no limit.</summary>
+    public long ExpiresAt => Origin.Lifetime == 0 || SentAt == 0
+        ? long.MaxValue
+        : (long)Math.Min((ulong)SentAt + (Origin.Lifetime * 1000UL), long.MaxValue);
+
     /// <summary>The same on every node.</summary>
     public EventId Id => EventId.Of(LamportTime, WireName.Span, Payload);
 

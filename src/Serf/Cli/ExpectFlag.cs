@@ -33,7 +33,7 @@ internal static class ExpectFlag
             OutcomeVerdict.NoRun => "no node has run a handler",
             OutcomeVerdict.ItemQueued => "the item is still waiting for a free node",
             OutcomeVerdict.ItemWithoutResult =>
-                "no live node has a result for the item: it may have been cancelled; see 'serf history'",
+                "no live node has a result: the job may be cancelled or expired; see 'serf history'",
             _ => null,
         };
         context.Error.Write(error is null ? "" : $"Error: {VisibleText.Of(error)}\n");

@@ -31,6 +31,7 @@ public sealed class ItemWorldTests
     [InlineData(3_000_369UL)] // a power failure takes the marks of a success, and the next run fails and is retried
     [InlineData(3_001_501UL)] // a member that cannot vote has an event store, and all voters are lost
     [InlineData(3_000_748UL)] // a node dies after it has won a job, and before its handler has it
+    [InlineData(3_003_008UL)] // a node restarts, and only a member that has just left knows the completions
     public void A_world_that_needs_a_rare_rule_keeps_the_promises(ulong seed) => Assert.Null(new SimWorld(seed).Run().Failure);
 
     [Fact]

@@ -239,9 +239,7 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
             return apart;
         }
 
-        // A node that has announced its leave is no longer asked.
         List<ItemAgent> witnesses = hasEnded ? [.. later.Witnesses] : [earlier.Agent, .. later.Witnesses];
-        witnesses.RemoveAll(static witness => witness.Host.Serf.LocalMember.Status == MemberStatus.Left);
         if (witnesses.Count == 0)
         {
             return ItemSight.AgainAsNobodyKnew;

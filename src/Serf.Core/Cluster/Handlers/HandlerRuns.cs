@@ -497,10 +497,9 @@ public sealed class HandlerRuns(IHandlerObserver observer, IHandlerHost host, in
             return false;
         }
 
-        double age = (host.WallTime - happened.SentAt) / 1000.0;
-        uint lifetime = happened.Origin.Lifetime;
-        double ageMax = Retries.AgeMax.TotalSeconds;
-        if ((lifetime == 0 || age <= lifetime) && (ageMax <= 0 || age <= ageMax))
+        long now = host.WallTime;
+        double ageMax = Retries.AgeMax.TotalMilliseconds;
+        if (now <= happened.ExpiresAt && (ageMax <= 0 || now - happened.SentAt <= ageMax))
         {
             return false;
         }

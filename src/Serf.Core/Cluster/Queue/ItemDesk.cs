@@ -81,7 +81,8 @@ internal sealed class ItemDesk : NodePart, IItemDesk
         (_updater.Changed, _updater.Ended) = (NoteState, NoteEnd);
         (_intake.Added, _intake.EpochChanged) = (_seeker.NoteJob, NoteEpoch);
         (_sync.Fetched, _sync.Asked) = (Inform, _shutdown.NoteAsked);
-        _parts = [Giver, _seeker, _leases, _marks, Equal, _roster, _sync, _shutdown, Control];
+        JobExpiry expiry = new(node, _peers, _table, _updater, Giver, _quorum);
+        _parts = [Giver, _seeker, _leases, _marks, Equal, _roster, _sync, _shutdown, expiry, Control];
         _parts = _table.Journal is null ? _parts : [.. _parts, _table.Journal];
     }
 
@@ -169,9 +170,14 @@ internal sealed class ItemDesk : NodePart, IItemDesk
     public void NoteMember(ByteString name, bool isGone, Instant now)
     {
         _peers.NoteChange(name, now);
-        if (_isUsed && !isGone && _peers.FindAlive(name.Span) is { } peer)
+        if (_isUsed && !isGone && _peers.FindUnfailed(name.Span) is { IsAlive: true } peer)
         {
             MarkSender.NoteReturn(peer);
+        }
+
+        if (isGone)
+        {
+            _sync.Forget(name);
         }
 
         _marks.Schedule(now);
@@ -277,7 +283,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
     public bool Hear(SerfMessageType type, ReadOnlySpan<byte> body, Instant now)
     {
         ItemMessage? message = ItemMessage.Read(type, body, out ReadOnlySpan<byte> name);
-        if (message is not null && !Node.Name.Equals(name) && _peers.FindAlive(name) is { } from)
+        if (message is not null && !Node.Name.Equals(name) && _peers.FindUnfailed(name) is { } from)
         {
             NoteStore(now);
             Hear(message, from, now);
@@ -330,7 +336,8 @@ internal sealed class ItemDesk : NodePart, IItemDesk
                 from.NoteStreamed(now);
                 Hear(streamed.Inner, from, now);
                 break;
-            case ItemQuestion question:
+            // A node that is not asked in claims must not take a job.
+            case ItemQuestion question when from.IsAlive:
                 from.StoppedAt = Instant.Never;
                 _answers.Answer(question, from, now);
                 break;
@@ -342,7 +349,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
                 _seeker.Take(call, from, now);
                 break;
             case DoneMarks done:
-                _scanner?.NoteEarlierMarks(done.Marks);
+                _scanner?.NoteEarlierMarks(from.ReplicatesJobs ? [] : done.Marks);
                 done.Marks.ForEach(mark => _updater.Apply(mark, now));
                 _peers.Send(from, new DoneReceipt(done.Token), now);
                 break;

@@ -9,6 +9,11 @@ internal sealed class Job(EventId id, UserEvent happened, JobQueue queue)
     public static readonly Comparer<Job> ById =
         Comparer<Job>.Create(static (left, right) => EventId.Compare(left.Id, right.Id));
 
+    public static readonly Comparer<Job> ByExpiry = Comparer<Job>.Create(static (left, right) =>
+        left.ExpiresAt != right.ExpiresAt
+            ? left.ExpiresAt.CompareTo(right.ExpiresAt)
+            : ById.Compare(left, right));
+
     /// <summary>As other nodes know it.</summary>
     public EventId Id { get; set; } = id;
 
@@ -17,6 +22,9 @@ internal sealed class Job(EventId id, UserEvent happened, JobQueue queue)
     public JobQueue Queue { get; } = queue;
 
     public JobState State { get; set; } = JobState.New;
+
+    /// <inheritdoc cref="UserEvent.ExpiresAt"/>
+    public long ExpiresAt { get; } = happened.ExpiresAt;
 
     /// <summary>When a node first accepted the event, in milliseconds since 1970.</summary>
     public long AcceptedAt { get; init; }

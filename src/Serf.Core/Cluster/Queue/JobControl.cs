@@ -69,7 +69,7 @@ internal sealed class JobControl(
                     break;
                 }
 
-                jobs.AddRange(phase is null || PhaseOf(job) == phase ? [job] : []);
+                jobs.AddRange(phase is null || peers.PhaseOf(job) == phase ? [job] : []);
             }
         }
     }
@@ -97,7 +97,7 @@ internal sealed class JobControl(
 
         if (last.Phase != JobPhase.Failed)
         {
-            return $"job {id} has not failed: it is {PhaseOf(job).Label()}";
+            return $"job {id} has not failed: it is {peers.PhaseOf(job).Label()}";
         }
 
         if (retry.Signature?.SignedAt <= last.Retry.Signature?.SignedAt)
@@ -252,16 +252,11 @@ internal sealed class JobControl(
     private string Absence(EventId id) =>
         table.Completions.Contains(id) ? $"job {id} has ended already" : $"there is no job {id}";
 
-    private JobPhase PhaseOf(Job job) => job.Holder is not null ? JobPhase.Running
-        : job.State.Phase == JobPhase.Running && peers.Find(job.State.Node) is not { IsAlive: true }
-            ? JobPhase.Waiting
-        : job.State.Phase;
-
     private JobInfo Describe(Job job)
     {
         uint hash = job.State.Node;
         string name = hash == 0 ? "" : peers.Find(hash)?.Member.Name.ToString() ?? $"{hash:x8}";
-        return new JobInfo(job.Id, job.Event, job.AcceptedAt, PhaseOf(job), name, job.State)
+        return new JobInfo(job.Id, job.Event, job.AcceptedAt, peers.PhaseOf(job), name, job.State)
         {
             IsHeldHere = job.Holder is not null,
             HasEarlierWorker = EarlierWorkerOf(job) is not null,
@@ -271,7 +266,7 @@ internal sealed class JobControl(
     private QueueSummary Summarize(JobQueue queue, Instant now)
     {
         int runningCount =
-            new List<Job>(queue.Running).FindAll(job => PhaseOf(job) == JobPhase.Running).Count;
+            new List<Job>(queue.Running).FindAll(job => peers.PhaseOf(job) == JobPhase.Running).Count;
         return new QueueSummary(
             queue.Name,
             IsQueue(queue.Name),

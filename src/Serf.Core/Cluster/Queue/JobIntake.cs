@@ -163,6 +163,15 @@ internal sealed class JobIntake(
         queue.Role = queue.Role == QueueRole.Converted ? QueueRole.None : queue.Role;
         queue.NeedsScan = epoch % 2 == 1 && (queue.NeedsScan || !queue.IsDeclared);
         table.SetEpoch(queue, epoch);
+        if (queue is { IsDeclared: true, UnkeptCount: > 0 })
+        {
+            node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: {queue.UnkeptCount} events of '{queue.Name}' that this node has sent "
+                + "were not kept, because no member had an event store. If they are jobs, send them again");
+            (LostCount, queue.UnkeptCount) = (LostCount + queue.UnkeptCount, 0);
+        }
+
         EpochChanged?.Invoke(queue, now);
     }
 
@@ -218,6 +227,10 @@ internal sealed class JobIntake(
         {
             Job? job = Add(kept, happened, now);
             job?.IsCertain = isCertain;
+        }
+        else if (isOwn && !hasStore && !roster.IsActive)
+        {
+            (queue ?? table.QueueOf(happened.Name))?.UnkeptCount += 1;
         }
     }
 

@@ -61,6 +61,9 @@ internal sealed class JobSync(
         DueAt = _transfer is not null || (DueAt != Instant.Never && !handsOver) ? DueAt : now;
     }
 
+    /// <summary>A member is gone. It is asked only if it sends another hello.</summary>
+    public void Forget(ByteString member) => _candidates.RemoveAll(peer => peer.Member.Name == member);
+
     /// <summary>Answers a member.</summary>
     public void Take(JobRequest request, QueuePeer peer, Instant now)
     {
@@ -113,7 +116,6 @@ internal sealed class JobSync(
     public override void Advance(Instant now)
     {
         (_transfer, DueAt) = (null, Instant.Never);
-        _candidates.RemoveAll(static peer => !peer.IsAlive);
         if (_candidates.Count > 0 && !IsSettled)
         {
             DueAt = now + _shortPause;

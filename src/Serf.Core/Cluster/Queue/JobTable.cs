@@ -19,6 +19,9 @@ internal sealed class JobTable(long room)
 
     public List<JobQueue> Queues { get; } = [];
 
+    /// <summary>The open jobs that have a time limit, the earliest first.</summary>
+    public SortedSet<Job> Expiring { get; } = new(Job.ByExpiry);
+
     public Completions Completions { get; } = new(room / 32);
 
     /// <summary>Over the jobs of the declared queues, with their states.</summary>
@@ -219,7 +222,8 @@ internal sealed class JobTable(long room)
         Count(job, isAdded: true, moves: true);
     }
 
-    private void Unlink(Job job)
+    /// <summary>Removes a job without a tombstone.</summary>
+    public void Unlink(Job job)
     {
         _jobs.Remove(job.Id);
         Count(job, isAdded: false, moves: true);
@@ -236,11 +240,24 @@ internal sealed class JobTable(long room)
         ulong sum = job.Id.Mixed ^ job.State.Mixed;
         (queue.IsDeclared ? JobSums : UnhandledSums).Subtract(
             BlockSums.BlockOf(job.Id.Time), isAdded ? unchecked(0 - sum) : sum);
-        SortedSet<Job> set = job.State.Phase == JobPhase.Failed ? queue.Failed : queue.Open;
-        _ = moves && (isAdded ? set.Add(job) : set.Remove(job));
-        _ = job.State.Phase == JobPhase.Running
-            && (isAdded ? queue.Running.Add(job) : queue.Running.Remove(job));
+        if (moves)
+        {
+            Place(job.State.Phase == JobPhase.Failed ? queue.Failed : queue.Open, job, isAdded);
+        }
+
+        if (moves && job is { ExpiresAt: < long.MaxValue, State.Phase: not JobPhase.Failed })
+        {
+            Place(Expiring, job, isAdded);
+        }
+
+        if (job.State.Phase == JobPhase.Running)
+        {
+            Place(queue.Running, job, isAdded);
+        }
     }
+
+    private static void Place(SortedSet<Job> set, Job job, bool isAdded) =>
+        _ = isAdded ? set.Add(job) : set.Remove(job);
 
     private JobQueue? LongestUnhandled()
     {

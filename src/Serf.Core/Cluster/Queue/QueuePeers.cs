@@ -164,15 +164,21 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerCall
         MetAt = name == node.Name ? MetAt : Instant.Min(MetAt, now);
     }
 
-    /// <returns>
-    /// Null for a non-member and for a member that is gone. Neither gets an answer, because a node that is
-    /// not asked in claims must not take an item.
-    /// </returns>
-    public QueuePeer? FindAlive(ReadOnlySpan<byte> name) =>
-        members.Find(name) is { } member && Of(member) is { IsAlive: true } peer ? peer : null;
+    /// <returns>Null for a non-member and a failed member. One that has left may still run.</returns>
+    public QueuePeer? FindUnfailed(ReadOnlySpan<byte> name) =>
+        members.Find(name) is { IsErased: false, Release.SharesWork: true } member
+        && member.Status != MemberStatus.Failed
+            ? Of(member)
+            : null;
 
     /// <summary>Finds a member of any status and release by the hash of its name.</summary>
     public QueuePeer? Find(uint hash) => All.Count > 0 ? _byHash.GetValueOrDefault(hash) : null;
+
+    /// <summary>The phase of a job, which waits again if the node that held it is gone.</summary>
+    public JobPhase PhaseOf(Job job) => job.Holder is not null ? JobPhase.Running
+        : job.State.Phase == JobPhase.Running && Find(job.State.Node) is not { IsAlive: true }
+            ? JobPhase.Waiting
+        : job.State.Phase;
 
     /// <summary>
     /// Sends a message that may get lost: in a packet, and over TCP where packets do not do.

@@ -123,6 +123,14 @@ internal sealed class QueueShutdown(
 
     private void WarnOfJobs()
     {
+        if (marks.IsUnconfirmed)
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                "serf: Work queue: no other member has confirmed the last results of this node's jobs. They "
+                + "can run again if the others go on without this node");
+        }
+
         foreach (JobQueue queue in table.Queues.FindAll(static one => one.IsDeclared && one.Size > 0))
         {
             Node.Log.Write(

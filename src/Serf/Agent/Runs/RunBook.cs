@@ -95,9 +95,8 @@ internal sealed class RunBook(
 
     private static bool MayRun(UserEvent happened) =>
         happened is { IsForThisNode: true, Admission: null or { Refusal: null } }
-        && (happened.Origin.Lifetime == 0 || happened.SentAt == 0
-            || DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - happened.SentAt
-                <= happened.Origin.Lifetime * 1000L);
+        && (happened.ExpiresAt == long.MaxValue
+            || DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() <= happened.ExpiresAt);
 
     private bool EndMerging(Entry entry, List<Entry> same)
     {

@@ -1,0 +1,61 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>Ends the jobs that expire while they wait (<c>docs/protocol/queue.md#expiry</c>).</summary>
+internal sealed class JobExpiry(
+    NodeContext node, QueuePeers peers, JobTable table, JobUpdater updater, ItemGiver giver,
+    QueueQuorum quorum)
+    : NodePart(node)
+{
+    private const int CountMax = 4096;
+
+    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
+
+    // A run that has begun just in time is known to all members after this.
+    private static readonly TimeSpan _grace = ItemGiver.LeaseTime;
+
+    private Instant _nextAt = Swim.Member.LongAgo;
+
+    public override Instant Deadline => table.Expiring.Count == 0 ? Instant.Never : _nextAt;
+
+    public override void Advance(Instant now)
+    {
+        _nextAt = now + _interval;
+        long wallTime = Math.Max(Node.Effects.WallTime, 0);
+
+        // One member ends the jobs for all, so that each has one mark.
+        bool isFirst = peers.Alive.Find(static peer => peer.ReplicatesJobs) == peers.Self;
+        Instant takesFrom = isFirst ? quorum.TakesFrom(now) : Instant.Never;
+        List<Job> expired = [];
+        foreach (Job job in table.Expiring)
+        {
+            if (job.ExpiresAt > wallTime - _grace.TotalMilliseconds || expired.Count == CountMax)
+            {
+                break;
+            }
+
+            // This node's wall clock may be ahead.
+            bool isOld = job.CameAt + TimeSpan.FromSeconds(job.Event.Origin.Lifetime) <= now;
+            bool isWaiting = peers.PhaseOf(job) == JobPhase.Waiting && giver.HolderOf(job.Id, now) is null;
+            if (isOld && isWaiting && (!job.Queue.IsDeclared || job.CameAt >= takesFrom))
+            {
+                expired.Add(job);
+            }
+        }
+
+        foreach (Job job in expired)
+        {
+            if (job.Queue.IsDeclared)
+            {
+                updater.Publish(new ItemMark(job.Id, ItemOutcome.Expired, peers.Self.Hash, wallTime), now);
+            }
+            else
+            {
+                table.Unlink(job);
+            }
+        }
+    }
+}
