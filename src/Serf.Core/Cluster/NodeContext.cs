@@ -63,6 +63,9 @@ internal sealed class NodeContext
 
     public ByteString Name => Swim.Options.Name;
 
+    /// <summary>Milliseconds since 1970. Never negative, so that messages and files can hold it.</summary>
+    public long WallTime => Math.Max(Effects.WallTime, 0);
+
     /// <summary>The node is neither leaving nor shut down.</summary>
     public bool IsAlive => State == LifecycleState.Alive;
 

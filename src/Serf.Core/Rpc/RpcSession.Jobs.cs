@@ -104,7 +104,11 @@ public sealed partial class RpcSession
         ulong number = (ulong)Math.Max(_agent.WallTime, 1);
         number += number == job?.State.Retry.Number ? 1UL : 0;
         string? refusal = Jobs.Retry(id, new RetryOrder(number, Signature.Read(request.Signature)), _now);
-        retried.AddRange(refusal is null ? [job!] : []);
+        if (refusal is null)
+        {
+            retried.Add(job!);
+        }
+
         return refusal;
     }
 

@@ -36,7 +36,11 @@ internal sealed class VoteJournal(VoteWrite write, Action<ByteBuffer> writeAll)
     /// <param name="stored">Runs when everything so far is on disk. Does not run if the write fails.</param>
     public void Flush(Action? stored = null)
     {
-        _waiting.AddRange(stored is null ? [] : [stored]);
+        if (stored is not null)
+        {
+            _waiting.Add(stored);
+        }
+
         if (_isWriting)
         {
             return;
@@ -66,7 +70,11 @@ internal sealed class VoteJournal(VoteWrite write, Action<ByteBuffer> writeAll)
         {
             (_isWriting, Fault) = (false, fault);
             _room = fault is null ? _room : 0;
-            (fault is null ? waiting : []).ForEach(static answer => answer());
+            if (fault is null)
+            {
+                waiting.ForEach(static answer => answer());
+            }
+
             Flush();
         });
     }

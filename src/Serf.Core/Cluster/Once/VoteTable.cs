@@ -82,8 +82,15 @@ internal sealed class VoteTable
         }
 
         ByteString group = GroupOf(key, kept.NameSize);
-        _ = --_groupCounts[group] == 0 && _groupCounts.Remove(group);
-        _ = IsOpen(kept) && _open[group].Remove(key) && _open[group].Count == 0 && _open.Remove(group);
+        if (--_groupCounts[group] == 0)
+        {
+            _groupCounts.Remove(group);
+        }
+
+        if (IsOpen(kept) && _open[group].Remove(key) && _open[group].Count == 0)
+        {
+            _open.Remove(group);
+        }
     }
 
     public void Purge(long now) => new List<ByteString>(_votes.Keys)

@@ -78,8 +78,9 @@ internal sealed class VoteTransfer(
         }
         else if (pull.IsForeign)
         {
-            new List<Voter>(_imported.Keys).ForEach(
-                one => _ = _imported[one] <= now && _imported.Remove(one));
+            new List<Voter>(_imported.Keys)
+                .FindAll(one => _imported[one] <= now)
+                .ForEach(one => _imported.Remove(one));
             _imported[source] = now + VoterGossip.ForeignTime;
         }
         else if (isReady)
@@ -88,7 +89,7 @@ internal sealed class VoteTransfer(
         }
         else
         {
-            _ = (set.Epoch == 1 || Array.IndexOf(set.Previous, source) >= 0) && _fetched.Add(source.Name);
+            CountFetched(source, set);
             DueAt = _fetched.Contains(source.Name) ? now : DueAt;
         }
     }
@@ -107,7 +108,7 @@ internal sealed class VoteTransfer(
         }
 
         VoterSet set = book.Set!;
-        _ = (set.Epoch == 1 || Array.IndexOf(set.Previous, gossip.Self) >= 0) && _fetched.Add(Node.Name);
+        CountFetched(gossip.Self, set);
         if (HasEnough(set))
         {
             Finish(now);
@@ -132,6 +133,14 @@ internal sealed class VoteTransfer(
                 Pull? earlier = late.Find(pull => pull.Source == source.Name);
                 Ask(earlier ?? new Pull(source.Name, IsForeign: false), now);
             }
+        }
+    }
+
+    private void CountFetched(Voter source, VoterSet set)
+    {
+        if (set.Epoch == 1 || Array.IndexOf(set.Previous, source) >= 0)
+        {
+            _fetched.Add(source.Name);
         }
     }
 

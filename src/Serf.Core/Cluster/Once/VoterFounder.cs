@@ -155,7 +155,7 @@ internal sealed class VoterFounder(
             VoterSet set = new(Node.Chance.NextUInt64(), Epoch: 1, [.. voters])
             {
                 Generation = generation,
-                FoundedAt = (ulong)Math.Max(Node.Effects.WallTime, 0),
+                FoundedAt = (ulong)Node.WallTime,
                 InheritsVotes = generation > 0 || book.IsInherited,
                 PeakCount = voters.Count,
             };

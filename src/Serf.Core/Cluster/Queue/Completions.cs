@@ -94,7 +94,11 @@ internal sealed class Completions(long countMax)
 
         if (known.Length == 0)
         {
-            _ = _markOrder.Count >= Limits.DoneItemCountMax && _marks.Remove(_markOrder.Dequeue());
+            if (_markOrder.Count >= Limits.DoneItemCountMax)
+            {
+                _marks.Remove(_markOrder.Dequeue());
+            }
+
             _markOrder.Enqueue(mark.Id);
         }
 

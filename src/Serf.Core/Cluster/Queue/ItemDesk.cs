@@ -265,7 +265,7 @@ internal sealed class ItemDesk : NodePart, IItemDesk
         if (report.IsSuccess && member.Queue is { ReplicatesJobs: false } peer
             && _table.Find(id)?.State.FailedOn is [uint last, ..] && last == peer.Hash)
         {
-            _updater.Publish(new ItemMark(id, ItemOutcome.Ok, last, Math.Max(Node.Effects.WallTime, 0)), now);
+            _updater.Publish(new ItemMark(id, ItemOutcome.Ok, last, Node.WallTime), now);
         }
     }
 

@@ -23,8 +23,6 @@ internal sealed class JobControl(
 
     public int HeldCount => leases.Held.Count;
 
-    private long WallTime => Math.Max(Node.Effects.WallTime, 0);
-
     public string PauseOf(Instant now)
     {
         quorum.TakesFrom(now);
@@ -69,7 +67,10 @@ internal sealed class JobControl(
                     break;
                 }
 
-                jobs.AddRange(phase is null || peers.PhaseOf(job) == phase ? [job] : []);
+                if (phase is null || peers.PhaseOf(job) == phase)
+                {
+                    jobs.Add(job);
+                }
             }
         }
     }
@@ -124,7 +125,7 @@ internal sealed class JobControl(
             {
                 Turn = last.Turn + 1,
                 Phase = JobPhase.Waiting,
-                At = WallTime,
+                At = Node.WallTime,
                 FailureCount = 0,
                 CrashCount = 0,
                 DelaySeconds = 0,
@@ -141,7 +142,7 @@ internal sealed class JobControl(
             return Absence(id);
         }
 
-        updater.Publish(new ItemMark(id, ItemOutcome.Skipped, peers.Self.Hash, WallTime), now);
+        updater.Publish(new ItemMark(id, ItemOutcome.Skipped, peers.Self.Hash, Node.WallTime), now);
         return null;
     }
 

@@ -24,7 +24,7 @@ internal sealed class JobExpiry(
     public override void Advance(Instant now)
     {
         _nextAt = now + _interval;
-        long wallTime = Math.Max(Node.Effects.WallTime, 0);
+        long wallTime = Node.WallTime;
 
         // One member ends the jobs for all, so that each has one mark.
         bool isFirst = peers.Alive.Find(static peer => peer.ReplicatesJobs) == peers.Self;

@@ -262,7 +262,7 @@ internal sealed class JobIntake(
             return null;
         }
 
-        long wallTime = Math.Max(node.Effects.WallTime, 0);
+        long wallTime = node.WallTime;
         long age = happened.AcceptedAt == 0 ? 0 : Math.Clamp(wallTime - happened.AcceptedAt, 0, int.MaxValue);
         Job job = new(id, happened, queue)
         {

@@ -47,8 +47,6 @@ internal sealed class JobLeases(
 
     private uint Self => peers.Self.Hash;
 
-    private long WallTime => Math.Max(Node.Effects.WallTime, 0);
-
     public ItemTaker TakerOf(IItemHandler handler)
     {
         if (Takers.Find(known => known.Handler == handler) is not { } taker)
@@ -100,7 +98,7 @@ internal sealed class JobLeases(
             last with
             {
                 Phase = isOver ? JobPhase.Failed : JobPhase.Waiting,
-                At = WallTime,
+                At = Node.WallTime,
                 RunCount = Increment(last.RunCount),
                 CrashCount = (byte)Math.Min(last.CrashCount + 1, CrashCountMax),
                 Reason = ByteString.FromText(isOver
@@ -116,7 +114,7 @@ internal sealed class JobLeases(
     {
         if (TryEndLease(job))
         {
-            updater.Publish(job, job.State with { Phase = JobPhase.Waiting, At = WallTime }, now);
+            updater.Publish(job, job.State with { Phase = JobPhase.Waiting, At = Node.WallTime }, now);
         }
     }
 
@@ -129,7 +127,7 @@ internal sealed class JobLeases(
         if (outcome.IsSuccess || (outcome.IsExpired && !table.Completions.Contains(job.Id)))
         {
             ItemOutcome end = outcome.IsSuccess ? ItemOutcome.Ok : ItemOutcome.Expired;
-            ItemMark mark = new(job.Id, end, Self, WallTime);
+            ItemMark mark = new(job.Id, end, Self, Node.WallTime);
             updater.Publish(mark, now);
             TellWitness(job, new JobUpdate(job.Id, mark, null));
         }
@@ -141,7 +139,7 @@ internal sealed class JobLeases(
                 last with
                 {
                     Phase = isOver ? JobPhase.Failed : JobPhase.Waiting,
-                    At = WallTime,
+                    At = Node.WallTime,
                     RunCount = Increment(last.RunCount),
                     FailureCount = Increment(last.FailureCount),
                     DelaySeconds = (byte)Math.Min(Math.Pow(2, last.FailureCount), DelaySecondsMax),
@@ -195,7 +193,7 @@ internal sealed class JobLeases(
         job.Holder = taker;
         Held.Add(job);
         JobState running = last with { Turn = last.Turn + 1, Phase = JobPhase.Running, Node = Self };
-        updater.Merge(job, running with { At = WallTime, DelaySeconds = 0 }, now);
+        updater.Merge(job, running with { At = Node.WallTime, DelaySeconds = 0 }, now);
         _unannounced.Add((job, job.State));
         TellWitness(job, new JobUpdate(job.Id, null, job.State));
         return new HandlerInvocation(job.Event, Node.Name, Node.Tags)
@@ -285,7 +283,7 @@ internal sealed class JobLeases(
                 LogLevel.Warn,
                 $"serf: Work queue: dropping failed job {oldest.Queue.Name} {oldest.Id}: a queue keeps "
                 + $"{Limits.FailedJobCountMax} failed jobs");
-            updater.Publish(new ItemMark(oldest.Id, ItemOutcome.Skipped, Self, WallTime), now);
+            updater.Publish(new ItemMark(oldest.Id, ItemOutcome.Skipped, Self, Node.WallTime), now);
         }
     }
 }

@@ -133,8 +133,14 @@ public sealed record JobHello(
             && size - parts.Rest.Length < Limits.StorePieceSize;)
         {
             (QueueEntry queue, ulong role) = (QueueEntry.Read(ref parts), parts.Number(NoWorker));
-            hello.Changed.AddRange(role == NoWorker ? [queue] : []);
-            hello.Queues.AddRange(role == NoWorker ? [] : [new WorkerEntry(queue, IsBackingOff: role == 1)]);
+            if (role == NoWorker)
+            {
+                hello.Changed.Add(queue);
+            }
+            else
+            {
+                hello.Queues.Add(new WorkerEntry(queue, IsBackingOff: role == 1));
+            }
         }
 
         return hello;

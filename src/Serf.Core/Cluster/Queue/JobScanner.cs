@@ -237,9 +237,10 @@ internal sealed class JobScanner(
         foreach (ulong block in new SortedSet<ulong>(
             events.ConvertAll(static happened => BlockSums.BlockOf(happened.LamportTime))))
         {
-            store.VisitMarks(block, mark => marks.AddRange(mark.IsFinal ? [] : [mark]));
+            store.VisitMarks(block, marks.Add);
         }
 
+        marks.RemoveAll(static mark => mark.IsFinal);
         return marks;
     }
 

@@ -85,7 +85,11 @@ internal sealed class JobUpdater(
         giver.End(mark.Id);
         Job? job = table.End(mark);
         JobQueue? queue = _unmarked.Remove(mark.Id, out JobQueue? earlier) ? earlier : job?.Queue;
-        (mark.Outcome == ItemOutcome.Ok ? queue : null)?.Rate.Add(now);
+        if (mark.Outcome == ItemOutcome.Ok)
+        {
+            queue?.Rate.Add(now);
+        }
+
         if (job is not null)
         {
             Ended?.Invoke(job, now);

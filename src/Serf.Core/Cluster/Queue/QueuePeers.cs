@@ -229,7 +229,10 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerCall
         void Ended(Swim.PeerOutcome outcome, Instant at)
         {
             (peer.StreamCount, _streamCount) = (peer.StreamCount - 1, _streamCount - 1);
-            (outcome.Error is null ? null : failed)?.Invoke(at);
+            if (outcome.Error is not null)
+            {
+                failed?.Invoke(at);
+            }
         }
     }
 

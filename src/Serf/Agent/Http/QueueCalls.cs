@@ -36,13 +36,7 @@ internal sealed class QueueCalls(IClientAgent agent, HttpGate gate)
     {
         int limit = UsualJobCount;
         string state = request.Parameters.Take("state").ToString();
-        JobPhase? phase = state switch
-        {
-            "waiting" => JobPhase.Waiting,
-            "running" => JobPhase.Running,
-            "failed" => JobPhase.Failed,
-            _ => null,
-        };
+        JobPhase? phase = RpcJob.PhaseOf(state);
         HttpRefusal? refusal = request.Parameters.Take("limit", Limits.FailedJobCountMax, ref limit)
             ?? (phase is null && state.Length > 0
                 ? new HttpRefusal(400, "state must be waiting, running or failed")
