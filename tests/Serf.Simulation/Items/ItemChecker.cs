@@ -240,6 +240,10 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
         }
 
         List<ItemAgent> witnesses = hasEnded ? [.. later.Witnesses] : [earlier.Agent, .. later.Witnesses];
+
+        // A node that left before the other one started has never been its member.
+        witnesses.RemoveAll(witness => witness.Host.Serf.LocalMember is { Status: MemberStatus.Left } left
+            && !later.Agent.Host.Serf.Members().Any(member => member.Name == left.Name));
         if (witnesses.Count == 0)
         {
             return ItemSight.AgainAsNobodyKnew;

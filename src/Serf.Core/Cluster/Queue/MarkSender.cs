@@ -55,9 +55,9 @@ internal sealed class MarkSender(NodeContext node, QueuePeers peers) : NodePart(
     /// <summary>The number of updates so far.</summary>
     public long End => _first + _marks.Count;
 
-    /// <summary>No member has the last update, and there is one that could go on without it.</summary>
-    public bool IsUnconfirmed => End > 0 && !peers.All.Exists(peer => peer.Marks?.Next >= End)
-        && peers.All.Exists(peer => peer != peers.Self && peer.Member.Status != MemberStatus.Left);
+    /// <summary>There are other members, live or not, and none has confirmed the last update.</summary>
+    public bool IsUnconfirmed =>
+        End > 0 && peers.All.Count > 1 && !peers.All.Exists(peer => peer.Marks?.Next >= End);
 
     /// <summary>Other living members, and how many of them lack marks of this node.</summary>
     public (int All, int Behind) CountPeers() => (peers.Others.Count, Lacking(End).Count);
