@@ -52,6 +52,33 @@ public sealed class OnceTests : BlackboxTest
     }
 
     [Fact]
+    public void New_nodes_that_reach_a_minority_of_their_join_addresses_run_nothing()
+    {
+        Agent first = Voter("n0");
+        string[] absent = [.. Enumerable.Range(0, 4).Select(_ => $"-retry-join={NextAddress()}:1")];
+        Agent second = Start("n1", [$"-event-store={PathOf("n1")}", $"-join={first.Gossip}", .. absent]);
+        AwaitVoters(second, "n0, n1");
+
+        CliResult call = second.Cli("once", "-timeout=500ms", "key", "--", "true");
+
+        Assert.Equal(4, call.ExitCode);
+        Assert.Contains("5 addresses to join, but knows only 2 members", call.Error, StringComparison.Ordinal);
+        Assert.Equal(0, second.Cli("once", "-of=2", "key", "--", "true").ExitCode);
+    }
+
+    [Fact]
+    public void A_call_outlives_an_agent_that_is_killed_with_unread_requests()
+    {
+        Agent agent = Voter("n0");
+        SerfProcess slow = Begin(agent, "-of=1", "job", "--", "sh", "-c", "echo ready; sleep 2");
+        slow.WaitForOutput("ready\n");
+
+        Kill(agent);
+
+        Assert.Equal(0, slow.WaitForExit());
+    }
+
+    [Fact]
     public void The_only_voter_keeps_its_keys_under_another_name()
     {
         Agent first = Voter("n0");

@@ -84,6 +84,9 @@ public sealed record SerfOptions
     /// </summary>
     public bool ExpectsPeers { get; init; }
 
+    /// <summary>How many addresses the node is configured to join.</summary>
+    public int JoinAddressCount { get; init; }
+
     /// <summary>
     /// A node without a past gets the recent user events of the cluster that it meets. Otherwise it begins
     /// with the next event. A join that the host asks for has its own option.

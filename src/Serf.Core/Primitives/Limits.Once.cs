@@ -23,6 +23,9 @@ public static partial class Limits
     /// <summary>Keys with a vote, including those that are admitted because few are like them.</summary>
     public const int OnceKeyReserveCountMax = 4 * OnceKeyCountMax;
 
+    /// <summary>The part of that reserve which only the keys of periods may use.</summary>
+    public const int OncePeriodReserveCount = OnceKeyCountMax / 2;
+
     /// <summary>Keys that begin alike, up to which they may use the reserve.</summary>
     public const int OnceGroupKeyCountMax = 256;
 

@@ -142,6 +142,8 @@ internal sealed record AgentOptions
         DisableCoordinates = Get(Settings.DisableCoordinates),
         ReplaysOnJoin = Config.Get(Settings.ReplayOnJoin),
         ExpectsPeers = Config.Has(Settings.StartJoin) || Config.Has(Settings.RetryJoin),
+        JoinAddressCount =
+            new HashSet<string>([.. Get(Settings.StartJoin), .. Get(Settings.RetryJoin)]).Count,
         HasSeeds = Config.Has(Settings.StartJoin) || Config.Has(Settings.RetryJoin),
     };
 

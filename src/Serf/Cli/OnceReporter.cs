@@ -1,5 +1,7 @@
 using System;
+using System.Runtime.InteropServices;
 using System.Threading;
+using Serf.Posix;
 using Serf.Primitives;
 using Serf.Rpc;
 
@@ -18,6 +20,11 @@ internal sealed class OnceReporter : IDisposable
     private readonly Func<RpcClient> _connect;
     private readonly OnceRunRequest _request;
     private readonly Thread _thread;
+
+    // A write to an agent that has died must not end this process.
+    private readonly PosixSignalRegistration _brokenPipe =
+        PosixSignalRegistration.Create((PosixSignal)Libc.SignalBrokenPipe, static one => one.Cancel = true);
+
     private RpcClient? _client;
 
     /// <param name="client">The connection of the call. It now belongs to the reporter.</param>
@@ -51,6 +58,7 @@ internal sealed class OnceReporter : IDisposable
         _client?.Interrupt();
         _client?.Dispose();
         _ended.Dispose();
+        _brokenPipe.Dispose();
     }
 
     private void KeepReporting()

@@ -249,7 +249,15 @@ internal sealed class OnceDesk : NodePart
             && _savedAt + (book.Fault is null ? _clockInterval : _retryInterval) <= now)
         {
             _savedAt = now;
-            book.Save();
+            if (book.Fault is not null)
+            {
+                _voting.Gossip.TellVoters(now);
+                book.Save(() => Node.Later(_voting.Gossip.TellVoters));
+            }
+            else
+            {
+                book.Save();
+            }
         }
 
         foreach (NodePart part in _parts)

@@ -21,6 +21,9 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, PeerCalls
     /// </summary>
     public List<ClusterMember> Live => members.FindOthers(member => IsLive(member) && MayVote(member));
 
+    /// <summary>Of any status and release, this node included.</summary>
+    public int MemberCount => members.Count;
+
     public static bool IsLive(ClusterMember? member) =>
         member is { Status: MemberStatus.Alive or MemberStatus.Leaving, Release.AgreesOnVoters: true };
 

@@ -112,9 +112,14 @@ internal sealed class OnceProposer(
     private int VoterCountOf(OnceCall call) => call.Set?.Voters.Length ?? legacy.VoterCountOf(call);
 
     // A set that has always been this small may belong to a part of the cluster that has not met the rest.
-    private static bool IsTooSmall(OnceCall call) =>
-        call.Set is { } set
-            && set.PeakCount < VoterSet.MajorityOf(Math.Min(call.Order.VoterCountMin, Limits.VoterCountMax));
+    // Without -of, the join addresses tell how large the cluster is meant to be.
+    private bool IsTooSmall(OnceCall call)
+    {
+        bool isTold = call.Order.VoterCountMin > 0 || call.Decided is not null;
+        int needed = VoterSet.MajorityOf(isTold ? call.Order.VoterCountMin : Node.Options.JoinAddressCount);
+        return call.Set?.PeakCount < Math.Min(needed, Limits.VoterCountMax)
+            && (isTold || peers.MemberCount < needed);
+    }
 
     private bool HasMajority(OnceCall call, Predicate<BallotAnswer> counts)
     {
@@ -285,6 +290,12 @@ internal sealed class OnceProposer(
                 ? $"; they wait for {Names(missing)}. If they are gone for good, use 'serf force-leave'"
                 : peers.Live.Count == 0 ? "; this node has not met its cluster. If there is none, use -of=1"
                 : "; a member does not answer, or waits for one that is down") + fault;
+        }
+
+        if (IsTooSmall(call) && call.Order.VoterCountMin == 0)
+        {
+            return $"this node has {Node.Options.JoinAddressCount} addresses to join, but knows only "
+                + $"{peers.MemberCount} members. If there are no others, use -of={call.Set!.PeakCount}";
         }
 
         if (IsTooSmall(call))

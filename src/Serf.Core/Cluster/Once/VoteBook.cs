@@ -79,6 +79,9 @@ public sealed class VoteBook
     /// <summary>Why the last write has failed; null if it has not.</summary>
     public string? Fault => _journal.Fault;
 
+    /// <inheritdoc cref="VoteJournal.IsUntested"/>
+    public bool IsUntested => _journal.IsUntested;
+
     public int Count => _votes.Count;
 
     // Seconds for which this store's agents have run. A wall clock may jump, and would free all keys.

@@ -20,6 +20,7 @@ internal sealed class VoteJournal(VoteWrite write, Action<ByteBuffer> writeAll)
 
     private List<Action> _waiting = [];
     private bool _isWriting;
+    private bool _hasWritten;
 
     // Bytes that may still be appended. There are none after a start or a failed write: the end may be torn.
     private long _room;
@@ -29,6 +30,9 @@ internal sealed class VoteJournal(VoteWrite write, Action<ByteBuffer> writeAll)
 
     /// <summary>Why the last write has failed; null if it has not.</summary>
     public string? Fault { get; private set; }
+
+    /// <summary>The first write is in progress, and will show whether the disk has room.</summary>
+    public bool IsUntested => _isWriting && !_hasWritten;
 
     public bool IsOverloaded => _waiting.Count >= Limits.OnceAnswerCountMax;
 
@@ -68,7 +72,7 @@ internal sealed class VoteJournal(VoteWrite write, Action<ByteBuffer> writeAll)
         _isWriting = true;
         write(bytes, replaces, fault =>
         {
-            (_isWriting, Fault) = (false, fault);
+            (_isWriting, _hasWritten, Fault) = (false, true, fault);
             _room = fault is null ? _room : 0;
             if (fault is null)
             {

@@ -101,7 +101,7 @@ internal sealed class VoteTable
     public bool HasRoomFor(ByteString key, int nameSize) =>
         _votes.Count < Limits.OnceKeyCountMax || key.IsEmpty
         || _votes.ContainsKey(key)
-        || (_votes.Count < Limits.OnceKeyReserveCountMax
+        || (_votes.Count < Limits.OnceKeyReserveCountMax - (nameSize > 0 ? 0 : Limits.OncePeriodReserveCount)
             && _groupCounts.GetValueOrDefault(GroupOf(key, nameSize)) < Limits.OnceGroupKeyCountMax);
 
     /// <summary>The open winners of the other periods of a key. If there are too many, the latest.</summary>

@@ -88,6 +88,12 @@ internal sealed class VoterFounder(
             return;
         }
 
+        if (book.IsUntested)
+        {
+            DueAt = now + _pauseMin;
+            return;
+        }
+
         List<ClusterMember> others = peers.Live;
         if (others.Count == 0 && (book.Set is null || IsRenamed))
         {
@@ -147,7 +153,11 @@ internal sealed class VoterFounder(
             .FindAll(member => member.Name.Length <= Limits.OnceWinnerSizeMax
                 && peers.StatusOf(member.Name)!.Has(VoterTraits.Fit))
             .ConvertAll(member => new Voter(member.Name, peers.StatusOf(member.Name)!.Id));
-        voters = [.. Node.Name.Length <= Limits.OnceWinnerSizeMax ? [gossip.Self] : (Voter[])[], .. voters];
+        if (Node.Name.Length <= Limits.OnceWinnerSizeMax && book.Fault is null)
+        {
+            voters.Insert(0, gossip.Self);
+        }
+
         voters = voters[..Math.Min(voters.Count, Limits.VoterCountMax)];
         voters.Sort(static (left, right) => left.Name.CompareTo(right.Name));
         if (voters.Count > 0)
@@ -205,9 +215,10 @@ internal sealed class VoterFounder(
     }
 
     private bool HasMajority(VoterSet set, Instant since) =>
-        Array.FindAll(set.Voters, voter => voter == gossip.Self ? gossip.Votes
+        Array.FindAll(set.Voters, voter => voter == gossip.Self ? gossip.Votes && book.Fault is null
             : peers.StatusOf(voter.Name, since) is { } status && status.Id == voter.Id
-                && status.Set?.Stamp == set.Stamp && status.ReadyEpoch == set.Epoch).Length
+                && status.Has(VoterTraits.Fit) && status.Set?.Stamp == set.Stamp
+                && status.ReadyEpoch == set.Epoch).Length
         >= VoterSet.MajorityOf(set.Voters.Length);
 
     private void EndReset(string? error)

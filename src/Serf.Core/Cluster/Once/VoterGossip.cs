@@ -32,6 +32,9 @@ internal sealed class VoterGossip(NodeContext node, VoteBook book, OncePeers pee
     /// <summary>This node is a voter of the latest set that it knows, and has the votes for it.</summary>
     public bool Votes => book.Set is { } set && set.Has(Self) && book.ReadyEpoch == set.Epoch;
 
+    /// <inheritdoc cref="VoterTraits.Fit"/>
+    public bool IsFit => Node.IsAlive && book is { Fault: null, IsUntested: false };
+
     public override Instant Deadline =>
         Instant.Min(_sampleAt, Earliest(_greetings, static one => one.RepeatAt));
 
@@ -39,7 +42,7 @@ internal sealed class VoterGossip(NodeContext node, VoteBook book, OncePeers pee
         book.Id,
         book.ReadyEpoch,
         (wantsReply ? VoterTraits.WantsReply : 0)
-            | (Node.IsAlive && book.Fault is null ? VoterTraits.Fit : 0)
+            | (IsFit ? VoterTraits.Fit : 0)
             | (book.Set is null && legacy.Missing().Count > 0 ? VoterTraits.MissesMember : 0)
             | (book.IsInherited ? VoterTraits.Inherited : 0)
             | (now < _foreignUntil ? VoterTraits.HasForeignVotes : 0),
@@ -77,11 +80,15 @@ internal sealed class VoterGossip(NodeContext node, VoteBook book, OncePeers pee
         // Two nodes may each prefer their own lineage, and must not answer each other for ever.
         bool isBehind = status.Id != 0 && book.Set?.Supersedes(status.Set) == true
             && (status.Set is null || status.Set.Lineage == book.Set.Lineage);
-        if (status.Has(VoterTraits.WantsReply) || isBehind)
+        if ((status.Has(VoterTraits.WantsReply) || isBehind) && !book.IsUntested)
         {
             peers.Send(from.Name, Status(now), now);
         }
     }
+
+    /// <summary>Sends the other voters this node's status. They replace it if it cannot vote.</summary>
+    public void TellVoters(Instant now) =>
+        Ask(peers.Live.FindAll(member => book.Set is { } set && set.Has(Self) && set.Has(member.Name)), now);
 
     /// <summary>Asks the voters to fetch the keys that have been decided without them.</summary>
     public void OfferVotes(Instant now)

@@ -35,6 +35,7 @@ internal sealed class VoterPlanner(
     private Instant _leaveUntil;
     private Instant _handoverAskAt;
     private Instant _wantedSince = Instant.Never;
+    private Instant _silentSince = Instant.Never;
     private Instant _metAt = Instant.Never;
     private Instant _askAt;
     private bool _isProposing;
@@ -46,6 +47,8 @@ internal sealed class VoterPlanner(
 
         /// <summary>It has left, or lost its votes, or nobody knows it any more.</summary>
         Gone,
+
+        /// <summary>It is down, or cannot write its votes.</summary>
         Failed,
     }
 
@@ -55,7 +58,7 @@ internal sealed class VoterPlanner(
     /// <summary>The node has a new set, or has become able to vote in it.</summary>
     public void NoteSet(Instant now)
     {
-        (_wantedSince, _askAt) = (Instant.Never, now);
+        (_wantedSince, _silentSince, _askAt) = (Instant.Never, Instant.Never, now);
         Wake(now);
     }
 
@@ -104,7 +107,7 @@ internal sealed class VoterPlanner(
         if (alive.Count == set.Voters.Length
             && (alive.Count == Limits.VoterCountMax || candidates.Count == 0))
         {
-            _wantedSince = Instant.Never;
+            (_wantedSince, _silentSince) = (Instant.Never, Instant.Never);
             return;
         }
 
@@ -157,25 +160,52 @@ internal sealed class VoterPlanner(
 
         // A leaving voter still votes, and may be needed to remove the failed ones.
         Voter? departing = Find(Standing.Gone) ?? Find(Standing.Leaving);
-        return Find(Standing.Alive) is null ? null
-            : departing is not null || set.Voters.Length > ShrinkCountMin ? Find(Standing.Failed) ?? departing
+        return Find(Standing.Alive) is null && fit is null ? null
+            : departing is { } voter ? Find(Standing.Failed) ?? RemovalFor(voter, set, now)
+            : set.Voters.Length > ShrinkCountMin ? Find(Standing.Failed)
             : null;
+    }
+
+    // Voters may be dead without having failed yet. If the others would be no majority without the departing
+    // voter, a silent one is removed first.
+    private Voter? RemovalFor(Voter departing, VoterSet set, Instant now)
+    {
+        List<Voter> alive = [.. Array.FindAll(set.Voters, voter => StandingOf(voter, now) == Standing.Alive)];
+        List<Voter> silent = alive.FindAll(
+            voter => voter != gossip.Self && peers.StatusOf(voter.Name, now + -_statusLifetime) is null);
+        if (silent.Count == 0 || alive.Count - silent.Count >= VoterSet.MajorityOf(set.Voters.Length - 1))
+        {
+            return departing;
+        }
+
+        _silentSince = Instant.Min(_silentSince, now);
+        if (now >= _silentSince + _candidateTimeout && silent.Count < alive.Count)
+        {
+            return silent[0];
+        }
+
+        gossip.Ask(peers.Live.FindAll(member => silent.Exists(voter => voter.Name == member.Name)), now);
+        bool isAwaited = now < _silentSince + _handoverTimeout;
+        DueAt = Instant.Min(DueAt, now + (isAwaited ? _askInterval : _retryInterval));
+        return null;
     }
 
     private Standing StandingOf(Voter voter, Instant now)
     {
         if (voter.Name == Node.Name)
         {
-            return Node.IsAlive ? Standing.Alive : Standing.Leaving;
+            return !Node.IsAlive ? Standing.Leaving : book.Fault is null ? Standing.Alive : Standing.Failed;
         }
 
+        VoterStatus? status = peers.StatusOf(voter.Name);
         return peers.Find(voter.Name) switch
         {
             null => now < _metAt + _arrivalTime ? Standing.Alive : Standing.Failed,
             { Status: MemberStatus.Failed } => Standing.Failed,
             { Status: MemberStatus.Left } or { Release.AgreesOnVoters: false } => Standing.Gone,
             { Status: MemberStatus.Leaving } => Standing.Leaving,
-            _ => peers.StatusOf(voter.Name)?.Id is { } id && id != voter.Id ? Standing.Gone : Standing.Alive,
+            _ when status is not null && status.Id != voter.Id => Standing.Gone,
+            _ => status?.Has(VoterTraits.Fit) == false ? Standing.Failed : Standing.Alive,
         };
     }
 

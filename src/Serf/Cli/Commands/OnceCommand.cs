@@ -53,7 +53,8 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
           -keep=TIME                How long the key stays taken after the last call.
                                     Default: 168h; with -every, the period plus 1h.
           -of=NUMBER                Wait until the cluster has had a majority of this
-                                    many voters. Default: any number.
+                                    many voters, or five. Default: the number of the
+                                    agent's join addresses.
           -overlap                  Start even while the command of an earlier period is
                                     still running. Default: false.
           -reset-voters             Make new voters from the live members, when most

@@ -53,6 +53,47 @@ public sealed class OnceTests
     }
 
     [Fact]
+    public void All_voters_can_leave_at_once()
+    {
+        OnceMachine[] all = Form(10);
+        Assert.Equal(OnceOutcome.Won, Call(all[0], "key").Outcome);
+        ILookup<bool, OnceMachine> byVote = all.ToLookup(one => all[0].Set!.Has(ByteString.FromText(one.Name)));
+
+        byVote[true].ToList().ForEach(voter => voter.Leave());
+        _network.Run(20);
+
+        Assert.Equal(OnceOutcome.Taken, Call(byVote[false].First(), "key").Outcome);
+        Assert.Equal(OnceOutcome.Won, Call(byVote[false].First(), "other").Outcome);
+    }
+
+    [Fact]
+    public void Voters_whose_disks_fill_up_are_replaced()
+    {
+        OnceMachine[] all = Form(7);
+        foreach (OnceMachine voter in all.Where(one => all[0].Set!.Has(ByteString.FromText(one.Name))).Take(3).ToList())
+        {
+            voter.DiskFault = "no space left on device";
+            Assert.Equal(OnceOutcome.Won, Call(all[^1], voter.Name).Outcome);
+            _network.Run(20);
+        }
+
+        Assert.Equal(OnceOutcome.Won, Call(all[^1], "key").Outcome);
+    }
+
+    [Fact]
+    public void A_member_with_a_full_disk_does_not_become_a_voter()
+    {
+        OnceMachine full = _network.Add();
+        full.DiskFault = "no space left on device";
+        full.Start();
+
+        OnceMachine[] all = Form(2);
+
+        Assert.Equal(OnceOutcome.Won, Call(all[^1], "key").Outcome);
+        Assert.Equal("n1, n2", $"{all[^1].Set}");
+    }
+
+    [Fact]
     public void A_call_needs_no_more_packets_in_a_large_cluster()
     {
         OnceMachine caller = Form(80)[^1];
