@@ -53,6 +53,45 @@ public sealed class QueueCommandTests : QueueTest
     }
 
     [Fact]
+    public void An_expired_job_is_not_retried_and_a_job_says_that_no_worker_matches_it()
+    {
+        Agent sender = Life("sender", null);
+        AwaitWhole(sender, Life("worker", sender, "-event-handler=one:queue=false"));
+        string failed = Submit(sender, "a", "-expires=3s");
+        AwaitState(sender, failed, "failed");
+        AwaitState(sender, Submit(sender, "b", "-node=sender", "-expires=3s"), "expired");
+
+        AssertFails(sender, "has expired", "queue", $"-retry={failed}");
+        Assert.Contains("no worker matches", sender.Run("queue", $"-id={Submit(sender, "c", "-node=sender")}"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_last_node_with_a_store_warns_of_the_events_that_it_takes_along()
+    {
+        Agent store = Life("store", null);
+        AwaitWhole(store, Start("other", $"-join={store.Gossip}"));
+        AwaitState(store, Submit(store, "a"), "waiting");
+
+        store.Process.Send(Signal.Terminate);
+
+        store.Process.WaitForOutput("If they are jobs, keep this event store", Patience);
+    }
+
+    [Fact]
+    public void A_second_signal_ends_the_running_jobs()
+    {
+        Agent worker = Life("worker", null, $"-event-handler=one:queue=cd '{Folder}'; trap 'echo x >> ended; exit' TERM; echo x >> begun; sleep 60 & wait");
+        Submit(worker, "a");
+        AwaitRecorded("begun", 1, Patience);
+        worker.Process.Send(Signal.Terminate);
+        worker.Process.WaitForOutput("for running jobs", Patience);
+
+        worker.Process.Send(Signal.Terminate);
+
+        AwaitRecorded("ended", 1);
+    }
+
+    [Fact]
     public void Deleting_events_that_had_no_handler_does_not_make_their_name_a_queue()
     {
         Agent first = Life("n0", null);
@@ -77,7 +116,7 @@ public sealed class QueueCommandTests : QueueTest
 
         Life("worker", sender, Handler);
 
-        sender.Process.WaitForOutput("3 events of 'queue' that this node has sent were not kept", Patience);
+        sender.Process.WaitForOutput("3 events of 'queue' that this node has sent may be lost", Patience);
         Assert.Matches(@"\bjobs = 3\n", sender.Run("info"));
     }
 

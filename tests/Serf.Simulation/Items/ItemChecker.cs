@@ -128,7 +128,8 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
 
     /// <summary>A machine is gone for good, and could not be expected to hand over its jobs.</summary>
     public void NoteLoss() => _items.ForEach(
-        item => item.IsOrphaned |= !machines.Any(machine => !machine.IsRetired && machine.Kept.Contains(item)));
+        item => item.IsOrphaned |= !machines.Any(machine => !machine.IsRetired && machine.Kept.Contains(item))
+            || (item.Ids.Count > 1 && !item.Ids.All(IsKept)));
 
     /// <summary>An agent has waited for its items, and now leaves or stops.</summary>
     /// <param name="since">When it began to wait.</param>
@@ -206,6 +207,10 @@ internal sealed class ItemChecker(SimWorld world, ItemOptions options, ItemMachi
 
         return null;
     }
+
+    // Equal items with several IDs are several jobs, and each may be lost on its own.
+    private bool IsKept(EventId id) => machines.Any(machine => machine is { IsRetired: false, Agent.Host.Serf.Jobs: { } jobs }
+        && (jobs.Find(id) is not null || jobs.FindEnd(id) is not null));
 
     private static bool IsUndisturbed(Item item) =>
         item.Senders.All(sender => sender.Host.HasJoined && sender.EndedAt > item.ConfirmedAt + _syncTime);

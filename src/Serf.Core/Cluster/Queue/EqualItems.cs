@@ -27,7 +27,7 @@ internal sealed class EqualItems(
     /// <param name="rivalCount">Senders whose events come before it.</param>
     public void NoteSentAgain(EventId first, EventId again, int rivalCount, Instant now)
     {
-        if ((giver.IsGiven(first) || completions.MarksOf(first).Length > 0)
+        if ((giver.IsGiven(first) || completions.Contains(first) || completions.MarksOf(first).Length > 0)
             && _twins.Count < Limits.StoredQueueCountMax)
         {
             _twins.Add(new Twin(first, again, rivalCount) { EndAt = now + ItemGiver.LeaseTime });

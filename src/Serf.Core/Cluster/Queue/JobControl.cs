@@ -101,6 +101,11 @@ internal sealed class JobControl(
             return $"job {id} has not failed: it is {peers.PhaseOf(job).Label()}";
         }
 
+        if (job.ExpiresAt < Node.WallTime)
+        {
+            return $"job {id} has expired: send it again, or cancel it";
+        }
+
         if (retry.Signature?.SignedAt <= last.Retry.Signature?.SignedAt)
         {
             return SignatureGate.Refused + "the signature was used before";
@@ -183,6 +188,11 @@ internal sealed class JobControl(
             return $"queue '{name}' has a worker: remove the one: handler from {worker.Node} first";
         }
 
+        if (peers.Others.Find(static peer => !peer.ReplicatesJobs)?.Member is { } earlier)
+        {
+            return $"{earlier.Name} may be a worker of '{name}': its release {earlier.Release} does not tell";
+        }
+
         new List<Job>([.. queue.Open, .. queue.Failed]).ForEach(job => Cancel(job.Id, now));
         intake.SetEpoch(queue, queue.Epoch + (queue.Epoch % 2), now);
         roster.Announce(queue, now);
@@ -257,12 +267,22 @@ internal sealed class JobControl(
     {
         uint hash = job.State.Node;
         string name = hash == 0 ? "" : peers.Find(hash)?.Member.Name.ToString() ?? $"{hash:x8}";
-        return new JobInfo(job.Id, job.Event, job.AcceptedAt, peers.PhaseOf(job), name, job.State)
+        JobPhase phase = peers.PhaseOf(job);
+        JobState state =
+            phase == JobPhase.Waiting && job.Event.Target is { } target && !HasWorker(job, target)
+            ? job.State with { Reason = ByteString.FromText($"no worker matches {target}") }
+            : job.State;
+        return new JobInfo(job.Id, job.Event, job.AcceptedAt, phase, name, state)
         {
             IsHeldHere = job.Holder is not null,
             HasEarlierWorker = EarlierWorkerOf(job) is not null,
         };
     }
+
+    private bool HasWorker(Job job, EventTarget target) =>
+        (job.Queue.HasOwnHandler && target.Selects(Node.Name, Node.Tags))
+        || roster.WorkersOf(job.Queue.Name)
+            .Exists(peer => target.Selects(peer.Member.Name, peer.Member.Tags));
 
     private QueueSummary Summarize(JobQueue queue, Instant now)
     {

@@ -168,7 +168,7 @@ internal sealed class JobIntake(
             node.Log.Write(
                 LogLevel.Warn,
                 $"serf: Work queue: {queue.UnkeptCount} events of '{queue.Name}' that this node has sent "
-                + "were not kept, because no member had an event store. If they are jobs, send them again");
+                + "may be lost, because no live member had an event store. See 'serf queue -list'");
             (LostCount, queue.UnkeptCount) = (LostCount + queue.UnkeptCount, 0);
         }
 
@@ -228,7 +228,7 @@ internal sealed class JobIntake(
             Job? job = Add(kept, happened, now);
             job?.IsCertain = isCertain;
         }
-        else if (isOwn && !hasStore && !roster.IsActive)
+        else if (isOwn && !hasStore && !roster.HasLiveStore)
         {
             (queue ?? table.QueueOf(happened.Name))?.UnkeptCount += 1;
         }

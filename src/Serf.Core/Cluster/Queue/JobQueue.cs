@@ -38,7 +38,7 @@ internal sealed class JobQueue(ByteString name)
     /// <summary>The journal has older values of the properties above.</summary>
     public bool IsUnsaved { get; set; }
 
-    /// <summary>Events that this node has sent before it met a member with an event store.</summary>
+    /// <summary>Events that this node has sent while no live member had an event store.</summary>
     public ulong UnkeptCount { get; set; }
 
     /// <summary>The waiting and running jobs, oldest first.</summary>

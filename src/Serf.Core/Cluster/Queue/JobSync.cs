@@ -21,8 +21,12 @@ internal sealed class JobSync(
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _shortPause = TimeSpan.FromMilliseconds(20);
 
-    // Unhandled events are fetched only for this long after the first contact, and from a node that stops.
+    // Unhandled events are fetched for this long after the first contact, from a node that joins with some,
+    // and from one that stops.
     private static readonly TimeSpan _arrivalTime = TimeSpan.FromMinutes(1);
+
+    // A member that this node meets later than this after its first contact has joined on its own.
+    private static readonly TimeSpan _joinTime = TimeSpan.FromSeconds(5);
 
     // Members whose tables are still to be fetched. The first one is next.
     private readonly List<QueuePeer> _candidates = [];
@@ -44,7 +48,8 @@ internal sealed class JobSync(
     {
         bool handsOver = hello.Has(HelloTraits.HandsOver);
         bool differs = hello.Sum != table.Sum && hello.Sum != 0;
-        if (!handsOver && !differs && intake.IsInformed && !WantsUnhandled(hello, now))
+        peer.BringsEvents ??= hello.UnhandledSum != 0 && peer.MetAt > peers.MetAt + _joinTime;
+        if (!handsOver && !differs && intake.IsInformed && !WantsUnhandled(hello, peer, now))
         {
             return;
         }
@@ -125,22 +130,23 @@ internal sealed class JobSync(
         while (_transfer is null && _candidates is [{ Hello: { } hello } peer, ..])
         {
             _candidates.RemoveAt(0);
-            bool isWhole = peer.HandsOver || WantsUnhandled(hello, now);
+            bool isWhole = peer.HandsOver || WantsUnhandled(hello, peer, now);
             if (isWhole || hello.Sum != table.Sum || !intake.IsInformed)
             {
                 _unhandledFetchCount += isWhole && !peer.HandsOver ? 1 : 0;
                 EventId from = new(table.Completions.Floor * BlockSums.BlockSize, 0);
                 TableSection last = isWhole ? TableSection.Unhandled : TableSection.Jobs;
                 Ask(new Transfer(peer, TableSection.Tombstones, from, last, peer.HandsOver), now);
-                peer.HandsOver = false;
+                (peer.HandsOver, peer.BringsEvents) = (false, false);
             }
         }
     }
 
-    private bool WantsUnhandled(JobHello hello, Instant now) =>
+    private bool WantsUnhandled(JobHello hello, QueuePeer peer, Instant now) =>
         table.Journal is not null && hello.UnhandledSum != 0
-            && hello.UnhandledSum != table.UnhandledSums.Total
-        && now < peers.MetAt + _arrivalTime && _unhandledFetchCount < Limits.JobFetchCandidateCountMax;
+        && hello.UnhandledSum != table.UnhandledSums.Total
+        && (peer.BringsEvents == true
+            || (now < peers.MetAt + _arrivalTime && _unhandledFetchCount < Limits.JobFetchCandidateCountMax));
 
     private List<QueueEntry> Entries() => table.Queues
         .FindAll(static queue => queue.Epoch > 0 || queue.HandledUntil > 0)

@@ -131,6 +131,15 @@ internal sealed class QueueShutdown(
                 + "can run again if the others go on without this node");
         }
 
+        List<JobQueue> unhandled = table.Queues.FindAll(static one => !one.IsDeclared && one.Size > 0);
+        if (unhandled.Count > 0 && peers.Others.Count > 0)
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                "serf: Work queue: no other member stores the events that no handler has received, such as "
+                + $"those of '{unhandled[0].Name}'. If they are jobs, keep this event store");
+        }
+
         foreach (JobQueue queue in table.Queues.FindAll(static one => one.IsDeclared && one.Size > 0))
         {
             Node.Log.Write(

@@ -42,7 +42,11 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
     /// <summary>
     /// The room for the jobs that this node sends: its own, or without a store that of the largest store.
     /// </summary>
-    public long SendingRoom => table.Journal is null ? _storeRoom ??= FindStoreRoom() : table.Room;
+    public long SendingRoom =>
+        table.Journal is null && HasLiveStore ? Math.Min(_storeRoom!.Value, table.Room) : table.Room;
+
+    /// <summary>Another live member has an event store.</summary>
+    public bool HasLiveStore => (_storeRoom ??= FindStoreRoom()) > 0;
 
     public override Instant Deadline => Instant.Min(DueAt, _compareAt);
 
@@ -213,7 +217,7 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
         long room = 0;
         peers.Others.ForEach(peer =>
             room = peer.Hello?.Has(HelloTraits.HasStore) == true ? Math.Max(room, peer.Hello.Room) : room);
-        return room == 0 ? table.Room : Math.Min(room, table.Room);
+        return room;
     }
 
     // A failed member may come back and fetch the event.

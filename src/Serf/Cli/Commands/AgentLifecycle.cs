@@ -265,6 +265,8 @@ internal sealed class AgentLifecycle(
                 case AgentNoticeKind.ItemsFinished or AgentNoticeKind.Shutdown:
                     return true;
                 case AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate:
+                    // Other workers will start these jobs again.
+                    agent.Handlers.EndItems();
                     return false;
             }
         }
