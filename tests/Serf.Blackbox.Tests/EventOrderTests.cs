@@ -48,19 +48,55 @@ public sealed class EventOrderTests : MixedTest
         Assert.Equal(["new", "old", "new"], Recorded("runs"));
     }
 
+    [Theory]
+    [InlineData("-wait")]
+    [InlineData("-batch=1")]
+    public void A_node_that_runs_an_older_event_after_its_report_fails_the_newer_one(string flag)
+    {
+        (Agent ops, _, ulong time) = Pair();
+        Agent fast = Start("fast", $"-join={ops.Gossip}", "-replay", "-event-handler=user:deploy=true");
+        ops.AwaitStatuses("fast=alive ops=alive web=alive", Patience);
+        SerfProcess newer = Keep(new SerfProcess(Binaries.Ours, ["event", $"-rpc-addr={ops.Rpc}", "-wait", flag, "deploy", "new"]));
+        newer.WaitForOutput("fast: ok", Patience);
+        AwaitRecorded("runs", 1);
+
+        string id = SendLate(fast, time, "old", coalesces: true, isForItAlone: true);
+        Eventually.True(
+            "the older event has run", Patience, () => ops.Run("history", $"-id={id}").Contains("fast: ok", StringComparison.Ordinal));
+        Write("resume", "");
+
+        Assert.True(newer.WaitForExit(Patience) == 1, newer.Describe());
+    }
+
+    [Fact]
+    public void A_retry_does_not_undo_a_newer_event()
+    {
+        Agent web = Start("web", $"-event-handler=user:deploy=cd '{Folder}'; cat >> runs; test -e fixed");
+        string older = web.Cli("event", "-wait", "deploy", "old").Output.Split('\n', ' ')[1];
+        Write("fixed", "");
+        web.Run("event", "-wait", "deploy", "new");
+
+        CliResult retry = web.Cli("event", $"-retry={older}");
+
+        Assert.Equal(1, retry.ExitCode);
+        Assert.Contains("refused: the newer event", retry.Output, StringComparison.Ordinal);
+        Assert.Equal(["old", "new"], Recorded("runs"));
+    }
+
     /// <summary>Plays a sender whose gossip was delayed.</summary>
     /// <returns>The ID of the event.</returns>
-    private static string SendLate(Agent agent, ulong time, string payload, bool coalesces)
+    private static string SendLate(Agent agent, ulong time, string payload, bool coalesces, bool isForItAlone = false)
     {
         const byte UserMessage = 8;
         const byte UserEvent = 3;
+        byte[] target = [0x00, 0xc1, 1, (byte)agent.Name.Length, .. Encoding.UTF8.GetBytes(agent.Name)];
         using MemoryStream packet = new();
         packet.Write([UserMessage, UserEvent]);
         Msgpack.Write(packet, new Dictionary<string, object>
         {
             ["CC"] = coalesces,
             ["LTime"] = time,
-            ["Name"] = "deploy",
+            ["Name"] = (byte[])[.. "deploy"u8, .. isForItAlone ? target : []],
             ["Payload"] = Encoding.UTF8.GetBytes(payload),
         });
         using UdpClient socket = new();

@@ -45,6 +45,32 @@ public sealed class ReloadCommandTests : BlackboxTest
     }
 
     [Fact]
+    public void A_changed_keyring_file_makes_the_reload_incomplete()
+    {
+        Agent agent = Start("n1", "-keyring-file=" + Write("keys", $"[\"{Keys.First}\"]"));
+        agent.Run("keys", $"-install={Keys.Second}");
+        Assert.Equal(0, agent.Cli("reload").ExitCode);
+
+        Write("keys", $"[\"{Keys.Second}\"]");
+
+        Assert.Equal(2, agent.Cli("reload").ExitCode);
+    }
+
+    [Fact]
+    public void A_gossip_key_is_refused_as_the_key_of_a_signer()
+    {
+        string key = CliResult.Of(Binaries.Ours, "keygen").Output.Trim();
+        Agent agent = Start("n1", $"-encrypt={key}", "-config-file=" + Write("c.json", "{}"));
+        string path = Write("c.json", $$"""{ "signers": { "deploy": ["anna:{{key}}"] } }""");
+
+        CliResult[] results =
+            [agent.Cli("reload"), CliResult.Of(Binaries.Ours, "agent", "-check", "-bind=127.0.0.1", $"-encrypt={key}", $"-config-file={path}")];
+
+        Assert.All(results, result => Assert.Contains("its key is a gossip key", result.Output + result.Error, StringComparison.Ordinal));
+        Assert.DoesNotContain(key, agent.Run("info") + agent.Process.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Concurrent_reloads_and_signals_all_end()
     {
         Agent agent = Start("n1", "-config-file=" + Write("c.json", "{}"));

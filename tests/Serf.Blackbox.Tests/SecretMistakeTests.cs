@@ -38,6 +38,19 @@ public sealed class SecretMistakeTests : BlackboxTest
         Assert.All([.. _keys, .. _files[..^1], .. _words], secret => AssertHidden(command, secret));
 
     [Theory]
+    [InlineData("join", "127.0.0.1:1", "-rpc-auth=tiger")]
+    [InlineData("event", "deploy", "-sign=tiger")]
+    public void A_secret_flag_after_the_arguments_is_not_sent(string command, string argument, string flag)
+    {
+        Agent agent = Start("n1");
+
+        CliResult result = agent.Cli(command, argument, flag);
+
+        Assert.Equal(1, result.ExitCode);
+        Assert.DoesNotContain("tiger", result.Output + result.Error + agent.Run("history"), StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("agent -check -config-file=")]
     [InlineData("agent -check -config-dir=")]
     [InlineData("agent -check -bind=127.0.0.1 -tags-file=")]

@@ -194,6 +194,9 @@ public sealed class QueryEvent(
     /// <summary>The sender wants to know why there is no answer.</summary>
     public bool WantsReport { get; init; }
 
+    /// <summary>It is a batch of a rollout, for which all handlers must succeed.</summary>
+    public bool IsBatch { get; init; }
+
     /// <summary>The node has sent the answer. Only the node's thread uses this.</summary>
     public bool Responded { get; internal set; }
 

@@ -4,6 +4,7 @@ using Serf.Agent.Logging;
 using Serf.Agent.Signing;
 using Serf.Primitives;
 using Serf.Rpc;
+using Serf.Wire;
 
 namespace Serf.Agent;
 
@@ -15,6 +16,8 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
 {
     private const string Failure = "Failed to reload configs";
     private const string TagsFailure = "Failed to update tags: ";
+    private const string KeysDiffer = "The keyring file does not have the keys that are in use. It takes "
+        + "effect at the next start only; to change the keys now, use 'serf keys'";
 
     private readonly List<string> _errors = [];
     private readonly List<string> _warnings = [];
@@ -25,7 +28,8 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
     {
         Action<ReloadReply, Instant> answer = agent.ReloadRequests.Take();
         log.Console.Output("Reloading configuration...");
-        if (Load(arguments) is not { } options)
+        Keyring? keys = LoadKeys(started);
+        if (Load(arguments, keys) is not { } options)
         {
             agent.RefuseReload(ReloadReply.Of(ReloadReply.Failed, _errors, _warnings), answer);
             return current;
@@ -40,9 +44,9 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
         // Before the log level changes: the same reload may raise it.
         SignerReview.Of(options, current).ForEach(warning => Warn(_warnings, warning));
         SetLogLevel(options);
-        if (options.Config.NeedingRestart(started) is { Count: > 0 } keys)
+        if (options.Config.NeedingRestart(started) is { Count: > 0 } changed)
         {
-            string list = string.Join(", ", keys);
+            string list = string.Join(", ", changed);
             Warn(_errors, "Changed settings that take effect at the next start only: " + list);
         }
 
@@ -56,6 +60,11 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
             error => log.Console.Error(TagsFailure + error),
             refusal =>
             {
+                if (started.Has(Settings.KeyringFile) && !agent.Uses(keys))
+                {
+                    Warn(_errors, KeysDiffer);
+                }
+
                 List<string> errors = refusal is null ? _errors : [.. _errors, TagsFailure + refusal];
                 string result = errors.Count == 0 ? ReloadReply.Ok : ReloadReply.Partial;
                 agent.EndReload(ReloadReply.Of(result, errors, _warnings), answer);
@@ -63,12 +72,27 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
         return options;
     }
 
+    /// <returns>Null without keys, and if their file cannot be used.</returns>
+    private static Keyring? LoadKeys(AgentConfig started)
+    {
+        try
+        {
+            _ = Base64Text.TryDecode(TextFile.Bare(started.Get(Settings.EncryptKey)), out byte[] key);
+            return GossipKeys.Load(key, started.Get(Settings.KeyringFile), new WarningLog()).ToKeyring();
+        }
+        catch (SerfException)
+        {
+            return null;
+        }
+    }
+
     /// <returns>Null if the configuration cannot be used.</returns>
-    private AgentOptions? Load(AgentArguments arguments)
+    private AgentOptions? Load(AgentArguments arguments, Keyring? keys)
     {
         try
         {
             AgentOptions options = AgentOptions.Load(arguments, AgentMachine.Local);
+            GossipKeys.CheckSigners(options, keys);
             if (!options.TakesItems || agent.HasStore)
             {
                 return options;

@@ -170,20 +170,6 @@ internal static class AgentSetup
             }
         }
     }
-
-    // Keeps the warnings that a start would log.
-    private sealed class WarningLog : ILog
-    {
-        public List<AgentWarning> Warnings { get; } = [];
-
-        public void Write(LogLevel level, string text)
-        {
-            if (level >= LogLevel.Warn)
-            {
-                Warnings.Add(new(text));
-            }
-        }
-    }
 }
 
 /// <summary>A startup step that can fail. It adds its own prefix to the error.</summary>

@@ -1,3 +1,6 @@
+using System.Collections.Generic;
+using Serf.Primitives;
+
 namespace Serf.Agent;
 
 /// <summary>A warning about the configuration.</summary>
@@ -5,4 +8,18 @@ namespace Serf.Agent;
 internal sealed record AgentWarning(string Text, string Title = "Warning")
 {
     public string Line => $"{Title}: {Text}";
+}
+
+/// <summary>Keeps the warnings that a start would log.</summary>
+internal sealed class WarningLog : ILog
+{
+    public List<AgentWarning> Warnings { get; } = [];
+
+    public void Write(LogLevel level, string text)
+    {
+        if (level >= LogLevel.Warn)
+        {
+            Warnings.Add(new(text));
+        }
+    }
 }

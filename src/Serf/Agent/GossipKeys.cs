@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Agent.Signing;
 using Serf.Posix;
 using Serf.Primitives;
 using Serf.Wire;
@@ -47,6 +48,22 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
         Keyring keyring = ToKeyring(entries, keyringFile);
         log.Write(LogLevel.Info, $"agent: Restored keyring with {entries.Count} keys from {keyringFile}");
         return new GossipKeys([], keyring);
+    }
+
+    /// <summary>Public keys look like gossip keys, and are shown to everybody.</summary>
+    /// <exception cref="SerfException">A signer has one of the gossip keys.</exception>
+    public static void CheckSigners(AgentOptions options, Keyring? keyring)
+    {
+        foreach (SignerListing listing in options.SignerListings)
+        {
+            if (keyring?.Has(listing.Signer.Key.Span) == true)
+            {
+                throw new SerfException($"Invalid signer '{listing.Signer.Name}': its key is a gossip key")
+                {
+                    Hint = "Make a signing key with 'serf keygen -sign=PATH'" + listing.Place,
+                };
+            }
+        }
     }
 
     /// <returns>Null without keys.</returns>

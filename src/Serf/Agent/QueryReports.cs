@@ -1,14 +1,16 @@
 using System.Collections.Generic;
 using Serf.Agent.Handlers;
 using Serf.Cluster;
+using Serf.Host;
+using Serf.Primitives;
 
 namespace Serf.Agent;
 
 /// <summary>
-/// Reports to the sender of a query why this node has no answer: there is no handler, or none has answered.
-/// On the node's thread.
+/// Sends the answers of handlers to a query, or reports why this node has none: there is no handler, or none
+/// has answered. On the node's thread.
 /// </summary>
-internal sealed class QueryReports(SerfNode node)
+internal sealed class QueryReports(SerfNode node, ILog log)
 {
     private readonly Dictionary<QueryEvent, Pending> _pending = [];
 
@@ -26,7 +28,22 @@ internal sealed class QueryReports(SerfNode node)
         }
     }
 
-    /// <summary>A run has ended. Its answer, if it has one, was sent unless it was too long.</summary>
+    /// <summary>Sends a handler's answer. In a rollout it waits until all handlers have succeeded.</summary>
+    public void Respond(QueryEvent query, byte[] output)
+    {
+        if (query.IsBatch && _pending.TryGetValue(query, out Pending? pending))
+        {
+            pending.Answer ??= output;
+        }
+        else if (node.Respond(query, output, MonotonicClock.Now) is { } error)
+        {
+            log.Write(
+                LogLevel.Warn,
+                $"agent: Failed to respond to query '{query}': failed to respond to key query: {error}");
+        }
+    }
+
+    /// <summary>A run has ended. Its answer, if it has one, has come before.</summary>
     public void Ended(QueryEvent query, in RunOutcome outcome)
     {
         if (!_pending.TryGetValue(query, out Pending? pending))
@@ -37,7 +54,8 @@ internal sealed class QueryReports(SerfNode node)
         QuerySilence reason = !outcome.IsSuccess ? QuerySilence.Failed
             : outcome.Output is null ? QuerySilence.NoOutput
             : QuerySilence.TooLong;
-        if (pending.Reason is QuerySilence.Unknown or QuerySilence.NoOutput)
+        if (pending.Reason is QuerySilence.Unknown or QuerySilence.NoOutput
+            || (pending.Reason == QuerySilence.TooLong && reason == QuerySilence.Failed))
         {
             pending.Reason = reason;
             pending.Detail = reason == QuerySilence.Failed ? HandlerText.Describe(outcome) : [];
@@ -46,6 +64,11 @@ internal sealed class QueryReports(SerfNode node)
         if (--pending.RunCount == 0)
         {
             _pending.Remove(query);
+            if (pending is { Answer: { } answer, Reason: not QuerySilence.Failed })
+            {
+                Respond(query, answer);
+            }
+
             node.Report(query, pending.Reason, pending.IsStreamed, pending.Detail);
         }
     }
@@ -59,5 +82,7 @@ internal sealed class QueryReports(SerfNode node)
         public QuerySilence Reason { get; set; }
 
         public byte[] Detail { get; set; } = [];
+
+        public byte[]? Answer { get; set; }
     }
 }

@@ -8,6 +8,7 @@ using Serf.Agent.Signing;
 using Serf.Host;
 using Serf.Primitives;
 using Serf.Rpc;
+using Serf.Wire;
 using Section = System.Collections.Generic.KeyValuePair<string, Serf.Wire.Tags>;
 
 namespace Serf.Agent;
@@ -69,6 +70,19 @@ internal sealed partial class SerfAgent
             done.Set();
         });
         done.Wait();
+    }
+
+    /// <summary>Whether the node has exactly these keys, and the same primary one.</summary>
+    public bool Uses(Keyring? keys)
+    {
+        bool isSame = keys is not null && _keyring?.Count == keys.Count
+            && keys.KeyAt(0).SequenceEqual(_keyring.KeyAt(0));
+        for (int index = 1; isSame && index < keys!.Count; index++)
+        {
+            isSame = _keyring!.Has(keys.KeyAt(index));
+        }
+
+        return isSame;
     }
 
     /// <summary>Main thread: ends a reload that changes nothing.</summary>

@@ -55,6 +55,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     private readonly SystemEntropy _entropy = new();
     private readonly List<RpcSession> _eventSessions = [];
     private readonly QueryReports _queryReports;
+    private readonly Keyring? _keyring;
     private readonly QueryHistory _queryHistory;
     private readonly SignatureGate _gate;
     private readonly RunBook _runs;
@@ -88,6 +89,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         // The first join addresses may come with a reload.
         SerfOptions serfOptions = options.ToSerfOptions() with { HasSeeds = true };
         Keyring? keyring = Validate(options, serfOptions, keys);
+        _keyring = keyring;
         _snapshot = AgentSnapshot.Open(options, log, metrics);
         _store = AgentStore.Open(options, log);
         _past = _store is null ? new RecentEvents() : _store;
@@ -120,7 +122,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
             _snapshot?.Log,
             _store is null ? null : (_store.Events, _store));
         _loop = new NodeLoop(_node, _inbox);
-        _queryReports = new QueryReports(_node);
+        _queryReports = new QueryReports(_node, log);
         _joins = new AgentJoins(options, _node, _loop, log, notices, Bound.Port);
         _tags = new AgentTags(options, _node, _loop, log);
         _address = new AgentAddress(
@@ -156,6 +158,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         SerfNode.Validate(serfOptions);
         SerfNode.ValidateName(serfOptions, ByteString.FromText(options.Get(Settings.NodeName)));
         Keyring? keyring = keys.ToKeyring();
+        GossipKeys.CheckSigners(options, keyring);
         return options.Label.Length <= Label.SizeMax
             ? keyring
             : throw Settings.Label.Refuse(
@@ -415,15 +418,8 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
 
     void IHandlerObserver.Drained() => _notices.Post(new AgentNotice(AgentNoticeKind.HandlersDrained));
 
-    void IHandlerObserver.Respond(QueryEvent query, byte[] output) => _loop.Post(now =>
-    {
-        if (_node.Respond(query, output, now) is { } error)
-        {
-            _log.Write(
-                LogLevel.Warn,
-                $"agent: Failed to respond to query '{query}': failed to respond to key query: {error}");
-        }
-    });
+    void IHandlerObserver.Respond(QueryEvent query, byte[] output) =>
+        _loop.Post(_ => _queryReports.Respond(query, output));
 
     private void ConfigureHandlers(AgentOptions options)
     {

@@ -63,6 +63,10 @@ internal abstract class Command(FlagSet flags)
 
         try
         {
+            // As an argument, the value would be printed, logged or sent to the cluster.
+            error ??= !TakesProgram && Flags.IsMisplaced("rpc-auth", "sign")
+                ? "The arguments contain a flag that may have a secret."
+                : null;
             return error is not null ? throw Misuse(error) : Run(context);
         }
         catch (CommandException failure) when (failure.IsUsage && misplaced is not null)

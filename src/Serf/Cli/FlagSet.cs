@@ -10,6 +10,7 @@ internal sealed class FlagSet
 {
     private readonly Dictionary<string, Syntax> _flags = new(StringComparer.Ordinal);
     private string[] _arguments = [];
+    private List<string> _misplaced = [];
 
     /// <summary>Names in the order in which they were added.</summary>
     public IReadOnlyCollection<string> Names => _flags.Keys;
@@ -21,7 +22,7 @@ internal sealed class FlagSet
     /// The name of the first known flag that follows an argument, and so became an argument itself. Null if
     /// there is none before <c>--</c>.
     /// </summary>
-    public string? Misplaced { get; private set; }
+    public string? Misplaced => _misplaced.Count > 0 ? _misplaced[0] : null;
 
     /// <summary>
     /// Prints the help and then the error to stderr. The error comes last because the help may be longer than
@@ -107,23 +108,21 @@ internal sealed class FlagSet
         }
 
         _arguments = arguments[index..].ToArray();
-        Misplaced = error is null && !isEnded ? FindFlag(_arguments) : null;
+        _misplaced = error is null && !isEnded ? FindFlags(_arguments) : [];
         return error;
     }
 
-    private string? FindFlag(ReadOnlySpan<string> words)
+    /// <summary>Whether one of these flags follows an argument, as <see cref="Misplaced"/> does.</summary>
+    public bool IsMisplaced(params string[] names) => Array.Exists(names, _misplaced.Contains);
+
+    private List<string> FindFlags(ReadOnlySpan<string> words)
     {
         int end = words.IndexOf("--");
-        foreach (string word in end < 0 ? words : words[..end])
-        {
-            string name = word is ['-', _, ..] ? word[(word[1] == '-' ? 2 : 1)..].Split('=', 2)[0] : "";
-            if (_flags.ContainsKey(name))
-            {
-                return name;
-            }
-        }
-
-        return null;
+        List<string> names = [.. end < 0 ? words : words[..end]];
+        return names
+            .ConvertAll(static word =>
+                word is ['-', _, ..] ? word[(word[1] == '-' ? 2 : 1)..].Split('=', 2)[0] : "")
+            .FindAll(_flags.ContainsKey);
     }
 
     private static FormatException Invalid(string name, string text, string reason) =>

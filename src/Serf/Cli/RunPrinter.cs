@@ -23,7 +23,7 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
     private readonly string _erase = context.IsTerminal ? "\r\x1b[K" : "";
 
     private readonly EventOutcome _outcome = new(expectation);
-    private readonly HashSet<string> _printed = [];
+    private readonly HashSet<(string Node, bool IsOutOfOrder)> _printed = [];
 
     // Nodes that share one line at the end.
     private readonly List<string> _folded = [];
@@ -145,10 +145,10 @@ internal sealed class RunPrinter(CliContext context, bool isJson, bool isRetry, 
         ShowCount();
     }
 
-    /// <summary>Prints a node's result, once.</summary>
+    /// <summary>Prints a node's result once, and again if it turns out to be out of order.</summary>
     public void Print(string node, EventReport report)
     {
-        if (!_printed.Add(node))
+        if (!_printed.Add((node, report.IsOutOfOrder)))
         {
             return;
         }

@@ -36,9 +36,9 @@ public class RunsAnswerTests
         HandlerResult first = new("command", 1, "exit status 1", TimeSpan.Zero, EndedAt: 1, [], IsOver: false);
         HandlerResult second = first with { Attempt = 2, EndedAt = 2 };
 
-        Assert.True(watch.Take(node, new EventReport(RunState.Waiting, [first]), isFinal: false));
-        Assert.False(watch.Take(node, new EventReport(RunState.Waiting, [first]), isFinal: false));
-        Assert.True(watch.Take(node, new EventReport(RunState.Waiting, [second]), isFinal: false));
+        Assert.True(watch.Take(node, new EventReport(RunState.Waiting, [first]), isFinal: false, now: default));
+        Assert.False(watch.Take(node, new EventReport(RunState.Waiting, [first]), isFinal: false, now: default));
+        Assert.True(watch.Take(node, new EventReport(RunState.Waiting, [second]), isFinal: false, now: default));
     }
 
     [Theory]

@@ -42,7 +42,7 @@ internal sealed class EventHistory(EventBuffer buffer)
     /// <summary>The clock after that first state. The node has seen the changes of members since.</summary>
     public ulong ContactedAt { get; set; }
 
-    /// <summary>A new node never receives events before this time. 0 if the node has a past.</summary>
+    /// <summary>A new node never receives events before this time. 0 if its name has a past.</summary>
     public ulong NewSince { get; set; }
 
     /// <summary>Missed events are being fetched from another node's event store.</summary>

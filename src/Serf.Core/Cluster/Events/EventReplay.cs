@@ -87,7 +87,7 @@ internal sealed class EventReplay(
         {
             bool replays = !(ignoresOld ?? !node.Options.ReplaysOnJoin);
             history.TimeMin = Math.Max(history.TimeMin, EventHistory.ArrivalTime(clusterTime, replays));
-            history.NewSince = history.TimeMin;
+            history.NewSince = ListsThisNode(view) ? 0 : history.TimeMin;
             node.Snapshot?.RecordArrival(Math.Max(history.TimeMin, 1) - 1, now);
         }
 
@@ -127,6 +127,21 @@ internal sealed class EventReplay(
         }
 
         gaps.NoteReplay(EarliestIn(view.Events), before, now);
+    }
+
+    // The node replaces a machine of the same name, which may have failed earlier events.
+    private bool ListsThisNode(in SerfPushPullView view)
+    {
+        ListReader<StatusTimeElement> statuses = new(view.Statuses);
+        while (statuses.TryNext(out StatusTimeElement status))
+        {
+            if (node.Name.Equals(status.Name))
+            {
+                return true;
+            }
+        }
+
+        return false;
     }
 
     private void Add(List<EventBucket?> sent, ref SerfPushPull state)

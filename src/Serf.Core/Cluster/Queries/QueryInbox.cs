@@ -132,6 +132,7 @@ internal sealed class QueryInbox(
             now + new TimeSpan(query.Timeout / TimeSpan.NanosecondsPerTick))
         {
             WantsReport = (query.Flags & QueryMessage.FlagReports) != 0,
+            IsBatch = (query.Flags & QueryMessage.FlagBatch) != 0,
             Signature = signature,
         };
         if ((query.Flags & QueryMessage.FlagAck) != 0)

@@ -29,6 +29,9 @@ internal sealed class RunDesk(
     // Exchanges by difference leave out failed members that only one side knows. Whole states cost more.
     private static readonly TimeSpan _wholeStateLifetime = TimeSpan.FromSeconds(10);
 
+    // A first answer that takes longer is late. The wait then lasts this much longer.
+    private static readonly TimeSpan _settleTime = TimeSpan.FromMilliseconds(500);
+
     private readonly List<RunWatch> _watches = [];
     private readonly Dictionary<EventId, EventId> _renamed = [];
     private Instant _comparedAt = Swim.Member.LongAgo;
@@ -77,6 +80,8 @@ internal sealed class RunDesk(
                 : outputSizeMax,
             End = now + limit,
             NextAt = now,
+            BegunAt = now,
+            SettlesAt = now,
             JoinsUntil = now + JoinTime,
             Only = only,
         };
@@ -122,6 +127,7 @@ internal sealed class RunDesk(
         {
             member.KeepsEvents = report.KeepsEvents;
             jobs.NoteReport(watch.Id, member, report, now);
+            AwaitDelayedEvents(watch, member, now);
 
             // A new member may be about to fetch the job.
             if (report.State is RunState.Unknown or RunState.JoinedLater && AwaitsJob(watch))
@@ -172,7 +178,8 @@ internal sealed class RunDesk(
                 selection.Apply(watch, now);
             }
 
-            (watch.IsBegun ? watch.Open() : [Node.Name]).ForEach(watch.Unasked.Enqueue);
+            List<ByteString> names = watch.IsBegun ? [.. watch.Open(), .. watch.Unverified] : [Node.Name];
+            names.ForEach(watch.Unasked.Enqueue);
         }
 
         for (int count = Math.Min(watch.Unasked.Count, Limits.RunBurstCountMax); count > 0; count--)
@@ -260,10 +267,32 @@ internal sealed class RunDesk(
 
     private void Take(RunWatch watch, ByteString name, EventReport report, bool isFinal, Instant now)
     {
-        if (_watches.Contains(watch) && watch.Take(name, report, isFinal))
+        if (!_watches.Contains(watch))
+        {
+            return;
+        }
+
+        bool isVerified = watch.Unverified.Contains(name);
+        bool isNew = watch.Take(name, report, isFinal, now);
+        if (isNew)
         {
             watch.Sink.Reported(name, report);
+        }
+
+        if (isNew || isVerified)
+        {
             EndIfComplete(watch, now);
+        }
+    }
+
+    // A node that was out of reach may have sent an event of the same name that the others still lack.
+    private void AwaitDelayedEvents(RunWatch watch, ClusterMember member, Instant now)
+    {
+        bool isLate = now > watch.BegunAt + _settleTime && watch.IsUnheard(member.Name);
+        if (isLate && watch is { Follows: true, IsItem: false } && watch.SettlesAt <= now)
+        {
+            watch.SettlesAt = now + _settleTime;
+            peers.Exchange(member.Address, now, static (_, _) => { });
         }
     }
 
@@ -281,13 +310,25 @@ internal sealed class RunDesk(
             return;
         }
 
+        if (now < watch.SettlesAt)
+        {
+            watch.NextAt = watch.SettlesAt;
+            return;
+        }
+
         // A worker may have joined since the last round, and may even have finished the job.
         if (watch is { IsItem: true, Follows: true } || AwaitsJob(watch))
         {
             selection.Apply(watch, now);
         }
 
-        watch.End = MayAnswer(watch, now) ? watch.End : default;
+        if (!MayAnswer(watch, now))
+        {
+            watch.BeginVerification(now);
+            bool isVerified = !watch.Unverified.Exists(
+                name => members.Find(name.Span) is { Status: MemberStatus.Alive });
+            watch.End = isVerified ? default : watch.End;
+        }
     }
 
     // A member that is down may stay down for days. It can be asked for its results when it is back.

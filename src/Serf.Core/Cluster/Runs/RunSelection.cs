@@ -50,7 +50,9 @@ internal sealed class RunSelection(
     /// </summary>
     public EventReport Review(RunWatch watch, ClusterMember member, EventReport report)
     {
-        if (report.State == RunState.NoHandler && WasDeselected(watch, member))
+        // A handler that was waiting for the event has been removed.
+        bool hasLostHandler = watch.LastOf(member.Name) is { State: RunState.Waiting, ReplacedBy: null };
+        if (report.State == RunState.NoHandler && (hasLostHandler || WasDeselected(watch, member)))
         {
             return report with { State = RunState.NotRun, Nearest = "" };
         }

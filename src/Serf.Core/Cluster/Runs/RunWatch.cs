@@ -13,12 +13,18 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
     // The pause between two groups of nodes.
     private static readonly TimeSpan _burstPause = TimeSpan.FromMilliseconds(5);
 
+    // A success that is older than this at the end is verified, for at most the timeout.
+    private static readonly TimeSpan _successLifetime = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _verifyTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly List<(ByteString Name, Instant At)> _successes = [];
     private readonly Dictionary<ByteString, EventReport?> _reports = new(ByteString.Comparer);
 
     // Nodes whose last report has come, and nodes that turned out not to be selected.
     private readonly HashSet<ByteString> _finished = new(ByteString.Comparer);
     private readonly HashSet<ByteString> _dismissed = new(ByteString.Comparer);
     private TimeSpan _pause = _pauseMin;
+    private bool _isVerifying;
 
     public EventId Id { get; private set; } = id;
 
@@ -52,6 +58,11 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
 
     public Instant ComparesUntil { get; set; }
 
+    public Instant BegunAt { get; init; }
+
+    /// <summary>Until then, events may arrive from a node that was out of reach.</summary>
+    public Instant SettlesAt { get; set; }
+
     /// <summary>Some node has reported the event as an item.</summary>
     public bool IsItem { get; private set; }
 
@@ -62,6 +73,24 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
 
     /// <summary>Nodes that are still to be asked in the current round.</summary>
     public Queue<ByteString> Unasked { get; } = new();
+
+    /// <summary>Nodes that are asked again at the end, and have not answered yet.</summary>
+    public List<ByteString> Unverified { get; } = [];
+
+    /// <summary>
+    /// All nodes have reported. Those that succeeded early may have received an older event since.
+    /// </summary>
+    public void BeginVerification(Instant now)
+    {
+        if (!_isVerifying && Follows && !IsItem)
+        {
+            _isVerifying = true;
+            Unverified.AddRange(_successes
+                .FindAll(one => one.At + _successLifetime < now)
+                .ConvertAll(static one => one.Name));
+            (_pause, NextAt, End) = (_pauseMin, now, Instant.Min(End, now + _verifyTimeout));
+        }
+    }
 
     /// <summary>Waits for these nodes, and for those that have already reported.</summary>
     public void Select(List<ByteString> names)
@@ -94,13 +123,19 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
         (Id, Token) = (id, token);
         (_pause, NextAt) = (_pauseMin, now);
         _finished.Clear();
+        _successes.Clear();
+        Unverified.Clear();
         foreach (ByteString name in new List<ByteString>(_reports.Keys))
         {
             _reports[name] = null;
         }
     }
 
-    public EventReport? LastOf(ByteString name) => _reports[name];
+    public EventReport? LastOf(ByteString name) => _reports.GetValueOrDefault(name);
+
+    /// <summary>The node is selected, and has not reported yet.</summary>
+    public bool IsUnheard(ByteString name) =>
+        _reports.TryGetValue(name, out EventReport? last) && last is null;
 
     /// <summary>The nodes whose last report has not come yet.</summary>
     public List<ByteString> Open()
@@ -118,8 +153,14 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
     }
 
     /// <returns>Whether the report is new.</returns>
-    public bool Take(ByteString name, EventReport report, bool isFinal)
+    public bool Take(ByteString name, EventReport report, bool isFinal, Instant now)
     {
+        if (Unverified.Remove(name) && report is { State: RunState.Ended, OutOfOrderWith: not null })
+        {
+            _reports[name] = report;
+            return true;
+        }
+
         if (!_reports.TryGetValue(name, out EventReport? last) || _finished.Contains(name))
         {
             return false;
@@ -130,6 +171,11 @@ internal sealed class RunWatch(EventId id, ulong token, IRunSink sink)
         if (isFinal || report.IsFinal || (Retry.Number != 0 && report.State == RunState.Unknown))
         {
             _finished.Add(name);
+        }
+
+        if (report is { IsSuccess: true, OutOfOrderWith: null })
+        {
+            _successes.Add((name, now));
         }
 
         if (last is not null && last.State == report.State && last.ReplacedBy == report.ReplacedBy

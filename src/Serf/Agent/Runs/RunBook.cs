@@ -65,6 +65,11 @@ internal sealed class RunBook(
         Entry entry = Add(happened);
         entry.IsWhole = true;
         entry.State = RunState.Waiting;
+        if (!handlers.IsEmpty && MayRun(happened))
+        {
+            _order.MarkNewer(happened);
+        }
+
         if (!_merging.TryGetValue(happened.MergeName, out List<Entry>? same))
         {
             _merging.Add(happened.MergeName, same = []);
@@ -207,7 +212,7 @@ internal sealed class RunBook(
 
             long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
             Admission? admission = gate.AdmitRetry(entry.Event, retry.Signature, now);
-            if (admission?.Refusal is { } refusal)
+            if ((admission?.Refusal ?? Outdated(entry.Event)) is { } refusal)
             {
                 found(Refused(report, SignatureGate.Refused + refusal));
                 return;
@@ -224,6 +229,12 @@ internal sealed class RunBook(
             Look(entry, retry, found);
         });
     });
+
+    // The retry would undo the newer event on this node alone.
+    private string? Outdated(UserEvent happened) =>
+        happened.Coalesce && _order.NewerThan(happened) is [.., { } newest]
+            ? $"the newer event {newest.Event.Id} has run here; to go back, send this one again"
+            : null;
 
     // This is sent only to the member that asked. The results stay as they are.
     private static EventReport Refused(EventReport report, string refusal) => report with

@@ -25,17 +25,12 @@ internal sealed class RunOrder
 
         Place place = new(happened);
         int index = places.Count;
-        for (; index > 0 && place.IsBefore(places[index - 1]); index--)
+        while (index > 0 && IsBefore(happened, places[index - 1].Event))
         {
-            // With equal payloads, the order makes no difference.
-            Place newer = places[index - 1];
-            if (!happened.Payload.AsSpan().SequenceEqual(newer.Event.Payload))
-            {
-                newer.OutOfOrderWith ??= happened.Id;
-                place.OutOfOrderWith ??= newer.Event.Id;
-            }
+            index--;
         }
 
+        place.OutOfOrderWith = index < places.Count ? MarkNewer(happened) : null;
         places.Insert(index, place);
         if (places.Count > Limits.RunOrderCountMax)
         {
@@ -44,6 +39,20 @@ internal sealed class RunOrder
 
         return place;
     }
+
+    /// <summary>An event will run after the newer ones that handlers have received.</summary>
+    /// <returns>The newest of them; null for none.</returns>
+    public EventId? MarkNewer(UserEvent happened)
+    {
+        List<Place> newer = NewerThan(happened);
+        newer.ForEach(place => place.OutOfOrderWith ??= happened.Id);
+        return newer.Count > 0 ? newer[^1].Event.Id : null;
+    }
+
+    /// <summary>The newer events with another payload. The order of equal ones makes no difference.</summary>
+    public List<Place> NewerThan(UserEvent happened) =>
+        _byName.GetValueOrDefault(happened.Name, []).FindAll(other => IsBefore(happened, other.Event)
+            && !happened.Payload.AsSpan().SequenceEqual(other.Event.Payload));
 
     public void Forget(Place? place)
     {
@@ -54,6 +63,10 @@ internal sealed class RunOrder
         }
     }
 
+    private static bool IsBefore(UserEvent left, UserEvent right) => left.LamportTime == right.LamportTime
+        ? left.Id.Hash < right.Id.Hash
+        : left.LamportTime < right.LamportTime;
+
     /// <summary>One event in the order of its name.</summary>
     public sealed class Place(UserEvent happened)
     {
@@ -61,9 +74,5 @@ internal sealed class RunOrder
 
         /// <inheritdoc cref="EventReport.OutOfOrderWith"/>
         public EventId? OutOfOrderWith { get; set; }
-
-        public bool IsBefore(Place other) => Event.LamportTime == other.Event.LamportTime
-            ? Event.Id.Hash < other.Event.Id.Hash
-            : Event.LamportTime < other.Event.LamportTime;
     }
 }

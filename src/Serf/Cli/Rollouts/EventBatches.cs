@@ -78,13 +78,13 @@ internal sealed class EventBatches(
 
         foreach (HistoryEntry other in events)
         {
-            bool overlaps = false;
+            (bool overlaps, bool isNewer) = (false, newer.IsNewer(other));
             client.ReadReports(new FollowRunsRequest { Id = other.Id.ToString() }, (node, report) =>
-                overlaps |= nodes.Contains(node) && MayRun(report));
-            if (overlaps)
+                overlaps |= nodes.Contains(node) && MayRun(report) && (isNewer || RunsLate(report)));
+            if (overlaps && (isNewer || _disorder is null))
             {
                 string sender = other.SenderName.Length > 0 ? $" from {other.SenderName}" : "";
-                return $"stopped by a newer '{Name}' event{sender} ({other.Id})";
+                return $"stopped by a {(isNewer ? "newer" : "delayed")} '{Name}' event{sender} ({other.Id})";
             }
         }
 
@@ -99,6 +99,9 @@ internal sealed class EventBatches(
         _disorder ??= report.OutOfOrderWith is { } other
             ? $"{node} ran it out of order with another '{Name}' event ({other})"
             : null;
+
+    private static bool RunsLate(EventReport report) =>
+        report.OutOfOrderWith is not null || report.State is RunState.Waiting or RunState.Unknown;
 
     // An event that its signature does not allow changes nothing.
     private static bool MayRun(EventReport report) => report.IsCounted && !(report.Results.Count > 0

@@ -20,6 +20,7 @@ internal sealed class NewerEvents(Func<RpcClient> connect, string name) : IDispo
     private ulong _firstTime = ulong.MaxValue;
     private EventId? _awaited;
     private RpcClient? _client;
+    private bool _hasSeenOwn;
 
     public void Dispose() => _client?.Dispose();
 
@@ -40,6 +41,9 @@ internal sealed class NewerEvents(Func<RpcClient> connect, string name) : IDispo
         }
     }
 
+    /// <summary>False for an event that was sent before the rollout, and has only arrived late.</summary>
+    public bool IsNewer(HistoryEntry entry) => entry.Id.Time >= _firstTime;
+
     /// <summary>Takes the events that have arrived since the last call.</summary>
     /// <returns>False if some may be missing.</returns>
     public bool TryTake(out List<HistoryEntry> events)
@@ -56,8 +60,9 @@ internal sealed class NewerEvents(Func<RpcClient> connect, string name) : IDispo
                 HistoryEntry entry = record.Entry;
                 hasGap |= entry.Kind == HistoryEntry.Gap;
                 _awaited = entry.Id == _awaited ? null : _awaited;
-                if (entry.Kind == HistoryEntry.Event && entry.Id.Time >= _firstTime
-                    && !_own.Contains(entry.Id))
+                _hasSeenOwn |= _own.Contains(entry.Id);
+                if (entry.Kind == HistoryEntry.Event && !_own.Contains(entry.Id)
+                    && (_hasSeenOwn || IsNewer(entry)))
                 {
                     events.Add(entry);
                 }
