@@ -110,7 +110,27 @@ public sealed partial class SerfProcess : IDisposable
 
     public int OpenFileCount => Directory.GetFileSystemEntries($"/proc/{Id}/fd").Length;
 
-    public void Send(Signal signal) => Send(Id, signal);
+    /// <summary>After <see cref="Signal.Stop"/> it waits, because the threads stop one after another.</summary>
+    public void Send(Signal signal)
+    {
+        Send(Id, signal);
+        Eventually.True("all threads have stopped", TimeSpan.FromSeconds(30), () => signal != Signal.Stop || IsStopped());
+    }
+
+    private bool IsStopped()
+    {
+        try
+        {
+            return Array.TrueForAll(
+                Directory.GetDirectories($"/proc/{Id}/task"),
+                task => File.ReadAllText($"{task}/stat").Split(") ")[^1][0] is 'T' or 't' or 'Z');
+        }
+        catch (IOException)
+        {
+            // A thread or the process has ended.
+            return !Directory.Exists($"/proc/{Id}");
+        }
+    }
 
     public static void Send(int id, Signal signal)
     {

@@ -34,6 +34,7 @@ public sealed class ItemWorldTests
     [InlineData(3_003_008UL)] // a node restarts, and only a member that has just left knows the completions
     [InlineData(3_000_943UL)] // a voter leaves while two others are dead, and have not failed yet
     [InlineData(3_000_658UL)] // equal jobs get two IDs in a partition, and one side is lost
+    [InlineData(3_002_080UL)] // the last hello of a stopped node arrives after its restart
     public void A_world_that_needs_a_rare_rule_keeps_the_promises(ulong seed) => Assert.Null(new SimWorld(seed).Run().Failure);
 
     [Fact]

@@ -109,7 +109,7 @@ public sealed class HintTests : IDisposable
 
     [Theory]
     [InlineData("event deploy v1 -wait", "wait", "Too many command line arguments. Only a name and payload must be specified.")]
-    [InlineData("query load x --rpc-auth=secret", "rpc-auth", "Too many command line arguments. Only a name and payload must be specified.")]
+    [InlineData("query load x --rpc-auth=secret", "rpc-auth", "The arguments contain a flag that may have a secret.")]
     [InlineData("force-leave m2 -prune", "prune", "A node name must be specified to force leave.")]
     [InlineData("once backup -every=1m -- true", "every", "Expected KEY -- COMMAND after the options.")]
     public void A_flag_after_the_arguments_gets_a_hint_instead_of_the_help(string line, string flag, string error) => Assert.Equal(

@@ -58,6 +58,9 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// </summary>
     public Instant StoppedAt { get; set; } = Instant.Never;
 
+    /// <summary>The session before the member's last restart. Its hellos may arrive late.</summary>
+    public ulong? EndedSession { get; set; }
+
     public Greeting Greeting { get; set; }
 
     /// <summary>The member is stopping, and waits for this node to fetch its table.</summary>

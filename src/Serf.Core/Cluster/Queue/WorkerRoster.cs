@@ -150,9 +150,16 @@ internal sealed class WorkerRoster(NodeContext node, IMemberView members, QueueP
     public bool Take(JobHello hello, QueuePeer peer, Instant now)
     {
         Activate(now);
-        if (peer.Hello is { } last && last.Session == hello.Session && last.Version > hello.Version)
+        JobHello? last = peer.Hello;
+        if (hello.Session == peer.EndedSession
+            || (last?.Session == hello.Session && last.Version > hello.Version))
         {
             return false;
+        }
+
+        if (last is not null && last.Session != hello.Session && last.Has(HelloTraits.Stopping))
+        {
+            peer.EndedSession = last.Session;
         }
 
         (_coverage, _storeRoom) = peer.Hello?.Stamp == hello.Stamp ? (_coverage, _storeRoom) : (null, null);
