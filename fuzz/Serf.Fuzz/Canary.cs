@@ -18,22 +18,22 @@ internal sealed class Canary : FuzzTarget
     public override void Run(ReadOnlySpan<byte> input)
     {
         MsgpackReader reader = new(input);
-        if (reader.TryReadMapHeader(16, out int count) != ReadStatus.Ok || count < 2)
+        if (reader.ReadMapHeader(16, out int count) != ReadStatus.Ok || count < 2)
         {
             return;
         }
 
-        if (reader.TryReadKey(16, out ReadOnlySpan<byte> name) != ReadStatus.Ok || !name.SequenceEqual("Bird"u8))
+        if (reader.ReadKey(16, out ReadOnlySpan<byte> name) != ReadStatus.Ok || !name.SequenceEqual("Bird"u8))
         {
             return;
         }
 
-        if (reader.TryReadUInt64(out ulong number) != ReadStatus.Ok || number is < 0xFFFF or > 0x7FFF_FFFF)
+        if (reader.ReadUInt64(out ulong number) != ReadStatus.Ok || number is < 0xFFFF or > 0x7FFF_FFFF)
         {
             return;
         }
 
-        if (reader.TryReadBytes(64, out ReadOnlySpan<byte> content) == ReadStatus.Ok && content.Length == count + 3)
+        if (reader.ReadBytes(64, out ReadOnlySpan<byte> content) == ReadStatus.Ok && content.Length == count + 3)
         {
             throw new FuzzException("the canary sings");
         }

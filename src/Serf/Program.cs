@@ -77,7 +77,7 @@ internal static class Program
         bool isTerminal = Libc.IsTerminal(1);
         using DescriptorWriter output = new(DescriptorStream.StandardOutput)
         {
-            Filter = isTerminal ? JsonBytes.EscapeControls : null,
+            Filter = isTerminal ? JsonWriter.EscapeControls : null,
         };
         using DescriptorWriter error = new(DescriptorStream.StandardError);
         using DescriptorStream input = new(DescriptorStream.StandardInput);

@@ -22,7 +22,7 @@ public static class Healing
     {
         double rounds = Math.Min(
             HealingRounds(partSize, otherSize, deadCount), HealingRounds(otherSize, partSize, deadCount));
-        TimeSpan round = options.ReconnectInterval * (1 + SearchTiming.RoundJitter);
+        TimeSpan round = options.ReconnectInterval * (1 + ReconnectSchedule.RoundJitter);
 
         // Attempts on dead nodes may occupy all places until they time out.
         round = round > swim.TcpTimeout ? round : swim.TcpTimeout;
@@ -36,7 +36,7 @@ public static class Healing
     // times, the share of the longest gone counts.
     private static double HealingRounds(int alive, int others, int dead)
     {
-        double pause = alive == 1 ? 1 : SearchTiming.PauseRoundsMax;
+        double pause = alive == 1 ? 1 : ReconnectSchedule.DelayRoundsMax;
         double perRound = Math.Min(Limits.ReconnectCountMax, (others + dead) / (alive * pause));
         return Math.Ceiling((dead + 1) / perRound);
     }

@@ -7,7 +7,7 @@ namespace Serf.Simulation;
 public interface ISimAgent
 {
     /// <inheritdoc cref="ISerfEffects.Votes"/>
-    VoteBook? Votes { get; }
+    VoteStore? Votes { get; }
 
     SerfOptions Adjust(SerfOptions options);
 
@@ -15,9 +15,9 @@ public interface ISimAgent
     (EventStore Store, IStoreRunner Runner)? OpenStore(SimHost host);
 
     /// <summary>The node delivers a user event, or holds it back to merge it with others.</summary>
-    void Take(UserEvent happened, bool isMerging);
+    void Take(UserEvent userEvent, bool isMerging);
 
-    /// <inheritdoc cref="ISerfEffects.ItemEnded"/>
+    /// <inheritdoc cref="ISerfEffects.JobEnded"/>
     void NoteMark(HistoryEntry done);
 
     /// <summary>The node sends a packet.</summary>

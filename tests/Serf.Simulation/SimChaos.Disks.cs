@@ -15,10 +15,10 @@ public sealed partial class SimChaos
     /// <summary>A node with a snapshot goes down, and is back before the given time.</summary>
     public void Bounce(SimHost host, Instant latest)
     {
-        world.Report.See(Sight.RestartWhileParted);
+        world.Report.See(CoveragePoint.RestartWhileParted);
         world.Remove(host);
         CrashDisks(host);
-        world.Schedule(world.Chance.Between(TimeSpan.Zero, latest - world.Now), () => Start(host.Slot));
+        world.Schedule(world.Random.Between(TimeSpan.Zero, latest - world.Now), () => Start(host.Slot));
     }
 
     /// <summary>A handler ends its agent or the machine.</summary>
@@ -26,7 +26,7 @@ public sealed partial class SimChaos
     {
         if (IsOn && MayLose() && !host.IsStopped && !host.IsLeaving)
         {
-            world.Report.See(Sight.HandlerEndsAgent);
+            world.Report.See(CoveragePoint.HandlerEndsAgent);
             Crash(host);
         }
     }
@@ -35,13 +35,13 @@ public sealed partial class SimChaos
     {
         if (host.Store is { } store)
         {
-            bool isPowerLost = !store.IsDiskFaulty && world.Chance.Happens(world.Options.PowerFailures);
+            bool isPowerLost = !store.IsDiskFaulty && world.Random.Happens(world.Options.PowerFailures);
             store.Crash(isPowerLost);
             _disks[host.Slot]?.Crash(isPowerLost);
             return;
         }
 
-        _disks[host.Slot]?.Crash(world.Chance.Happens(world.Options.PowerFailures));
+        _disks[host.Slot]?.Crash(world.Random.Happens(world.Options.PowerFailures));
     }
 
     private SimStore? StoreOf(int slot) => world.Options.Stores is { } stores && stores.Has(slot)
@@ -52,11 +52,11 @@ public sealed partial class SimChaos
     private SimDisk? DiskOf(int slot) =>
         world.Options.HasSnapshots ? _disks[slot] ??= new SimDisk(world) : null;
 
-    private void FillDisk() => _disks[world.Chance.Below(_disks.Length)]?.Fill(
-        world.Now + world.Chance.Between(TimeSpan.Zero, _fullMax));
+    private void FillDisk() => _disks[world.Random.Below(_disks.Length)]?.Fill(
+        world.Now + world.Random.Between(TimeSpan.Zero, _fullMax));
 
-    private void FillStore() => _stores[world.Chance.Below(_stores.Length)]?.Fill(
-        world.Now + world.Chance.Between(TimeSpan.Zero, _fullMax));
+    private void FillStore() => _stores[world.Random.Below(_stores.Length)]?.Fill(
+        world.Now + world.Random.Between(TimeSpan.Zero, _fullMax));
 
     private void CrashAndDamage()
     {
@@ -75,12 +75,12 @@ public sealed partial class SimChaos
             return;
         }
 
-        for (int count = 1 + world.Chance.Below(BurstCountMax); count > 0; count--)
+        for (int count = 1 + world.Random.Below(BurstCountMax); count > 0; count--)
         {
             world.Events.Send(host);
         }
 
-        world.Schedule(world.Chance.Between(TimeSpan.Zero, _lastWordsMax), () =>
+        world.Schedule(world.Random.Between(TimeSpan.Zero, _lastWordsMax), () =>
         {
             if (MayLose() && !host.IsStopped && !host.IsLeaving)
             {

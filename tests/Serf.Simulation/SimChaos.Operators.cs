@@ -17,14 +17,14 @@ public sealed partial class SimChaos
     {
         // Several of one node, and several nodes at the same time.
         SimHost? host = Draw();
-        for (int count = world.Chance.Below(3) == 0 ? BurstCountMax : 1; count > 0; count--)
+        for (int count = world.Random.Below(3) == 0 ? BurstCountMax : 1; count > 0; count--)
         {
             if (host is not null)
             {
                 world.Queries.Ask(host);
             }
 
-            host = world.Chance.Below(2) == 0 ? Draw() : host;
+            host = world.Random.Below(2) == 0 ? Draw() : host;
         }
     }
 
@@ -36,13 +36,13 @@ public sealed partial class SimChaos
         }
 
         ByteString name = DrawName(host);
-        bool prune = world.Chance.Below(2) == 0;
+        bool prune = world.Random.Below(2) == 0;
         world.Report.See(host.StatusOf(name) switch
         {
-            MemberStatus.Alive => prune ? Sight.PruneAlive : Sight.ForceLeaveAlive,
-            MemberStatus.Failed => prune ? Sight.PruneFailed : Sight.ForceLeaveFailed,
-            MemberStatus.None => Sight.ForceLeaveUnknown,
-            _ => Sight.ForceLeaveLeft,
+            MemberStatus.Alive => prune ? CoveragePoint.PruneAlive : CoveragePoint.ForceLeaveAlive,
+            MemberStatus.Failed => prune ? CoveragePoint.PruneFailed : CoveragePoint.ForceLeaveFailed,
+            MemberStatus.None => CoveragePoint.ForceLeaveUnknown,
+            _ => CoveragePoint.ForceLeaveLeft,
         });
         host.ForceLeave(name, prune);
     }
@@ -59,9 +59,9 @@ public sealed partial class SimChaos
             }
         }
 
-        return gone.Count > 0 && world.Chance.Below(2) == 0
-            ? gone[world.Chance.Below(gone.Count)]
-            : SimHost.NameOf(world.Chance.Below(world.Options.NodeCount + 1));
+        return gone.Count > 0 && world.Random.Below(2) == 0
+            ? gone[world.Random.Below(gone.Count)]
+            : SimHost.NameOf(world.Random.Below(world.Options.NodeCount + 1));
     }
 
     // Two parts whose operators had each forget the other look for nobody any more: they are joined by hand.
@@ -86,7 +86,7 @@ public sealed partial class SimChaos
 
         if (running.Find(host => !together.Contains(host)) is { } forgotten)
         {
-            world.Report.See(Sight.JoinByHand);
+            world.Report.See(CoveragePoint.JoinByHand);
             forgotten.Join([new JoinTarget(together[0].Address.ToString(), together[0].Address, null)]);
             world.Schedule(_joinByHandPause, JoinForgotten);
         }
@@ -108,19 +108,19 @@ public sealed partial class SimChaos
 
         if (_strayKeys.Count < StrayKeyCountMax)
         {
-            _strayKeys.Add(SimKeys.NewKey(world.Chance));
+            _strayKeys.Add(SimKeys.NewKey(world.Random));
         }
 
-        byte[] key = _strayKeys[world.Chance.Below(_strayKeys.Count)];
-        KeyOperation operation = (KeyOperation)world.Chance.Below(4);
+        byte[] key = _strayKeys[world.Random.Below(_strayKeys.Count)];
+        KeyOperation operation = (KeyOperation)world.Random.Below(4);
         if (operation == KeyOperation.Use)
         {
-            key = SimKeys.NewKey(world.Chance);
+            key = SimKeys.NewKey(world.Random);
         }
 
         host.OperateKeys(operation, operation == KeyOperation.List ? [] : key, (report, error) =>
         {
-            world.Report.See(error is null ? Sight.KeyOperationDone : Sight.KeyOperationFailed);
+            world.Report.See(error is null ? CoveragePoint.KeyOperationDone : CoveragePoint.KeyOperationFailed);
             host.Require(world.Options.IsHostile ? null : KeyReportChecker.Observe(operation, report, error));
         });
     }

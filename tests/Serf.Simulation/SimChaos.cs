@@ -31,7 +31,7 @@ public sealed partial class SimChaos(SimWorld world)
         for (int slot = 1; slot < options.NodeCount; slot++)
         {
             int starting = slot;
-            world.Schedule(world.Chance.Between(TimeSpan.Zero, _startMax), () => Start(starting));
+            world.Schedule(world.Random.Between(TimeSpan.Zero, _startMax), () => Start(starting));
         }
 
         Repeat(options.OneWayCuts, CutOneWay);
@@ -88,14 +88,14 @@ public sealed partial class SimChaos(SimWorld world)
         host.Serf.Shutdown();
         _disks[host.Slot]?.Finish();
         host.Store?.Finish();
-        world.Remove(host, isSilent: world.Chance.Happens(0.5));
-        bool moves = world.Chance.Happens(world.Options.Moves);
+        world.Remove(host, isSilent: world.Random.Happens(0.5));
+        bool moves = world.Random.Happens(world.Options.Moves);
         if (moves)
         {
             _moves[host.Slot]++;
         }
 
-        if (IsOn && world.Chance.Happens(0.7))
+        if (IsOn && world.Random.Happens(0.7))
         {
             StartLater(host.Slot, moves);
         }
@@ -114,9 +114,9 @@ public sealed partial class SimChaos(SimWorld world)
                     host.Resume();
                 }
             }
-            else if (world.Chance.Happens(0.5))
+            else if (world.Random.Happens(0.5))
             {
-                world.Report.See(Sight.Restart);
+                world.Report.See(CoveragePoint.Restart);
                 Start(slot);
             }
         }
@@ -134,7 +134,7 @@ public sealed partial class SimChaos(SimWorld world)
             return;
         }
 
-        TimeSpan wait = TimeSpan.FromSeconds(world.Chance.Between(0, 2 / rate));
+        TimeSpan wait = TimeSpan.FromSeconds(world.Random.Between(0, 2 / rate));
         world.Schedule(wait, () =>
         {
             if (IsOn)
@@ -153,12 +153,12 @@ public sealed partial class SimChaos(SimWorld world)
         }
 
         NodeAddress address = NodeAddress.FromIPv4(0x0A000001 + (uint)slot + ((uint)_moves[slot] << 8), 7946);
-        SimHost host = new(world, slot, address, DrawTags(), world.Chance.Seed(), DiskOf(slot), store: StoreOf(slot));
+        SimHost host = new(world, slot, address, DrawTags(), world.Random.Seed(), DiskOf(slot), store: StoreOf(slot));
         world.Put(host);
         host.Start();
         if (host.IsRejoining)
         {
-            world.Report.See(Sight.SnapshotRejoin);
+            world.Report.See(CoveragePoint.SnapshotRejoin);
         }
         else if (slot != 0 || world.Now > SimWorld.Origin)
         {
@@ -167,15 +167,15 @@ public sealed partial class SimChaos(SimWorld world)
     }
 
     private void StartLater(int slot, bool moves) =>
-        world.Schedule(world.Chance.Between(TimeSpan.Zero, _downMax), () =>
+        world.Schedule(world.Random.Between(TimeSpan.Zero, _downMax), () =>
         {
             // After the chaos its end decides who comes back.
             if (IsOn && world.Hosts[slot] is null)
             {
-                world.Report.See(Sight.Restart);
+                world.Report.See(CoveragePoint.Restart);
                 if (moves)
                 {
-                    world.Report.See(Sight.Move);
+                    world.Report.See(CoveragePoint.Move);
                 }
 
                 Start(slot);
@@ -185,7 +185,7 @@ public sealed partial class SimChaos(SimWorld world)
     private List<JoinTarget> Targets(SimHost joining, bool mustHaveJoined)
     {
         List<JoinTarget> targets = [];
-        foreach (SimHost? host in world.Chance.Shuffled([.. world.Hosts]))
+        foreach (SimHost? host in world.Random.Shuffled([.. world.Hosts]))
         {
             if (host is not null && !ReferenceEquals(host, joining) && !host.IsLeaving
                 && (host.HasJoined || host.Serf.Swim.AliveCount > 1 || !mustHaveJoined)
@@ -200,24 +200,24 @@ public sealed partial class SimChaos(SimWorld world)
 
     private void CutOneWay()
     {
-        int from = world.Chance.Below(world.Options.NodeCount);
-        int to = world.Chance.Below(world.Options.NodeCount);
+        int from = world.Random.Below(world.Options.NodeCount);
+        int to = world.Random.Below(world.Options.NodeCount);
         if (from != to)
         {
-            world.Report.See(Sight.OneWayCut);
-            world.Network.Cut(from, to, world.Now + world.Chance.Between(TimeSpan.Zero, _cutMax));
+            world.Report.See(CoveragePoint.OneWayCut);
+            world.Network.Cut(from, to, world.Now + world.Random.Between(TimeSpan.Zero, _cutMax));
         }
     }
 
     private void Partition()
     {
-        world.Report.See(Sight.Partition);
-        Instant until = world.Now + world.Chance.Between(TimeSpan.Zero, _partitionMax);
-        double share = world.Chance.Between(0, 0.6);
+        world.Report.See(CoveragePoint.Partition);
+        Instant until = world.Now + world.Random.Between(TimeSpan.Zero, _partitionMax);
+        double share = world.Random.Between(0, 0.6);
         bool[] side = new bool[world.Options.NodeCount];
         for (int slot = 0; slot < side.Length; slot++)
         {
-            side[slot] = world.Chance.Happens(share);
+            side[slot] = world.Random.Happens(share);
         }
 
         for (int from = 0; from < side.Length; from++)
@@ -236,9 +236,9 @@ public sealed partial class SimChaos(SimWorld world)
     {
         if (Draw() is { } host)
         {
-            world.Report.See(Sight.Pause);
+            world.Report.See(CoveragePoint.Pause);
             host.Pause();
-            world.Schedule(world.Chance.Between(TimeSpan.Zero, _pauseMax), () =>
+            world.Schedule(world.Random.Between(TimeSpan.Zero, _pauseMax), () =>
             {
                 if (host.IsPaused && !host.IsStopped)
                 {
@@ -258,10 +258,10 @@ public sealed partial class SimChaos(SimWorld world)
 
     private void Crash(SimHost host)
     {
-        world.Report.See(Sight.Crash);
-        world.Remove(host, isSilent: world.Chance.Happens(0.5));
+        world.Report.See(CoveragePoint.Crash);
+        world.Remove(host, isSilent: world.Random.Happens(0.5));
         CrashDisks(host);
-        if (world.Chance.Happens(0.7))
+        if (world.Random.Happens(0.7))
         {
             StartLater(host.Slot, moves: false);
         }
@@ -271,7 +271,7 @@ public sealed partial class SimChaos(SimWorld world)
     {
         if (MayLose() && Draw() is { } host)
         {
-            world.Report.See(Sight.Leave);
+            world.Report.See(CoveragePoint.Leave);
             host.Leave();
         }
     }
@@ -280,7 +280,7 @@ public sealed partial class SimChaos(SimWorld world)
     {
         if (Draw() is { } host)
         {
-            world.Report.See(Sight.TagChange);
+            world.Report.See(CoveragePoint.TagChange);
             host.SetTags(DrawTags());
         }
     }
@@ -308,13 +308,13 @@ public sealed partial class SimChaos(SimWorld world)
     /// <summary>A node that runs and means to stay.</summary>
     private SimHost? Draw()
     {
-        SimHost? host = world.Hosts[world.Chance.Below(world.Hosts.Count)];
+        SimHost? host = world.Hosts[world.Random.Below(world.Hosts.Count)];
         return host is { IsPaused: false, IsLeaving: false } ? host : null;
     }
 
-    private Tags DrawTags() => world.Chance.Below(3) == 0 ? Tags.Empty : Tags.From(
+    private Tags DrawTags() => world.Random.Below(3) == 0 ? Tags.Empty : Tags.From(
     [
-        new(ByteString.FromText("role"), ByteString.FromText(world.Chance.Below(2) == 0 ? "web" : "db")),
+        new(ByteString.FromText("role"), ByteString.FromText(world.Random.Below(2) == 0 ? "web" : "db")),
         new(
             ByteString.FromText("version"),
             ByteString.FromText((++_tagCount).ToString(CultureInfo.InvariantCulture))),

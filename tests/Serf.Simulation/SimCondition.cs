@@ -36,7 +36,7 @@ public sealed class SimCondition
 
     public ByteString Expression { get; }
 
-    public static SimCondition Draw(SimChance chance) => _all[chance.Below(_all.Length)];
+    public static SimCondition Draw(SimRandom random) => _all[random.Below(_all.Length)];
 
     public bool Holds(ByteString value) => _holds(value.ToString());
 }

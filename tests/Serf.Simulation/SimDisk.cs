@@ -41,7 +41,7 @@ public sealed class SimDisk(SimWorld world, byte[]? content = null) : ISnapshotS
         byte[] left = [.. _bytes];
         for (int at = 0; at < left.Length;)
         {
-            int size = 1 + world.Chance.Below(left.Length - at);
+            int size = 1 + world.Random.Below(left.Length - at);
             reader.Read(left.AsSpan(at, size));
             at += size;
         }
@@ -59,7 +59,7 @@ public sealed class SimDisk(SimWorld world, byte[]? content = null) : ISnapshotS
         byte[] content = [.. _bytes];
         if (PlaceChecker.Last(content) is not null)
         {
-            world.Report.See(Sight.PlaceRestored);
+            world.Report.See(CoveragePoint.PlaceRestored);
         }
 
         return PlaceChecker.Observe(content, own);
@@ -78,13 +78,13 @@ public sealed class SimDisk(SimWorld world, byte[]? content = null) : ISnapshotS
         }
 
         // Somewhere in what was written since, most likely in the middle of a line.
-        int size = _syncedSize + world.Chance.Below(_bytes.Count - _syncedSize);
-        world.Report.See(Sight.SnapshotTorn);
+        int size = _syncedSize + world.Random.Below(_bytes.Count - _syncedSize);
+        world.Report.See(CoveragePoint.SnapshotTorn);
         _bytes.RemoveRange(size, _bytes.Count - size);
-        if (world.Chance.Below(2) == 0)
+        if (world.Random.Below(2) == 0)
         {
-            world.Report.See(Sight.SnapshotNuls);
-            for (int count = 1 + world.Chance.Below(NulCountMax); count > 0; count--)
+            world.Report.See(CoveragePoint.SnapshotNuls);
+            for (int count = 1 + world.Random.Below(NulCountMax); count > 0; count--)
             {
                 _bytes.Add(0);
             }
@@ -128,9 +128,9 @@ public sealed class SimDisk(SimWorld world, byte[]? content = null) : ISnapshotS
         if (world.Now < _fullUntil && !_keepsNothing)
         {
             // As much as there was room for.
-            world.Report.See(Sight.SnapshotDiskFull);
+            world.Report.See(CoveragePoint.SnapshotDiskFull);
             _keepsNothing = true;
-            _bytes.AddRange(lines.AsSpan(0, world.Chance.Below(lines.Length)));
+            _bytes.AddRange(lines.AsSpan(0, world.Random.Below(lines.Length)));
         }
 
         if (_keepsNothing)
@@ -147,12 +147,12 @@ public sealed class SimDisk(SimWorld world, byte[]? content = null) : ISnapshotS
     {
         if (world.Now < _fullUntil)
         {
-            world.Report.See(Sight.SnapshotReplaceRefused);
+            world.Report.See(CoveragePoint.SnapshotReplaceRefused);
             Tell((log, now) => log.ReplaceFailed("no space left on device", now));
             return;
         }
 
-        world.Report.See(Sight.SnapshotReplaced);
+        world.Report.See(CoveragePoint.SnapshotReplaced);
         _keepsNothing = false;
         _bytes.Clear();
         _bytes.AddRange(content);
@@ -170,7 +170,7 @@ public sealed class SimDisk(SimWorld world, byte[]? content = null) : ISnapshotS
     // In their order, by a writer that dies with its process.
     private void Later(Action work)
     {
-        Instant at = world.Now + world.Chance.Between(TimeSpan.Zero, _writeMax);
+        Instant at = world.Now + world.Random.Between(TimeSpan.Zero, _writeMax);
         _lastWrite = at > _lastWrite ? at : _lastWrite;
         _waiting.Enqueue(work);
         Queue<Action> waiting = _waiting;

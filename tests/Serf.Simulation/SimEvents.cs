@@ -39,12 +39,12 @@ public sealed class SimEvents
 
     public void Send(SimHost sender)
     {
-        SimChance chance = _world.Chance;
-        _world.Report.See(Sight.UserEventSent);
+        SimRandom random = _world.Random;
+        _world.Report.See(CoveragePoint.UserEventSent);
         ByteString name = ByteString.FromText(
             string.Create(CultureInfo.InvariantCulture, $"deploy-{_reach.Count % NameCount}"));
-        byte[] payload = new byte[sizeof(int) + chance.Below(PayloadSizeMax)];
-        bool coalesce = chance.Below(4) == 0;
+        byte[] payload = new byte[sizeof(int) + random.Below(PayloadSizeMax)];
+        bool coalesce = random.Below(4) == 0;
         int number = _reach.Send(sender, name, coalesce);
         BinaryPrimitives.WriteInt32LittleEndian(payload, number);
 
@@ -53,7 +53,7 @@ public sealed class SimEvents
             _stored.Send(number, store, _world.Now);
             sender.BeginUserEvent(name, payload, coalesce, refusal =>
             {
-                _world.Report.See(refusal is null ? Sight.StoredEventSent : Sight.StoredEventRefused);
+                _world.Report.See(refusal is null ? CoveragePoint.StoredEventSent : CoveragePoint.StoredEventRefused);
                 if (refusal is null)
                 {
                     _stored.Confirm(number);
@@ -88,7 +88,7 @@ public sealed class SimEvents
             return;
         }
 
-        _world.Report.See(Sight.EqualEventsSent);
+        _world.Report.See(CoveragePoint.EqualEventsSent);
         byte[] payload = new byte[sizeof(int)];
         BinaryPrimitives.WriteInt32LittleEndian(payload, EqualNumber);
         foreach (SimHost sender in new[] { one, other })
@@ -119,13 +119,13 @@ public sealed class SimEvents
         _reach.Skip(joining, ulong.Max(clock, joining.EventFloor));
     }
 
-    public void Deliver(SimHost host, UserEvent happened)
+    public void Deliver(SimHost host, UserEvent userEvent)
     {
-        _world.Report.See(Sight.UserEventDelivered);
+        _world.Report.See(CoveragePoint.UserEventDelivered);
         if (!_world.Options.IsHostile
-            && BinaryPrimitives.TryReadInt32LittleEndian(happened.Payload, out int number))
+            && BinaryPrimitives.TryReadInt32LittleEndian(userEvent.Payload, out int number))
         {
-            _reach.Deliver(host, number, happened.LamportTime);
+            _reach.Deliver(host, number, userEvent.LamportTime);
         }
     }
 
@@ -134,9 +134,9 @@ public sealed class SimEvents
     public string? BeginStored(SimStore store, IReadOnlyList<UserEvent> events, bool isTailLost)
     {
         List<StoredArrival> arrivals = [];
-        foreach (UserEvent happened in events)
+        foreach (UserEvent userEvent in events)
         {
-            arrivals.Add(ArrivalOf(happened));
+            arrivals.Add(ArrivalOf(userEvent));
         }
 
         string? complaint = _stored.Begin(
@@ -144,12 +144,12 @@ public sealed class SimEvents
         return _world.Options.IsHostile ? null : complaint;
     }
 
-    public void DeliverStored(SimHost host, UserEvent happened, bool isMerging)
+    public void DeliverStored(SimHost host, UserEvent userEvent, bool isMerging)
     {
-        _world.Report.See(Sight.StoredEventDelivered);
-        StoredArrival arrival = ArrivalOf(happened);
+        _world.Report.See(CoveragePoint.StoredEventDelivered);
+        StoredArrival arrival = ArrivalOf(userEvent);
         _world.Log?.Invoke(
-            host, LogLevel.Debug, $"simulation: {arrival}, previous {happened.Origin.PreviousTime}");
+            host, LogLevel.Debug, $"simulation: {arrival}, previous {userEvent.Origin.PreviousTime}");
         string? complaint = _stored.Deliver(host.Store!, arrival, isMerging, _world.Now);
         host.Require(_world.Options.IsHostile ? null : complaint);
     }
@@ -183,7 +183,7 @@ public sealed class SimEvents
     {
         foreach ((object node, EventStore store) in _equalCount == 0 ? [] : stores)
         {
-            int count = SimStore.ReadAll(store).Count(happened => happened.Name.ToString() == "equal");
+            int count = SimStore.ReadAll(store).Count(userEvent => userEvent.Name.ToString() == "equal");
             if (count != _equalCount)
             {
                 return $"{node} has {count} of {_equalCount} equal events";
@@ -247,11 +247,11 @@ public sealed class SimEvents
         : Math.Max(store.Floor, store.Histories.Select(history => history.Since).DefaultIfEmpty().Max());
 
     /// <summary>The same for the event on all nodes. Equal events differ by their times.</summary>
-    public static int NumberOf(UserEvent happened) =>
-        BinaryPrimitives.TryReadInt32LittleEndian(happened.Payload, out int number) && number != EqualNumber
+    public static int NumberOf(UserEvent userEvent) =>
+        BinaryPrimitives.TryReadInt32LittleEndian(userEvent.Payload, out int number) && number != EqualNumber
             ? number
-            : -(int)happened.LamportTime;
+            : -(int)userEvent.LamportTime;
 
-    private static StoredArrival ArrivalOf(UserEvent happened) =>
-        new(happened.Position, NumberOf(happened), happened.LamportTime);
+    private static StoredArrival ArrivalOf(UserEvent userEvent) =>
+        new(userEvent.Position, NumberOf(userEvent), userEvent.LamportTime);
 }

@@ -18,23 +18,23 @@ public sealed class SimFilter
     public bool HasConditions => _conditions.Count > 0;
 
     /// <summary>Half of the queries ask everybody.</summary>
-    public static SimFilter Draw(SimChance chance, int nodeCount)
+    public static SimFilter Draw(SimRandom random, int nodeCount)
     {
         SimFilter filter = new();
-        int kind = chance.Below(8);
+        int kind = random.Below(8);
         if (kind is 4 or 5 or 7)
         {
             // One more than there are, so that nobody is called so.
-            for (int count = 1 + chance.Below(NameCountMax); count > 0; count--)
+            for (int count = 1 + random.Below(NameCountMax); count > 0; count--)
             {
-                filter._names.Add(SimHost.NameOf(chance.Below(nodeCount + 1)));
+                filter._names.Add(SimHost.NameOf(random.Below(nodeCount + 1)));
             }
         }
 
         if (kind is 6 or 7)
         {
-            filter._conditions.Add(SimCondition.Draw(chance));
-            SimCondition second = SimCondition.Draw(chance);
+            filter._conditions.Add(SimCondition.Draw(random));
+            SimCondition second = SimCondition.Draw(random);
             if (second.Tag != filter._conditions[0].Tag)
             {
                 filter._conditions.Add(second);

@@ -11,7 +11,7 @@ public sealed partial class SimHost
     public int OpenCallCount { get; private set; }
 
     public void ForceLeave(ByteString name, bool prune) => Enter(() => Serf.BeginForceLeave(
-        name.Span, prune, Call(_ => _world.Report.See(Sight.ForceLeaveDone)), _world.Now));
+        name.Span, prune, Call(_ => _world.Report.See(CoveragePoint.ForceLeaveDone)), _world.Now));
 
     /// <param name="operation">The operation for the whole cluster.</param>
     /// <param name="key">Empty for a list.</param>
@@ -24,7 +24,7 @@ public sealed partial class SimHost
                 operation, key, report, Call(error => ended(report, error)), _world.Now);
         });
 
-    private CallEnded Call(Action<string?> ended)
+    private CallCompleted Call(Action<string?> ended)
     {
         OpenCallCount++;
         return (error, _, _) =>

@@ -18,19 +18,19 @@ public sealed partial class SimHost
     private int _callCount;
     private bool _isTold;
 
-    private void Hear(MemberEvent happened)
+    private void Hear(MemberEvent memberEvent)
     {
-        _world.Report.See(happened.Kind switch
+        _world.Report.See(memberEvent.Kind switch
         {
-            SerfEventKind.MemberJoin => Sight.MemberJoin,
-            SerfEventKind.MemberLeave => Sight.MemberLeave,
-            SerfEventKind.MemberFailed => Sight.MemberFailed,
-            SerfEventKind.MemberUpdate => Sight.MemberUpdate,
-            _ => Sight.MemberReap,
+            SerfEventKind.MemberJoin => CoveragePoint.MemberJoin,
+            SerfEventKind.MemberLeave => CoveragePoint.MemberLeave,
+            SerfEventKind.MemberFailed => CoveragePoint.MemberFailed,
+            SerfEventKind.MemberUpdate => CoveragePoint.MemberUpdate,
+            _ => CoveragePoint.MemberReap,
         });
-        Require(_view.Observe(happened));
-        Require(_balancerView.Observe(happened));
-        _late.Add(happened);
+        Require(_view.Observe(memberEvent));
+        Require(_balancerView.Observe(memberEvent));
+        _late.Add(memberEvent);
         _isTold = true;
     }
 
@@ -55,9 +55,9 @@ public sealed partial class SimHost
             return;
         }
 
-        foreach (MemberEvent happened in _late.Take())
+        foreach (MemberEvent memberEvent in _late.Take())
         {
-            Require(_lateView.Observe(happened));
+            Require(_lateView.Observe(memberEvent));
         }
 
         Require(_lateView.Compare(members));

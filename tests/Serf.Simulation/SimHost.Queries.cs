@@ -33,7 +33,7 @@ public sealed partial class SimHost
         _asked.Add(query);
         if (_asked.Count > 1)
         {
-            _world.Report.See(Sight.QueriesOfOneNode);
+            _world.Report.See(CoveragePoint.QueriesOfOneNode);
         }
 
         if (Serf.BeginQuery(query.Parameters, query, _world.Now) is { } refusal)
@@ -97,73 +97,73 @@ public sealed partial class SimHost
         }
     }
 
-    private void Hear(QueryEvent happened)
+    private void Hear(QueryEvent queryEvent)
     {
-        _world.Report.See(Sight.QueryDelivered);
-        CheckFloor("a query", happened.LamportTime, _queryFloor);
-        if (SimQuery.NumberIn(happened.Payload) is not { } number
+        _world.Report.See(CoveragePoint.QueryDelivered);
+        CheckFloor("a query", queryEvent.LamportTime, _queryFloor);
+        if (SimQuery.NumberIn(queryEvent.Payload) is not { } number
             || _world.Queries.Find(number) is not { } query)
         {
             // Bits were flipped on the way.
-            Require(_world.Options.IsHostile ? null : $"{happened} was delivered, which nobody asked");
+            Require(_world.Options.IsHostile ? null : $"{queryEvent} was delivered, which nobody asked");
             return;
         }
 
         if (!_world.Options.IsHostile)
         {
-            Require(query.Reaches(this, happened));
+            Require(query.Reaches(this, queryEvent));
             Require(_heard.Add(number) ? null : $"query {number} was delivered twice");
         }
 
-        Answer(happened, query);
+        Answer(queryEvent, query);
     }
 
     // Later, because the node must not be called from here.
-    private void Answer(QueryEvent happened, SimQuery query)
+    private void Answer(QueryEvent queryEvent, SimQuery query)
     {
-        SimChance chance = _world.Chance;
+        SimRandom random = _world.Random;
         AnswerChecker checker = new();
-        TimeSpan prompt = chance.Between(TimeSpan.Zero, _promptMax);
-        switch (query.AllAnswer ? 7 : chance.Below(8))
+        TimeSpan prompt = random.Between(TimeSpan.Zero, _promptMax);
+        switch (query.AllAnswer ? 7 : random.Below(8))
         {
             case 0:
-                _world.Report.See(Sight.AnswerWithheld);
+                _world.Report.See(CoveragePoint.AnswerWithheld);
                 break;
             case 1:
-                _world.Report.See(Sight.AnswerDelayed);
-                RespondLater(happened, checker, chance.Between(TimeSpan.Zero, _lateMax), AnswerSizeMax);
+                _world.Report.See(CoveragePoint.AnswerDelayed);
+                RespondLater(queryEvent, checker, random.Between(TimeSpan.Zero, _lateMax), AnswerSizeMax);
                 break;
             case 2:
-                _world.Report.See(Sight.AnswerRepeated);
-                RespondLater(happened, checker, prompt, AnswerSizeMax);
-                RespondLater(happened, checker, prompt * 2, AnswerSizeMax);
+                _world.Report.See(CoveragePoint.AnswerRepeated);
+                RespondLater(queryEvent, checker, prompt, AnswerSizeMax);
+                RespondLater(queryEvent, checker, prompt * 2, AnswerSizeMax);
                 break;
             case 3:
-                _world.Report.See(Sight.AnswerTooLarge);
-                RespondLater(happened, checker, prompt, Serf.Options.QueryResponseSizeMax);
-                RespondLater(happened, checker, prompt * 2, AnswerSizeMax);
+                _world.Report.See(CoveragePoint.AnswerTooLarge);
+                RespondLater(queryEvent, checker, prompt, Serf.Options.QueryResponseSizeMax);
+                RespondLater(queryEvent, checker, prompt * 2, AnswerSizeMax);
                 break;
             default:
-                RespondLater(happened, checker, prompt, AnswerSizeMax);
+                RespondLater(queryEvent, checker, prompt, AnswerSizeMax);
                 break;
         }
     }
 
-    private void RespondLater(QueryEvent happened, AnswerChecker checker, TimeSpan delay, int size)
+    private void RespondLater(QueryEvent queryEvent, AnswerChecker checker, TimeSpan delay, int size)
     {
         bool tooLarge = size > AnswerSizeMax;
-        byte[] payload = new byte[sizeof(ulong) + (tooLarge ? size : _world.Chance.Below(size))];
-        happened.Payload.AsSpan(0, sizeof(ulong)).CopyTo(payload);
+        byte[] payload = new byte[sizeof(ulong) + (tooLarge ? size : _world.Random.Below(size))];
+        queryEvent.Payload.AsSpan(0, sizeof(ulong)).CopyTo(payload);
         _world.Schedule(delay, () => Enter(() =>
         {
             if (!IsEnding)
             {
-                bool late = _world.Now > happened.Deadline;
-                _world.Report.See(late ? Sight.AnswerLate : Sight.AnswerTried);
-                bool mayFail = _world.Network.FailsAtOnce(this, happened.Source)
-                    || !Serf.Members().Any(member => member.Address == happened.Source);
+                bool late = _world.Now > queryEvent.Deadline;
+                _world.Report.See(late ? CoveragePoint.AnswerLate : CoveragePoint.AnswerTried);
+                bool mayFail = _world.Network.FailsAtOnce(this, queryEvent.Source)
+                    || !Serf.Members().Any(member => member.Address == queryEvent.Source);
                 Require(checker.Observe(
-                    tooLarge, late, mayFail, Serf.Respond(happened, payload, _world.Now)));
+                    tooLarge, late, mayFail, Serf.Respond(queryEvent, payload, _world.Now)));
             }
         }));
     }

@@ -13,8 +13,8 @@ public sealed partial class SimHost
     void ISerfEffects.SeedsWanted()
     {
         Require(_world.Options.Serf.HasSeeds ? null : "seeds are wanted of a host that has none");
-        _world.Report.See(Sight.SeedsWanted);
-        _world.Schedule(TimeSpan.Zero, () => Enter(() => Serf.TrySeeds(Seeds(), _world.Now)));
+        _world.Report.See(CoveragePoint.SeedsWanted);
+        _world.Schedule(TimeSpan.Zero, () => Enter(() => Serf.JoinSeeds(Seeds(), _world.Now)));
     }
 
     void ISerfEffects.NameLost()
@@ -70,7 +70,7 @@ public sealed partial class SimHost
             // A node that was a member before its start gets what it has missed. Events that wait to be merged
             // were accepted earlier.
             ulong floor = ulong.Min(_joinFloor, (_snapshot?.LastStay?.EventTime ?? _joinFloor) + 1);
-            _world.Report.See(Sight.OldEventsIgnored);
+            _world.Report.See(CoveragePoint.OldEventsIgnored);
             _world.Schedule(_world.Options.Serf.UserCoalescePeriod, () => _oldEvents.Joined(floor));
         }
     }

@@ -34,7 +34,7 @@ public sealed partial class SimHost
         SnapshotLog? snapshot = disk?.Open(this, rejoinAfterLeave);
         if (snapshot is not null && snapshot.Times != default)
         {
-            _world.Report.See(Sight.SnapshotRestart);
+            _world.Report.See(CoveragePoint.SnapshotRestart);
             (ulong memberTime, ulong eventTime, ulong queryTime) = snapshot.Times;
             (_eventFloor, _queryFloor) = (eventTime, queryTime);
 

@@ -14,30 +14,30 @@ public sealed partial class SimHost
 
     long ISerfEffects.WallTime => Store?.WallTime ?? SimStore.TimeOf(_world.Now);
 
-    VoteBook? ISerfEffects.Votes => _agent?.Votes;
+    VoteStore? ISerfEffects.Votes => _agent?.Votes;
 
     /// <summary>Sends an event whose result comes when it is on disk.</summary>
     public void BeginUserEvent(ByteString name, byte[] payload, bool coalesce, Action<string?> ended) => Enter(() =>
     {
-        CallEnded call = Call(ended);
+        CallCompleted call = Call(ended);
         Serf.SendUserEvent(
             name.Span, payload, coalesce, lifetime: 0, (_, refusal) => call(refusal?.Text, 0, _world.Now), _world.Now);
     });
 
-    void ISerfEffects.Merging(UserEvent happened)
+    void ISerfEffects.Merging(UserEvent userEvent)
     {
         if (_agent is not null)
         {
-            _agent.Take(happened, isMerging: true);
+            _agent.Take(userEvent, isMerging: true);
         }
-        else if (happened.Position != EventStore.NoPosition)
+        else if (userEvent.Position != EventStore.NoPosition)
         {
-            _world.Events.DeliverStored(this, happened, isMerging: true);
-            Store!.Handlers!.Merge(happened);
+            _world.Events.DeliverStored(this, userEvent, isMerging: true);
+            Store!.Handlers!.Merge(userEvent);
         }
     }
 
-    void ISerfEffects.ItemEnded(HistoryEntry done) => _agent?.NoteMark(done);
+    void ISerfEffects.JobEnded(HistoryEntry done) => _agent?.NoteMark(done);
 
     private (EventStore Store, IStoreRunner Runner)? OpenStore()
     {
@@ -52,12 +52,12 @@ public sealed partial class SimHost
     }
 
     // The node has handled these events in a life without a store, and its snapshot shows it.
-    private void CheckFirstStore(UserEvent happened)
+    private void CheckFirstStore(UserEvent userEvent)
     {
         if (_isFirstStore && !_world.Options.IsHostile)
         {
-            CheckFloor("an event", happened.LamportTime, _eventFloor);
-            Require(_oldEvents.Observe(happened.LamportTime));
+            CheckFloor("an event", userEvent.LamportTime, _eventFloor);
+            Require(_oldEvents.Observe(userEvent.LamportTime));
         }
     }
 }

@@ -22,7 +22,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     private readonly ISimAgent? _agent;
     private readonly Queue<Action> _backlog = new();
     private readonly SortedDictionary<long, SimStream> _streams = [];
-    private readonly Dictionary<Member, (MemberState State, NodeAddress Address)> _seen =
+    private readonly Dictionary<SwimMember, (MemberState State, NodeAddress Address)> _seen =
         new(ReferenceEqualityComparer.Instance);
     private readonly IncarnationChecker _incarnations = new();
     private readonly ResurrectionChecker _resurrections = new();
@@ -58,7 +58,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
             Tags = tags,
             ExpectsPeers = slot != 0 || world.Now > SimWorld.Origin,
             ReplaysOnJoin = !options.IgnoresOld,
-            Release = new SimChance(seed ^ EarlierSalt).Happens(options.Earlier) ? default : options.Serf.Release,
+            Release = new SimRandom(seed ^ EarlierSalt).Happens(options.Earlier) ? default : options.Serf.Release,
         };
         Serf = new SerfNode(
             agent?.Adjust(serf) ?? serf,
@@ -67,7 +67,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
                 Name = Name,
                 AdvertiseAddress = address,
                 Encryption = options.Keys?.For(slot, seed),
-                EagerGossip = !new SimChance(~seed).Happens(options.Ticking),
+                EagerGossip = !new SimRandom(~seed).Happens(options.Ticking),
             },
             this,
             this,
@@ -149,7 +149,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     public void SendUserEvent(ByteString name, byte[] payload, bool coalesce) => Enter(() =>
         Serf.SendUserEvent(name.Span, payload, coalesce, lifetime: 0, CheckSent, _world.Now));
 
-    private static void CheckSent(ulong time, EventRefusal? refusal)
+    private static void CheckSent(ulong time, EventRejection? refusal)
     {
         if (refusal is not null)
         {
@@ -214,7 +214,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         Enter(() =>
         {
             _world.Deliver(Slot, packet);
-            _world.Report.See(Sight.PacketDelivered);
+            _world.Report.See(CoveragePoint.PacketDelivered);
             Serf.Swim.Receive(source, packet, _world.Now);
         });
     }
@@ -271,7 +271,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         {
             if (bytes.Written[0] == (byte)MessageType.Difference)
             {
-                _world.Report.See(Sight.StateCompared);
+                _world.Report.See(CoveragePoint.StateCompared);
             }
 
             open.Send(this, bytes.Written);
@@ -286,15 +286,15 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         }
     }
 
-    void ISerfEffects.Deliver(SerfEvent happened)
+    void ISerfEffects.Deliver(SerfEvent serfEvent)
     {
-        if (happened is UserEvent own && _agent is not null)
+        if (serfEvent is UserEvent own && _agent is not null)
         {
             _agent.Take(own, isMerging: false);
             return;
         }
 
-        if (happened is UserEvent stored && Store is not null)
+        if (serfEvent is UserEvent stored && Store is not null)
         {
             CheckFirstStore(stored);
             _world.Events.DeliverStored(this, stored, isMerging: false);
@@ -302,7 +302,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
             return;
         }
 
-        if (happened is UserEvent user)
+        if (serfEvent is UserEvent user)
         {
             CheckFloor("an event", user.LamportTime, _eventFloor);
             Require(_oldEvents.Observe(user.LamportTime));
@@ -311,13 +311,13 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
             return;
         }
 
-        if (happened is QueryEvent query)
+        if (serfEvent is QueryEvent query)
         {
             Hear(query);
             return;
         }
 
-        Hear((MemberEvent)happened);
+        Hear((MemberEvent)serfEvent);
     }
 
     string? ISerfEffects.SaveKeyring(Keyring keyring) => null;
@@ -327,7 +327,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     {
         if (error is not null && !IsLeaving)
         {
-            _world.Report.See(Sight.JoinFailed);
+            _world.Report.See(CoveragePoint.JoinFailed);
             _world.Schedule(SimOptions.JoinRetryInterval, () => _world.Chaos.Join(this));
         }
         else if (count > 0)
@@ -355,7 +355,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     {
         if (_world.Options.NotesLag && Serf.NextDeadline < _world.Now)
         {
-            Serf.Swim.NoteLag(_world.Now - Serf.NextDeadline, _world.Now);
+            Serf.Swim.RecordLag(_world.Now - Serf.NextDeadline, _world.Now);
         }
     }
 
@@ -400,16 +400,16 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         Require(_clocks.Observe(memberTime, eventTime, queryTime));
         (int intents, int events, int queries) = Serf.QueueDepths;
         Require(_queues.Observe(swim.Broadcasts.Count, intents, events, queries));
-        IReadOnlyList<Member> members = swim.Members;
+        IReadOnlyList<SwimMember> members = swim.Members;
         if (members.Count < _memberCount)
         {
-            _world.Report.See(Sight.Forgotten);
+            _world.Report.See(CoveragePoint.Forgotten);
         }
 
         _memberCount = members.Count;
         for (int index = 0; index < members.Count; index++)
         {
-            Member member = members[index];
+            SwimMember member = members[index];
             if (_incarnations.Observe(member, member.State, member.Incarnation, member.Address) is { } stepBack)
             {
                 Require($"of {member.Name}: {stepBack}");
@@ -424,7 +424,7 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         }
     }
 
-    private void Count(Member member)
+    private void Count(SwimMember member)
     {
         bool known = _seen.TryGetValue(member, out (MemberState State, NodeAddress Address) before);
         if (known && before.State == member.State)
@@ -435,27 +435,27 @@ public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         _seen[member] = (member.State, member.Address);
         if (known && before.Address != member.Address)
         {
-            _world.Report.See(Sight.Replaced);
+            _world.Report.See(CoveragePoint.Replaced);
         }
 
         switch (member.State)
         {
             case MemberState.Suspect:
-                _world.Report.See(Sight.Suspect);
+                _world.Report.See(CoveragePoint.Suspect);
                 break;
             case MemberState.Dead:
                 NoteGone(member.Name);
-                _world.Report.See(Sight.Dead);
+                _world.Report.See(CoveragePoint.Dead);
                 _world.FoundDead?.Invoke(this, member.Name);
                 break;
             case MemberState.Left:
                 NoteGone(member.Name);
-                _world.Report.See(Sight.Left);
+                _world.Report.See(CoveragePoint.Left);
                 break;
             default:
                 if (known)
                 {
-                    _world.Report.See(before.State == MemberState.Suspect ? Sight.Refuted : Sight.Revived);
+                    _world.Report.See(before.State == MemberState.Suspect ? CoveragePoint.Refuted : CoveragePoint.Revived);
                 }
 
                 break;

@@ -20,25 +20,25 @@ public sealed class SimKeys
     /// <returns>Null for three worlds of four.</returns>
     public static SimKeys? Draw(ulong seed)
     {
-        SimChance chance = new(seed ^ Salt);
-        if (chance.Below(4) != 0)
+        SimRandom random = new(seed ^ Salt);
+        if (random.Below(4) != 0)
         {
             return null;
         }
 
-        byte[][] keys = new byte[1 + chance.Below(2)][];
+        byte[][] keys = new byte[1 + random.Below(2)][];
         for (int index = 0; index < keys.Length; index++)
         {
-            keys[index] = NewKey(chance);
+            keys[index] = NewKey(random);
         }
 
         return new SimKeys(keys);
     }
 
-    public static byte[] NewKey(SimChance chance)
+    public static byte[] NewKey(SimRandom random)
     {
-        byte[] key = new byte[16 + (8 * chance.Below(3))];
-        new SeededEntropy(chance.Seed()).Fill(key);
+        byte[] key = new byte[16 + (8 * random.Below(3))];
+        new SeededEntropy(random.Seed()).Fill(key);
         return key;
     }
 

@@ -30,13 +30,13 @@ public sealed class SimNetwork(SimWorld world)
     /// <summary>When the last cut of any link ends or has ended.</summary>
     public Instant WholeSince { get; private set; }
 
-    public TimeSpan Latency() => world.Chance.Between(world.Options.LatencyMin, world.Options.LatencyMax);
+    public TimeSpan Latency() => world.Random.Between(world.Options.LatencyMin, world.Options.LatencyMax);
 
     /// <summary>The time until a lost packet of a connection was repeated often enough.</summary>
     public TimeSpan RepetitionTime()
     {
         TimeSpan time = TimeSpan.Zero;
-        for (TimeSpan pause = _firstRepetition; HoldsUpStreams && world.Chance.Happens(CalmLoss); pause *= 2)
+        for (TimeSpan pause = _firstRepetition; HoldsUpStreams && world.Random.Happens(CalmLoss); pause *= 2)
         {
             time += pause;
         }
@@ -76,7 +76,7 @@ public sealed class SimNetwork(SimWorld world)
     {
         if (FailsAtOnce(from, target))
         {
-            world.Report.See(Sight.SendFailed);
+            world.Report.See(CoveragePoint.SendFailed);
             return false;
         }
 
@@ -89,7 +89,7 @@ public sealed class SimNetwork(SimWorld world)
         SimHost? to = world.At(target);
         if (to is null)
         {
-            world.Report.See(Sight.PacketToNobody);
+            world.Report.See(CoveragePoint.PacketToNobody);
             if (world.Refuses(target))
             {
                 Refuse(from, target);
@@ -110,13 +110,13 @@ public sealed class SimNetwork(SimWorld world)
 
         if (!Passes(from, to))
         {
-            world.Report.See(Sight.PacketCut);
+            world.Report.See(CoveragePoint.PacketCut);
             return;
         }
 
         if (!world.Chaos.IsOn)
         {
-            if (Happens(CalmLoss, Sight.LossWhileHealing))
+            if (Happens(CalmLoss, CoveragePoint.LossWhileHealing))
             {
                 return;
             }
@@ -126,31 +126,31 @@ public sealed class SimNetwork(SimWorld world)
         }
 
         SimOptions options = world.Options;
-        if (Happens(options.Loss, Sight.PacketLost))
+        if (Happens(options.Loss, CoveragePoint.PacketLost))
         {
             return;
         }
 
         byte[] copy = packet.ToArray();
-        if (world.Chance.Happens(options.Corruption) && !Corrupt(copy))
+        if (world.Random.Happens(options.Corruption) && !Corrupt(copy))
         {
             return;
         }
 
         TimeSpan time = Latency();
-        if (Happens(options.Delay, Sight.PacketDelayed))
+        if (Happens(options.Delay, CoveragePoint.PacketDelayed))
         {
-            time += world.Chance.Between(DelayMin, DelayMax);
+            time += world.Random.Between(DelayMin, DelayMax);
         }
-        else if (Happens(options.Reordering, Sight.PacketReordered))
+        else if (Happens(options.Reordering, CoveragePoint.PacketReordered))
         {
-            time += world.Chance.Between(TimeSpan.Zero, _reorderMax);
+            time += world.Random.Between(TimeSpan.Zero, _reorderMax);
         }
 
         Deliver(from, target, copy, time);
-        if (Happens(options.Duplication, Sight.PacketDuplicated))
+        if (Happens(options.Duplication, CoveragePoint.PacketDuplicated))
         {
-            Deliver(from, target, copy, time + world.Chance.Between(TimeSpan.Zero, _reorderMax));
+            Deliver(from, target, copy, time + world.Random.Between(TimeSpan.Zero, _reorderMax));
         }
     }
 
@@ -158,9 +158,9 @@ public sealed class SimNetwork(SimWorld world)
     private void Refuse(SimHost from, NodeAddress target)
     {
         double loss = world.Chaos.IsOn ? world.Options.Loss : CalmLoss;
-        if (!world.Chance.Happens(loss) && !world.Chance.Happens(loss))
+        if (!world.Random.Happens(loss) && !world.Random.Happens(loss))
         {
-            world.Report.See(Sight.PacketRefused);
+            world.Report.See(CoveragePoint.PacketRefused);
             world.Schedule(Latency() + Latency(), () => from.Refuse(target));
         }
     }
@@ -172,9 +172,9 @@ public sealed class SimNetwork(SimWorld world)
         world.Schedule(time, () => world.At(target)?.Receive(source, packet));
     }
 
-    private bool Happens(double probability, Sight sight)
+    private bool Happens(double probability, CoveragePoint sight)
     {
-        bool happens = world.Chance.Happens(probability);
+        bool happens = world.Random.Happens(probability);
         if (happens)
         {
             world.Report.See(sight);
@@ -194,10 +194,10 @@ public sealed class SimNetwork(SimWorld world)
             return false;
         }
 
-        world.Report.See(isProtected ? Sight.PacketCorrupted : Sight.UnprotectedPacketCorrupted);
-        for (int flips = 1 + world.Chance.Below(3); flips > 0; flips--)
+        world.Report.See(isProtected ? CoveragePoint.PacketCorrupted : CoveragePoint.UnprotectedPacketCorrupted);
+        for (int flips = 1 + world.Random.Below(3); flips > 0; flips--)
         {
-            packet[world.Chance.Below(packet.Length)] ^= (byte)(1 << world.Chance.Below(8));
+            packet[world.Random.Below(packet.Length)] ^= (byte)(1 << world.Random.Below(8));
         }
 
         return true;

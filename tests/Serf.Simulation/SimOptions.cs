@@ -115,7 +115,7 @@ public sealed class SimOptions
     public SimStoreOptions? Stores { get; init; }
 
     /// <summary>The world is about the work queue; null in all others.</summary>
-    public ItemOptions? Items { get; init; }
+    public JobWorldOptions? Items { get; init; }
 
     /// <summary>Nodes keep a snapshot, and come back from it.</summary>
     public bool HasSnapshots { get; init; }
@@ -169,10 +169,10 @@ public sealed class SimOptions
         }
     }
 
-    /// <summary>Within this time a calm cluster has done what <see cref="SimExam"/> asks of it.</summary>
+    /// <summary>Within this time a calm cluster has done what <see cref="FinalCheck"/> asks of it.</summary>
     public TimeSpan ExamBound =>
         Exchange + Serf.UserCoalescePeriod + (QueryTimeout * KeyStepCountMax) + (Serf.BroadcastTimeout * 4)
-        + (Stores is null ? default : MissingEvents.ContactPatience * 2);
+        + (Stores is null ? default : SegmentRecovery.ContactTimeout * 2);
 
     private TimeSpan QueryTimeout =>
         Swim.GossipInterval * BroadcastQueue.RetransmitLimit(Serf.QueryTimeoutMultiplier, NodeCount);
@@ -188,19 +188,19 @@ public sealed class SimOptions
         }
     }
 
-    public static SimOptions Draw(SimChance chance, ulong seed)
+    public static SimOptions Draw(SimRandom random, ulong seed)
     {
-        double share = chance.Between(0, 1);
+        double share = random.Between(0, 1);
         int count = 5 + (int)((NodeCountMax - 4) * share * share * share);
-        int profile = chance.Below(10);
+        int profile = random.Below(10);
         SwimOptions swim = profile switch { < 6 => SwimOptions.Lan, < 9 => SwimOptions.Local, _ => SwimOptions.Wan };
-        double latency = chance.Between(0.0001, 0.002);
-        bool isHostile = chance.Below(10) == 0;
-        SimChance layer = new(seed ^ Salt);
+        double latency = random.Between(0.0001, 0.002);
+        bool isHostile = random.Below(10) == 0;
+        SimRandom layer = new(seed ^ Salt);
         SimPartition? partition = SimPartition.Draw(layer);
-        SimChance late = new(seed ^ LateSalt);
+        SimRandom late = new(seed ^ LateSalt);
         bool isDuel = late.Below(16) == 0;
-        int duellers = SimDuel.NodeCountMin + late.Below(SimDuel.NodeCountMax - SimDuel.NodeCountMin + 1);
+        int duellers = NameConflictScenario.NodeCountMin + late.Below(NameConflictScenario.NodeCountMax - NameConflictScenario.NodeCountMin + 1);
         int duelFirst = late.Below(3) == 0 ? duellers / 2 : 1 + late.Below(duellers - 1);
         bool hasSeeds = late.Below(2) == 0;
         SimStoreOptions? stores = isDuel ? null : SimStoreOptions.Draw(seed);
@@ -215,35 +215,35 @@ public sealed class SimOptions
             LongPartition = isDuel ? null : partition,
             Swim = swim with
             {
-                Compression = chance.Below(2) == 0,
-                Label = chance.Below(4) == 0 ? ByteString.FromText("blue") : default,
+                Compression = random.Below(2) == 0,
+                Label = random.Below(4) == 0 ? ByteString.FromText("blue") : default,
             },
-            Serf = (partition is null ? DrawSerf(chance) : partition.Shorten(DrawSerf(chance))) with
+            Serf = (partition is null ? DrawSerf(random) : partition.Shorten(DrawSerf(random))) with
             {
                 HasSeeds = hasSeeds,
                 Release = new ProgramRelease(1, 1, 0),
             },
             Keys = SimKeys.Draw(seed),
             Stores = stores,
-            Chaos = TimeSpan.FromSeconds(chance.Between(20, 90) * (profile == 9 ? 3 : 1)),
+            Chaos = TimeSpan.FromSeconds(random.Between(20, 90) * (profile == 9 ? 3 : 1)),
             LatencyMin = TimeSpan.FromSeconds(latency),
-            LatencyMax = TimeSpan.FromSeconds(latency + chance.Between(0, 0.01)),
-            Loss = chance.Swarm(0.02, 0.3),
-            Duplication = chance.Swarm(0.01, 0.2),
-            Delay = chance.Swarm(0.005, 0.1),
-            Reordering = chance.Swarm(0.02, 0.3),
+            LatencyMax = TimeSpan.FromSeconds(latency + random.Between(0, 0.01)),
+            Loss = random.Swarm(0.02, 0.3),
+            Duplication = random.Swarm(0.01, 0.2),
+            Delay = random.Swarm(0.005, 0.1),
+            Reordering = random.Swarm(0.02, 0.3),
             IsHostile = isHostile && !isDuel,
-            Corruption = isHostile ? chance.Between(0.01, 0.1) : chance.Swarm(0.01, 0.1),
-            StreamCut = chance.Swarm(0.02, 0.3),
-            StreamDelay = chance.Swarm(0.02, 0.3),
-            OneWayCuts = chance.Swarm(0.05, 1),
-            Partitions = chance.Swarm(0.02, 0.1),
-            Pauses = chance.Swarm(0.02, 0.3),
-            Crashes = chance.Swarm(0.02, 0.3),
-            Leaves = chance.Swarm(0.02, 0.2),
-            TagChanges = chance.Swarm(0.05, 0.5),
-            UserEvents = Math.Max(chance.Swarm(0.2, 5), stores?.Events ?? 0),
-            Moves = chance.Swarm(0.5, 0.9),
+            Corruption = isHostile ? random.Between(0.01, 0.1) : random.Swarm(0.01, 0.1),
+            StreamCut = random.Swarm(0.02, 0.3),
+            StreamDelay = random.Swarm(0.02, 0.3),
+            OneWayCuts = random.Swarm(0.05, 1),
+            Partitions = random.Swarm(0.02, 0.1),
+            Pauses = random.Swarm(0.02, 0.3),
+            Crashes = random.Swarm(0.02, 0.3),
+            Leaves = random.Swarm(0.02, 0.2),
+            TagChanges = random.Swarm(0.05, 0.5),
+            UserEvents = Math.Max(random.Swarm(0.2, 5), stores?.Events ?? 0),
+            Moves = random.Swarm(0.5, 0.9),
             Queries = layer.Swarm(0.2, 3),
             ForceLeaves = layer.Swarm(0.02, 0.2),
             KeyOperations = layer.Swarm(0.05, 0.3),
@@ -272,17 +272,17 @@ public sealed class SimOptions
         + $"partition={LongPartition?.ToString() ?? "none"} bound={AgreementBound.TotalSeconds:F0}s");
 
     // A few times only, as many as the original, or as many as the agent.
-    private static int DrawWindow(SimChance chance) => chance.Below(3) switch
+    private static int DrawWindow(SimRandom random) => random.Below(3) switch
     {
         0 => 16,
         1 => 512,
         _ => Limits.EventTimeCount,
     };
 
-    private static SerfOptions DrawSerf(SimChance chance)
+    private static SerfOptions DrawSerf(SimRandom random)
     {
         // A short memory of events makes the window matter.
-        SerfOptions options = new() { EventBufferCount = DrawWindow(chance) };
-        return chance.Below(2) == 0 ? options : options with { UserCoalescePeriod = TimeSpan.Zero };
+        SerfOptions options = new() { EventBufferCount = DrawWindow(random) };
+        return random.Below(2) == 0 ? options : options with { UserCoalescePeriod = TimeSpan.Zero };
     }
 }

@@ -45,16 +45,16 @@ public sealed class SimPartition
     public TimeSpan Length { get; }
 
     /// <returns>Null for seven worlds of eight.</returns>
-    public static SimPartition? Draw(SimChance chance)
+    public static SimPartition? Draw(SimRandom random)
     {
-        if (chance.Below(8) != 0)
+        if (random.Below(8) != 0)
         {
             return null;
         }
 
-        int nodeCount = NodeCountMin + chance.Below(NodeCountMax - NodeCountMin + 1);
+        int nodeCount = NodeCountMin + random.Below(NodeCountMax - NodeCountMin + 1);
         return new SimPartition(
-            nodeCount, 2 + chance.Below(2), isReal: chance.Below(25) == 0, chance.Between(0, 1));
+            nodeCount, 2 + random.Below(2), isReal: random.Below(25) == 0, random.Between(0, 1));
     }
 
     public SerfOptions Shorten(SerfOptions options) => options with

@@ -39,27 +39,27 @@ public sealed class SimQueries(SimWorld world)
     /// <summary>Any query that a node may ask.</summary>
     public void Ask(SimHost asker)
     {
-        SimChance chance = world.Chance;
+        SimRandom random = world.Random;
         int number = _all.Count;
-        bool isPing = chance.Below(8) == 0;
-        if (chance.Below(32) == 0)
+        bool isPing = random.Below(8) == 0;
+        if (random.Below(32) == 0)
         {
-            world.Report.See(Sight.QueryTooLong);
+            world.Report.See(CoveragePoint.QueryTooLong);
             QueryParameters tooLong = new() { Name = ByteString.FromText("load"), Payload = new byte[1100] };
             asker.AskTooMuch(tooLong, new Silence(asker));
             return;
         }
 
-        SimFilter filter = SimFilter.Draw(chance, world.Options.NodeCount);
+        SimFilter filter = SimFilter.Draw(random, world.Options.NodeCount);
         QueryParameters parameters = new()
         {
-            Name = isPing ? SimQuery.PingName : ByteString.FromText(chance.Below(2) == 0 ? "load" : "uptime"),
-            Payload = isPing ? null : SimQuery.Payload(number, chance.Below(PayloadSizeMax)),
+            Name = isPing ? SimQuery.PingName : ByteString.FromText(random.Below(2) == 0 ? "load" : "uptime"),
+            Payload = isPing ? null : SimQuery.Payload(number, random.Below(PayloadSizeMax)),
             FilterNodes = filter.Names,
             FilterTags = filter.Expressions(),
-            RequestAck = isPing || chance.Below(2) == 0,
-            RelayFactor = chance.Below(3) == 0 ? (byte)(1 + chance.Below(5)) : (byte)0,
-            Timeout = Timeout(chance),
+            RequestAck = isPing || random.Below(2) == 0,
+            RelayFactor = random.Below(3) == 0 ? (byte)(1 + random.Below(5)) : (byte)0,
+            Timeout = Timeout(random),
         };
         Begin(asker, parameters, filter, allAnswer: false);
     }
@@ -67,39 +67,39 @@ public sealed class SimQueries(SimWorld world)
     /// <summary>A query in calm, with the usual time-out, to which everybody answers.</summary>
     public SimQuery AskInCalm(SimHost asker)
     {
-        SimChance chance = world.Chance;
-        SimFilter filter = SimFilter.Draw(chance, world.Options.NodeCount);
-        bool isPing = chance.Below(8) == 0;
+        SimRandom random = world.Random;
+        SimFilter filter = SimFilter.Draw(random, world.Options.NodeCount);
+        bool isPing = random.Below(8) == 0;
         QueryParameters parameters = new()
         {
             Name = isPing ? SimQuery.PingName : ByteString.FromText("load"),
-            Payload = isPing ? null : SimQuery.Payload(_all.Count, chance.Below(PayloadSizeMax)),
+            Payload = isPing ? null : SimQuery.Payload(_all.Count, random.Below(PayloadSizeMax)),
             FilterNodes = filter.Names,
             FilterTags = filter.Expressions(),
-            RequestAck = isPing || chance.Below(2) == 0,
-            RelayFactor = (byte)chance.Below(3),
+            RequestAck = isPing || random.Below(2) == 0,
+            RelayFactor = (byte)random.Below(3),
         };
         return Begin(asker, parameters, filter, allAnswer: true);
     }
 
     private static bool IsOver(SimQuery query) => query.Checker.IsEnded || query.Asker.IsStopped;
 
-    private static TimeSpan Timeout(SimChance chance) => chance.Below(8) switch
+    private static TimeSpan Timeout(SimRandom random) => random.Below(8) switch
     {
         < 4 => TimeSpan.Zero,
         4 => TimeSpan.FromMilliseconds(-1),
-        5 => chance.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(50)),
-        _ => chance.Between(TimeSpan.Zero, TimeSpan.FromSeconds(20)),
+        5 => random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(50)),
+        _ => random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(20)),
     };
 
     private SimQuery Begin(SimHost asker, QueryParameters parameters, SimFilter filter, bool allAnswer)
     {
-        world.Report.See(parameters.Name == SimQuery.PingName ? Sight.PingQuerySent : Sight.QuerySent);
+        world.Report.See(parameters.Name == SimQuery.PingName ? CoveragePoint.PingQuerySent : CoveragePoint.QuerySent);
         SimQuery query = new(world, asker, _all.Count, parameters, filter, allAnswer);
         _all.Add(query);
         if (parameters.RelayFactor > 0)
         {
-            world.Report.See(Sight.QueryWithRelays);
+            world.Report.See(CoveragePoint.QueryWithRelays);
         }
 
         asker.Ask(query);

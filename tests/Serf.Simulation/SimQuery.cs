@@ -102,19 +102,19 @@ public sealed class SimQuery : IQuerySink
         }
         else
         {
-            _world.Report.See(Sight.QueryExcludes);
+            _world.Report.See(CoveragePoint.QueryExcludes);
         }
     }
 
     /// <summary>A node hands the query to its application.</summary>
     /// <returns>The reason it must not, or null.</returns>
-    public string? Reaches(SimHost host, QueryEvent happened)
+    public string? Reaches(SimHost host, QueryEvent queryEvent)
     {
         _ = _reached.Add(host.Name);
         ReachedAt = _world.Now;
-        if (happened.Name != Parameters.Name || happened.SourceNode != Asker.Name)
+        if (queryEvent.Name != Parameters.Name || queryEvent.SourceNode != Asker.Name)
         {
-            return $"query {Number} arrives as {happened.Name} of {happened.SourceNode}";
+            return $"query {Number} arrives as {queryEvent.Name} of {queryEvent.SourceNode}";
         }
 
         return Concerns(host.Name, host.Serf.Tags) ? null : $"query {Number} arrives in spite of its filters";
@@ -122,7 +122,7 @@ public sealed class SimQuery : IQuerySink
 
     void IQuerySink.Acked(ByteString name)
     {
-        _world.Report.See(_isPing ? Sight.QueryPinged : Sight.QueryAcked);
+        _world.Report.See(_isPing ? CoveragePoint.QueryPinged : CoveragePoint.QueryAcked);
         if (!_world.Options.IsHostile)
         {
             ReachedAt = _isPing ? _world.Now : ReachedAt;
@@ -132,7 +132,7 @@ public sealed class SimQuery : IQuerySink
 
     void IQuerySink.Answered(ByteString name, byte[]? payload)
     {
-        _world.Report.See(Sight.QueryAnswered);
+        _world.Report.See(CoveragePoint.QueryAnswered);
         if (!_world.Options.IsHostile)
         {
             Asker.Require(Checker.Answered(name, NumberIn(payload) ?? ulong.MaxValue));
@@ -145,11 +145,11 @@ public sealed class SimQuery : IQuerySink
         Asker.Forget(this);
         if (!Checker.EndedEarly)
         {
-            _world.Report.See(Sight.QueryEndedByTime);
+            _world.Report.See(CoveragePoint.QueryEndedByTime);
             return;
         }
 
-        _world.Report.See(Sight.QueryEndedEarly);
+        _world.Report.See(CoveragePoint.QueryEndedEarly);
         if (!_world.Options.IsHostile && !Asker.IsEnding && Checker.TooEarly() is { } missing
             && Asker.Awaits(missing))
         {

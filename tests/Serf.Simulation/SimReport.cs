@@ -8,8 +8,8 @@ namespace Serf.Simulation;
 /// <summary>Counts of faults and states, in one world or in all worlds of a campaign.</summary>
 public sealed class SimReport
 {
-    private readonly long[] _counts = new long[Enum.GetValues<Sight>().Length];
-    private readonly long[] _itemCounts = new long[Enum.GetValues<ItemSight>().Length];
+    private readonly long[] _counts = new long[Enum.GetValues<CoveragePoint>().Length];
+    private readonly long[] _itemCounts = new long[Enum.GetValues<JobCoveragePoint>().Length];
 
     public int WorldCount { get; set; }
 
@@ -37,13 +37,13 @@ public sealed class SimReport
     /// <summary>Those of them whom gossip did not bring it.</summary>
     public long MissedCount { get; set; }
 
-    public long this[Sight sight] => _counts[(int)sight];
+    public long this[CoveragePoint sight] => _counts[(int)sight];
 
-    public void See(Sight sight) => _counts[(int)sight]++;
+    public void See(CoveragePoint sight) => _counts[(int)sight]++;
 
-    public long this[ItemSight sight] => _itemCounts[(int)sight];
+    public long this[JobCoveragePoint sight] => _itemCounts[(int)sight];
 
-    public void See(ItemSight sight) => _itemCounts[(int)sight]++;
+    public void See(JobCoveragePoint sight) => _itemCounts[(int)sight]++;
 
     public void Add(SimReport other)
     {
@@ -79,12 +79,12 @@ public sealed class SimReport
             $"long partitions healed after {HealingShareMax:P0}, examination passed after {ExamShareMax:P0} of its bound at the latest, "
             + $"rest after {RestShareMax:P0}, "
             + $"queries in calm missed {MissedCount} of {AskedCount} nodes");
-        foreach (Sight sight in Enum.GetValues<Sight>())
+        foreach (CoveragePoint sight in Enum.GetValues<CoveragePoint>())
         {
             text.AppendLine(CultureInfo.InvariantCulture, $"  {sight,-28} {this[sight],12}");
         }
 
-        foreach (ItemSight sight in this[ItemSight.ItemSent] > 0 ? Enum.GetValues<ItemSight>() : [])
+        foreach (JobCoveragePoint sight in this[JobCoveragePoint.ItemSent] > 0 ? Enum.GetValues<JobCoveragePoint>() : [])
         {
             text.AppendLine(CultureInfo.InvariantCulture, $"  {sight,-28} {this[sight],12}");
         }

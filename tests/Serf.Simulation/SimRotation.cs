@@ -22,7 +22,7 @@ public sealed class SimRotation
     public SimRotation(SimWorld world)
     {
         _world = world;
-        _key = SimKeys.NewKey(world.Chance);
+        _key = SimKeys.NewKey(world.Random);
         Continue();
     }
 
@@ -75,13 +75,13 @@ public sealed class SimRotation
             host.Require(KeyReportChecker.Observe(operation, report, error));
             if (error is null)
             {
-                _world.Report.See(Sight.RotationStep);
+                _world.Report.See(CoveragePoint.RotationStep);
                 succeeded(report);
             }
             else
             {
                 // A query misses a node now and then; the bound of the examination ends this.
-                _world.Report.See(Sight.RotationStepRepeated);
+                _world.Report.See(CoveragePoint.RotationStepRepeated);
             }
 
             if (_step != Step.Done)
@@ -122,7 +122,7 @@ public sealed class SimRotation
             }
         }
 
-        _world.Report.See(Sight.Rotation);
+        _world.Report.See(CoveragePoint.Rotation);
         _step = Step.Done;
     }
 }

@@ -31,15 +31,15 @@ public sealed partial class SimStore
             return;
         }
 
-        world.Report.See(Sight.StoreDamaged);
+        world.Report.See(CoveragePoint.StoreDamaged);
         WasDamaged = true;
-        (string name, byte[] content) = files[world.Chance.Below(files.Length)];
-        int place = world.Chance.Below(content.Length);
+        (string name, byte[] content) = files[world.Random.Below(files.Length)];
+        int place = world.Random.Below(content.Length);
         byte[] damaged = [.. content];
-        switch (world.Chance.Below(6))
+        switch (world.Random.Below(6))
         {
             case 0:
-                damaged[place] ^= (byte)(1 << world.Chance.Below(8));
+                damaged[place] ^= (byte)(1 << world.Random.Below(8));
                 break;
             case 1:
                 place -= place % PageSize;
@@ -52,7 +52,7 @@ public sealed partial class SimStore
                 _files.Unreadable = (name, place);
                 break;
             case 4 when _older is { } older && _files.Files.ContainsKey(older.Name):
-                world.Report.See(Sight.StoreFileOlder);
+                world.Report.See(CoveragePoint.StoreFileOlder);
                 (name, damaged) = older;
                 _older = null;
                 break;
@@ -66,7 +66,7 @@ public sealed partial class SimStore
 
     private void CopyNowAndThen(string file)
     {
-        if (_older is null && world.Chance.Below(CopyShare) == 0
+        if (_older is null && world.Random.Below(CopyShare) == 0
             && _files.Files.TryGetValue(file, out byte[]? content))
         {
             _older = (file, content);
@@ -76,12 +76,12 @@ public sealed partial class SimStore
     /// <returns>Why the file was not synced, or null.</returns>
     private string? SyncFault(string file, int synced, int size)
     {
-        if (synced >= size || !world.Chance.Happens(world.Options.Stores!.SyncFaults))
+        if (synced >= size || !world.Random.Happens(world.Options.Stores!.SyncFaults))
         {
             return null;
         }
 
-        world.Report.See(Sight.StoreSyncFailed);
+        world.Report.See(CoveragePoint.StoreSyncFailed);
         _lostPages.Add((file, synced, size));
         return $"sync {file}: input/output error";
     }
@@ -92,7 +92,7 @@ public sealed partial class SimStore
         {
             if (_files.Files.TryGetValue(name, out byte[]? content) && from < content.Length)
             {
-                world.Report.See(Sight.StorePagesLost);
+                world.Report.See(CoveragePoint.StorePagesLost);
                 byte[] damaged = [.. content];
                 damaged.AsSpan(from, Math.Min(to, content.Length) - from).Clear();
                 _files.Files[name] = damaged;

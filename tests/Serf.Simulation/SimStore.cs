@@ -11,7 +11,7 @@ namespace Serf.Simulation;
 /// A crash may come in the middle of a write and between any two of them; a failure of power also takes what
 /// was not synced. Now and then the disk is full.
 /// </summary>
-public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreFolder, IStoreRunner
+public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreDirectory, IStoreRunner
 {
     private const int NulCountMax = 64;
     private const int CrashStepMax = 4;
@@ -32,7 +32,7 @@ public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreFo
     private static readonly TimeSpan _workMax = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan _stallMax = TimeSpan.FromSeconds(2);
 
-    private readonly MemoryFolder _files = new() { Capacity = world.Options.Stores!.DiskSize };
+    private readonly MemoryDirectory _files = new() { Capacity = world.Options.Stores!.DiskSize };
 
     // By file, the bytes that survive a failure of power.
     private readonly Dictionary<string, int> _synced = [];
@@ -61,14 +61,14 @@ public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreFo
         world,
         world.Options.Stores!.SeedOf(Node),
         () => Fault,
-        () => world.Chance.Happens(world.Options.Stores!.SyncFaults));
+        () => world.Random.Happens(world.Options.Stores!.SyncFaults));
 
     private string? Fault => world.Now < _fullUntil ? "no space left on device" : null;
 
     /// <summary>Milliseconds since 1970, by the clock of this machine.</summary>
     public long WallTime => TimeOf(world.Now + (world.Now < _clockFaultEnd ? _clockFault : default));
 
-    bool IStoreFolder.IsFull => _files.IsFull;
+    bool IStoreDirectory.IsFull => _files.IsFull;
 
     /// <summary>The right time.</summary>
     public static long TimeOf(Instant now) => Epoch + ((now - SimWorld.Origin).Ticks / TimeSpan.TicksPerMillisecond);
@@ -88,7 +88,7 @@ public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreFo
         // An agent with a full disk does not start.
         _fullUntil = default;
         SimStoreOptions options = world.Options.Stores!;
-        Events = StoreOpening.Open(
+        Events = StoreLoader.Open(
             this,
             new StoreOptions { Node = Node, SegmentSize = options.SegmentSize, SizeMax = options.SizeMax },
             owner);
@@ -96,7 +96,7 @@ public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreFo
         _isTailLost = false;
         if (Events.HasDamage)
         {
-            world.Report.See(Sight.StoreMissesEvents);
+            world.Report.See(CoveragePoint.StoreMissesEvents);
         }
 
         SimHandlers handlers = new(world, owner, Machine, Events.End);
@@ -109,17 +109,17 @@ public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreFo
     /// <param name="isPowerLost">Everything that was not synced is gone, too.</param>
     public void Crash(bool isPowerLost)
     {
-        bool isCutOff = _waiting.TryDequeue(out StoreWork? work) && !IsDiskFaulty && world.Chance.Below(2) == 0;
+        bool isCutOff = _waiting.TryDequeue(out StoreWork? work) && !IsDiskFaulty && world.Random.Below(2) == 0;
         if (isCutOff)
         {
-            _stepsLeft = 1 + world.Chance.Below(CrashStepMax);
+            _stepsLeft = 1 + world.Random.Below(CrashStepMax);
             try
             {
                 _ = work!(Events!, WallTime);
             }
             catch (ProcessEndException)
             {
-                world.Report.See(Sight.StoreWriteCutOff);
+                world.Report.See(CoveragePoint.StoreWriteCutOff);
             }
 
             _stepsLeft = 0;
@@ -160,37 +160,37 @@ public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreFo
 
     void IStoreRunner.Run(StoreWork work)
     {
-        TimeSpan longest = world.Chance.Below(StallShare) == 0 ? _stallMax : _workMax;
-        Instant at = world.Now + world.Chance.Between(TimeSpan.Zero, longest);
+        TimeSpan longest = world.Random.Below(StallShare) == 0 ? _stallMax : _workMax;
+        Instant at = world.Now + world.Random.Between(TimeSpan.Zero, longest);
         _lastWork = at > _lastWork ? at : _lastWork;
         _waiting.Enqueue(work);
         SimHost owner = _owner!;
         world.ScheduleAt(_lastWork, () => owner.Enter(() => WorkOn(owner)));
     }
 
-    IReadOnlyList<StoreFile> IStoreFolder.List() => _files.List();
+    IReadOnlyList<StoreFile> IStoreDirectory.List() => _files.List();
 
-    string? IStoreFolder.Append(string file, ReadOnlySpan<byte> bytes)
+    string? IStoreDirectory.Append(string file, ReadOnlySpan<byte> bytes)
     {
         if (Fault is { } fault)
         {
-            world.Report.See(Sight.StoreDiskFull);
+            world.Report.See(CoveragePoint.StoreDiskFull);
             return fault;
         }
 
         if (_stepsLeft == 1)
         {
-            _ = _files.Append(file, bytes[..world.Chance.Below(bytes.Length)]);
+            _ = _files.Append(file, bytes[..world.Random.Below(bytes.Length)]);
         }
 
         Step();
         return _files.Append(file, bytes);
     }
 
-    string? IStoreFolder.Read(string file, long offset, int size, ByteBuffer output) =>
+    string? IStoreDirectory.Read(string file, long offset, int size, ByteBuffer output) =>
         _files.Read(file, offset, size, output);
 
-    string? IStoreFolder.Replace(string file, ReadOnlySpan<byte> content)
+    string? IStoreDirectory.Replace(string file, ReadOnlySpan<byte> content)
     {
         Step();
         if (Fault is { } fault)
@@ -205,27 +205,27 @@ public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreFo
         return _files.Replace(file, content);
     }
 
-    string? IStoreFolder.Truncate(string file, long size)
+    string? IStoreDirectory.Truncate(string file, long size)
     {
         _synced[file] = Math.Min(_synced.GetValueOrDefault(file), (int)size);
         return _files.Truncate(file, size);
     }
 
-    string? IStoreFolder.Move(string file, string newName)
+    string? IStoreDirectory.Move(string file, string newName)
     {
         _lostPages.RemoveAll(page => page.Name == file);
         return _files.Move(file, newName);
     }
 
-    void IStoreFolder.Remove(string file)
+    void IStoreDirectory.Remove(string file)
     {
         Step();
-        world.Report.See(Sight.StoreFileRemoved);
+        world.Report.See(CoveragePoint.StoreFileRemoved);
         _removed = _files.Files.TryGetValue(file, out byte[]? content) ? (file, content) : null;
         _files.Remove(file);
     }
 
-    string? IStoreFolder.Sync(string file)
+    string? IStoreDirectory.Sync(string file)
     {
         Step();
         CopyNowAndThen(file);
@@ -257,10 +257,10 @@ public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreFo
     private void WorkOn(SimHost owner)
     {
         StoreWork work = _waiting.Dequeue();
-        if (world.Chance.Below(ClockShare) == 0)
+        if (world.Random.Below(ClockShare) == 0)
         {
-            world.Report.See(Sight.WallClockJump);
-            _clockFault = _clockFaults[world.Chance.Below(_clockFaults.Length)];
+            world.Report.See(CoveragePoint.WallClockJump);
+            _clockFault = _clockFaults[world.Random.Below(_clockFaults.Length)];
             _clockFaultEnd = world.Now + _clockFaultMax;
         }
 
@@ -276,7 +276,7 @@ public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreFo
 
         if (replies is { } reply)
         {
-            Instant at = world.Now + world.Chance.Between(TimeSpan.Zero, _workMax);
+            Instant at = world.Now + world.Random.Between(TimeSpan.Zero, _workMax);
             _lastReply = at > _lastReply ? at : _lastReply;
             world.ScheduleAt(_lastReply, () => owner.Enter(() => reply(world.Now)));
         }
@@ -294,7 +294,7 @@ public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreFo
     {
         _isTailLost = true;
         WasDamaged = true;
-        if (_removed is { } removed && world.Chance.Below(2) == 0)
+        if (_removed is { } removed && world.Random.Below(2) == 0)
         {
             _ = _files.Files.TryAdd(removed.Name, removed.Content);
         }
@@ -306,9 +306,9 @@ public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreFo
             int synced = _synced.GetValueOrDefault(name);
             if (synced < content.Length)
             {
-                world.Report.See(Sight.StoreTorn);
-                int size = synced + world.Chance.Below(content.Length - synced);
-                int nulCount = world.Chance.Below(2) == 0 ? world.Chance.Below(NulCountMax) : 0;
+                world.Report.See(CoveragePoint.StoreTorn);
+                int size = synced + world.Random.Below(content.Length - synced);
+                int nulCount = world.Random.Below(2) == 0 ? world.Random.Below(NulCountMax) : 0;
                 _files.Files[name] = [.. content[..size], .. new byte[nulCount]];
             }
         }

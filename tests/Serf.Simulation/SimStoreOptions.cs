@@ -38,17 +38,17 @@ public sealed record SimStoreOptions(
 
     private readonly ulong _seed;
 
-    private SimStoreOptions(SimChance chance, ulong seed)
+    private SimStoreOptions(SimRandom random, ulong seed)
         : this(
-            Share: chance.Below(3) == 0 ? 0.6 : 1,
-            SegmentSize: 1024 << chance.Below(6),
-            SizeMax: chance.Below(4) == 0 ? 8192 : 64 * 1024 * 1024,
-            DiskSize: chance.Below(6) == 0 ? 128 * 1024 : long.MaxValue,
-            FullDisks: chance.Swarm(0.05, 0.3),
-            Events: chance.Between(1, 20),
-            LastWords: chance.Swarm(0.05, 0.3),
-            Damage: chance.Swarm(0.1, 0.5),
-            SyncFaults: chance.Swarm(0.01, 0.3)) => _seed = seed;
+            Share: random.Below(3) == 0 ? 0.6 : 1,
+            SegmentSize: 1024 << random.Below(6),
+            SizeMax: random.Below(4) == 0 ? 8192 : 64 * 1024 * 1024,
+            DiskSize: random.Below(6) == 0 ? 128 * 1024 : long.MaxValue,
+            FullDisks: random.Swarm(0.05, 0.3),
+            Events: random.Between(1, 20),
+            LastWords: random.Swarm(0.05, 0.3),
+            Damage: random.Swarm(0.1, 0.5),
+            SyncFaults: random.Swarm(0.01, 0.3)) => _seed = seed;
 
     /// <summary>No store has to drop an event: none grows so large, and no world lasts a week.</summary>
     public bool IsRoomy => SizeMax > 1024 * 1024 && DiskSize == long.MaxValue;
@@ -58,20 +58,20 @@ public sealed record SimStoreOptions(
 
     /// <returns>Null for a world without stores.</returns>
     public static SimStoreOptions? Draw(ulong seed) =>
-        seed >= FirstSeed ? new SimStoreOptions(new SimChance(seed ^ Salt), seed) : null;
+        seed >= FirstSeed ? new SimStoreOptions(new SimRandom(seed ^ Salt), seed) : null;
 
     /// <summary>In some worlds operators turn the stores on node by node, with a restart of each.</summary>
-    public bool AreTurnedOn => new SimChance(_seed ^ TurningSalt).Below(3) == 0;
+    public bool AreTurnedOn => new SimRandom(_seed ^ TurningSalt).Below(3) == 0;
 
     /// <summary>A life of the node that begins after this time has a store.</summary>
     public TimeSpan TurnedOnAfter(int slot) => AreTurnedOn
-        ? new SimChance((_seed ^ TurningSalt) + 1 + (ulong)slot).Between(TimeSpan.Zero, _turningMax)
+        ? new SimRandom((_seed ^ TurningSalt) + 1 + (ulong)slot).Between(TimeSpan.Zero, _turningMax)
         : TimeSpan.Zero;
 
     /// <summary>For the handlers of a node.</summary>
     public ulong SeedOf(ByteString node) => _seed + EventId.Of(0, node.Span, default).Hash;
 
-    public bool Has(int slot) => Share >= 1 || new SimChance((_seed ^ Salt) + 1 + (ulong)slot).Happens(Share);
+    public bool Has(int slot) => Share >= 1 || new SimRandom((_seed ^ Salt) + 1 + (ulong)slot).Happens(Share);
 
     public override string ToString() =>
         string.Create(

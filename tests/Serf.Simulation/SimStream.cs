@@ -51,7 +51,7 @@ public sealed class SimStream
             return;
         }
 
-        _world.Report.See(Sight.StreamConnected);
+        _world.Report.See(CoveragePoint.StreamConnected);
         _acceptor = acceptor;
         _acceptorId = id;
         ToDialler(() => _dialler.Connected(_diallerId));
@@ -65,12 +65,12 @@ public sealed class SimStream
     {
         while (!bytes.IsEmpty && !_dead)
         {
-            int size = Math.Min(bytes.Length, PieceSizeMin + _world.Chance.Below(PieceSizeMax - PieceSizeMin));
+            int size = Math.Min(bytes.Length, PieceSizeMin + _world.Random.Below(PieceSizeMax - PieceSizeMin));
             byte[] piece = bytes[..size].ToArray();
             bytes = bytes[size..];
-            if (_world.Chaos.IsOn && _world.Chance.Happens(_world.Options.StreamCut))
+            if (_world.Chaos.IsOn && _world.Random.Happens(_world.Options.StreamCut))
             {
-                _world.Report.See(Sight.StreamCut);
+                _world.Report.See(CoveragePoint.StreamCut);
                 Break();
             }
             else if (ReferenceEquals(from, _dialler))
@@ -136,7 +136,7 @@ public sealed class SimStream
             }
             else
             {
-                _world.Report.See(Sight.StreamUnanswered);
+                _world.Report.See(CoveragePoint.StreamUnanswered);
             }
         }
         else if (_world.Network.Rejects(_dialler, host, Rejected.Connections))
@@ -145,7 +145,7 @@ public sealed class SimStream
         }
         else if (!_world.Network.Passes(_dialler, host) || !_world.Network.Passes(host, _dialler))
         {
-            _world.Report.See(Sight.StreamUnanswered);
+            _world.Report.See(CoveragePoint.StreamUnanswered);
         }
         else
         {
@@ -155,7 +155,7 @@ public sealed class SimStream
 
     private void Refuse(NodeAddress target)
     {
-        _world.Report.See(Sight.StreamRefused);
+        _world.Report.See(CoveragePoint.StreamRefused);
         ToDialler(() => _dialler.Fail(_diallerId, $"dial tcp {target}: connect: connection refused", isRefused: true));
     }
 
@@ -185,10 +185,10 @@ public sealed class SimStream
     private Instant NextArrival(Instant last)
     {
         Instant at = _world.Now + _world.Network.Latency() + _world.Network.RepetitionTime();
-        if (_world.Chaos.IsOn && _world.Chance.Happens(_world.Options.StreamDelay))
+        if (_world.Chaos.IsOn && _world.Random.Happens(_world.Options.StreamDelay))
         {
-            _world.Report.See(Sight.StreamDelayed);
-            at += _world.Chance.Between(SimNetwork.DelayMin, SimNetwork.DelayMax);
+            _world.Report.See(CoveragePoint.StreamDelayed);
+            at += _world.Random.Between(SimNetwork.DelayMin, SimNetwork.DelayMax);
         }
 
         return at > last ? at : last;
@@ -204,7 +204,7 @@ public sealed class SimStream
         if (from is not null && !(_world.Network.Passes(from, to) && _world.Network.Passes(to, from)))
         {
             // A missing piece holds back all that follow.
-            _world.Report.See(Sight.StreamStalled);
+            _world.Report.See(CoveragePoint.StreamStalled);
             _dead = true;
             return;
         }

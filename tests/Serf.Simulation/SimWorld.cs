@@ -29,13 +29,13 @@ public sealed class SimWorld
     public SimWorld(ulong seed, SimOptions? options = null)
     {
         _seed = seed;
-        Chance = new SimChance(seed);
-        Options = options ?? ItemOptions.Draw(Chance, seed) ?? SimOptions.Draw(Chance, seed);
+        Random = new SimRandom(seed);
+        Options = options ?? JobWorldOptions.Draw(Random, seed) ?? SimOptions.Draw(Random, seed);
         _hosts = new SimHost?[Options.NodeCount];
         Network = new SimNetwork(this);
         Queries = new SimQueries(this);
         Events = new SimEvents(this);
-        Exam = new SimExam(this);
+        Exam = new FinalCheck(this);
         Chaos = new SimChaos(this);
     }
 
@@ -43,7 +43,7 @@ public sealed class SimWorld
 
     public SimOptions Options { get; }
 
-    public SimChance Chance { get; }
+    public SimRandom Random { get; }
 
     public SimNetwork Network { get; }
 
@@ -53,10 +53,10 @@ public sealed class SimWorld
 
     public SimEvents Events { get; }
 
-    public SimExam Exam { get; }
+    public FinalCheck Exam { get; }
 
     /// <summary>Null in most worlds.</summary>
-    public SimDuel? Duel { get; private set; }
+    public NameConflictScenario? Duel { get; private set; }
 
     public SimReport Report { get; } = new();
 
@@ -75,7 +75,7 @@ public sealed class SimWorld
         string? failure = null;
         try
         {
-            failure = Options.Items is { } items ? new ItemWorld(this, items).Run()
+            failure = Options.Items is { } items ? new JobWorld(this, items).Run()
                 : Options.DuelFirstCount > 0 ? RunDuel()
                 : RunChaos();
         }
@@ -109,7 +109,7 @@ public sealed class SimWorld
     {
         while (true)
         {
-            if (_hosts[Chance.Below(_hosts.Length)] is { IsLeaving: false, IsPaused: false } host)
+            if (_hosts[Random.Below(_hosts.Length)] is { IsLeaving: false, IsPaused: false } host)
             {
                 return host;
             }
@@ -166,7 +166,7 @@ public sealed class SimWorld
     private string? RunDuel()
     {
         Chaos.Skip();
-        Duel = new SimDuel(this, Options.DuelFirstCount);
+        Duel = new NameConflictScenario(this, Options.DuelFirstCount);
         return Duel.Run();
     }
 
@@ -193,7 +193,7 @@ public sealed class SimWorld
 
         if (Options.LongPartition is { } partition)
         {
-            SimParting parting = new(this, partition);
+            LongPartitionScenario parting = new(this, partition);
             Network.CalmLoss = Options.HealingLoss;
             RunUntil(parting.Begin());
             Instant healed = Now;

@@ -14,7 +14,7 @@ namespace Serf.Bench.Cluster;
 public class ChurnBench
 {
     private SilentSerf _node = null!;
-    private Member _member = null!;
+    private SwimMember _member = null!;
     private byte[] _prune = [];
     private ulong _time = 1000;
 
@@ -25,7 +25,7 @@ public class ChurnBench
     public void Fail()
     {
         _node = new SilentSerf(Count);
-        List<Member> members = [.. _node.Node.Swim.Members];
+        List<SwimMember> members = [.. _node.Node.Swim.Members];
         for (int index = 0; index < members.Count / 2; index++)
         {
             if (members[index] != _node.Node.Swim.Self)

@@ -11,7 +11,7 @@ public class CoordinateBench
 {
     private readonly SilentSerf _node = new(memberCount: 1000);
     private readonly byte[] _payload = new byte[Limits.AckPayloadSizeMax];
-    private readonly Member[] _members = new Member[100];
+    private readonly SwimMember[] _members = new SwimMember[100];
     private readonly int _size;
     private int _next;
 

@@ -87,9 +87,9 @@ internal sealed class LinkedSerf : ISerfEffects, ISwimEffects, IEntropy, ILog
         byte[] message = new byte[200];
         for (int time = 1; time <= count; time++)
         {
-            UserEventMessage happened = Samples.UserEvent;
-            happened.LamportTime = (ulong)time;
-            int size = WireCodec.Write(happened, message);
+            UserEventMessage serfEvent = Samples.UserEvent;
+            serfEvent.LamportTime = (ulong)time;
+            int size = WireCodec.Write(serfEvent, message);
             foreach (LinkedSerf node in new[] { this, _peer })
             {
                 ((ISwimObserver)node.Node).UserMessage(message.AsSpan(0, size), Now);
@@ -139,7 +139,7 @@ internal sealed class LinkedSerf : ISerfEffects, ISwimEffects, IEntropy, ILog
 
     public void Fill(Span<byte> bytes) => bytes.Fill(7);
 
-    public void Deliver(SerfEvent happened)
+    public void Deliver(SerfEvent serfEvent)
     {
     }
 

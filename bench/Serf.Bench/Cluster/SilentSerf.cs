@@ -34,7 +34,7 @@ internal sealed class SilentSerf : ISerfEffects, ISwimEffects, IEntropy, ILog
         };
         options = options with
         {
-            AnswerRepeatDelay = repeatsAnswers ? options.AnswerRepeatDelay : TimeSpan.Zero,
+            ResponseRepeatDelay = repeatsAnswers ? options.ResponseRepeatDelay : TimeSpan.Zero,
             QueueDepthMax = queueDepthMax ?? options.QueueDepthMax,
         };
 
@@ -83,10 +83,10 @@ internal sealed class SilentSerf : ISerfEffects, ISwimEffects, IEntropy, ILog
     /// <summary>Takes an ack from every other member, as often as the node remembers round trips.</summary>
     public void HearAllCoordinates()
     {
-        List<Member> members = [.. Node.Swim.Members];
+        List<SwimMember> members = [.. Node.Swim.Members];
         byte[] payload = new byte[Limits.AckPayloadSizeMax];
         int size = Observer.WriteAckPayload(payload);
-        foreach (Member member in members)
+        foreach (SwimMember member in members)
         {
             for (int count = 0; count < 3 && member != Node.Swim.Self; count++)
             {
@@ -98,7 +98,7 @@ internal sealed class SilentSerf : ISerfEffects, ISwimEffects, IEntropy, ILog
 
     public void Fill(Span<byte> bytes) => BinaryPrimitives.WriteUInt32LittleEndian(bytes, ++LastQueryId);
 
-    public void Deliver(SerfEvent happened) => EventCount++;
+    public void Deliver(SerfEvent serfEvent) => EventCount++;
 
     public void NameLost()
     {

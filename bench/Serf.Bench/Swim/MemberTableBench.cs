@@ -8,7 +8,7 @@ namespace Serf.Bench.Swim;
 /// <summary>Finds and picks members that are all alive.</summary>
 public class MemberTableBench
 {
-    private readonly List<Member> _picked = [];
+    private readonly List<SwimMember> _picked = [];
     private SwimContext _node = NewNode();
     private ByteString _name;
 
@@ -21,8 +21,8 @@ public class MemberTableBench
         _node = NewNode();
         for (int number = 0; number < Count; number++)
         {
-            Member member = new(SilentPeer.NameOf(number));
-            _node.Members.Add(member, ref _node.Chance);
+            SwimMember member = new(SilentPeer.NameOf(number));
+            _node.Members.Add(member, ref _node.Random);
             _node.Members.SetState(member, MemberState.Alive, new Instant(1));
             _node.Self = member;
         }
@@ -31,7 +31,7 @@ public class MemberTableBench
     }
 
     [Benchmark]
-    public int PickThree() => _node.Draws.Pick(_picked, 3, PickRule.Gossip, new Instant(2)).Count;
+    public int PickThree() => _node.Sampler.Pick(_picked, 3, PickRule.Gossip, new Instant(2)).Count;
 
     [Benchmark]
     public bool FindByName() => _node.Members.Find(_name.Span) is not null;
@@ -39,7 +39,7 @@ public class MemberTableBench
     [Benchmark]
     public int Shuffle()
     {
-        _node.Members.Shuffle(ref _node.Chance);
+        _node.Members.Shuffle(ref _node.Random);
         return _node.Members.Count;
     }
 

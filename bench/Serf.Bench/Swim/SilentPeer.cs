@@ -99,19 +99,19 @@ internal sealed class SilentPeer : ISwimEffects, ISwimObserver, ILog
     {
     }
 
-    public void MemberJoined(Member member, Instant now)
+    public void MemberJoined(SwimMember member, Instant now)
     {
     }
 
-    public void MemberGone(Member member, Instant now)
+    public void MemberGone(SwimMember member, Instant now)
     {
     }
 
-    public void MemberUpdated(Member member, Instant now)
+    public void MemberUpdated(SwimMember member, Instant now)
     {
     }
 
-    public void MemberConflict(Member existing, in NodeAddress claimed, Instant now)
+    public void MemberConflict(SwimMember existing, in NodeAddress claimed, Instant now)
     {
     }
 
@@ -141,7 +141,7 @@ internal sealed class SilentPeer : ISwimEffects, ISwimObserver, ILog
         return Samples.Payload.Length;
     }
 
-    public void PingCompleted(Member member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now)
+    public void PingCompleted(SwimMember member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now)
     {
     }
 

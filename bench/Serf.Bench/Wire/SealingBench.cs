@@ -45,14 +45,14 @@ public class SealingBench
     public int Seal() => Block(_one, _sealed);
 
     [Benchmark]
-    public SealFault Open() => _one.TryOpen(_block, default, _opened);
+    public DecryptError Open() => _one.Decrypt(_block, default, _opened);
 
     /// <summary>The node first tries the last key that fitted this sender.</summary>
     [Benchmark]
-    public SealFault OpenWithThirdKeyRemembered() => _three.TryOpen(_blockOfThird, default, _opened);
+    public DecryptError OpenWithThirdKeyRemembered() => _three.Decrypt(_blockOfThird, default, _opened);
 
     [Benchmark]
-    public SealFault RefuseForged() => _strange.TryOpen(_block, default, _opened);
+    public DecryptError RefuseForged() => _strange.Decrypt(_block, default, _opened);
 
     private int Block(Encryption encryption, ByteBuffer buffer)
     {
@@ -60,7 +60,7 @@ public class SealingBench
         buffer.GetSpan(Encryption.HeaderSize);
         buffer.Advance(Encryption.HeaderSize);
         buffer.Write(_plain);
-        return encryption.Seal(buffer, Encryption.HeaderSize, default);
+        return encryption.Encrypt(buffer, Encryption.HeaderSize, default);
     }
 
     private byte[] Block(Encryption encryption)

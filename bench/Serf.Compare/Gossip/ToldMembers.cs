@@ -75,14 +75,14 @@ internal sealed class ToldMembers : IPacketSink, IDisposable
 
     public void Accept(MessageType type, ReadOnlySpan<byte> body)
     {
-        if (type == MessageType.Ping && WireCodec.TryRead(body, out Ping ping) == ReadStatus.Ok)
+        if (type == MessageType.Ping && WireCodec.Read(body, out Ping ping) == ReadStatus.Ok)
         {
             int size = WireCodec.Write(new Ack { SequenceNumber = ping.SequenceNumber }, _answer);
             _socket.SendTo(_answer.AsSpan(0, size), SocketFlags.None, _sender);
         }
     }
 
-    public void Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part) =>
+    public void Reject(PacketError fault, int detail, ReadOnlySpan<byte> part) =>
         Console.Error.WriteLine($"  an agent's packet cannot be read: {fault} {detail}");
 
     public void Dispose()

@@ -61,8 +61,8 @@ internal sealed class PacketCount : IPacketSink, IDisposable
             _inPacket = (SerfMessageType)body[0] switch
             {
                 SerfMessageType.UserEvent => _inPacket with { Events = 1 },
-                >= SerfMessageType.ItemQuestion and <= SerfMessageType.ItemCall => _inPacket with { Questions = 1 },
-                SerfMessageType.DoneMarks or SerfMessageType.DoneReceipt => _inPacket with { Marks = 1 },
+                >= SerfMessageType.LeaseRequest and <= SerfMessageType.JobNotification => _inPacket with { Questions = 1 },
+                SerfMessageType.JobCompletions or SerfMessageType.UpdateAck => _inPacket with { Marks = 1 },
                 _ => _inPacket,
             };
         }

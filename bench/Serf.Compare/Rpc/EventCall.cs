@@ -43,7 +43,7 @@ internal static class EventCall
         number = -1;
         error = default;
         MsgpackReader reader = new(source);
-        if (reader.TryReadMapHeader(FieldCountMax, out int count) != ReadStatus.Ok)
+        if (reader.ReadMapHeader(FieldCountMax, out int count) != ReadStatus.Ok)
         {
             return false;
         }
@@ -51,12 +51,12 @@ internal static class EventCall
         ulong sequence = 0;
         for (int field = 0; field < count; field++)
         {
-            ReadStatus status = reader.TryReadKey(int.MaxValue, out ReadOnlySpan<byte> key);
+            ReadStatus status = reader.ReadKey(int.MaxValue, out ReadOnlySpan<byte> key);
             if (status == ReadStatus.Ok)
             {
-                status = key.SequenceEqual("Error"u8) ? reader.TryReadRaw(int.MaxValue, out error)
-                    : key.SequenceEqual("Seq"u8) ? reader.TryReadUInt64(out sequence)
-                    : reader.TrySkip(DepthMax);
+                status = key.SequenceEqual("Error"u8) ? reader.ReadRaw(int.MaxValue, out error)
+                    : key.SequenceEqual("Seq"u8) ? reader.ReadUInt64(out sequence)
+                    : reader.Skip(DepthMax);
             }
 
             if (status != ReadStatus.Ok)

@@ -19,27 +19,27 @@ internal static class EventRecord
         size = 0;
         number = -1;
         MsgpackReader reader = new(source);
-        if (reader.TrySkip(DepthMax) != ReadStatus.Ok
-            || reader.TryReadMapHeader(FieldCountMax, out int count) != ReadStatus.Ok)
+        if (reader.Skip(DepthMax) != ReadStatus.Ok
+            || reader.ReadMapHeader(FieldCountMax, out int count) != ReadStatus.Ok)
         {
             return false;
         }
 
         for (int field = 0; field < count; field++)
         {
-            if (reader.TryReadKey(int.MaxValue, out ReadOnlySpan<byte> key) != ReadStatus.Ok)
+            if (reader.ReadKey(int.MaxValue, out ReadOnlySpan<byte> key) != ReadStatus.Ok)
             {
                 return false;
             }
 
             if (!key.SequenceEqual("Payload"u8))
             {
-                if (reader.TrySkip(DepthMax) != ReadStatus.Ok)
+                if (reader.Skip(DepthMax) != ReadStatus.Ok)
                 {
                     return false;
                 }
             }
-            else if (reader.TryReadBytes(int.MaxValue, out ReadOnlySpan<byte> payload) == ReadStatus.Ok)
+            else if (reader.ReadBytes(int.MaxValue, out ReadOnlySpan<byte> payload) == ReadStatus.Ok)
             {
                 number = Parcel.NumberIn(payload, mark);
             }

@@ -14,7 +14,7 @@ namespace Serf.Compare.Rpc;
 internal sealed class RpcClient : IDisposable
 {
     private readonly Socket _socket;
-    private readonly RpcCalls _calls = new();
+    private readonly RpcClientProtocol _calls = new();
     private readonly byte[] _buffer = new byte[16384];
 
     public RpcClient(Socket socket)
@@ -36,7 +36,7 @@ internal sealed class RpcClient : IDisposable
     /// <summary>The events that wait for handlers or are with them.</summary>
     public long WaitingEvents()
     {
-        ReadStatus status = WireCodec.TryRead(Finish(_calls.Send(RpcCommands.Handlers)).Body, out HandlerList list);
+        ReadStatus status = WireCodec.Read(Finish(_calls.Send(RpcCommands.Handlers)).Body, out HandlerList list);
         return status == ReadStatus.Ok
             ? list!.Handlers.Sum(handler => handler.Waiting + (handler.IsRunning ? 1 : 0))
             : throw new InvalidOperationException("The answer to handlers cannot be read.");
@@ -70,13 +70,13 @@ internal sealed class RpcClient : IDisposable
     private Tags Stats(string section)
     {
         byte[] body = Finish(_calls.Send(RpcCommands.Stats)).Body;
-        ReadStatus status = RpcCodec.TryReadStats(body, out List<KeyValuePair<string, Tags>> sections);
+        ReadStatus status = RpcCodec.ReadStats(body, out List<KeyValuePair<string, Tags>> sections);
         return status == ReadStatus.Ok
             ? sections.Find(entry => entry.Key == section).Value
             : throw new InvalidOperationException("The answer to stats cannot be read.");
     }
 
-    private RpcAnswer Finish(ulong sequence)
+    private RpcResponse Finish(ulong sequence)
     {
         for (ReadOnlySpan<byte> rest = _calls.Outgoing; !rest.IsEmpty;)
         {
@@ -86,7 +86,7 @@ internal sealed class RpcClient : IDisposable
         _calls.Sent();
         while (true)
         {
-            while (_calls.TryTake(out RpcAnswer? answer))
+            while (_calls.TryTake(out RpcResponse? answer))
             {
                 if (answer!.Sequence == sequence)
                 {
@@ -94,10 +94,10 @@ internal sealed class RpcClient : IDisposable
                 }
             }
 
-            int count = _calls.Fault is null ? _socket.Receive(_buffer) : 0;
+            int count = _calls.Error is null ? _socket.Receive(_buffer) : 0;
             if (count == 0)
             {
-                throw new InvalidOperationException($"The agent has closed the connection. {_calls.Fault}");
+                throw new InvalidOperationException($"The agent has closed the connection. {_calls.Error}");
             }
 
             _calls.Receive(_buffer.AsSpan(0, count));

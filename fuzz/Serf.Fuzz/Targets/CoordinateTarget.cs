@@ -49,7 +49,7 @@ internal sealed class CoordinateTarget : FuzzTarget
             int size = Math.Min((int)input[HeaderSize - 1], input.Length - HeaderSize);
             ReadOnlySpan<byte> body = input.Slice(HeaderSize, size);
             input = input[(HeaderSize + size)..];
-            if (WireCodec.TryRead(body, out CoordinateMessage message, vector) == ReadStatus.Ok)
+            if (WireCodec.Read(body, out CoordinateMessage message, vector) == ReadStatus.Ok)
             {
                 CheckRoundTrip(message);
                 Observe(client, samples, message, microseconds * 1000);
@@ -77,7 +77,7 @@ internal sealed class CoordinateTarget : FuzzTarget
         byte[] written = new byte[WireCodec.SizeOf(message)];
         FuzzException.Check(WireCodec.Write(message, written) == written.Length, "another size than announced");
         double[] scratch = new double[Limits.CoordinateDimensionCountMax];
-        ReadStatus status = WireCodec.TryRead(written, out CoordinateMessage again, scratch);
+        ReadStatus status = WireCodec.Read(written, out CoordinateMessage again, scratch);
         FuzzException.Check(status == ReadStatus.Ok, $"what was written is refused: {status}");
         FuzzException.Check(
             MemoryMarshal.AsBytes(again.Vector).SequenceEqual(MemoryMarshal.AsBytes(message.Vector)), "another vector");

@@ -33,22 +33,22 @@ internal sealed class DecodeTarget : FuzzTarget
             return;
         }
 
-        string line = Print(writer => new JsonReading(writer, inside: true), input);
+        string line = Print(writer => new JsonDecodePrinter(writer, inside: true), input);
         FuzzException.Check(line.EndsWith('\n') && line.IndexOf('\n') == line.Length - 1, "not one line");
         using JsonDocument document = JsonDocument.Parse(line);
         bool isAnswered = document.RootElement.TryGetProperty("messages", out _)
             || document.RootElement.TryGetProperty("error", out _);
         FuzzException.Check(isAnswered, "neither messages nor an error");
 
-        string text = Print(writer => new TextReading(writer), input);
+        string text = Print(writer => new TextDecodePrinter(writer), input);
         FuzzException.Check(!text.Any(unit => char.IsControl(unit) && unit != '\n'), "a control character is shown");
     }
 
-    private static string Print(Func<TextWriter, ReadingPrinter> form, ReadOnlySpan<byte> input)
+    private static string Print(Func<TextWriter, DecodePrinter> form, ReadOnlySpan<byte> input)
     {
         Dissector dissector = new(null, new Encryption(new Keyring(), new SystemEntropy(), version: 1));
         StringWriter writer = new();
-        ReadingPrinter printer = form(writer);
+        DecodePrinter printer = form(writer);
         bool isPacket = (input[0] & 1) == 0;
         printer.Print(isPacket ? dissector.ReadPacket(input[1..]) : dissector.ReadStream(input[1..]));
         printer.Flush();

@@ -38,7 +38,7 @@ internal sealed class ExpressionTarget : FuzzTarget
         ReadOnlySpan<byte> value = end < 0 ? default : input[(end + 1)..];
         for (int pass = 0; pass < 2; pass++)
         {
-            if (Expression.TryCreate(pattern, pass == 0, out Expression? expression, out string? error))
+            if (Re2Regex.TryCreate(pattern, pass == 0, out Re2Regex? expression, out string? error))
             {
                 bool isMatch = expression.Matches(value);
                 FuzzException.Check(expression.Matches(value) == isMatch, "another answer to the same question");

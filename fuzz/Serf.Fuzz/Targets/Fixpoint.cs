@@ -28,13 +28,13 @@ internal static class Fixpoint
     // Checks the parts of a message that other code reads later.
     private static void CheckInside(string message, ReadOnlySpan<byte> body)
     {
-        if (message == "relay" && WireCodec.TryRead(body, out RelayHeader _, out ReadOnlySpan<byte> inner) == ReadStatus.Ok
+        if (message == "relay" && WireCodec.Read(body, out RelayHeader _, out ReadOnlySpan<byte> inner) == ReadStatus.Ok
             && inner.Length > 0 && inner[0] < SerfCodecTarget.ByType.Length && inner[0] != (byte)SerfMessageType.Relay)
         {
             Check(SerfCodecTarget.ByType[inner[0]], inner[1..]);
         }
 
-        if (message == "query" && WireCodec.TryRead(body, out QueryMessage query) == ReadStatus.Ok)
+        if (message == "query" && WireCodec.Read(body, out QueryMessage query) == ReadStatus.Ok)
         {
             ListReader<QueryFilterElement> filters = new(query.Filters);
             while (filters.TryNext(out QueryFilterElement filter))

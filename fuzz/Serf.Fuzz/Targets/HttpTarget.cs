@@ -80,7 +80,7 @@ internal sealed partial class HttpTarget : FuzzTarget
         MetricsPage metrics = new(agent, node, new AgentMetrics(), new RunTotals());
         agent.MemberList.Add(new(node, NodeAddress.FromIPv4(1, 2), Tags.Empty, MemberStatus.Alive, default));
         HttpGate gate = new(agent.AuthKey, ["a"], isFile: false) { AllowsControl = true };
-        HttpSite site = new(agent, gate, new TokenGuard(), feeds, metrics, new NoEntropy());
+        HttpRouter site = new(agent, gate, new TokenGuard(), feeds, metrics, new NoEntropy());
         FakeOutput output = new();
         HttpSession session = new(site, output, default);
         for (int start = 0; start < requests.Length && session.WantsInput; start += pieceSize)

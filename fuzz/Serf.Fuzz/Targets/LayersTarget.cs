@@ -36,7 +36,7 @@ internal sealed class LayersTarget : FuzzTarget
 
     private static void CheckLabel(ReadOnlySpan<byte> source)
     {
-        ReadStatus status = Label.TryStrip(source, out ReadOnlySpan<byte> label, out ReadOnlySpan<byte> rest);
+        ReadStatus status = Label.Strip(source, out ReadOnlySpan<byte> label, out ReadOnlySpan<byte> rest);
         if (status != ReadStatus.Ok)
         {
             return;
@@ -51,7 +51,7 @@ internal sealed class LayersTarget : FuzzTarget
 
     private static void CheckCompound(ReadOnlySpan<byte> body)
     {
-        if (Compound.TryOpen(body, out Compound compound) != ReadStatus.Ok)
+        if (Compound.Open(body, out Compound compound) != ReadStatus.Ok)
         {
             FuzzException.Check(body.IsEmpty || body.Length <= 2 * body[0], "refused with all lengths there");
             return;

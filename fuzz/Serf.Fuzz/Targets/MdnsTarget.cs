@@ -14,7 +14,7 @@ namespace Serf.Fuzz.Targets;
 internal sealed class MdnsTarget : FuzzTarget
 {
     private static readonly NodeAddress _address = NodeAddress.FromIPv4(0x0A090002, 7946);
-    private static readonly MdnsService _service = MdnsService.TryCreate("tst", "peer-b", "vm", _address)!;
+    private static readonly MdnsService _service = MdnsService.CreateOrNull("tst", "peer-b", "vm", _address)!;
 
     private readonly MdnsResponder _responder = new(_service);
     private readonly MdnsCollector _collector = new(_service);
@@ -29,7 +29,7 @@ internal sealed class MdnsTarget : FuzzTarget
     public override void Run(ReadOnlySpan<byte> input)
     {
         _collector.Clear();
-        _responder.Ask(input);
+        _responder.HandleQuery(input);
         CheckAnswer(_responder.Plain);
         CheckAnswer(_responder.Echoing);
 
@@ -47,7 +47,7 @@ internal sealed class MdnsTarget : FuzzTarget
             return;
         }
 
-        FuzzException.Check(answer.Length <= Limits.MdnsAnswerSizeMax, "an answer above the limit");
+        FuzzException.Check(answer.Length <= Limits.MdnsResponseSizeMax, "an answer above the limit");
         FuzzException.Check(DnsReader.TryOpen(answer, out DnsReader reader), "an answer without a header");
         FuzzException.Check(
             reader.Flags == 0x8400 && reader is { QuestionCount: 0, AnswerCount: > 0, AdditionalCount: 0 },

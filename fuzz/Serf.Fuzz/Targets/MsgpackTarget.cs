@@ -17,12 +17,12 @@ internal sealed class MsgpackTarget : FuzzTarget
 
     private static readonly Read[] _reads =
     [
-        (ref MsgpackReader reader) => reader.TryReadBool(out _),
-        (ref MsgpackReader reader) => reader.TryReadUInt64(out _),
-        (ref MsgpackReader reader) => reader.TryReadInt64(out _),
-        (ref MsgpackReader reader) => reader.TryReadDouble(out _),
-        (ref MsgpackReader reader) => reader.TryReadRaw(1024, out _),
-        (ref MsgpackReader reader) => reader.TryReadKey(1024, out _),
+        (ref MsgpackReader reader) => reader.ReadBool(out _),
+        (ref MsgpackReader reader) => reader.ReadUInt64(out _),
+        (ref MsgpackReader reader) => reader.ReadInt64(out _),
+        (ref MsgpackReader reader) => reader.ReadDouble(out _),
+        (ref MsgpackReader reader) => reader.ReadRaw(1024, out _),
+        (ref MsgpackReader reader) => reader.ReadKey(1024, out _),
     ];
 
     public override IEnumerable<byte[]> Seeds() => Serf.Fuzz.Seeds.Hex("msgpack-primitives.json", "hex")
@@ -38,7 +38,7 @@ internal sealed class MsgpackTarget : FuzzTarget
         CheckBytewise(input, status, consumed);
 
         MsgpackReader skipper = new(input);
-        FuzzException.Check(skipper.TrySkip(Limits.MsgpackDepthMax) == status, "skipping ends otherwise");
+        FuzzException.Check(skipper.Skip(Limits.MsgpackDepthMax) == status, "skipping ends otherwise");
         FuzzException.Check(skipper.Consumed == (status == ReadStatus.Ok ? size : 0), "skipping ends elsewhere");
 
         bool isContainer = !input.IsEmpty && input[0] is (>= 0x80 and <= 0x9F) or (>= 0xDC and <= 0xDF);

@@ -7,7 +7,7 @@ using Serf.Wire;
 namespace Serf.Fuzz.Targets;
 
 /// <summary>
-/// Adds the layers of a <see cref="NodeBed"/> to messages, and reads the packets of its node. Five bits
+/// Adds the layers of a <see cref="NodeFixture"/> to messages, and reads the packets of its node. Five bits
 /// choose the layers. It encrypts with the second key of the node and decrypts with any. Between runs it
 /// keeps only <see cref="LastPing"/>, <see cref="LastRequest"/> and <see cref="LastToken"/>.
 /// </summary>
@@ -79,7 +79,7 @@ internal sealed class NodePeer : IPacketSink
         }
 
         MsgpackReader body = new(reader.Body);
-        if (WireCodec.TryRead(ref body, out UserStreamHeader _) == ReadStatus.Ok
+        if (WireCodec.Read(ref body, out UserStreamHeader _) == ReadStatus.Ok
             && body.Remaining is [(byte)SerfMessageType.StoreRequest, .. ReadOnlySpan<byte> message]
             && StoreRequest.TryRead(message, out StoreRequest request))
         {
@@ -89,24 +89,24 @@ internal sealed class NodePeer : IPacketSink
 
     public void Accept(MessageType type, ReadOnlySpan<byte> body)
     {
-        if (type == MessageType.Ping && WireCodec.TryRead(body, out Ping ping) == ReadStatus.Ok)
+        if (type == MessageType.Ping && WireCodec.Read(body, out Ping ping) == ReadStatus.Ok)
         {
             LastPing = ping.SequenceNumber;
         }
 
-        if (type == MessageType.User && !body.IsEmpty && ItemMessage.HasType((SerfMessageType)body[0]))
+        if (type == MessageType.User && !body.IsEmpty && JobMessage.HasType((SerfMessageType)body[0]))
         {
-            LastToken = ItemMessage.Read((SerfMessageType)body[0], body[1..], out _) switch
+            LastToken = JobMessage.Read((SerfMessageType)body[0], body[1..], out _) switch
             {
                 null => throw new FuzzException("the node sends a damaged message about items"),
-                ItemQuestion question => question.Token,
-                DoneMarks marks => marks.Token,
-                JobRequest request => request.Token,
+                LeaseRequest question => question.Token,
+                JobCompletions marks => marks.Token,
+                JobTableRequest request => request.Token,
                 _ => LastToken,
             };
         }
     }
 
-    public void Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part) =>
+    public void Reject(PacketError fault, int detail, ReadOnlySpan<byte> part) =>
         throw new FuzzException($"what the node sent is refused: {fault} {detail}");
 }

@@ -13,7 +13,7 @@ namespace Serf.Fuzz.Targets;
 /// <summary>
 /// A node with a few members runs a script of packets, pieces of streams, and time. It stays within its
 /// limits, and the same script has the same effects. The first byte chooses the layers, see
-/// <see cref="NodeBed"/>. Packets and streams get these layers unless they are sent raw.
+/// <see cref="NodeFixture"/>. Packets and streams get these layers unless they are sent raw.
 /// </summary>
 /// <remarks>A step has a byte for its kind, two for the length, and the content. Bytes missing at the end do
 /// not matter.</remarks>
@@ -33,37 +33,37 @@ internal sealed class NodeTarget : FuzzTarget
     public override int SmokeCount => 100;
 
     public override IEnumerable<byte[]> Seeds() =>
-        Scripts().Select((script, index) => (byte[])[(byte)(index % NodeBed.LayersCount), .. script])
-            .Concat(Stores().Select(script => (byte[])[NodeBed.StoreMark, .. script]))
+        Scripts().Select((script, index) => (byte[])[(byte)(index % NodeFixture.LayersCount), .. script])
+            .Concat(Stores().Select(script => (byte[])[NodeFixture.StoreMark, .. script]))
             .Concat(Items());
 
     // The messages of the work queue: from a peer, and as answers to what the node asks about an item.
     private static IEnumerable<byte[]> Items()
     {
-        byte[] contact = [NodeBed.StoreMark, .. Step(1, [255, (byte)MessageType.PushPull, .. WholeState()])];
+        byte[] contact = [NodeFixture.StoreMark, .. Step(1, [255, (byte)MessageType.PushPull, .. WholeState()])];
         byte[] own = [.. contact, .. Step(18, "q"u8.ToArray()), .. Step(2, [4])];
-        foreach (byte[] message in ItemSamples.All())
+        foreach (byte[] message in JobMessageSamples.All())
         {
             yield return [0, .. Step(0, [(byte)MessageType.User, .. message]), .. Step(2, [40])];
             yield return [.. own, .. Step(0, [(byte)MessageType.User, .. message]), .. Step(2, [40])];
         }
 
-        yield return [.. own, .. ItemStep(new DoneReceipt(Script(own).LastToken)), .. Step(2, [40])];
+        yield return [.. own, .. ItemStep(new UpdateAck(Script(own).LastToken)), .. Step(2, [40])];
 
         // An event without an origin is claimed from all members.
-        UserEventMessage happened = new() { LamportTime = 4, Name = "q"u8 };
-        byte[] bytes = new byte[WireCodec.SizeOf(happened)];
-        WireCodec.Write(happened, bytes);
+        UserEventMessage serfEvent = new() { LamportTime = 4, Name = "q"u8 };
+        byte[] bytes = new byte[WireCodec.SizeOf(serfEvent)];
+        WireCodec.Write(serfEvent, bytes);
         byte[] claim = [.. contact, .. Step(0, [(byte)MessageType.User, .. bytes]), .. Step(2, [50])];
         ulong token = Script(claim).LastToken;
         FuzzException.Check(token != 0, "the node claims no item");
-        foreach (ItemState state in Enum.GetValues<ItemState>())
+        foreach (LeaseStatus state in Enum.GetValues<LeaseStatus>())
         {
-            yield return [.. claim, .. ItemStep(new ItemAnswer(token, 1, [(state, default)])), .. Step(2, [60])];
+            yield return [.. claim, .. ItemStep(new LeaseResponse(token, 1, [(state, default)])), .. Step(2, [60])];
         }
     }
 
-    private static byte[] ItemStep(ItemMessage message) => Step(0, [(byte)MessageType.User, .. ItemSamples.Bytes(message)]);
+    private static byte[] ItemStep(JobMessage message) => Step(0, [(byte)MessageType.User, .. JobMessageSamples.Bytes(message)]);
 
     private static byte[] WholeState()
     {
@@ -83,7 +83,7 @@ internal sealed class NodeTarget : FuzzTarget
         foreach (ulong time in new ulong[] { 5, 1UL << 41, 1UL << 62, 1UL << 63, ulong.MaxValue })
         {
             StoreDigest digest = new() { Node = ByteString.FromText("a"), Floor = 0 };
-            digest.Histories.Add(new History(7, 0));
+            digest.Histories.Add(new StoreLineage(7, 0));
             digest.Sums.Add((0, 99));
             using ByteBuffer summary = new();
             digest.Write(summary);
@@ -96,11 +96,11 @@ internal sealed class NodeTarget : FuzzTarget
             using ByteBuffer records = new();
             foreach (ulong one in new ulong[] { 4, time, 6 })
             {
-                UserEvent happened = new(one, ByteString.FromText("deploy"), [1], coalesce: false)
+                UserEvent userEvent = new(one, ByteString.FromText("deploy"), [1], coalesce: false)
                 {
                     Origin = new EventOrigin(1, 1_800_000_000_000, one - 1, 0),
                 };
-                EventRecord.Write(happened, 1_800_000_000_000, records);
+                EventRecord.Write(userEvent, 1_800_000_000_000, records);
             }
 
             byte[] next = new byte[sizeof(ulong)];
@@ -180,7 +180,7 @@ internal sealed class NodeTarget : FuzzTarget
         byte[] whole = WholeState();
         byte[] contact = [.. Step(1, [255, (byte)MessageType.PushPull, .. whole]), .. Step(3, [65])];
 
-        HashSums sums = new();
+        BucketChecksums sums = new();
         sums.Replace(5, 0, 7);
         using ByteBuffer user = new();
         sums.Write(user);
@@ -196,7 +196,7 @@ internal sealed class NodeTarget : FuzzTarget
             byte[] wanted = [32, 0, 0, 0, 0, 0, 0, 0, 32, 0, 0, 0, 0, 0, 0, 0, 2, 1, .. new byte[600]];
             StateDifference sent = new() { Wanted = compresses ? wanted : wanted[..18], State = whole };
             sent.Write(compresses, difference);
-            byte[] answer = NodeBed.Wrap(MessageType.Difference, difference.Written);
+            byte[] answer = NodeFixture.Wrap(MessageType.Difference, difference.Written);
             yield return [.. contact, .. Step(16, [.. size, .. digest.Written, .. difference.Written]), .. Step(2, [20])];
             yield return [.. contact, .. Step(16, []), .. Step(4, answer), .. Step(2, [20])];
         }
@@ -216,9 +216,9 @@ internal sealed class NodeTarget : FuzzTarget
 
     private static byte[] LongEvent()
     {
-        UserEventMessage happened = new() { LamportTime = 9, Name = "long"u8, Payload = new byte[2000] };
-        byte[] message = new byte[WireCodec.SizeOf(happened)];
-        WireCodec.Write(happened, message);
+        UserEventMessage serfEvent = new() { LamportTime = 9, Name = "long"u8, Payload = new byte[2000] };
+        byte[] message = new byte[WireCodec.SizeOf(serfEvent)];
+        WireCodec.Write(serfEvent, message);
         return message;
     }
 
@@ -307,9 +307,9 @@ internal sealed class NodeTarget : FuzzTarget
 
     private static ulong Play(ReadOnlySpan<byte> script) => script.IsEmpty ? 0 : Script(script).Finish();
 
-    private static NodeBed Script(ReadOnlySpan<byte> script)
+    private static NodeFixture Script(ReadOnlySpan<byte> script)
     {
-        NodeBed bed = new(script[0]);
+        NodeFixture bed = new(script[0]);
         script = script[1..];
         for (int count = 0; script.Length >= HeaderSize && count < StepCountMax; count++)
         {

@@ -54,7 +54,7 @@ internal sealed class PacketTarget : FuzzTarget
             sink.PartCount + sink.RefusedCount > 0 || packet.Length > 1, "nothing is said about a packet");
         if (plan.Seals)
         {
-            bool isRefused = sink.LastFault == PacketFault.SealBroken;
+            bool isRefused = sink.LastFault == PacketError.EncryptionBroken;
             FuzzException.Check(
                 isRefused == (plan.IsForeign && plan.VerifyIncoming), "the wrong keys open, or the right ones do not");
         }
@@ -82,9 +82,9 @@ internal sealed class PacketTarget : FuzzTarget
             byte[] plan = LayerPlan.Of(config, seals: false);
             yield return [.. plan, .. packet];
             using ByteBuffer plain = new();
-            if (Label.TryStrip(packet, out ReadOnlySpan<byte> label, out ReadOnlySpan<byte> rest) == ReadStatus.Ok
+            if (Label.Strip(packet, out ReadOnlySpan<byte> label, out ReadOnlySpan<byte> rest) == ReadStatus.Ok
                 && new LayerPlan(plan).ForReading() is { } encryption
-                && encryption.TryOpen(rest, label, plain) == SealFault.None)
+                && encryption.Decrypt(rest, label, plain) == DecryptError.None)
             {
                 yield return [.. LayerPlan.Of(config, seals: true), .. plain.Written];
             }
@@ -124,7 +124,7 @@ internal sealed class PacketTarget : FuzzTarget
 
         if (plan.Seals)
         {
-            start = plan.ForSealing()!.Seal(_wrapped, start, label);
+            start = plan.ForSealing()!.Encrypt(_wrapped, start, label);
         }
 
         start -= Label.HeaderSize(label);
@@ -192,7 +192,7 @@ internal sealed class PacketTarget : FuzzTarget
 
         public int RefusedCount { get; private set; }
 
-        public PacketFault LastFault { get; private set; }
+        public PacketError LastFault { get; private set; }
 
         public long Size { get; private set; }
 
@@ -214,7 +214,7 @@ internal sealed class PacketTarget : FuzzTarget
             }
         }
 
-        public void Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part)
+        public void Reject(PacketError fault, int detail, ReadOnlySpan<byte> part)
         {
             RefusedCount++;
             LastFault = fault;

@@ -31,7 +31,7 @@ internal sealed class RpcClientTarget : FuzzTarget
 
     private static string Take(ReadOnlySpan<byte> answers, int pieceSize)
     {
-        using RpcCalls calls = new();
+        using RpcClientProtocol calls = new();
         calls.Send(RpcCommands.Handshake, new(RpcNames.Version));
         calls.Send(RpcCommands.Members);
         calls.Send(RpcCommands.Stats);
@@ -48,7 +48,7 @@ internal sealed class RpcClientTarget : FuzzTarget
         for (int start = 0; start < answers.Length; start += pieceSize)
         {
             calls.Receive(answers.Slice(start, Math.Min(pieceSize, answers.Length - start)));
-            while (calls.TryTake(out RpcAnswer? answer))
+            while (calls.TryTake(out RpcResponse? answer))
             {
                 text.Append(answer!.Sequence).Append(' ').Append(answer.Error).Append(' ').Append(answer.IsRecord)
                     .Append(' ').Append(Convert.ToHexString(answer.Body)).Append('\n');
@@ -56,18 +56,18 @@ internal sealed class RpcClientTarget : FuzzTarget
             }
         }
 
-        return text.Append(calls.Fault).ToString();
+        return text.Append(calls.Error).ToString();
     }
 
     // Each body is one complete value, but may be of the wrong kind.
     private static void Decode(byte[] body)
     {
-        WireCodec.TryRead(body, out MembersReply _);
-        RpcCodec.TryReadStats(body, out _);
-        WireCodec.TryRead(body, out JoinReply _);
-        RpcCodec.TryReadKeys(body, out _);
-        RpcCodec.TryReadCoordinate(body, out _);
-        WireCodec.TryRead(body, out LogRecord _);
-        WireCodec.TryRead(body, out QueryRecord _);
+        WireCodec.Read(body, out MembersReply _);
+        RpcCodec.ReadStats(body, out _);
+        WireCodec.Read(body, out JoinReply _);
+        RpcCodec.ReadKeys(body, out _);
+        RpcCodec.ReadCoordinate(body, out _);
+        WireCodec.Read(body, out LogRecord _);
+        WireCodec.Read(body, out QueryRecord _);
     }
 }

@@ -73,7 +73,7 @@ internal sealed class RpcLifeTarget : FuzzTarget
         private readonly TokenGuard _guard = new();
         private readonly FakeOutput[] _outputs = new FakeOutput[ClientCount];
         private readonly RpcSession[] _sessions = new RpcSession[ClientCount];
-        private readonly List<CallEnded> _waiting = [];
+        private readonly List<CallCompleted> _waiting = [];
         private readonly List<IQuerySink> _queries = [];
         private Instant _now;
 
@@ -106,10 +106,10 @@ internal sealed class RpcLifeTarget : FuzzTarget
                     Array.ForEach(_sessions, session => session.Advance(_now));
                     break;
                 case 7:
-                    SerfEvent happened = value % 2 == 0
+                    SerfEvent serfEvent = value % 2 == 0
                         ? new UserEvent(value, ByteString.FromText("deploy"), [value], true)
                         : new QueryEvent(value, value, ByteString.FromText("load"), [value], default, default, 0, Instant.Never);
-                    Array.ForEach(_sessions, session => session.Deliver(happened, _now));
+                    Array.ForEach(_sessions, session => session.Deliver(serfEvent, _now));
                     Array.ForEach(_sessions, session => session.DeliverLog(LogLevel.Warn, "a line"));
                     break;
                 case 8:

@@ -90,8 +90,8 @@ internal sealed class SealingTarget : FuzzTarget
         Keyring ring = FuzzKeys.Ring(0);
         FuzzKeys.Add(ring, key);
         Encryption encryption = new(ring, new FuzzKeys(1), 1);
-        SealFault fault = encryption.TryOpen(block, associated, _opened, associatedSize);
-        SealFault expected = OpenSlowly([FuzzKeys.All[0], key.ToArray()], block, associated, out byte[] plain);
+        DecryptError fault = encryption.Decrypt(block, associated, _opened, associatedSize);
+        DecryptError expected = OpenSlowly([FuzzKeys.All[0], key.ToArray()], block, associated, out byte[] plain);
         FuzzException.Check(fault == expected, $"{fault} where the slow opener says {expected}");
         FuzzException.Check(_opened.Written.SequenceEqual(plain), "something else was opened");
         FuzzException.Check(Encryption.Describe(fault, block).Length > 0, "refused without a reason");
@@ -100,18 +100,18 @@ internal sealed class SealingTarget : FuzzTarget
     }
 
     // Tries each key in order with a new cipher and a new buffer.
-    private static SealFault OpenSlowly(
+    private static DecryptError OpenSlowly(
         byte[][] keys, ReadOnlySpan<byte> block, ReadOnlySpan<byte> associated, out byte[] plain)
     {
         plain = [];
         if (block.IsEmpty || block[0] > 1)
         {
-            return block.IsEmpty ? SealFault.Empty : SealFault.VersionUnknown;
+            return block.IsEmpty ? DecryptError.Empty : DecryptError.VersionUnknown;
         }
 
         if (block.Length < (block[0] == 0 ? 45 : 29))
         {
-            return SealFault.TooSmall;
+            return DecryptError.TooSmall;
         }
 
         byte[] text = new byte[block.Length - 29];
@@ -130,14 +130,14 @@ internal sealed class SealingTarget : FuzzTarget
             int padding = block[0] == 0 ? text[^1] : 0;
             if (block[0] == 0 && (padding == 0 || padding > Math.Min(text.Length, 16)))
             {
-                return SealFault.PaddingInvalid;
+                return DecryptError.PaddingInvalid;
             }
 
             plain = text[..^padding];
-            return SealFault.None;
+            return DecryptError.None;
         }
 
-        return SealFault.NoKeyFits;
+        return DecryptError.NoKeyFits;
     }
 
     private void CheckSeal(ReadOnlySpan<byte> input)
@@ -151,7 +151,7 @@ internal sealed class SealingTarget : FuzzTarget
         _sealed.GetSpan(Encryption.HeaderSize);
         _sealed.Advance(Encryption.HeaderSize);
         _sealed.Write(plain);
-        int start = sealing.Seal(_sealed, Encryption.HeaderSize, associated);
+        int start = sealing.Encrypt(_sealed, Encryption.HeaderSize, associated);
         Span<byte> block = _sealed.WrittenForUpdate;
         int size = Encryption.HeaderSize + Encryption.BodySize(sealing.Version, plain.Length);
         FuzzException.Check(start == 0 && block.Length == size, "another size than announced");
@@ -159,12 +159,12 @@ internal sealed class SealingTarget : FuzzTarget
 
         // Both versions open the data, as in a node with the same ring.
         Encryption opening = _ours[1 - version];
-        SealFault fault = opening.TryOpen(block, associated, _opened, input[2]);
+        DecryptError fault = opening.Decrypt(block, associated, _opened, input[2]);
         FuzzException.Check(
-            fault == (isForeign ? SealFault.NoKeyFits : SealFault.None), $"{fault} for what was just sealed");
+            fault == (isForeign ? DecryptError.NoKeyFits : DecryptError.None), $"{fault} for what was just sealed");
         FuzzException.Check(isForeign || _opened.Written.SequenceEqual(plain), "something else was opened");
         FuzzException.Check(
-            opening.TryOpen(block, "other"u8, _opened) == SealFault.NoKeyFits, "other associated data opens");
+            opening.Decrypt(block, "other"u8, _opened) == DecryptError.NoKeyFits, "other associated data opens");
         Tamper(opening, block, associated, input);
     }
 
@@ -175,12 +175,12 @@ internal sealed class SealingTarget : FuzzTarget
         int place = 1 + (BinaryPrimitives.ReadUInt16BigEndian(input[2..]) % (block.Length - 1));
         byte bits = input[4] == 0 ? (byte)1 : input[4];
         block[place] ^= bits;
-        SealFault fault = opening.TryOpen(block, associated, _opened);
-        FuzzException.Check(fault == SealFault.NoKeyFits, $"{fault} for what was tampered with");
+        DecryptError fault = opening.Decrypt(block, associated, _opened);
+        FuzzException.Check(fault == DecryptError.NoKeyFits, $"{fault} for what was tampered with");
         block[place] ^= bits;
         int cut = 1 + (input[5] % block.Length);
-        fault = opening.TryOpen(block[..^cut], associated, _opened);
-        FuzzException.Check(fault != SealFault.None, "what was cut is opened");
+        fault = opening.Decrypt(block[..^cut], associated, _opened);
+        FuzzException.Check(fault != DecryptError.None, "what was cut is opened");
         FuzzException.Check(_opened.Length == 0, "something is left of what was refused");
     }
 

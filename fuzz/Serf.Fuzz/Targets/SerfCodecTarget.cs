@@ -25,11 +25,11 @@ internal sealed class SerfCodecTarget : FuzzTarget
         [.. ByType, "tags", "filterNode", "filterTag", "ackPayload", "coordinate"];
 
     public override IEnumerable<byte[]> Seeds() =>
-        ByMessage(_messages, "tags", "serf-messages.json", "serf-decode.json").Concat(ItemSamples.All());
+        ByMessage(_messages, "tags", "serf-messages.json", "serf-decode.json").Concat(JobMessageSamples.All());
 
     public override void Run(ReadOnlySpan<byte> input)
     {
-        if (!input.IsEmpty && ItemMessage.HasType((SerfMessageType)input[0]))
+        if (!input.IsEmpty && JobMessage.HasType((SerfMessageType)input[0]))
         {
             if (Rewrite(input) is { } once)
             {
@@ -43,7 +43,7 @@ internal sealed class SerfCodecTarget : FuzzTarget
     }
 
     private static byte[]? Rewrite(ReadOnlySpan<byte> input) =>
-        ItemMessage.Read((SerfMessageType)input[0], input[1..], out _) is { } message ? ItemSamples.Bytes(message) : null;
+        JobMessage.Read((SerfMessageType)input[0], input[1..], out _) is { } message ? JobMessageSamples.Bytes(message) : null;
 
     /// <summary>Reads message bodies from two files of vectors and prefixes the number of the message.</summary>
     /// <param name="messages">The names of the messages.</param>

@@ -88,8 +88,8 @@ internal sealed class SignatureTarget : FuzzTarget, ISignatureFile
         }
 
         SignatureGate gate = new(Sodium.Verify, used, this) { Signers = new([new("*", [_signer])]) };
-        UserEvent happened = new(1, wireName, null, coalesce: false);
-        happened.CheckTarget(default, Tags.Empty);
-        return gate.Admit(happened, Now)!.Refusal is null;
+        UserEvent userEvent = new(1, wireName, null, coalesce: false);
+        userEvent.CheckTarget(default, Tags.Empty);
+        return gate.Admit(userEvent, Now)!.Rejection is null;
     }
 }

@@ -31,9 +31,9 @@ internal sealed class StoreTarget : FuzzTarget
 
     private static IEnumerable<byte[]> Valid()
     {
-        MemoryFolder folder = new();
+        MemoryDirectory folder = new();
         EventStore store = Open(folder, 64);
-        _ = store.SetHistories([new History(7, 1)]);
+        _ = store.SetHistories([new StoreLineage(7, 1)]);
         for (uint time = 1; time < 9; time++)
         {
             EventOrigin origin = new(1, 1_800_000_000_000, time - 1, time);
@@ -45,14 +45,14 @@ internal sealed class StoreTarget : FuzzTarget
         foreach ((string name, byte[] content) in folder.Files)
         {
             byte kind = name.EndsWith(StoreSegment.OpenSuffix, StringComparison.Ordinal) ? (byte)0
-                : name == StoreHead.File ? (byte)2
+                : name == StoreHeader.File ? (byte)2
                 : (byte)1;
             yield return [kind, .. content];
         }
 
         using ByteBuffer output = new();
         StoreDigest digest = new() { Node = ByteString.FromText("a"), Floor = 3 };
-        digest.Histories.Add(new History(7, 1));
+        digest.Histories.Add(new StoreLineage(7, 1));
         digest.Sums.Add((0, 99));
         digest.Write(output);
         yield return [3, .. output.Written];
@@ -90,7 +90,7 @@ internal sealed class StoreTarget : FuzzTarget
                 CheckFile(StoreSegment.NameOf(0, isPacked: true), content);
                 break;
             case 2:
-                CheckFile(StoreHead.File, content);
+                CheckFile(StoreHeader.File, content);
                 break;
             case 3:
                 CheckDigest(content);
@@ -122,10 +122,10 @@ internal sealed class StoreTarget : FuzzTarget
         {
             RepairRecords(content);
         }
-        else if (kind == 1 && content.Length > StorePacker.TrailerSize)
+        else if (kind == 1 && content.Length > SegmentPacker.TrailerSize)
         {
-            Span<byte> trailer = content[^StorePacker.TrailerSize..];
-            Span<byte> rest = content[..^StorePacker.TrailerSize];
+            Span<byte> trailer = content[^SegmentPacker.TrailerSize..];
+            Span<byte> rest = content[..^SegmentPacker.TrailerSize];
             int size = BinaryPrimitives.ReadInt32LittleEndian(trailer);
             if (size >= 0 && size <= rest.Length)
             {
@@ -141,12 +141,12 @@ internal sealed class StoreTarget : FuzzTarget
     private static void WriteCheck(Span<byte> target, ReadOnlySpan<byte> content) =>
         BinaryPrimitives.WriteUInt32LittleEndian(target, Crc32.HashToUInt32(content));
 
-    private static EventStore Open(MemoryFolder folder, int segmentSize = 4096) => StoreOpening.Open(
+    private static EventStore Open(MemoryDirectory folder, int segmentSize = 4096) => StoreLoader.Open(
         folder, new StoreOptions { Node = ByteString.FromText("a"), SegmentSize = segmentSize }, new NoLog());
 
     private static void CheckFile(string name, ReadOnlySpan<byte> content)
     {
-        MemoryFolder folder = new();
+        MemoryDirectory folder = new();
         _ = Open(folder);
         folder.Files[name] = content.ToArray();
         EventStore store;
@@ -174,7 +174,7 @@ internal sealed class StoreTarget : FuzzTarget
 
     private static void CheckRecords(ReadOnlySpan<byte> content)
     {
-        MemoryFolder folder = new();
+        MemoryDirectory folder = new();
         EventStore store = Open(folder);
         List<UserEvent> added = [];
         FuzzException.Check(store.Merge(content, added) is null, "no room in memory");

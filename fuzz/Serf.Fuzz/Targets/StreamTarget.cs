@@ -31,8 +31,8 @@ internal sealed class StreamTarget : FuzzTarget
         .Concat(Serf.Fuzz.Seeds.Hex("memberlist-compress.json", "hex"))
         .Select((stream, index) => (byte[])[(byte)(index * 4), 0, 3, .. stream])
         .Concat(Recorded())
-        .Append([0, 0, 3, .. NodeBed.Wrap(MessageType.Digest, [1, 2, 3])])
-        .Append([0, 0, 3, .. NodeBed.Wrap(MessageType.Difference, [0, 0, 1])]);
+        .Append([0, 0, 3, .. NodeFixture.Wrap(MessageType.Digest, [1, 2, 3])])
+        .Append([0, 0, 3, .. NodeFixture.Wrap(MessageType.Difference, [0, 0, 1])]);
 
     public override void Run(ReadOnlySpan<byte> input)
     {
@@ -61,11 +61,11 @@ internal sealed class StreamTarget : FuzzTarget
             pieces.ReceiveEnd();
         }
 
-        FuzzException.Check(pieces.Fault == whole.Fault, $"{pieces.Fault} in pieces, {whole.Fault} at once");
+        FuzzException.Check(pieces.Error == whole.Error, $"{pieces.Error} in pieces, {whole.Error} at once");
         FuzzException.Check(pieces.ErrReply == whole.ErrReply, "another answer in pieces");
-        FuzzException.Check((whole.Fault == StreamFault.None) == (expected == ReadStatus.Ok), "refused, and no reason");
+        FuzzException.Check((whole.Error == StreamError.None) == (expected == ReadStatus.Ok), "refused, and no reason");
         FuzzException.Check(
-            !(plan.Seals && plan.IsForeign) || whole.Fault == StreamFault.SealBroken, "the wrong keys open");
+            !(plan.Seals && plan.IsForeign) || whole.Error == StreamError.EncryptionBroken, "the wrong keys open");
         if (expected == ReadStatus.Ok)
         {
             FuzzException.Check(pieces.Type == whole.Type, "another type in pieces");
@@ -101,9 +101,9 @@ internal sealed class StreamTarget : FuzzTarget
             byte[] plan = LayerPlan.Of(config, seals: false);
             yield return [.. plan, 6, .. stream];
             using ByteBuffer plain = new();
-            if (Label.TryStrip(stream, out ReadOnlySpan<byte> label, out ReadOnlySpan<byte> rest) == ReadStatus.Ok
+            if (Label.Strip(stream, out ReadOnlySpan<byte> label, out ReadOnlySpan<byte> rest) == ReadStatus.Ok
                 && rest.Length > 5 && new LayerPlan(plan).ForReading() is { } encryption
-                && encryption.TryOpen(rest[5..], (byte[])[.. rest[..5], .. label], plain) == SealFault.None)
+                && encryption.Decrypt(rest[5..], (byte[])[.. rest[..5], .. label], plain) == DecryptError.None)
             {
                 yield return [.. LayerPlan.Of(config, seals: true), 6, .. plain.Written];
             }

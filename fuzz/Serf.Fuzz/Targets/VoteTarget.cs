@@ -18,19 +18,19 @@ internal sealed class VoteTarget : FuzzTarget, ILog
     public override IEnumerable<byte[]> Seeds()
     {
         yield return [0, .. Bytes(_request.Write)];
-        yield return [1, .. Bytes(new VoteAnswer(300, _vote, 5, Text("b")).Write)];
+        yield return [1, .. Bytes(new VoteResponse(300, _vote, 5, Text("b")).Write)];
         yield return [2, .. Cast([], _request)];
         VoterSet set = new VoterSet(7, 1, [new(Text("a"), 1)]).Next(new(Text("b"), 3));
         VoterStatus status = new(1, 2, VoterTraits.Fit, set);
-        VoteBook book = new(Cast([], _request), static (_, _, _) => { }, () => 0, () => 0, this);
+        VoteStore book = new(Cast([], _request), static (_, _, _) => { }, () => 0, () => 0, this);
         OnceMessage[] messages =
         [
             new BallotRequest(9, set.Stamp, 60, 2, Text("key"), _vote),
-            new BallotAnswer(9, WinnerState.Ended, _vote, [new(Text("key@1"), _vote.Winner)]),
+            new BallotResponse(9, WinnerState.Ended, _vote, [new(Text("key@1"), _vote.Winner)]),
             status,
             new VotePull(9, Text("key"), status),
-            new VotePiece(9, default, status, Bytes(output => book.Export(default, output))),
-            new RunNote(RunNews.Ended, 300, Text("key"), Text("ended")),
+            new VotePullResponse(9, default, status, Bytes(output => book.Export(default, output))),
+            new OnceRunUpdate(OnceRunState.Ended, 300, Text("key"), Text("ended")),
         ];
         foreach (OnceMessage message in messages)
         {
@@ -52,8 +52,8 @@ internal sealed class VoteTarget : FuzzTarget, ILog
                 FuzzException.Check(VoteRequest.Read(Bytes(request.Write)) == request, "a request reads otherwise");
                 _ = Cast([], request);
                 break;
-            case 1 when VoteAnswer.Read(content) is { } answer:
-                FuzzException.Check(VoteAnswer.Read(Bytes(answer.Write)) == answer, "an answer reads otherwise");
+            case 1 when VoteResponse.Read(content) is { } answer:
+                FuzzException.Check(VoteResponse.Read(Bytes(answer.Write)) == answer, "an answer reads otherwise");
                 break;
             case 2:
                 StoreTarget.RepairRecords(content);
@@ -63,8 +63,8 @@ internal sealed class VoteTarget : FuzzTarget, ILog
                 byte[] body = Body(message);
                 FuzzException.Check(
                     OnceMessage.Read(body, out _) is { } again && Body(again).AsSpan().SequenceEqual(body), "a message reads otherwise");
-                new VoteBook([], static (_, _, ended) => ended(null), () => 0, () => 0, this)
-                    .Import((message as VotePiece)?.Votes, wantsOpen: true);
+                new VoteStore([], static (_, _, ended) => ended(null), () => 0, () => 0, this)
+                    .Import((message as VotePullResponse)?.Votes, wantsOpen: true);
                 break;
         }
     }
@@ -86,7 +86,7 @@ internal sealed class VoteTarget : FuzzTarget, ILog
 
     private byte[] Cast(byte[] file, VoteRequest request)
     {
-        VoteBook book;
+        VoteStore book;
         try
         {
             book = Open();
@@ -102,7 +102,7 @@ internal sealed class VoteTarget : FuzzTarget, ILog
         FuzzException.Check(given == Open().Find(request.Key), "another vote after a restart");
         return file;
 
-        VoteBook Open() => new(file, Store, () => 1_800_000_000_000, () => 0, this);
+        VoteStore Open() => new(file, Store, () => 1_800_000_000_000, () => 0, this);
 
         void Store(byte[] bytes, bool replaces, Action<string?> ended)
         {

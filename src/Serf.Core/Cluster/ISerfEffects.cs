@@ -17,16 +17,16 @@ public interface ISerfEffects
     long WallTime => 0;
 
     /// <summary>The results of the host's handlers; null if it has none.</summary>
-    IRunBook? Runs => null;
+    IHandlerResultStore? Runs => null;
 
     /// <summary>Null if the host checks no signatures.</summary>
     SignatureGate? Gate => null;
 
     /// <summary>The votes of this node; null if the host has no disk for them. Read once.</summary>
-    VoteBook? Votes => null;
+    VoteStore? Votes => null;
 
     /// <summary>A user event may be merged with later ones of its name before it is delivered.</summary>
-    void Merging(UserEvent happened)
+    void Merging(UserEvent userEvent)
     {
     }
 
@@ -35,7 +35,7 @@ public interface ISerfEffects
     /// therefore keeps a bounded queue for each one. It drops, counts and logs the events that do not fit,
     /// but keeps the latest state of each member, so that a consumer never has a wrong list of members.
     /// </summary>
-    void Deliver(SerfEvent happened);
+    void Deliver(SerfEvent serfEvent);
 
     /// <summary>
     /// Stores the keys after a peer has changed them, if the host keeps a keyring file.
@@ -51,7 +51,7 @@ public interface ISerfEffects
 
     /// <summary>
     /// Asks for the configured join addresses. The host resolves them and passes them to
-    /// <see cref="SerfNode.TrySeeds"/> later. Only called with <see cref="SerfOptions.HasSeeds"/>.
+    /// <see cref="SerfNode.JoinSeeds"/> later. Only called with <see cref="SerfOptions.HasSeeds"/>.
     /// </summary>
     void SeedsWanted()
     {
@@ -72,7 +72,7 @@ public interface ISerfEffects
 
     /// <summary>The node has learned that an item has ended, here or elsewhere. The event store has the
     /// entry already.</summary>
-    void ItemEnded(HistoryEntry done)
+    void JobEnded(HistoryEntry done)
     {
     }
 
@@ -90,13 +90,13 @@ public interface ISerfEffects
 /// <summary>A call of the host has ended. The host may call the node from here.</summary>
 /// <param name="error">Null on success, otherwise the original's error message.</param>
 /// <param name="count">For a join, the number of addresses that answered.</param>
-public delegate void CallEnded(string? error, int count, Instant now);
+public delegate void CallCompleted(string? error, int count, Instant now);
 
 /// <summary>An address to join, or the reason why there is none.</summary>
 /// <param name="Text">The name of the target in errors, such as <c>10.0.0.1:7946</c>.</param>
-/// <param name="Address">None if there is a <paramref name="Fault"/>.</param>
-/// <param name="Fault">The error line for a name that could not be resolved, else null.</param>
-public readonly record struct JoinTarget(string Text, NodeAddress Address, string? Fault)
+/// <param name="Address">None if there is a <paramref name="Error"/>.</param>
+/// <param name="Error">The error line for a name that could not be resolved, else null.</param>
+public readonly record struct JoinTarget(string Text, NodeAddress Address, string? Error)
 {
     /// <summary>The name does not exist, perhaps not yet.</summary>
     public bool IsUnknown { get; init; }

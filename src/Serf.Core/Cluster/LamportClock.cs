@@ -37,7 +37,7 @@ public sealed class LamportClock
     }
 
     /// <summary>Returns the time for a message of this node and moves past it.</summary>
-    public ulong Take() => Time++;
+    public ulong Increment() => Time++;
 
     internal static ulong Believed(ulong clock) => ulong.Min(clock, Limits.LamportClockMax);
 }

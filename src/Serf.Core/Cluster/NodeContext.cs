@@ -12,7 +12,7 @@ namespace Serf.Cluster;
 internal sealed class NodeContext
 {
     private readonly Queue<Action<Instant>> _later = new();
-    private Prng _chance;
+    private Prng _random;
 
     public NodeContext(SerfOptions options, ISerfEffects effects, ISwimEffects swimEffects, ulong seed)
     {
@@ -21,9 +21,9 @@ internal sealed class NodeContext
         Effects = effects;
         Log = swimEffects.Log;
         Metrics = swimEffects.Metrics;
-        Refusals = new RefusalLog(Log, "serf");
+        ThrottledLog = new ThrottledLog(Log, "serf");
         ForcedLeaves = new ForcedLeaves(this);
-        _chance = new Prng(seed);
+        _random = new Prng(seed);
     }
 
     public SerfOptions Options { get; }
@@ -35,11 +35,11 @@ internal sealed class NodeContext
     public IMetrics Metrics { get; }
 
     /// <summary>For log lines that peers can cause.</summary>
-    public RefusalLog Refusals { get; }
+    public ThrottledLog ThrottledLog { get; }
 
     public ForcedLeaves ForcedLeaves { get; }
 
-    public ref Prng Chance => ref _chance;
+    public ref Prng Random => ref _random;
 
     /// <summary>Scratch memory for one message. Any call of another part may overwrite it.</summary>
     public ByteBuffer Scratch { get; } = new();
@@ -51,10 +51,10 @@ internal sealed class NodeContext
     public SnapshotLog? Snapshot { get; init; }
 
     /// <summary>Set once, before any part is used.</summary>
-    public OnceDesk? Once { get; set; }
+    public OnceCoordinator? Once { get; set; }
 
     /// <summary>Null when the node cannot store its members. Set once, before the start.</summary>
-    public MemberRoll? Roll { get; set; }
+    public PersistedMembers? PersistedMembers { get; set; }
 
     public LifecycleState State { get; set; }
 
@@ -94,8 +94,8 @@ internal sealed class NodeContext
     }
 
     /// <summary>Reports the end of a call to the host, when no other call is in progress.</summary>
-    public void Complete(CallEnded ended, string? error, int count = 0) =>
-        Later(now => ended(error, count, now));
+    public void Complete(CallCompleted onCompleted, string? error, int count = 0) =>
+        Later(now => onCompleted(error, count, now));
 
     /// <summary>Writes a message to <see cref="Scratch"/>.</summary>
     public ReadOnlySpan<byte> Encode<TRecord>(scoped in TRecord message)
@@ -122,7 +122,7 @@ internal sealed class NodeContext
             return true;
         }
 
-        Refusals.Write(now, LogLevel.Warn, $"serf: Refusing a message with Lamport time {time}");
+        ThrottledLog.Write(now, LogLevel.Warn, $"serf: Refusing a message with Lamport time {time}");
         return false;
     }
 
@@ -137,15 +137,15 @@ internal sealed class NodeContext
             return true;
         }
 
-        Refusals.Write(now, LogLevel.Warn, $"serf: Refusing a user event of {size} bytes");
+        ThrottledLog.Write(now, LogLevel.Warn, $"serf: Refusing a user event of {size} bytes");
         return false;
     }
 
     /// <summary>Checks an event that a peer has sent from its event store.</summary>
     /// <param name="clock">The time of the node's event clock.</param>
-    public bool Accepts(in EventRecord happened, ulong clock, Instant now) =>
-        IsPlausible(happened.Time, clock, now)
-        && IsEventSize(happened.Name.Length + happened.Payload.Length, now);
+    public bool Accepts(in EventRecord eventRecord, ulong clock, Instant now) =>
+        IsPlausible(eventRecord.Time, clock, now)
+        && IsEventSize(eventRecord.Name.Length + eventRecord.Payload.Length, now);
 }
 
 /// <summary>

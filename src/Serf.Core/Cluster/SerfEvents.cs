@@ -208,15 +208,15 @@ public sealed class QueryEvent(
 
 /// <summary>Why an event of the host was not sent.</summary>
 /// <param name="Text">For the operator.</param>
-public sealed record EventRefusal(EventRefusalKind Kind, string Text)
+public sealed record EventRejection(EventRejectionKind Kind, string Text)
 {
     /// <returns>Null if the text is null.</returns>
-    public static EventRefusal? Invalid(string? text) =>
-        text is null ? null : new(EventRefusalKind.Invalid, text);
+    public static EventRejection? Invalid(string? text) =>
+        text is null ? null : new(EventRejectionKind.Invalid, text);
 }
 
-/// <summary>The cause of an <see cref="EventRefusal"/>, classified by who can fix it.</summary>
-public enum EventRefusalKind : byte
+/// <summary>The cause of an <see cref="EventRejection"/>, classified by who can fix it.</summary>
+public enum EventRejectionKind : byte
 {
     /// <summary>The sender: the same event will always be refused.</summary>
     Invalid,

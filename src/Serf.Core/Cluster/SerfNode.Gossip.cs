@@ -10,43 +10,43 @@ public sealed partial class SerfNode : ISwimObserver
 {
     ReadOnlySpan<byte> ISwimObserver.LocalMeta => _tags.Meta;
 
-    void ISwimObserver.MemberJoined(Member member, Instant now)
+    void ISwimObserver.MemberJoined(SwimMember member, Instant now)
     {
-        _book.Join(member, now);
-        _items.NoteMember(member.Name, isGone: false, now);
+        _membership.Join(member, now);
+        _workQueue.OnMemberChanged(member.Name, isGone: false, now);
     }
 
-    void ISwimObserver.MemberGone(Member member, Instant now)
+    void ISwimObserver.MemberGone(SwimMember member, Instant now)
     {
-        _book.MarkGone(member, now);
-        _items.NoteMember(member.Name, isGone: true, now);
+        _membership.MarkGone(member, now);
+        _workQueue.OnMemberChanged(member.Name, isGone: true, now);
     }
 
-    void ISwimObserver.MemberUpdated(Member member, Instant now)
+    void ISwimObserver.MemberUpdated(SwimMember member, Instant now)
     {
-        _book.Update(member, now);
-        _items.NoteMember(member.Name, isGone: false, now);
+        _membership.Update(member, now);
+        _workQueue.OnMemberChanged(member.Name, isGone: false, now);
     }
 
-    void ISwimObserver.MemberConflict(Member existing, in NodeAddress claimed, Instant now)
+    void ISwimObserver.MemberConflict(SwimMember existing, in NodeAddress claimed, Instant now)
     {
         if (existing.Name == Name)
         {
-            _vote.Claim(claimed, now);
+            _nameConflicts.Claim(claimed, now);
         }
         else
         {
-            _moves.Claim(existing, claimed, now);
+            _addressChanges.Claim(existing, claimed, now);
         }
     }
 
     bool ISwimObserver.AcceptsAlive(
         ReadOnlySpan<byte> name, in NodeAddress address, ReadOnlySpan<byte> meta, NodeVersions versions) =>
-        NodeName.Fault(name, Options.ValidateNodeNames) is null;
+        NodeName.Error(name, Options.ValidateNodeNames) is null;
 
-    string? ISwimObserver.RefuseMerge(
+    string? ISwimObserver.RejectMerge(
         ReadOnlySpan<byte> name, in NodeAddress address, ReadOnlySpan<byte> meta, MemberState state) =>
-        Options.ValidateNodeNames ? NodeName.Fault(name, isStrict: true) : null;
+        Options.ValidateNodeNames ? NodeName.Error(name, isStrict: true) : null;
 
     void ISwimObserver.UserMessage(ReadOnlySpan<byte> message, Instant now)
     {
@@ -58,7 +58,7 @@ public sealed partial class SerfNode : ISwimObserver
         _node.Metrics.Add(Metric.MessageReceived, message.Length);
         if (!TryHandle(message, now))
         {
-            _node.Refusals.Write(now, LogLevel.Err, $"serf: Error decoding message of type {message[0]}");
+            _node.ThrottledLog.Write(now, LogLevel.Err, $"serf: Error decoding message of type {message[0]}");
         }
     }
 
@@ -66,22 +66,22 @@ public sealed partial class SerfNode : ISwimObserver
 
     void ISwimObserver.CollectBroadcasts(
         GossipTarget target, int overhead, int limit, IBroadcastSink sink) =>
-        _outbox.Fill(target, overhead, limit, sink);
+        _broadcasts.Fill(target, overhead, limit, sink);
 
     void ISwimObserver.WriteLocalState(bool join, ByteBuffer destination) =>
-        _comparison.WriteWhole(join, destination);
+        _deltaExchange.WriteWhole(join, destination);
 
     void ISwimObserver.MergeRemoteState(ReadOnlySpan<byte> state, bool join, StreamId exchange, Instant now)
     {
         if (state.IsEmpty || state[0] != (byte)SerfMessageType.PushPull)
         {
-            _node.Refusals.Write(now, LogLevel.Err, $"serf: Remote state has bad type prefix");
+            _node.ThrottledLog.Write(now, LogLevel.Err, $"serf: Remote state has bad type prefix");
             return;
         }
 
-        if (WireCodec.TryRead(state[1..], out SerfPushPullView view) != ReadStatus.Ok)
+        if (WireCodec.Read(state[1..], out SerfPushPullView view) != ReadStatus.Ok)
         {
-            _node.Refusals.Write(now, LogLevel.Err, $"serf: Failed to decode remote state");
+            _node.ThrottledLog.Write(now, LogLevel.Err, $"serf: Failed to decode remote state");
             return;
         }
 
@@ -94,7 +94,7 @@ public sealed partial class SerfNode : ISwimObserver
             _intents.Merge(view, now);
             if (!view.Store.IsEmpty)
             {
-                _items.NoteStore(now);
+                _workQueue.OnStoreSeen(now);
             }
 
             // A node receives every event sent since it joined the cluster. An event that is still in flight
@@ -105,23 +105,23 @@ public sealed partial class SerfNode : ISwimObserver
         }
     }
 
-    bool ISwimObserver.ComparesStates(Member member) => _comparison.IsPossibleWith(member);
+    bool ISwimObserver.ComparesStates(SwimMember member) => _deltaExchange.IsPossibleWith(member);
 
     void ISwimObserver.WriteDigest(ByteBuffer state, ByteBuffer digest) =>
-        _comparison.WriteDigest(state, digest);
+        _deltaExchange.WriteDigest(state, digest);
 
     bool ISwimObserver.CompareState(
         ReadOnlySpan<byte> peerState, ReadOnlySpan<byte> digest, ByteBuffer state, ByteBuffer wanted) =>
-        _comparison.TryCompare(peerState, digest, state, wanted);
+        _deltaExchange.TryCompare(peerState, digest, state, wanted);
 
     bool ISwimObserver.WriteWantedState(ReadOnlySpan<byte> wanted, ByteBuffer state) =>
-        _comparison.TryWriteWanted(wanted, state);
+        _deltaExchange.TryWriteWanted(wanted, state);
 
     int ISwimObserver.WriteAckPayload(Span<byte> destination) =>
         _coordinates?.WriteAckPayload(destination) ?? 0;
 
     void ISwimObserver.PingCompleted(
-        Member member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now) =>
+        SwimMember member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now) =>
         _coordinates?.Observe(member, roundTrip, payload, now);
 
     // The announcement may end in the call that makes it, before its caller waits for it.
@@ -137,46 +137,46 @@ public sealed partial class SerfNode : ISwimObserver
         ReadOnlySpan<byte> body = message[1..];
         switch ((SerfMessageType)message[0])
         {
-            case SerfMessageType.Leave when WireCodec.TryRead(body, out LeaveIntent leave) == ReadStatus.Ok:
-                _outbox.PassOn(message, leave.Node, isNews: _intents.Hear(leave, now));
+            case SerfMessageType.Leave when WireCodec.Read(body, out LeaveIntent leave) == ReadStatus.Ok:
+                _broadcasts.PassOn(message, leave.Node, isNew: _intents.HandleLeave(leave, now));
                 return true;
-            case SerfMessageType.Join when WireCodec.TryRead(body, out JoinIntent join) == ReadStatus.Ok:
-                _outbox.PassOn(message, join.Node, isNews: _intents.Hear(join, now));
+            case SerfMessageType.Join when WireCodec.Read(body, out JoinIntent join) == ReadStatus.Ok:
+                _broadcasts.PassOn(message, join.Node, isNew: _intents.HandleJoin(join, now));
                 return true;
             case SerfMessageType.UserEvent:
-                return _events.Hear(message, now);
-            case SerfMessageType.Query when WireCodec.TryRead(body, out QueryMessage query) == ReadStatus.Ok:
-                _outbox.PassOn(message, isNews: _queryInbox.Hear(query, now));
+                return _events.HandleEvent(message, now);
+            case SerfMessageType.Query when WireCodec.Read(body, out QueryMessage query) == ReadStatus.Ok:
+                _broadcasts.PassOn(message, isNew: _queryReceiver.HandleQuery(query, now));
                 return true;
             case SerfMessageType.QueryResponse
-                when WireCodec.TryRead(body, out QueryResponseMessage response) == ReadStatus.Ok:
-                _openQueries.Hear(response, now);
+                when WireCodec.Read(body, out QueryResponseMessage response) == ReadStatus.Ok:
+                _responses.HandleResponse(response, now);
                 return true;
             case SerfMessageType.StoreRequest when StoreRequest.TryRead(body, out StoreRequest wanted):
-                _stored?.CatchUp.Answer(wanted);
+                _stored?.CatchUp.Respond(wanted);
                 return true;
-            case SerfMessageType.StorePiece when StorePiece.TryRead(body, out StorePiece piece):
-                _stored?.CatchUp.Take(piece, now);
+            case SerfMessageType.StoreResponse when StoreResponse.TryRead(body, out StoreResponse piece):
+                _stored?.CatchUp.HandleResponse(piece, now);
                 return true;
-            case SerfMessageType.RunsRequest when RunsRequest.TryRead(body, out RunsRequest asked):
-                _runs.Hear(asked);
+            case SerfMessageType.ResultRequest when ResultRequest.TryRead(body, out ResultRequest asked):
+                _results.HandleRequest(asked);
                 return true;
-            case SerfMessageType.RunsAnswer
-                when RunsAnswer.Read(body, out ulong token, out ReadOnlySpan<byte> from) is { } report:
-                _runs.Hear(report, token, from, now);
+            case SerfMessageType.ResultResponse
+                when ResultResponse.Read(body, out ulong token, out ReadOnlySpan<byte> from) is { } report:
+                _results.HandleReport(report, token, from, now);
                 return true;
-            case SerfMessageType type when ItemMessage.HasType(type):
-                return _items.Hear(type, body, now);
-            case SerfMessageType.VoteRequest or SerfMessageType.VoteAnswer or SerfMessageType.Once:
+            case SerfMessageType type when JobMessage.HasType(type):
+                return _workQueue.HandleMessage(type, body, now);
+            case SerfMessageType.VoteRequest or SerfMessageType.VoteResponse or SerfMessageType.Once:
                 return TryHandleVote((SerfMessageType)message[0], body, now);
             case SerfMessageType.Relay:
-                return _answers.Forward(body, now);
+                return _responder.Forward(body, now);
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query
-                or SerfMessageType.QueryResponse or SerfMessageType.StoreRequest or SerfMessageType.StorePiece
-                or SerfMessageType.RunsRequest or SerfMessageType.RunsAnswer:
+                or SerfMessageType.QueryResponse or SerfMessageType.StoreRequest or SerfMessageType.StoreResponse
+                or SerfMessageType.ResultRequest or SerfMessageType.ResultResponse:
                 return false;
             default:
-                _node.Refusals.Write(
+                _node.ThrottledLog.Write(
                     now, LogLevel.Warn, $"serf: Received message of unknown type: {message[0]}");
                 return true;
         }

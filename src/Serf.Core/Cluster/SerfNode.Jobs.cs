@@ -8,13 +8,13 @@ namespace Serf.Cluster;
 public sealed partial class SerfNode
 {
     /// <summary>The work queue, for the host's <c>one:</c> handlers.</summary>
-    public IItemDesk Items => _items;
+    public IWorkQueue WorkQueue => _workQueue;
 
     /// <summary>The work queue, for clients.</summary>
-    public IJobQueues Jobs => _items.Control;
+    public IJobQueues Jobs => _workQueue.Administration;
 
-    /// <inheritdoc cref="ItemDesk.Tables"/>
-    internal ItemTables ItemTables => _items.Tables;
+    /// <inheritdoc cref="WorkQueueCoordinator.Tables"/>
+    internal WorkQueueSizes JobTables => _workQueue.Tables;
 
     /// <summary>
     /// Tells the node the host's handlers, which decide what is a job. Also before the start.
@@ -23,7 +23,7 @@ public sealed partial class SerfNode
     /// How many handlers may run at the same time, not counting workers.
     /// </param>
     public void ConfigureJobs(IReadOnlyList<HandlerRule> handlers, int processCountMax, Instant now) =>
-        _items.Configure(
+        _workQueue.Configure(
             new List<HandlerRule>(handlers).ConvertAll(static rule => rule.Filter), processCountMax, now);
 
     /// <summary>
@@ -31,15 +31,15 @@ public sealed partial class SerfNode
     /// ones. Call this before a leave or a shutdown, or jobs may run again, or stay behind on this node.
     /// </summary>
     /// <param name="limit">How long to wait for the handlers.</param>
-    /// <param name="ended">Runs at once if there is nothing to wait for.</param>
-    public void FinishItems(TimeSpan limit, Action<Instant> ended, Instant now) =>
-        _items.BeginEnd(limit, ended, now);
+    /// <param name="onCompleted">Runs at once if there is nothing to wait for.</param>
+    public void FinishJobs(TimeSpan limit, Action<Instant> onCompleted, Instant now) =>
+        _workQueue.BeginEnd(limit, onCompleted, now);
 
-    private ItemDesk NewItems(EventStore? store)
+    private WorkQueueCoordinator NewWorkQueue(EventStore? store)
     {
-        ItemDesk items = new(_node, _history, _members, _peers, store, _stored);
-        _outlet.Accepted = items.Accept;
-        _stored?.Unsent.Retimed = items.Retime;
-        return items;
+        WorkQueueCoordinator workQueue = new(_node, _eventState, _members, _peers, store, _stored);
+        _dispatcher.Accepted = workQueue.Accept;
+        _stored?.Unsent.Retimed = workQueue.Retime;
+        return workQueue;
     }
 }

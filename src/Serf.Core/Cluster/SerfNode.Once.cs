@@ -8,27 +8,27 @@ namespace Serf.Cluster;
 // The calls and messages of `serf once`.
 public sealed partial class SerfNode
 {
-    private readonly OnceDesk _once;
+    private readonly OnceCoordinator _once;
 
     /// <summary>Asks the voters which call may start the command of a key.</summary>
     /// <returns>Null, or the reason why the call was refused. The client gets no result then.</returns>
-    public string? BeginOnce(in OnceOrder order, OnceClient client, Instant now) =>
-        _once.Begin(order, client, now);
+    public string? BeginOnce(in OnceParameters parameters, OnceClient client, Instant now) =>
+        _once.Begin(parameters, client, now);
 
     /// <summary>A client tells what has become of the command of a call that has won.</summary>
     /// <param name="detail">The exit status, or why it could not start.</param>
     /// <param name="isThere">False when the client is gone. Its command then counts as ended.</param>
     /// <returns>Null, or the reason for a refusal.</returns>
     public string? ReportOnceRun(
-        in OnceOrder order, OnceTicket ticket, RunNews news, string detail, Func<bool> isThere,
+        in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere,
         Instant now) =>
-        _once.Report(order, ticket, news, detail, isThere, now);
+        _once.Report(parameters, ticket, state, detail, isThere, now);
 
     /// <summary>Makes new voters from the live members, if no majority of the present ones answers.</summary>
-    /// <param name="ended">Receives null or the error, and the names of the voters.</param>
-    public void BeginVoterReset(Action<string?, string> ended, Instant now) => _once.BeginReset(ended, now);
+    /// <param name="onCompleted">Receives null or the error, and the names of the voters.</param>
+    public void BeginVoterReset(Action<string?, string> onCompleted, Instant now) => _once.BeginReset(onCompleted, now);
 
-    /// <inheritdoc cref="OnceDesk.Stats"/>
+    /// <inheritdoc cref="OnceCoordinator.Stats"/>
     public IReadOnlyList<KeyValuePair<string, string>> OnceStats() => _once.Stats();
 
     /// <returns>False if the message cannot be decoded.</returns>
@@ -37,13 +37,13 @@ public sealed partial class SerfNode
         switch (type)
         {
             case SerfMessageType.VoteRequest when VoteRequest.Read(body) is { } request:
-                _once.Hear(request);
+                _once.HandleVoteRequest(request);
                 return true;
-            case SerfMessageType.VoteAnswer when VoteAnswer.Read(body) is { } answer:
-                _once.Hear(answer);
+            case SerfMessageType.VoteResponse when VoteResponse.Read(body) is { } response:
+                _once.HandleVoteResponse(response);
                 return true;
             default:
-                return type == SerfMessageType.Once && _once.Hear(body, now);
+                return type == SerfMessageType.Once && _once.HandleMessage(body, now);
         }
     }
 }

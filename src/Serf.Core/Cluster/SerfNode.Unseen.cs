@@ -10,10 +10,10 @@ public sealed partial class SerfNode
 {
     /// <summary>Remembers the members across restarts. Call this once, before the start.</summary>
     /// <param name="content">The file; empty if there is none.</param>
-    public void KeepMembers(ReadOnlySpan<byte> content, RollWrite write, Instant now)
+    public void KeepMembers(ReadOnlySpan<byte> content, MemberFileWrite write, Instant now)
     {
-        _node.Roll = _roll;
-        _roll.Load(content, write, now);
+        _node.PersistedMembers = _persistedMembers;
+        _persistedMembers.Load(content, write, now);
     }
 
     /// <summary>
@@ -23,7 +23,7 @@ public sealed partial class SerfNode
     public List<MemberInfo> FailedBefore(Instant now)
     {
         List<MemberInfo> members = [];
-        foreach (ByteString name in _earlyIntents.Strangers(now + -RunDesk.JoinTime))
+        foreach (ByteString name in _earlyIntents.UnverifiedMembers(now + -ResultCollector.JoinTime))
         {
             if (_lost.Find(name.Span) is { } peer && !_members.HasAliveAt(peer.Address)
                 && now - peer.LeaveTime <= Options.ReconnectTimeout)
@@ -39,8 +39,8 @@ public sealed partial class SerfNode
     public List<MemberInfo> MembersOfCluster(Instant now) =>
     [
         .. Members(),
-        .. _runs.Selection.Unseen(now).ConvertAll(DescribeUnseen),
-        .. _runs.Selection.UnseenLeft().ConvertAll(
+        .. _results.Selection.Unseen(now).ConvertAll(DescribeUnseen),
+        .. _results.Selection.UnseenLeft().ConvertAll(
             name => DescribeUnseen(name) with { Status = MemberStatus.Left, Reason = "left" }),
     ];
 

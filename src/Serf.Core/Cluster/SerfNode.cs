@@ -20,42 +20,42 @@ public sealed partial class SerfNode
     private const int PassCountMax = 8;
 
     private readonly NodeContext _node;
-    private readonly ClusterMembers _members;
+    private readonly ClusterMemberTable _members;
     private readonly LostPeers _lost;
-    private readonly MemberBook _book;
-    private readonly IntentBook _intents;
-    private readonly MemberRoll _roll;
-    private readonly MoveWatch _moves;
-    private readonly EventHistory _history;
-    private readonly EqualEvents _equal;
+    private readonly MembershipTracker _membership;
+    private readonly IntentTracker _intents;
+    private readonly PersistedMembers _persistedMembers;
+    private readonly AddressChangeDetector _addressChanges;
+    private readonly UserEventState _eventState;
+    private readonly EventCollisionResolver _collisions;
     private readonly EarlyEvents _early;
     private readonly RecentIntents _earlyIntents = new(Limits.RecentIntentCountMax);
-    private readonly EventGaps _gaps;
-    private readonly EventIntake _events;
+    private readonly EventGapDetector _gaps;
+    private readonly UserEventProcessor _events;
     private readonly EventReplay _replay;
-    private readonly ClusterComparison _comparison;
+    private readonly SerfDeltaExchange _deltaExchange;
     private readonly StoredDelivery? _stored;
-    private readonly EventOutlet _outlet;
-    private readonly Outbox _outbox;
-    private readonly PeerCalls _peers;
+    private readonly EventDispatcher _dispatcher;
+    private readonly BroadcastQueues _broadcasts;
+    private readonly PeerClient _peers;
     private readonly LamportClock _queryClock = new();
-    private readonly OpenQueries _openQueries;
-    private readonly AnswerDesk _answers;
-    private readonly QueryInbox _queryInbox;
-    private readonly QueryDesk _queries;
+    private readonly QueryResponseCollector _responses;
+    private readonly QueryResponder _responder;
+    private readonly QueryReceiver _queryReceiver;
+    private readonly QuerySender _queries;
     private readonly KeyOperations _keys;
-    private readonly NameVote _vote;
-    private readonly CoordinateBook? _coordinates;
-    private readonly PeerSearch _search;
-    private readonly SeedSearch _seeds;
-    private readonly Rejoin _rejoin;
-    private readonly JoinCalls _joins;
-    private readonly LeaveCall _leave;
-    private readonly RunDesk _runs;
-    private readonly ItemDesk _items;
-    private readonly WaitingCalls _forceLeaves;
-    private readonly WaitingCalls _tagChanges;
-    private readonly OwnTags _tags;
+    private readonly NameConflictResolver _nameConflicts;
+    private readonly CoordinateTracker? _coordinates;
+    private readonly Reconnector _reconnector;
+    private readonly SeedReconnector _seeds;
+    private readonly SnapshotRejoiner _rejoin;
+    private readonly JoinOperations _joins;
+    private readonly LeaveOperation _leave;
+    private readonly ResultCollector _results;
+    private readonly WorkQueueCoordinator _workQueue;
+    private readonly BroadcastWaiters _forceLeaves;
+    private readonly BroadcastWaiters _tagChanges;
+    private readonly LocalTags _tags;
 
     // Advance runs the parts in this order.
     private readonly NodePart[] _parts;
@@ -75,61 +75,64 @@ public sealed partial class SerfNode
         Validate(options);
         ValidateName(options, swimOptions.Name);
         _node = new NodeContext(options, effects, swimEffects, seed) { Snapshot = snapshot };
-        _node.Swim = new SwimNode(swimOptions, swimEffects, this, _node.Chance.NextUInt64());
+        _node.Swim = new SwimNode(swimOptions, swimEffects, this, _node.Random.NextUInt64());
         LamportClock memberClock = new();
-        _history = NewHistory(options, ~seed);
+        _eventState = NewEventState(options, ~seed);
 
-        _members = new ClusterMembers(swimOptions.Name);
+        _members = new ClusterMemberTable(swimOptions.Name);
         _lost = new LostPeers(_members);
-        _peers = new PeerCalls(_node);
-        LongEvents longEvents = new(_node, _peers, _members);
-        _outbox = new Outbox(_node, _members, longEvents);
-        _outlet = new EventOutlet(_node, memberClock);
-        RecentNews news = new(_node);
-        _book = new(_node, _members, _earlyIntents, _lost, news, _outlet, _outbox, _history);
-        _intents = new IntentBook(_node, memberClock, _members, _earlyIntents, _lost, news, _book, _outbox);
-        Introductions introductions = new(_node, _members, _intents, news, _history);
-        _roll = new MemberRoll(_node, _members, _earlyIntents, _history);
-        _moves = new MoveWatch(_node, _peers);
+        _peers = new PeerClient(_node);
+        LongEventSender longEvents = new(_node, _peers, _members);
+        _broadcasts = new BroadcastQueues(_node, _members, longEvents);
+        _dispatcher = new EventDispatcher(_node, memberClock);
+        RecentMemberChanges changes = new(_node);
+        _membership = new(_node, _members, _earlyIntents, _lost, changes, _dispatcher, _broadcasts, _eventState);
+        _intents =
+            new IntentTracker(_node, memberClock, _members, _earlyIntents, _lost, changes, _membership, _broadcasts);
+        JoinSync joinSync = new(_node, _members, _intents, changes, _eventState);
+        _persistedMembers = new PersistedMembers(_node, _members, _earlyIntents, _eventState);
+        _addressChanges = new AddressChangeDetector(_node, _peers);
 
-        EventTrim trim = new(_node, _history, _members, _lost);
-        _equal = new EqualEvents(_node) { SendAgain = SendAgain };
-        _gaps = new EventGaps(_node, _history, trim, _members);
+        EventBufferRetention trim = new(_node, _eventState, _members, _lost);
+        _collisions = new EventCollisionResolver(_node) { SendAgain = SendAgain };
+        _gaps = new EventGapDetector(_node, _eventState, trim, _members);
         _stored = NewStored(store);
-        _items = NewItems(store?.Store);
-        _early = new EarlyEvents(_node, _history, _outbox, _stored?.Unsent);
-        _events = new EventIntake(
-            _node, _history, _early, _gaps, trim, _members, _outbox, _outlet, _equal, _stored, _items);
-        _replay = new EventReplay(_node, _history, _events, _early, _gaps, _members, _lost, _stored);
-        _comparison = new ClusterComparison(_node, _history, _members, _intents, _replay, _queryClock);
+        _workQueue = NewWorkQueue(store?.Store);
+        _early = new EarlyEvents(_node, _eventState, _broadcasts, _stored?.Unsent);
+        _events = new UserEventProcessor(
+            _node, _eventState, _early, _gaps, trim, _members, _broadcasts, _dispatcher, _collisions, _stored,
+            _workQueue);
+        _replay = new EventReplay(_node, _eventState, _events, _early, _gaps, _members, _lost, _stored);
+        _deltaExchange = new SerfDeltaExchange(_node, _eventState, _members, _intents, _replay, _queryClock);
 
-        _openQueries = new OpenQueries(_node, _members);
-        _answers = new AnswerDesk(_node, _members, _openQueries, _peers);
-        _queryInbox = new QueryInbox(
-            _node, _queryClock, _answers, new InternalQueries(_node, _members, _answers), _outlet);
-        _queries = new QueryDesk(_node, _queryClock, _members, _openQueries, _queryInbox, _outbox);
+        _responses = new QueryResponseCollector(_node, _members);
+        _responder = new QueryResponder(_node, _members, _responses, _peers);
+        _queryReceiver = new QueryReceiver(
+            _node, _queryClock, _responder, new InternalQueries(_node, _members, _responder), _dispatcher);
+        _queries = new QuerySender(_node, _queryClock, _members, _responses, _queryReceiver, _broadcasts);
         _keys = new KeyOperations(_node, _members, _queries);
-        RunSelection selection = new(_node, _members, _earlyIntents, _lost, _history);
-        _runs = new RunDesk(_node, _members, selection, _history, _peers, _items);
-        _once = new OnceDesk(_node, _members, _earlyIntents, _peers);
-        _vote = new NameVote(_node, _members, _queries, _peers, Shutdown);
-        Dialer dialer = new(_node, _peers, _book, _intents);
-        _search = new PeerSearch(_node, _members, _lost, dialer, _peers);
-        FailedPings failedPings = new(_node, _members, _search, dialer, _peers);
-        _rejoin = new Rejoin(_node, _members, _lost, dialer);
-        _seeds = new SeedSearch(_node, _members, dialer);
-        _joins = new JoinCalls(_node, _members, _peers, _intents);
-        _leave = new LeaveCall(_node, _members, _intents, _outbox);
-        _forceLeaves = new WaitingCalls(_node, "timed out broadcasting node removal");
-        _tagChanges = new WaitingCalls(_node, "timeout waiting for update broadcast");
-        _tags = new OwnTags(_node, _tagChanges);
-        _coordinates = options.DisableCoordinates ? null : new CoordinateBook(_node, _members);
-        _book.Followers = (introductions, _openQueries);
+        ResultSelection selection = new(_node, _members, _earlyIntents, _lost, _eventState);
+        _results = new ResultCollector(_node, _members, selection, _eventState, _peers, _workQueue);
+        _once = new OnceCoordinator(_node, _members, _earlyIntents, _peers);
+        _nameConflicts = new NameConflictResolver(_node, _members, _queries, _peers, Shutdown);
+        JoinDialer dialer = new(_node, _peers, _membership, _intents);
+        _reconnector = new Reconnector(_node, _members, _lost, dialer, _peers);
+        FailedMemberPinger failedPings = new(_node, _members, _reconnector, dialer, _peers);
+        _rejoin = new SnapshotRejoiner(_node, _members, _lost, dialer);
+        _seeds = new SeedReconnector(_node, _members, dialer);
+        _joins = new JoinOperations(_node, _members, _peers, _intents);
+        _leave = new LeaveOperation(_node, _members, _intents, _broadcasts);
+        _forceLeaves = new BroadcastWaiters(_node, "timed out broadcasting node removal");
+        _tagChanges = new BroadcastWaiters(_node, "timeout waiting for update broadcast");
+        _tags = new LocalTags(_node, _tagChanges);
+        _coordinates = options.DisableCoordinates ? null : new CoordinateTracker(_node, _members);
+        _membership.Followers = (joinSync, _responses);
         _parts =
         [
-            _leave, _book, _intents, _search, failedPings, _rejoin, _seeds, _outbox, trim, _gaps, _equal,
-            _outlet, longEvents, introductions, _forceLeaves, _tagChanges, _joins, _openQueries, _answers,
-            _runs, _once, _items, _roll, .. _stored?.Parts ?? [],
+            _leave, _membership, _intents, _reconnector, failedPings, _rejoin, _seeds, _broadcasts, trim, _gaps,
+            _collisions,
+            _dispatcher, longEvents, joinSync, _forceLeaves, _tagChanges, _joins, _responses, _responder,
+            _results, _once, _workQueue, _persistedMembers, .. _stored?.Parts ?? [],
         ];
         SetClocks(memberClock, snapshot);
     }
@@ -139,8 +142,8 @@ public sealed partial class SerfNode
     /// </summary>
     public bool IsRejoining => _rejoin.IsFirstRound;
 
-    /// <inheritdoc cref="RunDesk.HasRoomForReader"/>
-    public bool HasRoomForRunReader => _runs.HasRoomForReader;
+    /// <inheritdoc cref="ResultCollector.HasRoomForReader"/>
+    public bool HasRoomForRunReader => _results.HasRoomForReader;
 
     /// <summary>The gossip layer. The host hands packets and streams to it directly.</summary>
     public SwimNode Swim => _node.Swim;
@@ -182,20 +185,20 @@ public sealed partial class SerfNode
 
     /// <summary>The logical clocks: of intents, of user events, of queries.</summary>
     internal (ulong Member, ulong Event, ulong Query) ClockTimes =>
-        (_intents.Time, _history.Clock.Time, _queryClock.Time);
+        (_intents.Time, _eventState.Clock.Time, _queryClock.Time);
 
     /// <summary>Events of earlier Lamport times are not delivered.</summary>
-    internal ulong EventTimeMin => _history.TimeMin;
+    internal ulong EventTimeMin => _eventState.TimeMin;
 
     /// <summary>Messages that wait to be gossiped, without those of the gossip layer.</summary>
     internal (int Intents, int Events, int Queries) QueueDepths =>
-        (_outbox.IntentCount, _outbox.EventCount, _outbox.QueryCount);
+        (_broadcasts.IntentCount, _broadcasts.EventCount, _broadcasts.QueryCount);
 
     /// <summary>Sums over the members and intents that this node knows.</summary>
-    internal StatusSums StatusSums => _members.Sums;
+    internal IntentChecksums StatusSums => _members.Sums;
 
     /// <summary>Some member events are held back, so the application does not know them yet.</summary>
-    internal bool HoldsMemberEvents => _outlet.HoldsMemberEvents;
+    internal bool HoldsMemberEvents => _dispatcher.HoldsMemberEvents;
 
     /// <summary>Checks the options before anything is opened.</summary>
     /// <exception cref="SerfException">
@@ -224,9 +227,9 @@ public sealed partial class SerfNode
             };
         }
 
-        if (OwnTags.Fault(options.Tags, version) is { } fault)
+        if (LocalTags.Error(options.Tags, version) is { } error)
         {
-            throw new SerfException(fault) { Setting = "tags" };
+            throw new SerfException(error) { Setting = "tags" };
         }
     }
 
@@ -234,22 +237,22 @@ public sealed partial class SerfNode
     /// <exception cref="SerfException">Peers would refuse the name, or the options forbid it.</exception>
     public static void ValidateName(SerfOptions options, ByteString name)
     {
-        if (NodeName.Fault(name.Span, options.ValidateNodeNames) is { } fault)
+        if (NodeName.Error(name.Span, options.ValidateNodeNames) is { } error)
         {
-            throw new SerfException(fault) { Setting = "node_name" };
+            throw new SerfException(error) { Setting = "node_name" };
         }
     }
 
     /// <summary>Announces the node, which raises its own member-join, and starts the timers.</summary>
     public void Start(Instant now)
     {
-        _book.Start(now);
+        _membership.Start(now);
         _intents.Start(now);
-        _outbox.Start(now);
+        _broadcasts.Start(now);
         Swim.Start(now);
         _stored?.CatchUp.Start(now);
-        _items.Start(now);
-        _search.Start(now);
+        _workQueue.Start(now);
+        _reconnector.Start(now);
         _seeds.Start(now);
         if (_node.Snapshot?.KnownPeers is { Count: > 0 } peers)
         {
@@ -290,15 +293,15 @@ public sealed partial class SerfNode
 
         _node.State = LifecycleState.Shutdown;
         Swim.Shutdown();
-        _outlet.Flush();
+        _dispatcher.Flush();
         _joins.Abandon();
         _forceLeaves.EndAll(isSent: false);
         _tagChanges.EndAll(isSent: false);
         _leave.End();
         _node.RunLaterWork(now);
-        _openQueries.EndAll();
+        _responses.EndAll();
         _node.RunLaterWork(now);
-        _items.Close();
+        _workQueue.Close();
         _node.Snapshot?.Close(_intents.Time);
     }
 
@@ -309,18 +312,18 @@ public sealed partial class SerfNode
     /// </summary>
     /// <param name="ignoreOld">User events older than the join are not delivered.</param>
     public void BeginJoin(
-        IReadOnlyList<JoinTarget> targets, bool ignoreOld, CallEnded ended, Instant now) =>
-        _joins.Begin(targets, ignoreOld, ended, now);
+        IReadOnlyList<JoinTarget> targets, bool ignoreOld, CallCompleted onCompleted, Instant now) =>
+        _joins.Begin(targets, ignoreOld, onCompleted, now);
 
-    public void BeginLeave(CallEnded ended, Instant now) =>
-        _leave.Begin((error, count, at) => _once.HandOver(end => ended(error, count, end), at), now);
+    public void BeginLeave(CallCompleted onCompleted, Instant now) =>
+        _leave.Begin((error, count, at) => _once.HandOver(end => onCompleted(error, count, end), at), now);
 
     /// <summary>
     /// Changes a failed member to left. With <paramref name="prune"/>, also removes it from the list.
     /// </summary>
-    public void BeginForceLeave(ReadOnlySpan<byte> name, bool prune, CallEnded ended, Instant now)
+    public void BeginForceLeave(ReadOnlySpan<byte> name, bool prune, CallCompleted onCompleted, Instant now)
     {
-        WaitingCalls.Call waiting = _forceLeaves.Add(ended, now);
+        BroadcastWaiters.Call waiting = _forceLeaves.Add(onCompleted, now);
         if (State == LifecycleState.Shutdown)
         {
             _forceLeaves.End(waiting, isSent: false);
@@ -331,7 +334,7 @@ public sealed partial class SerfNode
         ReadOnlySpan<byte> message = _intents.MakeLeave(name, prune, now, isForced: true);
         if (_members.HasOtherAlive)
         {
-            _outbox.AddIntent(message, (isSent, _) => _forceLeaves.End(waiting, isSent));
+            _broadcasts.AddIntent(message, (isSent, _) => _forceLeaves.End(waiting, isSent));
         }
         else
         {
@@ -340,8 +343,8 @@ public sealed partial class SerfNode
     }
 
     /// <summary>Replaces the tags. A set that is too long fails at once and changes nothing.</summary>
-    public void BeginSetTags(Tags tags, CallEnded ended, Instant now) =>
-        _tags.BeginSet(tags, _items.HasHandlers, ended, now);
+    public void BeginSetTags(Tags tags, CallCompleted onCompleted, Instant now) =>
+        _tags.BeginSet(tags, _workQueue.HasHandlers, onCompleted, now);
 
     /// <summary>
     /// Makes every node change or list its keys, this one included. The call completes when all members that
@@ -351,8 +354,8 @@ public sealed partial class SerfNode
     /// <param name="key">Empty for a list.</param>
     /// <param name="report">Receives the answers. It is final when the call completes.</param>
     public void BeginKeyOperation(
-        KeyOperation operation, ReadOnlySpan<byte> key, KeyReport report, CallEnded ended, Instant now) =>
-        _keys.Begin(operation, key, report, ended, now);
+        KeyOperation operation, ReadOnlySpan<byte> key, KeyReport report, CallCompleted onCompleted, Instant now) =>
+        _keys.Begin(operation, key, report, onCompleted, now);
 
     /// <summary>Sends a custom event to the cluster, this node included.</summary>
     /// <param name="payload">Null for none.</param>
@@ -360,15 +363,15 @@ public sealed partial class SerfNode
     /// Seconds after which handlers no longer run for the event; 0 for no limit. Only an event store keeps
     /// it.
     /// </param>
-    /// <param name="ended">
+    /// <param name="onCompleted">
     /// Called with the Lamport time of the event, and null or the reason why it was refused. With an event
     /// store, the call comes once the event is on disk, so a success survives even if all processes die.
     /// Without one, the call comes before this method returns.
     /// </param>
     public void SendUserEvent(
         ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime,
-        Action<ulong, EventRefusal?> ended, Instant now) =>
-        _events.Send(name, payload, coalesce, lifetime, ended, now);
+        Action<ulong, EventRejection?> onCompleted, Instant now) =>
+        _events.Send(name, payload, coalesce, lifetime, onCompleted, now);
 
     /// <summary>
     /// Queries the cluster, this node included. The query waits for all members that its filters select and
@@ -376,14 +379,14 @@ public sealed partial class SerfNode
     /// answered, or when it times out.
     /// </summary>
     /// <returns>Null, or the reason why the query was refused. The sink is not called then.</returns>
-    public EventRefusal? BeginQuery(QueryParameters parameters, IQuerySink sink, Instant now) =>
+    public EventRejection? BeginQuery(QueryParameters parameters, IQuerySink sink, Instant now) =>
         _queries.Begin(parameters, sink, now);
 
     /// <summary>Closes a query whose answers are no longer needed. Its sink is not called again.</summary>
-    public void AbandonQuery(IQuerySink sink) => _openQueries.Abandon(sink);
+    public void AbandonQuery(IQuerySink sink) => _responses.Abandon(sink);
 
     /// <summary>The rollout sends no more batches.</summary>
-    public void EndRollout(QueryRollout rollout) => _queryInbox.EndRollout(rollout);
+    public void EndRollout(QueryRollout rollout) => _queryReceiver.EndRollout(rollout);
 
     /// <summary>Asks all members for the results of their handlers for an event.</summary>
     /// <param name="follows">
@@ -394,26 +397,26 @@ public sealed partial class SerfNode
     public string? BeginRunWatch(
         EventId id,
         bool follows,
-        RetryOrder retry,
+        RetryRequest retry,
         int outputSizeMax,
         TimeSpan limit,
-        IRunSink sink,
+        IResultSink sink,
         Instant now,
         ByteString only = default) =>
-        _runs.Watch(id, follows, retry, outputSizeMax, limit, sink, now, only);
+        _results.Watch(id, follows, retry, outputSizeMax, limit, sink, now, only);
 
-    /// <summary>A member waits for the results of some event, and wants <see cref="NoteRuns"/>.</summary>
-    public bool AreRunsAwaited => _runs.Answers.IsAwaited;
+    /// <summary>A member waits for the results of some event, and wants <see cref="OnResultsChanged"/>.</summary>
+    public bool AreRunsAwaited => _results.Responder.IsAwaited;
 
     /// <summary>The handlers have received an event, or one of them has ended.</summary>
-    public void NoteRuns(EventId id, Instant now) => _runs.Answers.NoteNews(id, now);
+    public void OnResultsChanged(EventId id, Instant now) => _results.Responder.OnResultsChanged(id, now);
 
-    public void AbandonRunWatch(IRunSink sink) => _runs.Abandon(sink);
+    public void AbandonRunWatch(IResultSink sink) => _results.Abandon(sink);
 
     /// <summary>Answers a query, at most once.</summary>
     /// <returns>Null, or the reason why no answer was sent, such as <c>response already sent</c>.</returns>
     public string? Respond(QueryEvent query, ReadOnlySpan<byte> payload, Instant now) =>
-        _answers.Respond(query, payload, now);
+        _responder.Respond(query, payload, now);
 
     /// <summary>
     /// Reports to the sender of a query why this node has no answer. The host may call this while an event is
@@ -422,14 +425,14 @@ public sealed partial class SerfNode
     /// <param name="mayChange">An answer may still follow.</param>
     /// <param name="detail">The reason for a failure, a newline, and the last line of the output.</param>
     public void Report(QueryEvent query, QuerySilence reason, bool mayChange, byte[] detail) =>
-        _node.Later(now => _answers.Report(query, reason, mayChange, detail, now));
+        _node.Later(now => _responder.Report(query, reason, mayChange, detail, now));
 
     /// <summary>
     /// Joins the configured addresses that do not belong to a member. <see cref="ISerfEffects.SeedsWanted"/>
     /// asks for this call.
     /// </summary>
     /// <param name="targets">All configured addresses, freshly resolved.</param>
-    public void TrySeeds(IReadOnlyList<JoinTarget> targets, Instant now) => _seeds.Try(targets, now);
+    public void JoinSeeds(IReadOnlyList<JoinTarget> targets, Instant now) => _seeds.Dial(targets, now);
 
     /// <summary>The machine's address has changed. Announces the new address to the cluster.</summary>
     /// <returns>False if the node cannot use the address, or is shutting down.</returns>
@@ -453,7 +456,7 @@ public sealed partial class SerfNode
     /// Call this when a client has read <see cref="Members"/> and follows the events from there on. Each
     /// change that the list shows will be delivered.
     /// </summary>
-    public void NoteListed() => _outlet.NoteListed();
+    public void OnMembersListed() => _dispatcher.OnMembersListed();
 
     /// <returns>A copy of the node's own coordinate; null if coordinates are off.</returns>
     public Coordinate? GetCoordinate() => _coordinates?.Find(Name.Span);
@@ -472,15 +475,15 @@ public sealed partial class SerfNode
         List<KeyValuePair<string, string>> stats =
         [
             .. EncryptionState.Stats(Swim.Options.Encryption),
-            new("event_queue", Text((ulong)(_outbox.EventCount + _early.Count))),
-            new("event_time", Text(_history.Clock.Time)),
+            new("event_queue", Text((ulong)(_broadcasts.EventCount + _early.Count))),
+            new("event_time", Text(_eventState.Clock.Time)),
             new("failed", Text((ulong)(_members.Failed.Count + failedBefore))),
             new("health_score", Text((ulong)Swim.HealthScore)),
-            new("intent_queue", Text((ulong)_outbox.IntentCount)),
+            new("intent_queue", Text((ulong)_broadcasts.IntentCount)),
             new("left", Text((ulong)_members.Left.Count)),
             new("member_time", Text(_intents.Time)),
             new("members", Text((ulong)(_members.Count + failedBefore))),
-            new("query_queue", Text((ulong)_outbox.QueryCount)),
+            new("query_queue", Text((ulong)_broadcasts.QueryCount)),
             new("query_time", Text(_queryClock.Time)),
         ];
         if (_coordinates is not null)
@@ -503,11 +506,11 @@ public sealed partial class SerfNode
     {
         List<KeyValuePair<string, string>> losses =
         [
-            new("broadcasts", Text((ulong)(_outbox.DroppedCount + Swim.Broadcasts.DroppedCount))),
-            new("jobs", Text(_items.LostCount)),
+            new("broadcasts", Text((ulong)(_broadcasts.DroppedCount + Swim.Broadcasts.DroppedCount))),
+            new("jobs", Text(_workQueue.LostCount)),
             new("late_events", Text(_events.LateCount)),
             new("missed_events", Text(_gaps.MissedCount + (_stored?.CatchUp.LostCount ?? 0))),
-            new("refused_events", Text(_events.RefusedCount)),
+            new("refused_events", Text(_events.RejectedCount)),
         ];
         losses.RemoveAll(static loss => loss.Value == "0");
         return losses;
@@ -520,10 +523,10 @@ public sealed partial class SerfNode
 
     internal void BeginRejoin(IReadOnlyList<KnownPeer> peers, Instant now) => _rejoin.Begin(peers, now);
 
-    private static EventHistory NewHistory(SerfOptions options, ulong seed)
+    private static UserEventState NewEventState(SerfOptions options, ulong seed)
     {
         Prng keys = new(seed);
-        return new EventHistory(
+        return new UserEventState(
             new EventBuffer(options.EventBufferCount, (keys.NextUInt64(), keys.NextUInt64())));
     }
 
@@ -534,36 +537,36 @@ public sealed partial class SerfNode
             return null;
         }
 
-        return new(_node, store.Value, _history, _equal, _outlet, _members, _peers, _outbox);
+        return new(_node, store.Value, _eventState, _collisions, _dispatcher, _members, _peers, _broadcasts);
     }
 
-    private void SendAgain(UserEvent twin, ulong timeMin, Instant now) =>
-        _events.SendAgain(twin, timeMin, (again, at) => _runs.Rename(twin.Id, again, at), now);
+    private void SendAgain(UserEvent collision, ulong timeMin, Instant now) =>
+        _events.SendAgain(collision, timeMin, (again, at) => _results.Rename(collision.Id, again, at), now);
 
     internal static string Text(ulong value) => value.ToString(CultureInfo.InvariantCulture);
 
     private void SetClocks(LamportClock memberClock, SnapshotLog? snapshot)
     {
         // Time 0 is never sent, so that any intent is newer than a fresh record.
-        memberClock.Take();
-        _history.Clock.WitnessClock(1);
-        _queryClock.Take();
-        ClusterStay? stay = snapshot?.LastStay;
+        memberClock.Increment();
+        _eventState.Clock.WitnessClock(1);
+        _queryClock.Increment();
+        PreviousMembership? stay = snapshot?.LastStay;
         bool isStored = _stored is { Writer.HasPast: true };
-        _history.HasPast = isStored || snapshot is { HasPast: true } || stay is not null;
+        _eventState.HasPast = isStored || snapshot is { HasPast: true } || stay is not null;
 
         // An event store has a more accurate record of the node's progress.
-        _history.LastStay = isStored ? new ClusterStay(stay?.Peers ?? [], _stored!.Writer.TimeMax) : stay;
+        _eventState.LastStay = isStored ? new PreviousMembership(stay?.Peers ?? [], _stored!.Writer.TimeMax) : stay;
         if (snapshot is not null)
         {
             (ulong memberTime, ulong eventTime, ulong queryTime) = snapshot.Times;
             memberClock.Witness(memberTime);
-            _history.Clock.Witness(eventTime);
+            _eventState.Clock.Witness(eventTime);
             _queryClock.Witness(queryTime);
 
             // An event store has a more accurate record of which events were delivered.
-            _history.TimeMin = isStored ? _history.TimeMin : eventTime + 1;
-            _queryInbox.TimeMin = queryTime + 1;
+            _eventState.TimeMin = isStored ? _eventState.TimeMin : eventTime + 1;
+            _queryReceiver.TimeMin = queryTime + 1;
         }
     }
 }

@@ -72,7 +72,7 @@ public sealed record SerfOptions
     public int QueryTimeoutMultiplier { get; init; } = 16;
 
     /// <summary>Time after which an answer is sent once more, in case it was lost. Zero for never.</summary>
-    public TimeSpan AnswerRepeatDelay { get; init; } = TimeSpan.FromMilliseconds(250);
+    public TimeSpan ResponseRepeatDelay { get; init; } = TimeSpan.FromMilliseconds(250);
 
     public int UserEventSizeMax { get; init; } = 512;
 
@@ -102,7 +102,7 @@ public sealed record SerfOptions
     /// Pause between two votes on the node's own name, so that repeated claims do not make the cluster vote
     /// all the time.
     /// </summary>
-    public TimeSpan NameConflictPause { get; init; } = TimeSpan.FromMinutes(1);
+    public TimeSpan NameConflictDelay { get; init; } = TimeSpan.FromMinutes(1);
 
     /// <summary>
     /// Refuses node names of more than 128 characters, or with characters other than ASCII letters, digits,

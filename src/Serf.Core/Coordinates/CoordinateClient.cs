@@ -25,9 +25,9 @@ public sealed class CoordinateClient
     public CoordinateClient(CoordinateOptions options, ulong seed, Func<double>? draw = null)
     {
         Invariant.Holds(options.Dimensions > 0);
-        Prng chance = new(seed);
+        Prng random = new(seed);
         Options = options;
-        _draw = draw ?? (() => chance.NextDouble());
+        _draw = draw ?? (() => random.NextDouble());
         _direction = new double[options.Dimensions];
         _adjustments = new double[options.AdjustmentCount];
         _nanosecondsMax = options.RoundTripMax.Ticks * TimeSpan.NanosecondsPerTick;

@@ -56,10 +56,11 @@ public static partial class Limits
     public const int SnapshotFailedCountMax = 1024;
 
     /// <summary>Members that still count after a restart. Failed ones come first.</summary>
-    public const int RollCountMax = RecentIntentCountMax;
+    public const int PersistedMemberCountMax = RecentIntentCountMax;
 
     /// <summary>Bytes of their file: enough for the longest names and tags.</summary>
-    public const int RollSizeMax = (RollCountMax + FormerTagsCountMax) * (NameSizeMax + (3 * MetaSizeMax));
+    public const int PersistedMemberSizeMax =
+        (PersistedMemberCountMax + FormerTagsCountMax) * (NameSizeMax + (3 * MetaSizeMax));
 
     /// <summary>Unusable lines of one snapshot that get a warning each.</summary>
     public const int SnapshotWarningCountMax = 100;
@@ -144,7 +145,7 @@ public static partial class Limits
     public const int RunTextSizeMax = 4096;
 
     /// <summary>Answers about runs that are looked up or sent at the same time.</summary>
-    public const int RunAnswerCountMax = 64;
+    public const int RunResponseCountMax = 64;
 
     /// <summary>Runs of handlers for one event that are kept; many more than there are handlers.</summary>
     public const int RunResultCountMax = 256;
@@ -219,7 +220,7 @@ public static partial class Limits
     public const int ConfigDepthMax = 64;
 
     /// <summary>Errors in one configuration file that are listed; the rest are only counted.</summary>
-    public const int ConfigFaultCountMax = 100;
+    public const int ConfigErrorCountMax = 100;
 
     /// <summary>Signals waiting for the main thread; the third one already ends the process.</summary>
     public const int SignalCountMax = 16;

@@ -56,7 +56,7 @@ public static partial class Limits
     /// <summary>
     /// One answer, as a client accepts it: a member list of a few hundred thousand members.
     /// </summary>
-    public const int RpcAnswerSizeMax = 256 * 1024 * 1024;
+    public const int RpcResponseSizeMax = 256 * 1024 * 1024;
 
     /// <summary>RPC connections open at the same time.</summary>
     public const int RpcConnectionCountMax = 1024;

@@ -56,7 +56,7 @@ public static partial class Limits
     /// <summary>
     /// Answers that wait for the disk. Further requests are dropped, and their senders retry.
     /// </summary>
-    public const int OnceAnswerCountMax = 4096;
+    public const int OnceResponseCountMax = 4096;
 
     /// <summary>Seconds for which a call may wait for a majority. It asks twice a second meanwhile.</summary>
     public const int OnceWaitSecondsMax = 3600;

@@ -6,12 +6,12 @@ public static partial class Limits
     /// <summary>
     /// Items in one question, and done marks in one message: the message fits into a packet.
     /// </summary>
-    public const int ItemsPerMessageMax = 48;
+    public const int JobsPerMessageMax = 48;
 
     /// <summary>
     /// Jobs whose done marks are in memory. Of older jobs, a node knows only that they ended.
     /// </summary>
-    public const int DoneItemCountMax = 32768;
+    public const int DoneJobCountMax = 32768;
 
     /// <summary>Blocks of Lamport times that have tombstones, and sums in one request.</summary>
     public const int JobBlockCountMax = 16384;
@@ -46,7 +46,7 @@ public static partial class Limits
     public const int JobStreamsPerMemberMax = 8;
 
     /// <summary>Marks of one item. It has several only if it has run several times.</summary>
-    public const int MarksPerItemMax = 8;
+    public const int MarksPerJobMax = 8;
 
     /// <summary>
     /// Own updates that a node keeps for members that are away. A member that misses older ones gets them
@@ -58,14 +58,14 @@ public static partial class Limits
     /// Items that a sender has given out and that are not done. With more, it stops giving out what it has
     /// sent so far, and nodes claim these items from all members.
     /// </summary>
-    public const int ItemLeaseCountMax = 16384;
+    public const int JobLeaseCountMax = 16384;
 
     /// <summary>
     /// Names in the job table, and names for which a sender lets free nodes wait. Clients can invent
     /// any number.
     /// </summary>
-    public const int ItemNameCountMax = 1024;
+    public const int JobNameCountMax = 1024;
 
     /// <summary>Pairs of a sender and a name for which a free node waits.</summary>
-    public const int ItemLineCountMax = 16384;
+    public const int JobLineCountMax = 16384;
 }

@@ -47,7 +47,7 @@ public static partial class Limits
     public const int StoreSettledCountMax = 1024;
 
     /// <summary>Requests of peers for events that wait for the disk.</summary>
-    public const int StoreAnswerCountMax = 64;
+    public const int StoreResponseCountMax = 64;
 
     /// <summary>Records in one piece that a peer fetches.</summary>
     public const int StorePieceSize = 256 * 1024;
@@ -219,7 +219,7 @@ public static partial class Limits
     public const int VerdictTellCount = 1000;
 
     /// <summary>Members that pass a suspicion on to the suspect itself: all of a small cluster.</summary>
-    public const int SuspicionTellerCount = 32;
+    public const int SuspicionInformantCount = 32;
 
     /// <summary>Members whose hosts have refused a packet, and that are checked a second time.</summary>
     public const int SecondLookCountMax = 1024;
@@ -244,7 +244,7 @@ public static partial class Limits
     /// cluster all nodes do. If all did in a large one, the packets for each member would grow with the
     /// cluster.
     /// </summary>
-    public const int ReturnTellerCount = 32;
+    public const int ReturnInformantCount = 32;
 
     /// <summary>
     /// Claims in the packet for a returned member: about as many as a gossip packet can carry.
@@ -262,7 +262,7 @@ public static partial class Limits
     /// Pings in flight above which members that have never answered are not pinged. These members may be
     /// forged, with the address of a victim.
     /// </summary>
-    public const int StrangerPingCountMax = 32;
+    public const int UnverifiedPingCountMax = 32;
 
     /// <summary>
     /// Members that a node checks for a move at the same time, and in one second. All nodes of one machine
@@ -335,7 +335,7 @@ public static partial class Limits
     /// <summary>
     /// The approximate number of nodes that exchange states with a newcomer for this reason.
     /// </summary>
-    public const int NewcomerTellerCount = 3;
+    public const int NewcomerInformantCount = 3;
 
     /// <summary>
     /// Events sent before the first contact with a peer that can still get a new Lamport time. Older ones are
@@ -390,13 +390,13 @@ public static partial class Limits
     public const int PendingQueryCountMax = 256;
 
     /// <summary>Nodes outside the list of members from which one query accepts answers.</summary>
-    public const int QueryStrangerCountMax = 1024;
+    public const int QueryUnverifiedCountMax = 1024;
 
     /// <summary>
     /// Answers and acks in one second to addresses that belong to no member. These are enough for a few
     /// queries of a node that has just joined, and too few to flood the victim of a forged query.
     /// </summary>
-    public const int StrangerAnswerCountMax = 16;
+    public const int UnverifiedResponseCountMax = 16;
 
     /// <summary>
     /// Searches in one second through all members for an address without a name. Only very old nodes leave
@@ -405,7 +405,7 @@ public static partial class Limits
     public const int UnnamedLookupCountMax = 256;
 
     /// <summary>Answers waiting to be sent a second time. Further answers are sent only once.</summary>
-    public const int RepeatedAnswerCountMax = 1024;
+    public const int RepeatedResponseCountMax = 1024;
 
     /// <summary>Names with a join or leave intent but no member yet.</summary>
     public const int RecentIntentCountMax = 4096;
@@ -480,7 +480,7 @@ public static partial class Limits
     public const long FilterWeightMax = 50_000;
 
     /// <summary>One answer to a query that is too long for a packet and goes over a stream.</summary>
-    public const int LongAnswerSizeMax = 1024 * 1024 - 4096;
+    public const int LongResponseSizeMax = 1024 * 1024 - 4096;
 
     /// <summary>
     /// The highest incarnation that is believed if another node reports it. A member only counts its own
@@ -523,7 +523,7 @@ public static partial class Limits
     public const int MdnsMessageSizeMax = 9000;
 
     /// <summary>One answer by multicast DNS: what a network carries without fragmentation.</summary>
-    public const int MdnsAnswerSizeMax = PacketBudget;
+    public const int MdnsResponseSizeMax = PacketBudget;
 
     /// <summary>Questions of one message that are answered; peers send one.</summary>
     public const int MdnsQuestionCountMax = 16;
@@ -531,13 +531,13 @@ public static partial class Limits
     /// <summary>
     /// Answers by multicast DNS in one second: each node of a large network asks once a minute.
     /// </summary>
-    public const int MdnsAnswerCountMax = 1024;
+    public const int MdnsResponseCountMax = 1024;
 
     /// <summary>
     /// The same limit for one address: many nodes may run on one host. The victim of a forged sender address
     /// receives no more than this.
     /// </summary>
-    public const int MdnsAnswersToOneCountMax = 64;
+    public const int MdnsResponsesToOneCountMax = 64;
 
     /// <summary>
     /// Messages of multicast DNS that wait for the node's thread: enough for a large network's answers to one

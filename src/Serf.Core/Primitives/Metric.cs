@@ -42,13 +42,13 @@ public sealed class Metric
     public static readonly Metric RuntimeLive = new("runtime.heap_objects", MetricKind.Gauge);
 
     /// <summary>The total time that collections have paused the process, in nanoseconds.</summary>
-    public static readonly Metric RuntimePauseTotal = new("runtime.total_gc_pause_ns", MetricKind.Gauge);
+    public static readonly Metric RuntimeDelayTotal = new("runtime.total_gc_pause_ns", MetricKind.Gauge);
 
     /// <summary>Collections since the start.</summary>
     public static readonly Metric RuntimeCollections = new("runtime.total_gc_runs", MetricKind.Gauge);
 
     /// <summary>One collection's pause, in nanoseconds.</summary>
-    public static readonly Metric RuntimePause = new("runtime.gc_pause_ns", MetricKind.Sample);
+    public static readonly Metric RuntimeDelay = new("runtime.gc_pause_ns", MetricKind.Sample);
 
     /// <summary>A client connected.</summary>
     public static readonly Metric RpcAccepted = new("agent.ipc.accept", MetricKind.Counter);
@@ -156,7 +156,7 @@ public sealed class Metric
     {
         Key = key;
         Kind = kind;
-        Place = _all.Count;
+        Index = _all.Count;
         _all.Add(this);
     }
 
@@ -168,7 +168,7 @@ public sealed class Metric
     public MetricKind Kind { get; }
 
     /// <summary>The index in <see cref="All"/>.</summary>
-    public int Place { get; }
+    public int Index { get; }
 }
 
 /// <summary>How the values of a metric are aggregated, in the order of the dump.</summary>

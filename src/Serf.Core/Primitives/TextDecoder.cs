@@ -33,7 +33,7 @@ public sealed class TextDecoder
         new TextDecoder().Decode(bytes, isLast: true);
 
     /// <returns>The offset of the first byte that is not UTF-8, or -1.</returns>
-    public static int FaultIn(ReadOnlySpan<byte> text)
+    public static int ErrorIn(ReadOnlySpan<byte> text)
     {
         if (Utf8.IsValid(text))
         {

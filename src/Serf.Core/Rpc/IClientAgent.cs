@@ -24,7 +24,7 @@ public interface IClientAgent
     long WallTime => 0;
 
     /// <summary>Why the node does not know the members of its cluster yet; null if it does.</summary>
-    string? Obstacle => null;
+    string? NotReadyReason => null;
 
     /// <summary>The token that clients must send; empty for none.</summary>
     ByteString AuthKey { get; }
@@ -41,27 +41,27 @@ public interface IClientAgent
     /// <inheritdoc cref="SerfNode.MembersOfCluster"/>
     IReadOnlyList<MemberInfo> MembersOfCluster() => Members();
 
-    /// <param name="ended">
+    /// <param name="onCompleted">
     /// Called with null, or why the event was refused. A refused event is not sent to any stream.
     /// </param>
-    void UserEvent(EventRequest request, Action<string?> ended);
+    void UserEvent(EventRequest request, Action<string?> onCompleted);
 
-    /// <param name="ended">Called with the number of addresses that have answered.</param>
-    void Join(CallEnded ended, IReadOnlyList<ByteString> addresses, bool replay);
+    /// <param name="onCompleted">Called with the number of addresses that have answered.</param>
+    void Join(CallCompleted onCompleted, IReadOnlyList<ByteString> addresses, bool replay);
 
     /// <summary>Leaves the cluster. The agent shuts down after the answer.</summary>
-    void Leave(CallEnded ended);
+    void Leave(CallCompleted onCompleted);
 
     /// <summary>Rereads the configuration. The files are read after this call has begun.</summary>
-    void Reload(Action<ReloadReply, Instant> ended) =>
-        ended(ReloadReply.Of(ReloadReply.Failed, ["this agent has no configuration"], []), Clock);
+    void Reload(Action<ReloadReply, Instant> onCompleted) =>
+        onCompleted(ReloadReply.Of(ReloadReply.Failed, ["this agent has no configuration"], []), Clock);
 
     /// <summary>The protected names in effect, in order, each with its signers as <c>NAME:KEY</c>.</summary>
     IReadOnlyList<KeyValuePair<string, List<string>>> ProtectedNames => [];
 
-    void ForceLeave(CallEnded ended, ReadOnlySpan<byte> node, bool prune);
+    void ForceLeave(CallCompleted onCompleted, ReadOnlySpan<byte> node, bool prune);
 
-    void SetTags(CallEnded ended, Tags set, IReadOnlyList<ByteString> delete);
+    void SetTags(CallCompleted onCompleted, Tags set, IReadOnlyList<ByteString> delete);
 
     /// <returns>Null, or the reason why the answer was refused.</returns>
     string? Respond(QueryEvent query, ReadOnlySpan<byte> payload);
@@ -73,18 +73,18 @@ public interface IClientAgent
     /// <param name="report">
     /// Receives the answers of the nodes. It is complete when the call has ended.
     /// </param>
-    void ChangeKeys(CallEnded ended, KeyOperation operation, ByteString key, KeyReport report);
+    void ChangeKeys(CallCompleted onCompleted, KeyOperation operation, ByteString key, KeyReport report);
 
     /// <summary>Rotates the whole cluster to a new key.</summary>
-    /// <param name="ended">
+    /// <param name="onCompleted">
     /// Called with null or why the rotation is not finished, and the steps that were done.
     /// </param>
-    void RotateKeys(RotateKeysRequest request, Action<string?, List<string>> ended);
+    void RotateKeys(RotateKeysRequest request, Action<string?, List<string>> onCompleted);
 
     /// <returns>
     /// Null, or the reason why the query was refused. The sink and the streams then receive nothing.
     /// </returns>
-    EventRefusal? Query(QueryParameters parameters, IQuerySink sink);
+    EventRejection? Query(QueryParameters parameters, IQuerySink sink);
 
     /// <summary>The sink needs no more answers. The query may have ended already.</summary>
     void AbandonQuery(IQuerySink sink);
@@ -94,10 +94,10 @@ public interface IClientAgent
 
     /// <summary>Sends an event whose handlers the client wants to follow.</summary>
     /// <param name="sent">Called with the ID of the event, and null or why it was refused.</param>
-    void Publish(EventRequest request, Action<EventId, EventRefusal?> sent);
+    void Publish(EventRequest request, Action<EventId, EventRejection?> sent);
 
     /// <returns>Null, or the reason why the request was refused. The sink then receives nothing.</returns>
-    string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IRunSink sink);
+    string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink);
 
     void ReadHistory(HistoryRequest request, IHistorySink sink);
 
@@ -111,23 +111,23 @@ public interface IClientAgent
     }
 
     /// <inheritdoc cref="SerfNode.BeginOnce"/>
-    string? Once(in OnceOrder order, OnceClient client) => "this agent does not vote";
+    string? Once(in OnceParameters parameters, OnceClient client) => "this agent does not vote";
 
     /// <inheritdoc cref="SerfNode.ReportOnceRun"/>
     string? ReportOnceRun(
-        in OnceOrder order, OnceTicket ticket, RunNews news, string detail, Func<bool> isThere) =>
+        in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere) =>
         "this agent does not vote";
 
     /// <inheritdoc cref="SerfNode.BeginVoterReset"/>
-    void ResetVoters(Action<string?, string> ended) => ended("this agent does not vote", "");
+    void ResetVoters(Action<string?, string> onCompleted) => onCompleted("this agent does not vote", "");
 
     HandlerList Handlers();
 
     /// <summary>Skips the events that wait for a handler.</summary>
-    /// <param name="ended">
+    /// <param name="onCompleted">
     /// Called with the number of skipped events, or with an error if no handler has the command.
     /// </param>
-    void SkipHandler(CallEnded ended, string command);
+    void SkipHandler(CallCompleted onCompleted, string command);
 
     /// <summary>Records a client's change in this node's log and history.</summary>
     /// <param name="name">What was changed; empty for this node.</param>

@@ -11,7 +11,7 @@ namespace Serf.Rpc;
 /// <param name="At">Milliseconds since 1970; 0 if unknown.</param>
 public sealed record JobEnd(EventId Id, string State, string Node, long At)
 {
-    public static JobEnd Of(ItemMark mark, IReadOnlyList<MemberInfo> members)
+    public static JobEnd Of(JobCompletion mark, IReadOnlyList<MemberInfo> members)
     {
         if (mark.Node == 0)
         {
@@ -26,8 +26,8 @@ public sealed record JobEnd(EventId Id, string State, string Node, long At)
 
         string state = mark.Outcome switch
         {
-            ItemOutcome.Ok => "succeeded",
-            ItemOutcome.Skipped => "cancelled",
+            JobOutcome.Ok => "succeeded",
+            JobOutcome.Skipped => "cancelled",
             _ => mark.OutcomeText,
         };
         return new JobEnd(mark.Id, state, node, mark.At);

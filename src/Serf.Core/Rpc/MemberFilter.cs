@@ -21,7 +21,7 @@ public static class MemberFilter
     public static string? CheckStatus(ByteString pattern)
     {
         bool isStatus = pattern.IsEmpty
-            || !Expression.TryCreate(pattern.Span, anchored: true, out Expression? expression, out _)
+            || !Re2Regex.TryCreate(pattern.Span, anchored: true, out Re2Regex? expression, out _)
             || Array.Exists(
                 Enum.GetValues<MemberStatus>(),
                 status => expression.Matches(ByteText.ToBytes(status.Label())));
@@ -43,7 +43,7 @@ public static class MemberFilter
         }
 
         Instant end = agent.Clock + TimeSpan.FromMilliseconds(MillisecondsMax);
-        List<(Func<MemberInfo, ByteString> Text, Expression Expression)> conditions = [];
+        List<(Func<MemberInfo, ByteString> Text, Re2Regex Expression)> conditions = [];
         string? error = null;
 
         // An empty expression for a tag matches only an empty or missing one. An empty status or name matches
@@ -77,9 +77,9 @@ public static class MemberFilter
 
         string? Add(Func<MemberInfo, ByteString> text, ByteString pattern)
         {
-            if (!Expression.TryCreate(pattern.Span, true, out Expression? expression, out string? fault))
+            if (!Re2Regex.TryCreate(pattern.Span, true, out Re2Regex? expression, out string? failure))
             {
-                return fault;
+                return failure;
             }
 
             conditions.Add((text, expression));

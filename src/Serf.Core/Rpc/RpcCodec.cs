@@ -11,10 +11,10 @@ namespace Serf.Rpc;
 public static class RpcCodec
 {
     /// <param name="coordinate">Null if the agent does not know it.</param>
-    public static ReadStatus TryReadCoordinate(ReadOnlySpan<byte> source, out Coordinate? coordinate)
+    public static ReadStatus ReadCoordinate(ReadOnlySpan<byte> source, out Coordinate? coordinate)
     {
         Span<double> vector = stackalloc double[Limits.CoordinateDimensionCountMax];
-        ReadStatus status = FieldReader.TryRead(source, out CoordinateReply reply, out _, vector);
+        ReadStatus status = FieldReader.Read(source, out CoordinateReply reply, out _, vector);
         CoordinateMessage read = reply.Coordinate;
         coordinate = status == ReadStatus.Ok && reply.IsKnown
             ? new Coordinate(read.Vector, read.Error, read.Adjustment, read.Height)
@@ -22,14 +22,14 @@ public static class RpcCodec
         return status;
     }
 
-    public static ReadStatus TryReadKeys(ReadOnlySpan<byte> source, out KeyReport report)
+    public static ReadStatus ReadKeys(ReadOnlySpan<byte> source, out KeyReport report)
     {
-        ReadStatus status = FieldReader.TryRead(source, out KeyReply reply, out _);
+        ReadStatus status = FieldReader.Read(source, out KeyReply reply, out _);
         report = new KeyReport
         {
             NodeCount = reply.NodeCount,
             ErrorCount = reply.ErrorCount,
-            AnswerCount = reply.AnswerCount,
+            ResponseCount = reply.ResponseCount,
         };
         foreach ((ByteString node, ByteString message) in (reply.Messages ?? Tags.Empty).Entries)
         {
@@ -46,18 +46,18 @@ public static class RpcCodec
     }
 
     /// <summary>Reads a <see cref="StatsReply"/>. Its sections keep the order they came in.</summary>
-    public static ReadStatus TryReadStats(
+    public static ReadStatus ReadStats(
         ReadOnlySpan<byte> source, out List<KeyValuePair<string, Tags>> sections)
     {
         sections = [];
         MsgpackReader reader = new(source);
-        ReadStatus status = reader.TryReadMapHeader(Limits.RpcListCountMax, out int count);
+        ReadStatus status = reader.ReadMapHeader(Limits.RpcListCountMax, out int count);
         while (status == ReadStatus.Ok && sections.Count < count)
         {
-            status = reader.TryReadKey(Limits.RpcRequestSizeMax, out ReadOnlySpan<byte> name);
+            status = reader.ReadKey(Limits.RpcRequestSizeMax, out ReadOnlySpan<byte> name);
             if (status == ReadStatus.Ok)
             {
-                status = TagsCodec.TryReadMap(ref reader, out Tags entries, Limits.RpcListCountMax);
+                status = TagsCodec.ReadMap(ref reader, out Tags entries, Limits.RpcListCountMax);
                 sections.Add(new(ByteText.FromBytes(name), entries));
             }
         }

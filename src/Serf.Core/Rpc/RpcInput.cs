@@ -21,7 +21,7 @@ internal sealed class RpcInput : IDisposable
     /// <summary>Takes the next object, once it is whole.</summary>
     /// <param name="sizeMax">The object is refused when it is known to be longer.</param>
     /// <param name="value">Valid until <see cref="Forget"/>.</param>
-    public ReadStatus TryTake(int sizeMax, out ReadOnlySpan<byte> value)
+    public ReadStatus Take(int sizeMax, out ReadOnlySpan<byte> value)
     {
         value = default;
         ReadOnlySpan<byte> rest = _bytes.Written[(_start + _scanned)..];

@@ -63,9 +63,9 @@ public record struct QueueChange(int Count, string Running = "", string Unconfir
 }
 
 /// <summary>Reply to <c>queues</c>. The fields are those of <see cref="IJobQueues"/>.</summary>
-/// <param name="Obstacle">Why the node has not joined its cluster; or empty.</param>
+/// <param name="NotReadyReason">Why the node has not joined its cluster; or empty.</param>
 public record struct QueueList(
-    IReadOnlyList<RpcQueue> Queues, bool IsDraining, int HeldCount, string Pause, string Obstacle) : IRecord
+    IReadOnlyList<RpcQueue> Queues, bool IsDraining, int HeldCount, string Pause, string NotReadyReason) : IRecord
 {
     public readonly List<QueueSummary> Summaries =>
         new List<RpcQueue>(Queues ?? []).ConvertAll(static queue => queue.Summary);
@@ -74,7 +74,7 @@ public record struct QueueList(
     {
         IsDraining = fields.Flag(1, "Draining"u8, IsDraining);
         HeldCount = fields.Number(2, "Held"u8, HeldCount);
-        Obstacle = fields.Text(4, "Obstacle"u8, Obstacle);
+        NotReadyReason = fields.Text(4, "Obstacle"u8, NotReadyReason);
         Pause = fields.Text(3, "Pause"u8, Pause);
         Queues = fields.Records(0, "Queues"u8, Queues);
     }
@@ -125,14 +125,14 @@ public record struct RpcWorker(WorkerSummary Summary) : IRecord
 
 /// <summary>Reply to <c>jobs</c>.</summary>
 /// <param name="HasMore">Further jobs match the request.</param>
-/// <param name="Obstacle">Why the node has not joined its cluster; or empty.</param>
-public record struct JobList(IReadOnlyList<RpcJob> Jobs, bool HasMore, string Obstacle) : IRecord
+/// <param name="NotReadyReason">Why the node has not joined its cluster; or empty.</param>
+public record struct JobList(IReadOnlyList<RpcJob> Jobs, bool HasMore, string NotReadyReason) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Jobs = fields.Records(0, "Jobs"u8, Jobs);
         HasMore = fields.Flag(1, "More"u8, HasMore);
-        Obstacle = fields.Text(2, "Obstacle"u8, Obstacle);
+        NotReadyReason = fields.Text(2, "Obstacle"u8, NotReadyReason);
     }
 }
 

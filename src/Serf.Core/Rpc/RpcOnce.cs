@@ -6,7 +6,7 @@ using Serf.Wire;
 
 namespace Serf.Rpc;
 
-/// <summary>Body of <c>once</c>. The fields are those of <see cref="OnceOrder"/>.</summary>
+/// <summary>Body of <c>once</c>. The fields are those of <see cref="OnceParameters"/>.</summary>
 public record struct OnceRequest(ByteString Key, int VoterCountMin, TimeSpan Keep, TimeSpan Timeout) : IRecord
 {
     public bool ReportsRun { get; set; }
@@ -15,7 +15,7 @@ public record struct OnceRequest(ByteString Key, int VoterCountMin, TimeSpan Kee
 
     public bool AllowsOverlap { get; set; }
 
-    internal readonly OnceOrder Order => new(Key, VoterCountMin, Keep, Timeout)
+    internal readonly OnceParameters Parameters => new(Key, VoterCountMin, Keep, Timeout)
     {
         ReportsRun = ReportsRun,
         NameSize = NameSize,

@@ -37,14 +37,14 @@ public struct MembersReply(IReadOnlyList<RpcMember> members) : IRecord
     public IReadOnlyList<RpcMember> Members = members;
 
     /// <summary>Why the agent does not know the members of its cluster yet; empty if it does.</summary>
-    public string Obstacle = "";
+    public string NotReadyReason = "";
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Members = fields.Records(0, "Members"u8, Members);
-        if (fields.Includes(Obstacle is { Length: > 0 }))
+        if (fields.Includes(NotReadyReason is { Length: > 0 }))
         {
-            Obstacle = fields.Text(1, "Obstacle"u8, Obstacle ?? "");
+            NotReadyReason = fields.Text(1, "Obstacle"u8, NotReadyReason ?? "");
         }
     }
 }
@@ -149,7 +149,7 @@ public sealed class RpcMembers(IReadOnlyList<MemberInfo> members, bool isDetaile
 }
 
 /// <summary>Reply to <c>stats</c>. The names of its fields are not fixed, so it has a reader of its own:
-/// <see cref="RpcCodec.TryReadStats"/>.</summary>
+/// <see cref="RpcCodec.ReadStats"/>.</summary>
 /// <param name="sections">In order of their names.</param>
 internal struct StatsReply(IReadOnlyList<KeyValuePair<string, Tags>> sections) : IRecord
 {
@@ -174,7 +174,7 @@ public ref struct CoordinateReply : IRecord
     internal CoordinateReply(Coordinate? coordinate)
     {
         IsKnown = coordinate is not null;
-        Coordinate = coordinate is null ? default : CoordinateBook.MessageOf(coordinate);
+        Coordinate = coordinate is null ? default : CoordinateTracker.MessageOf(coordinate);
     }
 
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -195,7 +195,7 @@ public ref struct KeyReply : IRecord
 
     public int ErrorCount;
     public int NodeCount;
-    public int AnswerCount;
+    public int ResponseCount;
 
     /// <param name="hasKeys">Writes the map of keys, even an empty one. Only the reply to <c>list-keys</c>
     /// has it.</param>
@@ -205,7 +205,7 @@ public ref struct KeyReply : IRecord
         Messages = Tags.From(report.Messages);
         ErrorCount = report.ErrorCount;
         NodeCount = report.NodeCount;
-        AnswerCount = report.AnswerCount;
+        ResponseCount = report.ResponseCount;
     }
 
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -214,7 +214,7 @@ public ref struct KeyReply : IRecord
         fields.Tags(0, "Messages"u8, ref Messages);
         fields.Number(3, "NumErr"u8, ref ErrorCount);
         fields.Number(2, "NumNodes"u8, ref NodeCount);
-        fields.Number(4, "NumResp"u8, ref AnswerCount);
+        fields.Number(4, "NumResp"u8, ref ResponseCount);
     }
 
     private static byte[] Encode(SortedDictionary<string, int> keys) => MsgpackWriter.ToBytes(
@@ -275,7 +275,7 @@ public record struct HandlerList(IReadOnlyList<HandlerState> Handlers, long Even
 /// </param>
 public record struct HandlerState(
     string Events, string Command, bool IsWorker, bool IsRunning, long Waiting, long Position,
-    string LastStatus, string Pause = "", string Item = "") : IRecord
+    string LastStatus, string Pause = "", string Job = "") : IRecord
 {
     /// <summary>
     /// When the run in progress began, in milliseconds of the agent's monotonic clock. It is not sent.
@@ -289,7 +289,7 @@ public record struct HandlerState(
     {
         Command = fields.Text(1, "Command"u8, Command);
         Events = fields.Text(0, "Events"u8, Events);
-        Item = fields.Text(8, "Item"u8, Item);
+        Job = fields.Text(8, "Item"u8, Job);
         LastStatus = fields.Text(6, "LastStatus"u8, LastStatus);
         Pause = fields.Text(7, "Pause"u8, Pause);
         Position = fields.Number(5, "Position"u8, Position);
@@ -326,7 +326,7 @@ public record struct QueryRecord(string Kind, ByteString From, byte[]? Payload) 
 /// A record of <c>stream</c> (<c>docs/protocol/rpc.md#event-records</c>). Agents only write it.
 /// </summary>
 /// <param name="id">The number by which a client answers a query.</param>
-internal struct StreamRecord(SerfEvent happened, ulong id) : IRecord
+internal struct StreamRecord(SerfEvent serfEvent, ulong id) : IRecord
 {
     // By the number of the event's kind.
     private static readonly ByteString[] _labels = Array.ConvertAll(
@@ -334,20 +334,20 @@ internal struct StreamRecord(SerfEvent happened, ulong id) : IRecord
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
-        UserEvent? user = happened as UserEvent;
+        UserEvent? user = serfEvent as UserEvent;
         if (user is not null)
         {
             fields.Flag(0, "Coalesce"u8, user.Coalesce);
         }
 
-        fields.Text(1, "Event"u8, _labels[(int)happened.Kind]);
-        if (happened is MemberEvent changed)
+        fields.Text(1, "Event"u8, _labels[(int)serfEvent.Kind]);
+        if (serfEvent is MemberEvent changed)
         {
             fields.Records(2, "Members"u8, new RpcMembers(changed.Members));
             return;
         }
 
-        QueryEvent? query = happened as QueryEvent;
+        QueryEvent? query = serfEvent as QueryEvent;
         if (query is not null)
         {
             fields.Number(3, "ID"u8, id);
@@ -385,7 +385,7 @@ public record struct RunsRecord(
             report.Nearest,
             report.Signer)
     {
-        (IsItem, HasRunItem, ReplacedBy) = (report.IsItem, report.HasRunItem, report.ReplacedBy?.ToString());
+        (IsJob, HasRunJob, ReplacedBy) = (report.IsJob, report.HasRunJob, report.ReplacedBy?.ToString());
         (OutOfOrderWith, AllowsAnyOrder) = (report.OutOfOrderWith?.ToString(), report.AllowsAnyOrder);
     }
 
@@ -395,11 +395,11 @@ public record struct RunsRecord(
     /// <inheritdoc cref="EventReport.AllowsAnyOrder"/>
     public bool AllowsAnyOrder { get; set; }
 
-    /// <inheritdoc cref="EventReport.HasRunItem"/>
-    public bool HasRunItem { get; set; }
+    /// <inheritdoc cref="EventReport.HasRunJob"/>
+    public bool HasRunJob { get; set; }
 
-    /// <inheritdoc cref="EventReport.IsItem"/>
-    public bool IsItem { get; set; }
+    /// <inheritdoc cref="EventReport.IsJob"/>
+    public bool IsJob { get; set; }
 
     /// <inheritdoc cref="EventReport.ReplacedBy"/>
     public string? ReplacedBy { get; set; }
@@ -420,8 +420,8 @@ public record struct RunsRecord(
             {
                 Nearest = Nearest ?? "",
                 Signer = Signer ?? "",
-                IsItem = IsItem,
-                HasRunItem = HasRunItem,
+                IsJob = IsJob,
+                HasRunJob = HasRunJob,
                 ReplacedBy = EventId.TryParse(ReplacedBy, out EventId newer) ? newer : null,
                 OutOfOrderWith = EventId.TryParse(OutOfOrderWith, out EventId other) ? other : null,
                 AllowsAnyOrder = AllowsAnyOrder,
@@ -431,7 +431,7 @@ public record struct RunsRecord(
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         AllowsAnyOrder = fields.Flag(10, "AnyOrder"u8, AllowsAnyOrder, isOptional: true);
-        IsItem = fields.Flag(6, "Item"u8, IsItem, isOptional: true);
+        IsJob = fields.Flag(6, "Item"u8, IsJob, isOptional: true);
         KeepsEvents = fields.Flag(2, "KeepsEvents"u8, KeepsEvents);
         if (fields.Includes(Nearest is { Length: > 0 }))
         {
@@ -444,7 +444,7 @@ public record struct RunsRecord(
             OutOfOrderWith = fields.Text(9, "OutOfOrderWith"u8, OutOfOrderWith ?? "");
         }
 
-        HasRunItem = fields.Flag(8, "RanItem"u8, HasRunItem, isOptional: true);
+        HasRunJob = fields.Flag(8, "RanItem"u8, HasRunJob, isOptional: true);
         if (fields.Includes(ReplacedBy is { Length: > 0 }))
         {
             ReplacedBy = fields.Text(7, "ReplacedBy"u8, ReplacedBy ?? "");
@@ -524,7 +524,7 @@ public interface IHistorySink
     /// <summary>False while the reader is too slow for more old entries.</summary>
     bool HasRoom { get; }
 
-    void Take(HistoryEntry entry);
+    void Add(HistoryEntry entry);
 
     /// <summary>The sink gets no more entries.</summary>
     /// <param name="error">

@@ -44,7 +44,7 @@ public sealed partial class RpcSession
         {
             RpcCommands.Ready,
             static session =>
-                session.Reply(session._agent.Obstacle is { } reason ? RpcNames.NotReady + reason : "")
+                session.Reply(session._agent.NotReadyReason is { } reason ? RpcNames.NotReady + reason : "")
         },
         { RpcCommands.Respond, static (session, request) => session.Respond(request) },
         { RpcCommands.Stats, static session => session.Reply("", new StatsReply(session._agent.Stats())) },
@@ -112,11 +112,11 @@ public sealed partial class RpcSession
     private void Reload()
     {
         ReloadReply result = default;
-        CallEnded ended = Begin((_, _) => Reply("", result));
+        CallCompleted onCompleted = Begin((_, _) => Reply("", result));
         _agent.Reload((reply, now) =>
         {
             result = reply;
-            ended(null, 0, now);
+            onCompleted(null, 0, now);
         });
     }
 
@@ -143,8 +143,8 @@ public sealed partial class RpcSession
     private void Publish(EventRequest request)
     {
         ulong sequence = _header.Sequence;
-        _agent.Publish(request, (id, refusal) => Send(
-            refusal?.Text, sequence, new PublishReply(refusal is null ? id.ToString() : "")));
+        _agent.Publish(request, (id, rejection) => Send(
+            rejection?.Text, sequence, new PublishReply(rejection is null ? id.ToString() : "")));
     }
 
     private void ChangeKeys(KeyOperation operation, ByteString key)
@@ -178,7 +178,7 @@ public sealed partial class RpcSession
         bool isDetailed = request.Release && error is null;
         Reply(error, new MembersReply(new RpcMembers(selected, isDetailed))
         {
-            Obstacle = (isDetailed ? _agent.Obstacle : null) ?? "",
+            NotReadyReason = (isDetailed ? _agent.NotReadyReason : null) ?? "",
         });
     }
 
@@ -199,7 +199,7 @@ public sealed partial class RpcSession
             command.Name,
             (command, (session, body) =>
             {
-                ReadStatus status = WireCodec.TryRead(body, out TRequest request);
+                ReadStatus status = WireCodec.Read(body, out TRequest request);
                 if (status == ReadStatus.Ok)
                 {
                     run(session, request);

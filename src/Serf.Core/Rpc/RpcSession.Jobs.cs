@@ -11,7 +11,7 @@ public sealed partial class RpcSession
     private IJobQueues Jobs => _agent.Jobs;
 
     // Why this node's replica may differ from the cluster's. That of a leaving node is up to date.
-    private string JoinObstacle => _agent.Obstacle is { } reason and not RpcNames.Leaving ? reason : "";
+    private string JoinNotReadyReason => _agent.NotReadyReason is { } reason and not RpcNames.Leaving ? reason : "";
 
     private static string InvalidId(string id) => $"invalid job ID: '{id}'";
 
@@ -20,7 +20,7 @@ public sealed partial class RpcSession
         Jobs.IsDraining,
         Jobs.HeldCount,
         Jobs.PauseOf(_now),
-        JoinObstacle));
+        JoinNotReadyReason));
 
     private void ListJobs(JobsRequest request)
     {
@@ -33,7 +33,7 @@ public sealed partial class RpcSession
         JobPhase? phase = RpcJob.PhaseOf(request.State);
         if (phase is null && request.State is { Length: > 0 })
         {
-            Refuse($"invalid job state: '{request.State}'");
+            Reject($"invalid job state: '{request.State}'");
             return;
         }
 
@@ -48,28 +48,28 @@ public sealed partial class RpcSession
             jobs.Add(job);
         }
 
-        Reply("", new JobList(jobs, found.Count > jobs.Count, JoinObstacle));
+        Reply("", new JobList(jobs, found.Count > jobs.Count, JoinNotReadyReason));
     }
 
     private void FindJob(string text)
     {
         if (!EventId.TryParse(text, out EventId id))
         {
-            Refuse(InvalidId(text));
+            Reject(InvalidId(text));
             return;
         }
 
         List<RpcJob> jobs = Jobs.Find(id) is { } job ? [RpcJob.Of(job)]
             : Jobs.FindEnd(id) is { } mark ? [RpcJob.Of(JobEnd.Of(mark, _agent.Members()))]
             : [];
-        Reply("", new JobList(jobs, HasMore: false, JoinObstacle));
+        Reply("", new JobList(jobs, HasMore: false, JoinNotReadyReason));
     }
 
     private void RetryJobs(IReadOnlyList<NamedJob> requests)
     {
         if (requests is not { Count: > 0 and <= Limits.RpcRetryCountMax })
         {
-            Refuse($"a request must have 1 to {Limits.RpcRetryCountMax} jobs");
+            Reject($"a request must have 1 to {Limits.RpcRetryCountMax} jobs");
             return;
         }
 
@@ -77,8 +77,8 @@ public sealed partial class RpcSession
         List<JobInfo> retried = [];
         foreach (NamedJob request in requests)
         {
-            string? refusal = RetryJob(request, retried);
-            error ??= refusal;
+            string? rejection = RetryJob(request, retried);
+            error ??= rejection;
         }
 
         if (retried.Count > 0)
@@ -103,13 +103,13 @@ public sealed partial class RpcSession
         JobInfo? job = Jobs.Find(id);
         ulong number = (ulong)Math.Max(_agent.WallTime, 1);
         number += number == job?.State.Retry.Number ? 1UL : 0;
-        string? refusal = Jobs.Retry(id, new RetryOrder(number, Signature.Read(request.Signature)), _now);
-        if (refusal is null)
+        string? rejection = Jobs.Retry(id, new RetryRequest(number, Signature.Read(request.Signature)), _now);
+        if (rejection is null)
         {
             retried.Add(job!);
         }
 
-        return refusal;
+        return rejection;
     }
 
     private void CancelJob(string text)
@@ -166,21 +166,21 @@ public sealed partial class RpcSession
     // Replies to a command that changes the table of the whole cluster.
     private void Conclude(string? error, QueueChange change)
     {
-        string obstacle = JoinObstacle.Length > 0 ? RpcNames.NotJoined + JoinObstacle : "";
+        string notReadyReason = JoinNotReadyReason.Length > 0 ? RpcNames.NotJoined + JoinNotReadyReason : "";
         if (error is not null && change.Count == 0)
         {
-            Refuse(obstacle.Length > 0 ? $"{error}; {obstacle}" : error);
+            Reject(notReadyReason.Length > 0 ? $"{error}; {notReadyReason}" : error);
         }
         else
         {
-            Confirm(error, change, obstacle);
+            Confirm(error, change, notReadyReason);
         }
     }
 
-    private void Confirm(string? error, QueueChange change, string obstacle)
+    private void Confirm(string? error, QueueChange change, string notReadyReason)
     {
-        CallEnded ended =
-            Begin((missing, _) => Reply(error, change with { Unconfirmed = missing ?? obstacle }));
-        Jobs.Confirm(missing => ended(missing, 0, _agent.Clock), _now);
+        CallCompleted onCompleted =
+            Begin((missing, _) => Reply(error, change with { Unconfirmed = missing ?? notReadyReason }));
+        Jobs.Confirm(missing => onCompleted(missing, 0, _agent.Clock), _now);
     }
 }

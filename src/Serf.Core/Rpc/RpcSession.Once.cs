@@ -9,7 +9,7 @@ public sealed partial class RpcSession
     private void Once(OnceRequest request)
     {
         ulong sequence = _header.Sequence;
-        if (_agent.Once(request.Order, new OnceClient(() => !_isClosed, End)) is { } error)
+        if (_agent.Once(request.Parameters, new OnceClient(() => !_isClosed, End)) is { } error)
         {
             Reply(error, new OnceReply("", ""));
         }
@@ -30,18 +30,18 @@ public sealed partial class RpcSession
 
     private void ReportOnceRun(OnceRunRequest request)
     {
-        RunNews? news = request.State switch
+        OnceRunState? update = request.State switch
         {
-            OnceRunRequest.Running => RunNews.Running,
-            OnceRunRequest.Ended => RunNews.Ended,
-            OnceRunRequest.NotStarted => RunNews.Released,
+            OnceRunRequest.Running => OnceRunState.Running,
+            OnceRunRequest.Ended => OnceRunState.Ended,
+            OnceRunRequest.NotStarted => OnceRunState.Released,
             _ => null,
         };
-        OnceOrder order =
+        OnceParameters parameters =
             new(request.Key, 0, request.Keep, TimeSpan.FromSeconds(1)) { NameSize = request.NameSize };
-        Reply(news is null ? "invalid state"
+        Reply(update is null ? "invalid state"
             : OnceReply.Parse(request.Ticket ?? "") is not { } ticket ? "invalid ticket"
-            : _agent.ReportOnceRun(order, ticket, news.Value, request.Detail ?? "", () => !_isClosed));
+            : _agent.ReportOnceRun(parameters, ticket, update.Value, request.Detail ?? "", () => !_isClosed));
     }
 
     private void ResetVoters()

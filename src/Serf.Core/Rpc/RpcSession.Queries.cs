@@ -15,9 +15,9 @@ public sealed partial class RpcSession
 {
     // Time between the last answer and the end. When the original's client reads the end, it drops answers
     // that it has not handled yet. The original's agent sends the end seconds later.
-    private static readonly TimeSpan EndPause = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _endDelay = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan LookTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _lookTimeout = TimeSpan.FromSeconds(2);
 
     private void StartQuery(QueryRequest request)
     {
@@ -42,7 +42,7 @@ public sealed partial class RpcSession
             RequestAck = request.RequestAck,
             RelayFactor = request.RelayFactor,
             Timeout = Duration(request.Timeout),
-            EndPause = request.Prompt ? TimeSpan.Zero : EndPause,
+            EndDelay = request.Prompt ? TimeSpan.Zero : _endDelay,
             Rollout = request.Batch ? _rollout ??= new QueryRollout() : null,
         };
 
@@ -50,13 +50,13 @@ public sealed partial class RpcSession
         OpenQuery query = new(this, _header.Sequence, request.Reports, parameters.Rollout);
         _openQueries.Add(query);
         _isReplyDue = true;
-        EventRefusal? refusal = _agent.Query(parameters, query);
-        if (refusal is not null)
+        EventRejection? rejection = _agent.Query(parameters, query);
+        if (rejection is not null)
         {
             _openQueries.Remove(query);
         }
 
-        ReplyOnce(refusal?.Text);
+        ReplyOnce(rejection?.Text);
     }
 
     // Only the cluster itself sends queries with these names. A ping is allowed: nodes just acknowledge it.
@@ -75,7 +75,7 @@ public sealed partial class RpcSession
     {
         if (request.Retry && Access != ClientAccess.Full)
         {
-            RefuseReader();
+            RejectReader();
             return;
         }
 
@@ -94,7 +94,7 @@ public sealed partial class RpcSession
         request.IsReadOnly = Access != ClientAccess.Full;
         request.OutputSize = Math.Clamp(request.OutputSize, 0, Limits.RunOutputSizeMax);
         RecordStream stream = new(this, _header.Sequence);
-        TimeSpan limit = request.Timeout == 0 ? LookTimeout : Duration(request.Timeout);
+        TimeSpan limit = request.Timeout == 0 ? _lookTimeout : Duration(request.Timeout);
         Open(stream, _agent.FollowRuns(id, request, limit, stream));
     }
 
@@ -114,10 +114,10 @@ public sealed partial class RpcSession
     private int CountOpen(bool isHistory) =>
         _recordStreams.FindAll(open => open.IsHistory == isHistory).Count;
 
-    private void Open(RecordStream stream, string? refusal)
+    private void Open(RecordStream stream, string? rejection)
     {
-        Reply(refusal);
-        if (refusal is null)
+        Reply(rejection);
+        if (rejection is null)
         {
             _recordStreams.Add(stream);
         }
@@ -189,7 +189,7 @@ public sealed partial class RpcSession
     }
 
     /// <summary>The records of one command.</summary>
-    private sealed class RecordStream(RpcSession session, ulong sequence) : IRunSink, IHistorySink
+    private sealed class RecordStream(RpcSession session, ulong sequence) : IResultSink, IHistorySink
     {
         public bool IsHistory { get; init; }
 
@@ -198,10 +198,10 @@ public sealed partial class RpcSession
         public void Reported(ByteString node, EventReport report) =>
             session.Send("", sequence, new RunsRecord(node, report), isRecord: true);
 
-        public void Take(HistoryEntry entry) =>
+        public void Add(HistoryEntry entry) =>
             session.Send("", sequence, new HistoryRecord(entry), isRecord: true);
 
-        void IRunSink.Ended() => End(default(RunsRecord));
+        void IResultSink.Ended() => End(default(RunsRecord));
 
         void IHistorySink.Ended(string error) => End(default(HistoryRecord), error);
 

@@ -14,7 +14,7 @@ public sealed partial class RpcSession
     private static readonly string[] _levelNames = ["TRACE", "DEBUG", "INFO", "WARN", "ERR"];
 
     private readonly List<EventStream> _streams = [];
-    private readonly List<QueryToAnswer> _queries = [];
+    private readonly List<QueryToResponse> _queries = [];
     private MemberBacklog? _late;
     private ulong? _monitor;
     private LogLevel _monitorLevel;
@@ -23,21 +23,21 @@ public sealed partial class RpcSession
     private bool _isAttached;
 
     /// <returns>Whether a stream of the client received the event, and the client may respond.</returns>
-    public bool Deliver(SerfEvent happened, Instant now)
+    public bool Deliver(SerfEvent serfEvent, Instant now)
     {
         // An event in the middle of this client's own command shows that the agent has accepted the command.
         // The reply goes first, because careless clients assume that the next message is the reply.
         ReplyOnce("");
 
         bool isCurrent = SendLate(now);
-        if (happened is MemberEvent changed && !(isCurrent && HasRoom()))
+        if (serfEvent is MemberEvent changed && !(isCurrent && HasRoom()))
         {
             KeepLate(changed);
             return false;
         }
 
         // Nobody must wait for the answer of a client that may not respond.
-        return SendToAll(happened, now) && Access == ClientAccess.Full;
+        return SendToAll(serfEvent, now) && Access == ClientAccess.Full;
     }
 
     /// <summary>
@@ -59,9 +59,9 @@ public sealed partial class RpcSession
 
         List<MemberEvent> events = _late.Take();
         _late = null;
-        foreach (MemberEvent happened in events)
+        foreach (MemberEvent memberEvent in events)
         {
-            SendToAll(happened, now);
+            SendToAll(memberEvent, now);
         }
 
         return true;
@@ -88,28 +88,28 @@ public sealed partial class RpcSession
         Send("", sequence, new LogRecord(line), isRecord: true);
     }
 
-    private bool SendToAll(SerfEvent happened, Instant now)
+    private bool SendToAll(SerfEvent serfEvent, Instant now)
     {
         bool isSent = false;
 
         // By index: writing a log line may end this session.
         for (int index = 0; index < _streams.Count; index++)
         {
-            if (!_streams[index].Matches(happened))
+            if (!_streams[index].Matches(serfEvent))
             {
                 continue;
             }
 
             // Room for a member event was checked earlier, and the event goes to all streams.
-            if (happened is not MemberEvent && !HasRoom())
+            if (serfEvent is not MemberEvent && !HasRoom())
             {
                 ReportDropped("agent.ipc: Dropping event to ipc.client: ");
                 continue;
             }
 
-            ulong id = happened is QueryEvent query ? Register(query, now) : 0;
+            ulong id = serfEvent is QueryEvent query ? Register(query, now) : 0;
             isSent |= !_streams[index].IsPassive;
-            Send("", _streams[index].Sequence, new StreamRecord(happened, id), isRecord: true);
+            Send("", _streams[index].Sequence, new StreamRecord(serfEvent, id), isRecord: true);
         }
 
         return isSent;
@@ -221,8 +221,8 @@ public sealed partial class RpcSession
         }
 
         // The query is kept until its deadline, so that a second answer gets the right error.
-        string? refusal = _agent.Respond(_queries[index].Query, request.Payload);
-        Reply(refusal is null ? "" : RpcNames.RespondFailed + refusal);
+        string? rejection = _agent.Respond(_queries[index].Query, request.Payload);
+        Reply(rejection is null ? "" : RpcNames.RespondFailed + rejection);
     }
 
     private ulong Register(QueryEvent query, Instant now)
@@ -285,12 +285,12 @@ public sealed partial class RpcSession
         }
     }
 
-    private readonly record struct QueryToAnswer(ulong Id, QueryEvent Query);
+    private readonly record struct QueryToResponse(ulong Id, QueryEvent Query);
 
     /// <summary>An open stream. It gets the events that at least one filter matches.</summary>
     private sealed record EventStream(ulong Sequence, List<EventFilter> Filters, bool IsPassive)
     {
-        public bool Matches(SerfEvent happened) =>
-            happened.Admission?.Refusal is null && Filters.Exists(filter => filter.Matches(happened));
+        public bool Matches(SerfEvent serfEvent) =>
+            serfEvent.Admission?.Rejection is null && Filters.Exists(filter => filter.Matches(serfEvent));
     }
 }

@@ -33,11 +33,11 @@ public sealed partial class RpcSession : IClientSession
     private Instant _now;
     private ByteString _heldToken;
     private bool _isBodyNext;
-    private bool _isRefused;
+    private bool _isRejected;
 
     // The command of `serf once` inherits the connection, and may have fewer rights than its caller.
     private bool _isForRun;
-    private bool _isShaken;
+    private bool _isHandshakeDone;
     private ClientAccess _granted;
     private bool _isClosed;
     private bool _isLeft;
@@ -75,7 +75,7 @@ public sealed partial class RpcSession : IClientSession
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
     /// <summary>Whether the client has made the handshake, and has sent the token if there is one.</summary>
-    public bool IsGreeted => _isShaken && Access != ClientAccess.None;
+    public bool IsGreeted => _isHandshakeDone && Access != ClientAccess.None;
 
     private ClientAccess Access => _agent.AuthKey.IsEmpty || IsForReload ? ClientAccess.Full : _granted;
 
@@ -159,7 +159,7 @@ public sealed partial class RpcSession : IClientSession
     private bool TryTakeObject(out ReadOnlySpan<byte> value)
     {
         int limit = IsGreeted ? Limits.RpcRequestSizeMax : Limits.RpcEarlyRequestSizeMax;
-        ReadStatus status = _input.TryTake(limit - _requestSize, out value);
+        ReadStatus status = _input.Take(limit - _requestSize, out value);
         _requestSize += value.Length;
         if (status is not (ReadStatus.Ok or ReadStatus.NeedMore))
         {
@@ -171,7 +171,7 @@ public sealed partial class RpcSession : IClientSession
 
     private void TakeHeader(ReadOnlySpan<byte> value)
     {
-        ReadStatus status = WireCodec.TryRead(value, out _header);
+        ReadStatus status = WireCodec.Read(value, out _header);
         if (status != ReadStatus.Ok)
         {
             FailDecoding(status);
@@ -186,7 +186,7 @@ public sealed partial class RpcSession : IClientSession
         }
 
         RpcCommand? command = _command.Command;
-        if (!_isShaken && command != RpcCommands.Handshake)
+        if (!_isHandshakeDone && command != RpcCommands.Handshake)
         {
             Reply(RpcNames.HandshakeRequired);
             Fail("Failed to evaluate request: " + RpcNames.HandshakeRequired);
@@ -196,10 +196,10 @@ public sealed partial class RpcSession : IClientSession
         _agent.Metrics.Add(Metric.RpcCommand, 1);
 
         // The body of a refused command is read and discarded, or it would be mistaken for the next header.
-        _isRefused = _isShaken && Access == ClientAccess.None
+        _isRejected = _isHandshakeDone && Access == ClientAccess.None
             && command != RpcCommands.Auth && command != RpcCommands.Handshake
             && command != RpcCommands.Ready;
-        if (_isRefused)
+        if (_isRejected)
         {
             _agent.Log.Write(LogLevel.Warn, "agent.ipc: Client sending commands before auth");
             Reply(RpcNames.AuthenticationRequired);
@@ -212,13 +212,13 @@ public sealed partial class RpcSession : IClientSession
         }
         else if (_isForRun && command != RpcCommands.OnceRun)
         {
-            _isRefused = true;
-            Refuse("this connection belongs to the command of a once call");
+            _isRejected = true;
+            Reject("this connection belongs to the command of a once call");
         }
         else if (Access == ClientAccess.ReadOnly && !command.IsReadOnly)
         {
-            _isRefused = true;
-            RefuseReader();
+            _isRejected = true;
+            RejectReader();
         }
 
         _isBodyNext = command is { HasBody: true };
@@ -232,7 +232,7 @@ public sealed partial class RpcSession : IClientSession
     {
         _isBodyNext = false;
         _requestSize = 0;
-        ReadStatus status = _isRefused ? ReadStatus.Ok : _command.Run!(this, body);
+        ReadStatus status = _isRejected ? ReadStatus.Ok : _command.Run!(this, body);
         if (status != ReadStatus.Ok)
         {
             FailBody(status);
@@ -242,9 +242,9 @@ public sealed partial class RpcSession : IClientSession
     private void Handshake(int version)
     {
         Reply(version != RpcNames.Version ? "Unsupported IPC version"
-            : _isShaken ? "Handshake already performed"
+            : _isHandshakeDone ? "Handshake already performed"
             : "");
-        _isShaken |= version == RpcNames.Version;
+        _isHandshakeDone |= version == RpcNames.Version;
     }
 
     private void Authenticate(ByteString token)
@@ -274,18 +274,18 @@ public sealed partial class RpcSession : IClientSession
         Reply(found == ClientAccess.None ? RpcNames.InvalidToken : "");
     }
 
-    private void RefuseReader()
+    private void RejectReader()
     {
         _agent.Log.Write(
             LogLevel.Warn,
             $"agent.ipc: Refused '{_header.Command}' from {_output.ClientText}: the token is read-only");
-        Refuse(RpcNames.ReadOnlyToken);
+        Reject(RpcNames.ReadOnlyToken);
     }
 
     // Existing clients expect the command's body after any error that they do not know.
-    private void Refuse(string error)
+    private void Reject(string error)
     {
-        if (_command.Command?.Answer == RpcAnswerForm.Body)
+        if (_command.Command?.Response == RpcResponseForm.Body)
         {
             Reply(error, default(EmptyReply));
         }
@@ -297,7 +297,7 @@ public sealed partial class RpcSession : IClientSession
 
     /// <summary>Begins an asynchronous command. Later commands wait for it.</summary>
     /// <param name="reply">Called with the error and the number. Without it, the reply has no body.</param>
-    private CallEnded Begin(Action<string?, int>? reply = null)
+    private CallCompleted Begin(Action<string?, int>? reply = null)
     {
         _isRunning = true;
         return (error, count, now) =>
@@ -306,7 +306,7 @@ public sealed partial class RpcSession : IClientSession
             if (!_isClosed)
             {
                 _isRunning = false;
-                reply ??= (fault, _) => Reply(fault);
+                reply ??= (error, _) => Reply(error);
                 reply(error, count);
                 Process(now);
             }
@@ -366,9 +366,9 @@ public sealed partial class RpcSession : IClientSession
     private void FailBody(ReadStatus status)
     {
         // The original has no such limit, so its clients cannot guess why the connection ends.
-        if (status == ReadStatus.TooLarge && !_isRefused)
+        if (status == ReadStatus.TooLarge && !_isRejected)
         {
-            Refuse(RpcNames.RequestTooLarge);
+            Reject(RpcNames.RequestTooLarge);
         }
 
         Fail("Failed to evaluate request: decode failed: " + Describe(status));

@@ -19,10 +19,10 @@ public enum ClientAccess : byte
 /// </summary>
 public sealed class TokenGuard
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan Delay = TimeSpan.FromSeconds(1);
 
     // Time after which one wrong token is forgotten.
-    private static readonly TimeSpan ForgetInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _forgetInterval = TimeSpan.FromSeconds(1);
 
     private readonly RecentSet<string> _wrongTokens = new(Limits.RpcWrongTokenCountMax);
     private int _missCount;
@@ -32,7 +32,7 @@ public sealed class TokenGuard
     public Instant Admission(Instant now)
     {
         Forget(now);
-        return _missCount < Limits.RpcTokenMissCountMax ? now : now + Pause;
+        return _missCount < Limits.RpcTokenMissCountMax ? now : now + Delay;
     }
 
     /// <summary>
@@ -50,7 +50,7 @@ public sealed class TokenGuard
         Forget(now);
         if (_missCount == 0)
         {
-            _forgottenNext = now + ForgetInterval;
+            _forgottenNext = now + _forgetInterval;
         }
 
         // The count stops at the limit. When the guesser has gone, tokens are therefore soon checked without
@@ -83,7 +83,7 @@ public sealed class TokenGuard
         while (_missCount > 0 && _forgottenNext <= now)
         {
             _missCount--;
-            _forgottenNext += ForgetInterval;
+            _forgottenNext += _forgetInterval;
         }
     }
 }

@@ -18,16 +18,16 @@ public interface ISwimObserver
     /// <summary>
     /// A node that was unknown, dead or had left is now alive. The first call is for this node.
     /// </summary>
-    void MemberJoined(Member member, Instant now);
+    void MemberJoined(SwimMember member, Instant now);
 
-    /// <summary>A member, or this node, is dead or has left; see <see cref="Member.State"/>.</summary>
-    void MemberGone(Member member, Instant now);
+    /// <summary>A member, or this node, is dead or has left; see <see cref="SwimMember.State"/>.</summary>
+    void MemberGone(SwimMember member, Instant now);
 
     /// <summary>A living member has new metadata, or this node has a new address.</summary>
-    void MemberUpdated(Member member, Instant now);
+    void MemberUpdated(SwimMember member, Instant now);
 
     /// <summary>An alive claim with another address for a known name was refused.</summary>
-    void MemberConflict(Member existing, in NodeAddress claimed, Instant now);
+    void MemberConflict(SwimMember existing, in NodeAddress claimed, Instant now);
 
     /// <summary>Returns whether a claim that another node is alive may be accepted.</summary>
     bool AcceptsAlive(
@@ -36,7 +36,7 @@ public interface ISwimObserver
 
     /// <summary>Judges one record of a state in a join, before any is merged.</summary>
     /// <returns>Null, or the reason why the whole state is refused.</returns>
-    string? RefuseMerge(
+    string? RejectMerge(
         ReadOnlySpan<byte> name, in NodeAddress address, ReadOnlySpan<byte> meta, MemberState state) => null;
 
     /// <summary>A user message has come in a packet or stream.</summary>
@@ -61,7 +61,7 @@ public interface ISwimObserver
     /// Returns whether a regular state exchange with the member begins with digests
     /// (<c>docs/protocol/extensions.md#exchange-by-difference</c>).
     /// </summary>
-    bool ComparesStates(Member member) => false;
+    bool ComparesStates(SwimMember member) => false;
 
     /// <summary>Writes what the peer needs to find the differences in an exchange by difference.</summary>
     /// <param name="state">
@@ -89,7 +89,7 @@ public interface ISwimObserver
     int WriteAckPayload(Span<byte> destination);
 
     /// <summary>A probed member has answered a direct ping in time.</summary>
-    void PingCompleted(Member member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now);
+    void PingCompleted(SwimMember member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now);
 
     /// <summary>
     /// The last announcement of <see cref="SwimNode.UpdateMeta"/> or <see cref="SwimNode.Leave"/> was sent

@@ -12,7 +12,7 @@ internal sealed class IncomingPacket(SwimContext node)
     /// <summary>None while no packet is being handled.</summary>
     public NodeAddress Source { get; private set; }
 
-    /// <summary>The <see cref="Member.SentBit"/> of the sender, which has the messages already; 0 for none,
+    /// <summary>The <see cref="SwimMember.SentBit"/> of the sender, which has the messages already; 0 for none,
     /// or in a large cluster.</summary>
     public ulong SourceBit => _sourceBit ??= node.Members.Count > MemberTable.SentBitCount ? 0
         : node.Members.FindAt(Source)?.SentBit ?? 0;
@@ -43,7 +43,7 @@ internal sealed class IncomingPacket(SwimContext node)
             return true;
         }
 
-        node.Refusals.Write(now, LogLevel.Warn, $"memberlist: Too many pings in one packet from={Source}");
+        node.ThrottledLog.Write(now, LogLevel.Warn, $"memberlist: Too many pings in one packet from={Source}");
         return false;
     }
 }

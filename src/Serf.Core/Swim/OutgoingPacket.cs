@@ -33,10 +33,10 @@ internal sealed class OutgoingPacket(SwimContext node, PacketWriter writer, Goss
 
     private int Free => node.Options.PacketBudget - CompoundHeadSize - ChecksumSize - writer.Overhead - _used;
 
-    public void Begin(Member target) => Begin(target.Address, HasChecksum(target));
+    public void Begin(SwimMember target) => Begin(target.Address, HasChecksum(target));
 
     /// <summary>Begins a packet that several members get.</summary>
-    public void Begin(List<Member> targets)
+    public void Begin(List<SwimMember> targets)
     {
         Begin(targets[0].Address, targets.TrueForAll(HasChecksum));
         for (int index = 1; index < targets.Count; index++)
@@ -133,7 +133,7 @@ internal sealed class OutgoingPacket(SwimContext node, PacketWriter writer, Goss
     }
 
     /// <summary>Sends one message in a packet of its own.</summary>
-    public void Send(Member target, ReadOnlySpan<byte> message)
+    public void Send(SwimMember target, ReadOnlySpan<byte> message)
     {
         Begin(target);
         Add(message);
@@ -150,5 +150,5 @@ internal sealed class OutgoingPacket(SwimContext node, PacketWriter writer, Goss
         Add(message);
     }
 
-    private static bool HasChecksum(Member member) => member.Versions.ProtocolMax >= ProtocolChecksum;
+    private static bool HasChecksum(SwimMember member) => member.Versions.ProtocolMax >= ProtocolChecksum;
 }

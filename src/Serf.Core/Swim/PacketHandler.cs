@@ -8,12 +8,12 @@ namespace Serf.Swim;
 internal sealed class PacketHandler(
     SwimContext node,
     PacketReader reader,
-    AliveClaims alive,
-    Accusations accusations,
-    PingAnswers answers,
-    PingCalls pings,
-    Relays relays,
-    Probes probes)
+    AliveClaimHandler alive,
+    FailureClaimHandler failureClaims,
+    PingResponder responses,
+    PingRequests pings,
+    IndirectPingHandler indirectPings,
+    Prober probes)
     : IPacketSink
 {
     private bool _hasUserMessages;
@@ -38,37 +38,37 @@ internal sealed class PacketHandler(
         if (status != ReadStatus.Ok)
         {
             string reason = status == ReadStatus.NeedMore ? "EOF" : status.ToString();
-            node.Refusals.Write(
+            node.ThrottledLog.Write(
                 node.Now,
                 LogLevel.Err,
                 $"memberlist: Failed to decode {NameOf(type)}: {reason} from={node.Packet.Source}");
         }
     }
 
-    void IPacketSink.Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part)
+    void IPacketSink.Reject(PacketError error, int detail, ReadOnlySpan<byte> part)
     {
-        if (!node.Refusals.Allows(node.Now))
+        if (!node.ThrottledLog.Allows(node.Now))
         {
             return;
         }
 
-        (LogLevel level, string text) = fault switch
+        (LogLevel level, string text) = error switch
         {
-            PacketFault.Empty => (LogLevel.Err, "missing message type byte"),
-            PacketFault.LabelMalformed => (LogLevel.Err, "failed to remove label header"),
-            PacketFault.LabelMismatch => (LogLevel.Err, "discarding packet with unacceptable label"),
-            PacketFault.SealBroken => (
-                LogLevel.Err, $"Decrypt packet failed: {Encryption.Describe((SealFault)detail)}"),
-            PacketFault.CrcMismatch => (LogLevel.Warn, "Got invalid checksum for UDP packet"),
-            PacketFault.UnknownType => (LogLevel.Err, $"msg type ({detail}) not supported"),
-            PacketFault.CompressMalformed => (LogLevel.Err, "Failed to decompress payload"),
-            PacketFault.CompoundMalformed => (LogLevel.Err, "Failed to decode compound request"),
-            PacketFault.CompoundTruncated => (
+            PacketError.Empty => (LogLevel.Err, "missing message type byte"),
+            PacketError.LabelMalformed => (LogLevel.Err, "failed to remove label header"),
+            PacketError.LabelMismatch => (LogLevel.Err, "discarding packet with unacceptable label"),
+            PacketError.EncryptionBroken => (
+                LogLevel.Err, $"Decrypt packet failed: {Encryption.Describe((DecryptError)detail)}"),
+            PacketError.CrcMismatch => (LogLevel.Warn, "Got invalid checksum for UDP packet"),
+            PacketError.UnknownType => (LogLevel.Err, $"msg type ({detail}) not supported"),
+            PacketError.CompressMalformed => (LogLevel.Err, "Failed to decompress payload"),
+            PacketError.CompoundMalformed => (LogLevel.Err, "Failed to decode compound request"),
+            PacketError.CompoundTruncated => (
                 LogLevel.Warn, $"Compound request had {detail} truncated messages"),
-            PacketFault.TooDeep => (LogLevel.Err, "packet is nested too deeply"),
+            PacketError.TooDeep => (LogLevel.Err, "packet is nested too deeply"),
             _ => (LogLevel.Err, "packet expands beyond the limit"),
         };
-        node.Refusals.Write(level, $"memberlist: {text} from={node.Packet.Source}");
+        node.ThrottledLog.Write(level, $"memberlist: {text} from={node.Packet.Source}");
     }
 
     private static string NameOf(MessageType type) => type switch
@@ -88,30 +88,30 @@ internal sealed class PacketHandler(
         ReadStatus status = ReadStatus.Ok;
         switch (type)
         {
-            case MessageType.Ping when IsOk(status = WireCodec.TryRead(body, out Ping ping)):
-                answers.Hear(ping, now);
+            case MessageType.Ping when IsOk(status = WireCodec.Read(body, out Ping ping)):
+                responses.HandlePing(ping, now);
                 break;
-            case MessageType.IndirectPing when IsOk(status = WireCodec.TryRead(body, out IndirectPing ask)):
-                status = relays.Hear(ask, now);
+            case MessageType.IndirectPing when IsOk(status = WireCodec.Read(body, out IndirectPing ask)):
+                status = indirectPings.HandleIndirectPing(ask, now);
                 break;
-            case MessageType.Ack when IsOk(status = WireCodec.TryRead(body, out Ack ack)):
-                if (!probes.Hear(ack, now) && !pings.HearAck(ack.SequenceNumber, now))
+            case MessageType.Ack when IsOk(status = WireCodec.Read(body, out Ack ack)):
+                if (!probes.HandleAck(ack, now) && !pings.HandleAck(ack.SequenceNumber, now))
                 {
-                    relays.HearAck(ack.SequenceNumber);
+                    indirectPings.HandleAck(ack.SequenceNumber);
                 }
 
                 break;
-            case MessageType.Nack when IsOk(status = WireCodec.TryRead(body, out Nack nack)):
-                probes.Hear(nack, now);
+            case MessageType.Nack when IsOk(status = WireCodec.Read(body, out Nack nack)):
+                probes.HandleNack(nack, now);
                 break;
-            case MessageType.Suspect when IsOk(status = WireCodec.TryRead(body, out Suspect suspect)):
-                accusations.Hear(suspect, now);
+            case MessageType.Suspect when IsOk(status = WireCodec.Read(body, out Suspect suspect)):
+                failureClaims.HandleSuspect(suspect, now);
                 break;
-            case MessageType.Alive when IsOk(status = WireCodec.TryRead(body, out Alive claim)):
-                alive.Hear(claim, now);
+            case MessageType.Alive when IsOk(status = WireCodec.Read(body, out Alive claim)):
+                alive.HandleAlive(claim, now);
                 break;
-            case MessageType.Dead when IsOk(status = WireCodec.TryRead(body, out Dead dead)):
-                accusations.Hear(dead, now);
+            case MessageType.Dead when IsOk(status = WireCodec.Read(body, out Dead dead)):
+                failureClaims.HandleDead(dead, now);
                 break;
             case MessageType.User:
                 _hasUserMessages = true;

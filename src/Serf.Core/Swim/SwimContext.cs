@@ -7,7 +7,7 @@ namespace Serf.Swim;
 /// <summary>Everything that the parts of the gossip layer share.</summary>
 internal sealed class SwimContext
 {
-    private Prng _chance;
+    private Prng _random;
 
     public SwimContext(SwimOptions options, ISwimEffects effects, ISwimObserver observer, ulong seed)
     {
@@ -16,11 +16,11 @@ internal sealed class SwimContext
         Observer = observer;
         Log = effects.Log;
         Metrics = effects.Metrics;
-        Refusals = new RefusalLog(Log, "memberlist");
+        ThrottledLog = new ThrottledLog(Log, "memberlist");
         Members = new MemberTable(options.EagerGossip);
-        Draws = new MemberDraws(this);
+        Sampler = new MemberSampler(this);
         Packet = new IncomingPacket(this);
-        _chance = new Prng(seed);
+        _random = new Prng(seed);
     }
 
     public SwimOptions Options { get; }
@@ -34,16 +34,16 @@ internal sealed class SwimContext
     public IMetrics Metrics { get; }
 
     /// <summary>For log lines that peers can cause.</summary>
-    public RefusalLog Refusals { get; }
+    public ThrottledLog ThrottledLog { get; }
 
     public MemberTable Members { get; }
 
-    public MemberDraws Draws { get; }
+    public MemberSampler Sampler { get; }
 
-    public ref Prng Chance => ref _chance;
+    public ref Prng Random => ref _random;
 
     /// <summary>This node. Null before the start.</summary>
-    public Member Self { get; set; } = null!;
+    public SwimMember Self { get; set; } = null!;
 
     /// <summary>
     /// The instant of the last call from the host or the layer above that passed an instant.
@@ -53,7 +53,7 @@ internal sealed class SwimContext
     /// <summary>The packet that is being handled, if any.</summary>
     public IncomingPacket Packet { get; }
 
-    public Lag Lag { get; } = new();
+    public LocalLag Lag { get; } = new();
 
     /// <summary>Scratch memory for one message. Any call of another part may overwrite it.</summary>
     public ByteBuffer Scratch { get; } = new();
@@ -68,7 +68,7 @@ internal sealed class SwimContext
     /// Starts a timer at a random phase, or nodes that start together would stay synchronised.
     /// </summary>
     public Instant FirstTick(TimeSpan interval, Instant now) =>
-        interval > TimeSpan.Zero ? now + (interval - Chance.NextDelay(interval)) : Instant.Never;
+        interval > TimeSpan.Zero ? now + (interval - Random.NextDelay(interval)) : Instant.Never;
 
     /// <summary>The port of a message. In protocol version 1 all nodes have the same port.</summary>
     public ushort PortOrOwn(ushort port) =>
@@ -89,23 +89,23 @@ internal sealed class SwimContext
 
     /// <summary>Encodes the claim that a member is dead because its host refuses packets.</summary>
     /// <param name="isForAll">The receiver should notify all members.</param>
-    public ReadOnlySpan<byte> EncodeRefusing(Member member, bool isForAll = false, bool isToAll = false) =>
+    public ReadOnlySpan<byte> EncodeRefusing(SwimMember member, bool isForAll = false, bool isToAll = false) =>
         Encode(new Dead
         {
             Incarnation = member.Incarnation,
             Node = member.Name.Span,
             From = Self.Name.Span,
-            Refused = member.Witness.Span,
+            Rejected = member.Witness.Span,
             IsForAll = isForAll,
             IsToAll = isToAll,
         });
 
     /// <summary>Encodes the claim that a member is alive, as this node knows the member.</summary>
-    public ReadOnlySpan<byte> EncodeAlive(Member member) =>
+    public ReadOnlySpan<byte> EncodeAlive(SwimMember member) =>
         EncodeAlive(member, member.Address, member.Incarnation, member.WireMeta, member.Versions);
 
     public ReadOnlySpan<byte> EncodeAlive(
-        Member member,
+        SwimMember member,
         scoped in NodeAddress address,
         uint incarnation,
         scoped ReadOnlySpan<byte> meta,

@@ -14,29 +14,29 @@ public sealed class SwimNode : IGossipNode
 {
     private readonly SwimContext _node;
     private readonly PacketHandler _packets;
-    private readonly Audience _audience;
+    private readonly GossipPeerSet _gossipPeers;
     private readonly List<GossipQueue> _queues = [];
-    private readonly List<GossipQueue> _newsQueues = [];
+    private readonly List<GossipQueue> _updatesQueues = [];
     private readonly List<GossipQueue> _urgentQueues = [];
     private readonly UserMessages _messages;
-    private readonly OwnClaims _own;
-    private readonly Accusations _accusations;
-    private readonly Moves _moves;
-    private readonly Returns _returns;
-    private readonly Health _health;
-    private readonly PingCalls _pings;
-    private readonly ProbeTicks _probes;
-    private readonly SecondLooks _looks;
-    private readonly Verdicts _verdicts;
-    private readonly Relays _relays;
-    private readonly EagerSender _newsSender;
+    private readonly LocalClaims _own;
+    private readonly FailureClaimHandler _failureClaims;
+    private readonly LocalAddressChange _moves;
+    private readonly RejoinSync _rejoinSync;
+    private readonly LocalHealth _health;
+    private readonly PingRequests _pings;
+    private readonly ProbeScheduler _probes;
+    private readonly ConfirmationProbes _confirmations;
+    private readonly DeathAnnouncer _deathAnnouncer;
+    private readonly IndirectPingHandler _indirectPings;
+    private readonly EagerSender _updatesSender;
     private readonly EagerSender _urgentSender;
-    private readonly FirstSender _firstSender;
-    private readonly GossipTicks _ticks;
-    private readonly Streams _streams;
-    private readonly ExchangeTimer _exchanges;
-    private readonly StateExchange _exchange;
-    private readonly StateComparison _comparison;
+    private readonly FirstHopSender _firstSender;
+    private readonly GossipScheduler _ticks;
+    private readonly StreamTable _streams;
+    private readonly PushPullScheduler _exchanges;
+    private readonly PushPullExchange _exchange;
+    private readonly DeltaExchange _comparison;
 
     // Advance runs the parts in this order.
     private readonly TimedPart[] _parts;
@@ -60,56 +60,57 @@ public sealed class SwimNode : IGossipNode
         };
         writer ??= new PacketWriter(options.Label.Span, options.Compression, options.Encryption);
         _node = new SwimContext(options, effects, observer, seed);
-        _audience = new Audience(_node);
-        Broadcasts = CreateQueue(Limits.BroadcastCountMax, options.BroadcastSizeMax, isNews: true);
+        _gossipPeers = new GossipPeerSet(_node);
+        Broadcasts = CreateQueue(Limits.BroadcastCountMax, options.BroadcastSizeMax, isNew: true);
         OutgoingPacket packet = new(_node, writer, Broadcasts);
-        _streams = new Streams(_node);
-        _exchanges = new ExchangeTimer(_node, _streams);
+        _streams = new StreamTable(_node);
+        _exchanges = new PushPullScheduler(_node, _streams);
         _messages = new UserMessages(_node, packet, _streams);
 
-        _health = new Health(options.AwarenessMaxMultiplier, _node.Metrics);
-        AcceptedClaims accepted = new(_node, Broadcasts);
-        _own = new OwnClaims(_node, Broadcasts, accepted, packet, _health, _exchanges);
-        Doubts doubts = new(_node, _own, packet, _exchanges);
-        _moves = new Moves(_node, _own, packet);
-        _verdicts = new Verdicts(_node, packet, Broadcasts);
-        _accusations = new Accusations(_node, accepted, _own, doubts, _exchanges, packet, _verdicts);
-        AliveClaims alive = new(_node, accepted, _own, _moves, _accusations, doubts);
-        _returns = new Returns(_node, _own, doubts, packet, _exchanges);
+        _health = new LocalHealth(options.AwarenessMaxMultiplier, _node.Metrics);
+        ClaimApplier accepted = new(_node, Broadcasts);
+        _own = new LocalClaims(_node, Broadcasts, accepted, packet, _health, _exchanges);
+        ClaimVerifier verifier = new(_node, _own, packet, _exchanges);
+        _moves = new LocalAddressChange(_node, _own, packet);
+        _deathAnnouncer = new DeathAnnouncer(_node, packet, Broadcasts);
+        _failureClaims = new FailureClaimHandler(_node, accepted, _own, verifier, _exchanges, packet, _deathAnnouncer);
+        AliveClaimHandler alive = new(_node, accepted, _own, _moves, _failureClaims, verifier);
+        _rejoinSync = new RejoinSync(_node, _own, verifier, packet, _exchanges);
 
-        PingSender sender = new(_node, _audience, packet);
-        _pings = new PingCalls(_node, sender);
-        PingAnswers answers = new(_node, _audience, sender, _pings, _returns);
-        _relays = new Relays(_node, _audience, sender);
-        GossipRates rates = new(_node, _audience, packet, _pings);
-        NewsPace pace = new(_node);
-        Neighbour neighbour = new(_node, Broadcasts, packet, sender, _pings, rates, pace);
-        Probes probes = new(_node, sender, _health, rates, _accusations, _streams);
-        probes.Survey = new Survey(_node, probes, _health, packet);
-        _probes = new ProbeTicks(_node, probes, new Watch(_node, probes));
-        _looks = new SecondLooks(_node, probes);
-        _packets = new PacketHandler(_node, reader, alive, _accusations, answers, _pings, _relays, probes);
+        PingSender sender = new(_node, _gossipPeers, packet);
+        _pings = new PingRequests(_node, sender);
+        PingResponder responses = new(_node, _gossipPeers, sender, _pings, _rejoinSync);
+        _indirectPings = new IndirectPingHandler(_node, _gossipPeers, sender);
+        GossipRateLimiter rates = new(_node, _gossipPeers, packet, _pings);
+        GossipBatchDelay pace = new(_node);
+        EagerNeighbour neighbour = new(_node, Broadcasts, packet, sender, _pings, rates, pace);
+        Prober probes = new(_node, sender, _health, rates, _failureClaims, _streams);
+        probes.BulkProbe = new BulkProbe(_node, probes, _health, packet);
+        _probes = new ProbeScheduler(_node, probes, new SuccessorProbe(_node, probes));
+        _confirmations = new ConfirmationProbes(_node, probes);
+        _packets = new PacketHandler(_node, reader, alive, _failureClaims, responses, _pings, _indirectPings, probes);
 
-        _newsSender = new EagerSender(_node, _audience, neighbour, rates, _newsQueues, pace);
-        _urgentSender = new EagerSender(_node, _audience, neighbour, rates, _urgentQueues, null);
-        _firstSender = new FirstSender(_node, _audience, rates, _urgentQueues);
-        _ticks = new GossipTicks(_node, _audience, packet, Broadcasts, _queues);
-        StateMerge merge = new(_node, _audience, alive, _accusations, _moves);
-        _exchange = new StateExchange(_node, _streams, _exchanges, merge);
-        _comparison = new StateComparison(_node, _streams, _exchanges, _exchange, merge);
-        StreamServer server = new(_node, _streams, _exchange, _comparison, answers);
+        _updatesSender = new EagerSender(_node, _gossipPeers, neighbour, rates, _updatesQueues, pace);
+        _urgentSender = new EagerSender(_node, _gossipPeers, neighbour, rates, _urgentQueues, null);
+        _firstSender = new FirstHopSender(_node, _gossipPeers, rates, _urgentQueues);
+        _ticks = new GossipScheduler(_node, _gossipPeers, packet, Broadcasts, _queues);
+        StateMerge merge = new(_node, _gossipPeers, alive, _failureClaims, _moves);
+        _exchange = new PushPullExchange(_node, _streams, _exchanges, merge);
+        _comparison = new DeltaExchange(_node, _streams, _exchanges, _exchange, merge);
+        StreamServer server = new(_node, _streams, _exchange, _comparison, responses);
         _streams.Users = [server, _exchange, probes, _messages, _comparison];
         _parts =
         [
-            _relays, _streams, _moves, _pings, probes, _accusations, _verdicts, _probes, _looks, neighbour,
-            _newsSender, _firstSender, _urgentSender, _ticks, _exchanges,
+            _indirectPings, _streams, _moves, _pings, probes, _failureClaims, _deathAnnouncer, _probes, _confirmations,
+            neighbour,
+            _updatesSender, _firstSender, _urgentSender, _ticks, _exchanges,
         ];
     }
 
     public SwimOptions Options => _node.Options;
 
     /// <summary>The node itself. Null before <see cref="Start"/>.</summary>
-    public Member Self => _node.Self;
+    public SwimMember Self => _node.Self;
 
     /// <summary>The address at which members reach this node.</summary>
     public NodeAddress Address => Self?.Address ?? Options.AdvertiseAddress;
@@ -117,7 +118,7 @@ public sealed class SwimNode : IGossipNode
     /// <summary>
     /// All known nodes, including this node and nodes that are gone, in the order of the probes.
     /// </summary>
-    public IReadOnlyList<Member> Members => _node.Members.List;
+    public IReadOnlyList<SwimMember> Members => _node.Members.List;
 
     /// <summary>Alive and suspect members, this node included.</summary>
     public int AliveCount => _node.Members.AliveCount;
@@ -162,23 +163,23 @@ public sealed class SwimNode : IGossipNode
     internal GossipQueue Broadcasts { get; }
 
     /// <summary>There are members, and all take new messages at once.</summary>
-    internal bool HasOnlyEagerPeers => _audience.HasEager && !_audience.HasOthers;
+    internal bool HasOnlyEagerPeers => _gossipPeers.HasEager && !_gossipPeers.HasOthers;
 
     private bool IsRunning => Self is not null && !_isStopped;
 
-    public Member? Find(ReadOnlySpan<byte> name) => _node.Members.Find(name);
+    public SwimMember? Find(ReadOnlySpan<byte> name) => _node.Members.Find(name);
 
     /// <summary>Makes a queue for <see cref="ISwimObserver.CollectBroadcasts"/>.</summary>
     /// <param name="countMax">The capacity of the queue.</param>
     /// <param name="sizeMax">A longer message is dropped.</param>
-    /// <param name="isNews">For news about members, which is batched when there is a lot of it.</param>
+    /// <param name="isNew">For news about members, which is batched when there is a lot of it.</param>
     /// <param name="repeatCountMax">Messages that may wait for a repetition to eager members.</param>
     public GossipQueue CreateQueue(
-        int countMax, int sizeMax, bool isNews = false, int repeatCountMax = int.MaxValue)
+        int countMax, int sizeMax, bool isNew = false, int repeatCountMax = int.MaxValue)
     {
-        GossipQueue queue = new(_node, _audience, countMax, sizeMax, isNews, repeatCountMax);
+        GossipQueue queue = new(_node, _gossipPeers, countMax, sizeMax, isNew, repeatCountMax);
         _queues.Add(queue);
-        (isNews ? _newsQueues : _urgentQueues).Add(queue);
+        (isNew ? _updatesQueues : _urgentQueues).Add(queue);
         return queue;
     }
 
@@ -188,8 +189,8 @@ public sealed class SwimNode : IGossipNode
         Invariant.Holds(Self is null && !_isStopped);
         Invariant.Holds(!Options.Name.IsEmpty && !Options.AdvertiseAddress.IsNone);
         _node.Now = now;
-        Member self = new(Options.Name) { Address = Options.AdvertiseAddress, Versions = Options.Versions };
-        _node.Members.Add(self, ref _node.Chance);
+        SwimMember self = new(Options.Name) { Address = Options.AdvertiseAddress, Versions = Options.Versions };
+        _node.Members.Add(self, ref _node.Random);
         _node.Self = self;
         _own.Announce(now);
         StartTimers(now, isConverged: false);
@@ -200,8 +201,8 @@ public sealed class SwimNode : IGossipNode
     {
         Invariant.Holds(Self is null && !_isStopped);
         _node.Now = now;
-        _node.Members.TakeOver(members, ref _node.Chance);
-        Member? self = Find(Options.Name.Span);
+        _node.Members.TakeOver(members, ref _node.Random);
+        SwimMember? self = Find(Options.Name.Span);
         Invariant.Holds(self is not null && self.Address == Options.AdvertiseAddress);
         _node.Self = _node.Members.EnsureWritable(self);
         _own.Incarnation = self.Incarnation;
@@ -214,7 +215,7 @@ public sealed class SwimNode : IGossipNode
         _node.Now = now;
         while (NextDeadline <= now)
         {
-            _node.Refusals.Report(now);
+            _node.ThrottledLog.Report(now);
             foreach (TimedPart part in _parts)
             {
                 if (part.Deadline <= now)
@@ -226,14 +227,14 @@ public sealed class SwimNode : IGossipNode
     }
 
     /// <summary>The host called the node later than <see cref="NextDeadline"/>.</summary>
-    public void NoteLag(TimeSpan lateness, Instant now) => _node.Lag.Add(lateness, now);
+    public void RecordLag(TimeSpan lateness, Instant now) => _node.Lag.Add(lateness, now);
 
     /// <summary>Gossips once more, closes every stream and stops. Nothing is announced.</summary>
     public void Shutdown()
     {
-        if (IsRunning && _audience.FirstTick != Instant.Never)
+        if (IsRunning && _gossipPeers.FirstTick != Instant.Never)
         {
-            _newsSender.Finish(_node.Now);
+            _updatesSender.Finish(_node.Now);
             _firstSender.Advance(_node.Now);
             _urgentSender.Finish(_node.Now);
             _ticks.Run(_node.Now);
@@ -260,11 +261,11 @@ public sealed class SwimNode : IGossipNode
     {
         if (IsRunningAt(now))
         {
-            _relays.HearRefusal(address);
-            _verdicts.HearRefusal(address);
+            _indirectPings.HandleRefusal(address);
+            _deathAnnouncer.HandleRefusal(address);
             if (Options.ActsOnRefusals)
             {
-                _looks.HearRefusal(address, now);
+                _confirmations.HandleRefusal(address, now);
             }
         }
     }
@@ -322,7 +323,7 @@ public sealed class SwimNode : IGossipNode
 
     /// <summary>Pings a node once.</summary>
     /// <param name="name">Only a node with this name answers.</param>
-    /// <param name="ended">
+    /// <param name="onCompleted">
     /// Called with the round trip, or null without an answer. Like every completion callback, it is called in
     /// the middle of work, and must not call the node.
     /// </param>
@@ -332,16 +333,16 @@ public sealed class SwimNode : IGossipNode
     /// False if no callback will follow: the node does not run or has too many open pings.
     /// </returns>
     public bool Ping(
-        ReadOnlySpan<byte> name, in NodeAddress address, Instant now, Action<TimeSpan?> ended,
+        ReadOnlySpan<byte> name, in NodeAddress address, Instant now, Action<TimeSpan?> onCompleted,
         bool isRelayed = false) =>
-        IsRunningAt(now) && _pings.TryBegin(name, address, now, ended, isRelayed);
+        IsRunningAt(now) && _pings.TryBegin(name, address, now, onCompleted, isRelayed);
 
     /// <summary>Begins a state exchange.</summary>
     /// <returns><see cref="StreamId.None"/> if the node does not run. No callback follows then.</returns>
     public StreamId PushPull(
-        in NodeAddress target, bool join, Instant now, Action<PeerOutcome>? ended = null) =>
+        in NodeAddress target, bool join, Instant now, Action<PeerOutcome>? onCompleted = null) =>
         IsRunningAt(now)
-            ? _exchanges.Begin(default, target, now, join, ended ?? (static _ => { })) : StreamId.None;
+            ? _exchanges.Begin(default, target, now, join, onCompleted ?? (static _ => { })) : StreamId.None;
 
     /// <summary>Sends one user message in a packet.</summary>
     /// <param name="checksum">The receiver is known to understand checksums.</param>
@@ -355,15 +356,15 @@ public sealed class SwimNode : IGossipNode
     /// <returns>As <see cref="PushPull"/>; also if too many streams are open or the message is too
     /// long.</returns>
     public StreamId SendUserMessageStream(
-        in NodeAddress target, ReadOnlySpan<byte> message, Instant now, Action<PeerOutcome> ended) =>
-        IsRunningAt(now) ? _messages.SendStream(target, message, now, ended) : StreamId.None;
+        in NodeAddress target, ReadOnlySpan<byte> message, Instant now, Action<PeerOutcome> onCompleted) =>
+        IsRunningAt(now) ? _messages.SendStream(target, message, now, onCompleted) : StreamId.None;
 
     /// <summary>Sends claims about living members to a member that has just returned.</summary>
-    public void SendMembersTo(Member member, Instant now)
+    public void SendMembersTo(SwimMember member, Instant now)
     {
         if (IsRunningAt(now))
         {
-            _returns.SendMembers(member, now);
+            _rejoinSync.SendMembers(member, now);
         }
     }
 
@@ -374,21 +375,21 @@ public sealed class SwimNode : IGossipNode
     {
         if (IsRunningAt(now))
         {
-            _accusations.SuspectMoved(name, known, claimed, now);
+            _failureClaims.SuspectMoved(name, known, claimed, now);
         }
     }
 
     /// <summary>Begins a state exchange like those that come regularly.</summary>
-    internal void BeginRegularExchange(Member member, Instant now) => _exchanges.BeginRegular(member, now);
+    internal void BeginRegularExchange(SwimMember member, Instant now) => _exchanges.BeginRegular(member, now);
 
     /// <summary>Begins exchanges with up to <paramref name="count"/> random live members.</summary>
     /// <param name="isWhole">Exchanges whole states, even where what differs would do.</param>
-    /// <returns>How often <paramref name="ended"/> will be called.</returns>
-    internal int ExchangeWithSome(int count, bool isWhole, Instant now, Action<PeerOutcome> ended)
+    /// <returns>How often <paramref name="onCompleted"/> will be called.</returns>
+    internal int ExchangeWithSome(int count, bool isWhole, Instant now, Action<PeerOutcome> onCompleted)
     {
         bool mayBegin = IsRunningAt(now) && _exchanges.CanBegin;
-        List<Member> drawn = mayBegin ? _node.Draws.Pick([], count, PickRule.Alive, now) : [];
-        drawn.ForEach(member => _exchanges.BeginRegular(member, now, ended, isWhole));
+        List<SwimMember> drawn = mayBegin ? _node.Sampler.Pick([], count, PickRule.Alive, now) : [];
+        drawn.ForEach(member => _exchanges.BeginRegular(member, now, onCompleted, isWhole));
         return drawn.Count;
     }
 
@@ -399,7 +400,7 @@ public sealed class SwimNode : IGossipNode
     private void StartTimers(Instant now, bool isConverged)
     {
         _probes.Start(now);
-        _audience.FirstTick = _ticks.Start(now);
+        _gossipPeers.FirstTick = _ticks.Start(now);
         _exchanges.Start(now, isConverged);
     }
 

@@ -35,7 +35,7 @@ public ref struct Compound
 
     /// <summary>NeedMore: the count or the lengths are truncated, and no part can be read.</summary>
     /// <param name="body">The bytes after the type byte.</param>
-    public static ReadStatus TryOpen(ReadOnlySpan<byte> body, out Compound compound)
+    public static ReadStatus Open(ReadOnlySpan<byte> body, out Compound compound)
     {
         compound = default;
         if (body.IsEmpty || body.Length < 1 + (2 * body[0]))

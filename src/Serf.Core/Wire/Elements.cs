@@ -10,10 +10,10 @@ public ref struct TextElement : IElement<TextElement>
 {
     public ReadOnlySpan<byte> Value;
 
-    public static ReadStatus TryRead(scoped ref MsgpackReader reader, out TextElement element)
+    public static ReadStatus Read(scoped ref MsgpackReader reader, out TextElement element)
     {
         element = default;
-        return reader.TryReadRaw(Limits.StreamSizeMax, out element.Value);
+        return reader.ReadRaw(Limits.StreamSizeMax, out element.Value);
     }
 
     void IRecord.Visit<TFields>(ref TFields fields) => fields.Text(0, default, ref Value);
@@ -28,10 +28,10 @@ public ref struct QueryFilterElement : IElement<QueryFilterElement>
 
     public static int CountMax => Limits.PacketSizeMax;
 
-    public static ReadStatus TryRead(scoped ref MsgpackReader reader, out QueryFilterElement element)
+    public static ReadStatus Read(scoped ref MsgpackReader reader, out QueryFilterElement element)
     {
         element = default;
-        return reader.TryReadBytes(Limits.StreamSizeMax, out element.Value);
+        return reader.ReadBytes(Limits.StreamSizeMax, out element.Value);
     }
 
     void IRecord.Visit<TFields>(ref TFields fields) => fields.Bytes(0, default, ref Value);
@@ -47,11 +47,11 @@ public ref struct StatusTimeElement : IElement<StatusTimeElement>
 
     public static bool IsMapEntry => true;
 
-    public static ReadStatus TryRead(scoped ref MsgpackReader reader, out StatusTimeElement element)
+    public static ReadStatus Read(scoped ref MsgpackReader reader, out StatusTimeElement element)
     {
         element = default;
-        ReadStatus status = reader.TryReadKey(Limits.StreamSizeMax, out element.Name);
-        return status == ReadStatus.Ok ? reader.TryReadUInt64(out element.Time) : status;
+        ReadStatus status = reader.ReadKey(Limits.StreamSizeMax, out element.Name);
+        return status == ReadStatus.Ok ? reader.ReadUInt64(out element.Time) : status;
     }
 
     void IRecord.Visit<TFields>(ref TFields fields)
@@ -107,8 +107,8 @@ public interface IElement<TSelf> : IRecord
     /// <summary>Elements that one list may have.</summary>
     static virtual int CountMax => Limits.MemberCountMax;
 
-    static virtual ReadStatus TryRead(scoped ref MsgpackReader reader, out TSelf element) =>
-        FieldReader.TryRead(ref reader, out element);
+    static virtual ReadStatus Read(scoped ref MsgpackReader reader, out TSelf element) =>
+        FieldReader.Read(ref reader, out element);
 }
 
 /// <summary>Reads a list that stayed encoded in a message, element by element and without a copy.</summary>
@@ -125,8 +125,8 @@ public ref struct ListReader<TElement>
         if (!list.IsEmpty)
         {
             Status = TElement.IsMapEntry
-                ? _reader.TryReadMapHeader(TElement.CountMax, out _left)
-                : _reader.TryReadArrayHeader(TElement.CountMax, out _left);
+                ? _reader.ReadMapHeader(TElement.CountMax, out _left)
+                : _reader.ReadArrayHeader(TElement.CountMax, out _left);
         }
     }
 
@@ -145,7 +145,7 @@ public ref struct ListReader<TElement>
             _left--;
             if (!TElement.SkipsNil || !_reader.TryReadNil())
             {
-                Status = TElement.TryRead(ref _reader, out element);
+                Status = TElement.Read(ref _reader, out element);
                 return Status == ReadStatus.Ok;
             }
         }

@@ -45,8 +45,8 @@ public sealed class Encryption
         Version = version;
     }
 
-    /// <inheritdoc cref="SealCipher.LibraryVersion"/>
-    public static string LibraryVersion => SealCipher.LibraryVersion;
+    /// <inheritdoc cref="GcmCipher.LibraryVersion"/>
+    public static string LibraryVersion => GcmCipher.LibraryVersion;
 
     public Keyring Keyring { get; }
 
@@ -62,16 +62,16 @@ public sealed class Encryption
     public bool IsOn => !Keyring.IsEmpty;
 
     /// <summary>Sent packets are sealed.</summary>
-    public bool Seals => IsOn && VerifyOutgoing;
+    public bool Encrypts => IsOn && VerifyOutgoing;
 
     /// <summary>Received packets must be sealed.</summary>
-    public bool RefusesClear => IsOn && VerifyIncoming;
+    public bool RejectsClear => IsOn && VerifyIncoming;
 
     /// <summary>The node sends or accepts plaintext, as while a cluster turns encryption on.</summary>
     public bool IsPartial => !VerifyIncoming || !VerifyOutgoing;
 
     /// <summary>The maximum number of bytes that the seal adds to a packet.</summary>
-    public int Overhead => Seals ? OverheadOf(Version) : 0;
+    public int Overhead => Encrypts ? OverheadOf(Version) : 0;
 
     /// <summary>Bytes that a packet's budget must leave free, as every peer calculates them.</summary>
     public static int OverheadOf(byte version) => HeaderSize + TagSize + (version == 0 ? BlockSize : 0);
@@ -81,15 +81,15 @@ public sealed class Encryption
         plainSize + PaddingSize(version, plainSize) + TagSize;
 
     /// <summary>
-    /// Describes the faults that <see cref="TryOpen"/> reports, with the same wording as peers.
+    /// Describes the faults that <see cref="Decrypt"/> reports, with the same wording as peers.
     /// </summary>
     /// <param name="block">Adds its unknown version or its size. Empty to leave them out.</param>
-    public static string Describe(SealFault fault, ReadOnlySpan<byte> block = default) => fault switch
+    public static string Describe(DecryptError error, ReadOnlySpan<byte> block = default) => error switch
     {
-        SealFault.Empty => "cannot decrypt empty payload",
-        SealFault.VersionUnknown => "unsupported encryption version" + (block.IsEmpty ? "" : $" {block[0]}"),
-        SealFault.TooSmall => "payload is too small to decrypt" + (block.IsEmpty ? "" : $": {block.Length}"),
-        SealFault.PaddingInvalid => "payload has an impossible padding",
+        DecryptError.Empty => "cannot decrypt empty payload",
+        DecryptError.VersionUnknown => "unsupported encryption version" + (block.IsEmpty ? "" : $" {block[0]}"),
+        DecryptError.TooSmall => "payload is too small to decrypt" + (block.IsEmpty ? "" : $": {block.Length}"),
+        DecryptError.PaddingInvalid => "payload has an impossible padding",
         _ => "no installed keys could decrypt the message",
     };
 
@@ -98,7 +98,7 @@ public sealed class Encryption
     /// <param name="start">Where the plaintext begins. It ends where the buffer does.</param>
     /// <param name="associated">The label; for a stream, the frame's head followed by the label.</param>
     /// <returns>Where the sealed block begins. The buffer ends with it.</returns>
-    public int Seal(ByteBuffer buffer, int start, ReadOnlySpan<byte> associated)
+    public int Encrypt(ByteBuffer buffer, int start, ReadOnlySpan<byte> associated)
     {
         int padding = PaddingSize(Version, buffer.Length - start);
         buffer.GetSpan(padding + TagSize);
@@ -108,7 +108,7 @@ public sealed class Encryption
         NextNonce().CopyTo(block[1..]);
         Span<byte> text = block[HeaderSize..^TagSize];
         text[^padding..].Fill((byte)padding);
-        Keyring.Keys[0].Seal(block[1..HeaderSize], text, block[^TagSize..], associated);
+        Keyring.Keys[0].Encrypt(block[1..HeaderSize], text, block[^TagSize..], associated);
         return start - HeaderSize;
     }
 
@@ -116,14 +116,14 @@ public sealed class Encryption
     /// <param name="associated">The label; for a stream, the frame's head followed by the label.</param>
     /// <param name="plain">Cleared, then filled with what was sealed.</param>
     /// <param name="sourceHash">A hash of the sender. Its last key is tried first.</param>
-    public SealFault TryOpen(
+    public DecryptError Decrypt(
         ReadOnlySpan<byte> block, ReadOnlySpan<byte> associated, ByteBuffer plain, int sourceHash = 0)
     {
         plain.Clear();
         ref byte hint = ref _hints[(uint)sourceHash % HintCount];
-        SealFault fault = Open(block, associated, plain.GetSpan(block.Length), out int size, ref hint);
+        DecryptError error = Open(block, associated, plain.GetSpan(block.Length), out int size, ref hint);
         plain.Advance(size);
-        return fault;
+        return error;
     }
 
     /// <summary>
@@ -143,8 +143,8 @@ public sealed class Encryption
         using ByteBuffer copy = new();
         Span<byte> plain = isInPlace ? block[HeaderSize..] : copy.GetSpan(size);
         byte hint = 0;
-        SealFault fault = Open(block, associated, plain, out int plainSize, ref hint);
-        string? error = fault == SealFault.None ? null : Describe(fault, block);
+        DecryptError failure = Open(block, associated, plain, out int plainSize, ref hint);
+        string? error = failure == DecryptError.None ? null : Describe(failure, block);
         plain[..plainSize].CopyTo(block);
         buffer.Truncate(start + plainSize);
         return error;
@@ -154,53 +154,53 @@ public sealed class Encryption
     /// key on the ring: it may then be the ciphertext itself.</param>
     /// <param name="plainSize">Bytes of the plaintext; 0 after an error.</param>
     /// <param name="hint">The key to try first; on return, the key that worked.</param>
-    private SealFault Open(
+    private DecryptError Open(
         ReadOnlySpan<byte> block, ReadOnlySpan<byte> associated, Span<byte> plain, out int plainSize,
         ref byte hint)
     {
         plainSize = 0;
         if (block.IsEmpty)
         {
-            return SealFault.Empty;
+            return DecryptError.Empty;
         }
 
         byte version = block[0];
         if (version > 1)
         {
-            return SealFault.VersionUnknown;
+            return DecryptError.VersionUnknown;
         }
 
         if (block.Length < OverheadOf(version))
         {
-            return SealFault.TooSmall;
+            return DecryptError.TooSmall;
         }
 
         int size = block.Length - HeaderSize - TagSize;
         if (!TryKeys(block, associated, plain[..size], ref hint))
         {
-            return SealFault.NoKeyFits;
+            return DecryptError.NoKeyFits;
         }
 
         int padding = version == 0 ? plain[size - 1] : 0;
         if (version == 0 && (padding is 0 or > BlockSize || padding > size))
         {
-            return SealFault.PaddingInvalid;
+            return DecryptError.PaddingInvalid;
         }
 
         plainSize = size - padding;
-        return SealFault.None;
+        return DecryptError.None;
     }
 
     private bool TryKeys(
         ReadOnlySpan<byte> block, ReadOnlySpan<byte> associated, Span<byte> plain, ref byte hint)
     {
-        IReadOnlyList<SealCipher> ring = Keyring.Keys;
+        IReadOnlyList<GcmCipher> ring = Keyring.Keys;
         int first = hint < ring.Count ? hint : 0;
         for (int turn = 0; turn < ring.Count; turn++)
         {
             // The hint, then the other keys in the order of the ring.
             int index = turn == 0 ? first : turn <= first ? turn - 1 : turn;
-            if (ring[index].TryOpen(
+            if (ring[index].TryDecrypt(
                 block[1..HeaderSize], block[HeaderSize..^TagSize], block[^TagSize..], plain, associated))
             {
                 hint = (byte)Math.Min(index, byte.MaxValue);
@@ -229,7 +229,7 @@ public sealed class Encryption
 }
 
 /// <summary>Why a sealed block could not be opened.</summary>
-public enum SealFault : byte
+public enum DecryptError : byte
 {
     None,
     Empty,

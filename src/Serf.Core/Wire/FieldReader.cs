@@ -24,7 +24,7 @@ internal ref struct FieldReader : IFields
 
     // The name or the position of the next value.
     private ReadOnlySpan<byte> _name;
-    private int _place = NoPlace;
+    private int _index = NoPlace;
 
     // This and SkipUnknown are not inlined, because TryRead exists once for each kind of record.
     [MethodImpl(MethodImplOptions.NoInlining)]
@@ -34,10 +34,10 @@ internal ref struct FieldReader : IFields
         _valueSizeMax = valueSizeMax;
         _entryCountMax = entryCountMax;
         _reals = reals;
-        _status = _reader.TryReadMapHeader(Limits.MsgpackFieldCountMax, out _left);
+        _status = _reader.ReadMapHeader(Limits.MsgpackFieldCountMax, out _left);
         if (_status == ReadStatus.Mismatch)
         {
-            _status = _reader.TryReadArrayHeader(Limits.MsgpackFieldCountMax, out _left);
+            _status = _reader.ReadArrayHeader(Limits.MsgpackFieldCountMax, out _left);
             _isList = true;
         }
 
@@ -50,7 +50,7 @@ internal ref struct FieldReader : IFields
     /// <param name="record">Contains what was read before an error.</param>
     /// <param name="size">Bytes of the record; 0 after an error.</param>
     /// <param name="reals">Receives a list of real numbers. A longer list is too large.</param>
-    public static ReadStatus TryRead<TRecord>(
+    public static ReadStatus Read<TRecord>(
         ReadOnlySpan<byte> source, out TRecord record, out int size, Span<double> reals = default)
         where TRecord : IRecord, allows ref struct
     {
@@ -76,11 +76,11 @@ internal ref struct FieldReader : IFields
     }
 
     /// <summary>On success moves <paramref name="reader"/> past the record.</summary>
-    public static ReadStatus TryRead<TRecord>(
+    public static ReadStatus Read<TRecord>(
         scoped ref MsgpackReader reader, out TRecord record, Span<double> reals = default)
         where TRecord : IRecord, allows ref struct
     {
-        ReadStatus status = TryRead(reader.Remaining, out record, out int size, reals);
+        ReadStatus status = Read(reader.Remaining, out record, out int size, reals);
         reader.Advance(size);
         return status;
     }
@@ -89,46 +89,46 @@ internal ref struct FieldReader : IFields
 
     public readonly bool IncludesOwn(bool isSet) => true;
 
-    public void Flag(int place, ReadOnlySpan<byte> name, scoped ref bool value)
+    public void Flag(int index, ReadOnlySpan<byte> name, scoped ref bool value)
     {
-        if (IsNext(place, name))
+        if (IsNext(index, name))
         {
-            MoveOn(_reader.TryReadBool(out value));
+            MoveOn(_reader.ReadBool(out value));
         }
     }
 
-    public void Number<TNumber>(int place, ReadOnlySpan<byte> name, scoped ref TNumber value)
+    public void Number<TNumber>(int index, ReadOnlySpan<byte> name, scoped ref TNumber value)
         where TNumber : IBinaryInteger<TNumber>, IMinMaxValue<TNumber>
     {
-        if (!IsNext(place, name))
+        if (!IsNext(index, name))
         {
             return;
         }
 
         if (TNumber.IsNegative(TNumber.MinValue))
         {
-            ReadStatus status = _reader.TryReadInt64(out long number);
+            ReadStatus status = _reader.ReadInt64(out long number);
             value = TNumber.CreateTruncating(number);
             MoveOn(long.CreateTruncating(value) == number ? status : ReadStatus.Mismatch);
         }
         else
         {
-            MoveOn(_reader.TryReadUnsigned(ulong.CreateTruncating(TNumber.MaxValue), out ulong number));
+            MoveOn(_reader.ReadUnsigned(ulong.CreateTruncating(TNumber.MaxValue), out ulong number));
             value = TNumber.CreateTruncating(number);
         }
     }
 
-    public void Real(int place, ReadOnlySpan<byte> name, scoped ref double value)
+    public void Real(int index, ReadOnlySpan<byte> name, scoped ref double value)
     {
-        if (IsNext(place, name))
+        if (IsNext(index, name))
         {
-            MoveOn(_reader.TryReadDouble(out value));
+            MoveOn(_reader.ReadDouble(out value));
         }
     }
 
-    public void Reals(int place, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<double> value)
+    public void Reals(int position, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<double> value)
     {
-        if (!IsNext(place, name))
+        if (!IsNext(position, name))
         {
             return;
         }
@@ -136,10 +136,10 @@ internal ref struct FieldReader : IFields
         value = default;
         if (!_reader.TryReadNil())
         {
-            _status = _reader.TryReadArrayHeader(_reals.Length, out int count);
+            _status = _reader.ReadArrayHeader(_reals.Length, out int count);
             for (int index = 0; index < count && _status == ReadStatus.Ok; index++)
             {
-                _status = _reader.TryReadDouble(out _reals[index]);
+                _status = _reader.ReadDouble(out _reals[index]);
             }
 
             value = _reals[..count];
@@ -148,25 +148,25 @@ internal ref struct FieldReader : IFields
         MoveOn(_status);
     }
 
-    public void Text(int place, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
+    public void Text(int index, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
     {
-        if (IsNext(place, name))
+        if (IsNext(index, name))
         {
-            MoveOn(_reader.TryReadRaw(_valueSizeMax, out value));
+            MoveOn(_reader.ReadRaw(_valueSizeMax, out value));
         }
     }
 
-    public void Bytes(int place, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
+    public void Bytes(int index, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
     {
-        if (IsNext(place, name))
+        if (IsNext(index, name))
         {
-            MoveOn(_reader.TryReadBytes(_valueSizeMax, out value));
+            MoveOn(_reader.ReadBytes(_valueSizeMax, out value));
         }
     }
 
-    public void Texts(int place, ReadOnlySpan<byte> name, scoped ref IReadOnlyList<ByteString>? value)
+    public void Texts(int index, ReadOnlySpan<byte> name, scoped ref IReadOnlyList<ByteString>? value)
     {
-        if (!IsNext(place, name))
+        if (!IsNext(index, name))
         {
             return;
         }
@@ -175,10 +175,10 @@ internal ref struct FieldReader : IFields
         if (!_reader.TryReadNil())
         {
             List<ByteString> texts = [];
-            _status = _reader.TryReadArrayHeader(_entryCountMax, out int count);
+            _status = _reader.ReadArrayHeader(_entryCountMax, out int count);
             while (_status == ReadStatus.Ok && texts.Count < count)
             {
-                _status = _reader.TryReadRaw(_valueSizeMax, out ReadOnlySpan<byte> text);
+                _status = _reader.ReadRaw(_valueSizeMax, out ReadOnlySpan<byte> text);
                 texts.Add(ByteString.Copy(text));
             }
 
@@ -188,14 +188,14 @@ internal ref struct FieldReader : IFields
         MoveOn(_status);
     }
 
-    public void Tags(int place, ReadOnlySpan<byte> name, scoped ref Tags? value)
+    public void Tags(int index, ReadOnlySpan<byte> name, scoped ref Tags? value)
     {
-        if (IsNext(place, name))
+        if (IsNext(index, name))
         {
             value = null;
             if (!_reader.TryReadNil())
             {
-                _status = TagsCodec.TryReadMap(ref _reader, out Tags tags, _entryCountMax);
+                _status = TagsCodec.ReadMap(ref _reader, out Tags tags, _entryCountMax);
                 value = tags;
             }
 
@@ -203,29 +203,29 @@ internal ref struct FieldReader : IFields
         }
     }
 
-    public void List<TElement>(int place, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
+    public void List<TElement>(int index, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
         where TElement : IElement<TElement>, allows ref struct
     {
-        if (IsNext(place, name))
+        if (IsNext(index, name))
         {
             value = TakeList<TElement>();
             MoveOn(_status);
         }
     }
 
-    public void Records<TRecord>(int place, ReadOnlySpan<byte> name, scoped ref IReadOnlyList<TRecord> value)
+    public void Records<TRecord>(int index, ReadOnlySpan<byte> name, scoped ref IReadOnlyList<TRecord> value)
         where TRecord : struct, IRecord
     {
-        if (!IsNext(place, name))
+        if (!IsNext(index, name))
         {
             return;
         }
 
         List<TRecord> records = [];
-        _status = _reader.TryReadArrayHeader(Limits.MemberCountMax, out int count);
+        _status = _reader.ReadArrayHeader(Limits.MemberCountMax, out int count);
         while (_status == ReadStatus.Ok && records.Count < count)
         {
-            _status = TryRead(ref _reader, out TRecord record);
+            _status = Read(ref _reader, out TRecord record);
             records.Add(record);
         }
 
@@ -233,20 +233,20 @@ internal ref struct FieldReader : IFields
         MoveOn(_status);
     }
 
-    public void Record<TRecord>(int place, ReadOnlySpan<byte> name, scoped ref TRecord value)
+    public void Record<TRecord>(int index, ReadOnlySpan<byte> name, scoped ref TRecord value)
         where TRecord : IRecord, allows ref struct
     {
-        if (IsNext(place, name))
+        if (IsNext(index, name))
         {
-            MoveOn(TryRead(ref _reader, out value, _reals));
+            MoveOn(Read(ref _reader, out value, _reals));
         }
     }
 
-    private readonly bool IsNext(int place, ReadOnlySpan<byte> name) =>
-        _isList ? place == _place : name.SequenceEqual(_name);
+    private readonly bool IsNext(int index, ReadOnlySpan<byte> name) =>
+        _isList ? index == _index : name.SequenceEqual(_name);
 
     [MethodImpl(MethodImplOptions.NoInlining)]
-    private void SkipUnknown() => MoveOn(_reader.TrySkip(Limits.MsgpackDepthMax));
+    private void SkipUnknown() => MoveOn(_reader.Skip(Limits.MsgpackDepthMax));
 
     private void MoveOn(ReadStatus status)
     {
@@ -259,13 +259,13 @@ internal ref struct FieldReader : IFields
     {
         if (_status == ReadStatus.Ok && _left > 0)
         {
-            _place++;
+            _index++;
             if (_isList)
             {
                 return;
             }
 
-            _status = _reader.TryReadKey(Limits.MsgpackKeySizeMax, out _name);
+            _status = _reader.ReadKey(Limits.MsgpackKeySizeMax, out _name);
             if (_status == ReadStatus.Ok)
             {
                 return;
@@ -275,7 +275,7 @@ internal ref struct FieldReader : IFields
         // No field has an empty name.
         _left = 0;
         _name = default;
-        _place = NoPlace;
+        _index = NoPlace;
     }
 
     /// <summary>

@@ -27,13 +27,13 @@ internal ref struct FieldWriter : IFields
 
     public readonly bool IncludesOwn(bool isSet) => isSet;
 
-    public void Flag(int place, ReadOnlySpan<byte> name, scoped ref bool value)
+    public void Flag(int index, ReadOnlySpan<byte> name, scoped ref bool value)
     {
         Begin(name);
         _writer.WriteBool(value);
     }
 
-    public void Number<TNumber>(int place, ReadOnlySpan<byte> name, scoped ref TNumber value)
+    public void Number<TNumber>(int index, ReadOnlySpan<byte> name, scoped ref TNumber value)
         where TNumber : IBinaryInteger<TNumber>, IMinMaxValue<TNumber>
     {
         Begin(name);
@@ -47,13 +47,13 @@ internal ref struct FieldWriter : IFields
         }
     }
 
-    public void Real(int place, ReadOnlySpan<byte> name, scoped ref double value)
+    public void Real(int index, ReadOnlySpan<byte> name, scoped ref double value)
     {
         Begin(name);
         _writer.WriteDouble(value);
     }
 
-    public void Reals(int place, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<double> value)
+    public void Reals(int index, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<double> value)
     {
         Begin(name);
         _writer.WriteArrayHeader(value.IsNil() ? null : value.Length);
@@ -63,19 +63,19 @@ internal ref struct FieldWriter : IFields
         }
     }
 
-    public void Text(int place, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
+    public void Text(int index, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
     {
         Begin(name);
         _writer.WriteText(value);
     }
 
-    public void Bytes(int place, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
+    public void Bytes(int index, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
     {
         Begin(name);
         _writer.WriteBytes(value);
     }
 
-    public void Texts(int place, ReadOnlySpan<byte> name, scoped ref IReadOnlyList<ByteString>? value)
+    public void Texts(int position, ReadOnlySpan<byte> name, scoped ref IReadOnlyList<ByteString>? value)
     {
         Begin(name);
         _writer.WriteArrayHeader(value?.Count);
@@ -85,13 +85,13 @@ internal ref struct FieldWriter : IFields
         }
     }
 
-    public void Tags(int place, ReadOnlySpan<byte> name, scoped ref Tags? value)
+    public void Tags(int index, ReadOnlySpan<byte> name, scoped ref Tags? value)
     {
         Begin(name);
         TagsCodec.WriteMap(value, ref _writer);
     }
 
-    public void List<TElement>(int place, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
+    public void List<TElement>(int index, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
         where TElement : IElement<TElement>, allows ref struct
     {
         Begin(name);
@@ -105,7 +105,7 @@ internal ref struct FieldWriter : IFields
         }
     }
 
-    public void Records<TRecord>(int place, ReadOnlySpan<byte> name, scoped ref IReadOnlyList<TRecord> value)
+    public void Records<TRecord>(int position, ReadOnlySpan<byte> name, scoped ref IReadOnlyList<TRecord> value)
         where TRecord : struct, IRecord
     {
         Begin(name);
@@ -120,7 +120,7 @@ internal ref struct FieldWriter : IFields
         _count = fieldCount;
     }
 
-    public void Record<TRecord>(int place, ReadOnlySpan<byte> name, scoped ref TRecord value)
+    public void Record<TRecord>(int index, ReadOnlySpan<byte> name, scoped ref TRecord value)
         where TRecord : IRecord, allows ref struct
     {
         Begin(name);

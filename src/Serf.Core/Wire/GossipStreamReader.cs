@@ -48,7 +48,7 @@ public sealed class GossipStreamReader : IDisposable
     {
         Label,
         Type,
-        Sealed,
+        Encrypted,
         Compressed,
 
         /// <summary>The map of a message, or the one at its head.</summary>
@@ -56,7 +56,7 @@ public sealed class GossipStreamReader : IDisposable
         Records,
         Content,
         Complete,
-        Refused,
+        Rejected,
     }
 
     /// <summary>True: labels are accepted as in a transition, see <see cref="Label.IsAccepted"/>.</summary>
@@ -65,13 +65,13 @@ public sealed class GossipStreamReader : IDisposable
     /// <summary>The label that authenticates sealed messages of this stream, in both directions.</summary>
     public byte[] AgreedLabel => _label;
 
-    public StreamFault Fault { get; private set; }
+    public StreamError Error { get; private set; }
 
-    /// <summary>Text of the err reply for <see cref="Fault"/>, or null when none is sent.</summary>
+    /// <summary>Text of the err reply for <see cref="Error"/>, or null when none is sent.</summary>
     public string? ErrReply { get; private set; }
 
     /// <summary>Bytes of the sealed block, once it is there; 0 for a clear stream.</summary>
-    public int SealedSize { get; private set; }
+    public int EncryptedSize { get; private set; }
 
     /// <summary>The message was compressed.</summary>
     public bool IsExpanded { get; private set; }
@@ -101,11 +101,11 @@ public sealed class GossipStreamReader : IDisposable
 
     /// <summary>
     /// Accepts bytes as they arrive. Ok: the message is complete. NeedMore: keep reading. Otherwise see
-    /// <see cref="Fault"/>. Bytes after the message are ignored.
+    /// <see cref="Error"/>. Bytes after the message are ignored.
     /// </summary>
     public ReadStatus Receive(ReadOnlySpan<byte> bytes)
     {
-        if (_stage is not (Stage.Complete or Stage.Refused))
+        if (_stage is not (Stage.Complete or Stage.Rejected))
         {
             _received.Write(bytes);
         }
@@ -119,7 +119,7 @@ public sealed class GossipStreamReader : IDisposable
                 // end of the stream: if the message has not begun, they close quietly.
                 IsCutInside = true;
                 bool isBegun = _stage is not (Stage.Type or Stage.Compressed);
-                return Refuse(isBegun ? StreamFault.BodyMalformed : StreamFault.Truncated);
+                return Reject(isBegun ? StreamError.BodyMalformed : StreamError.Truncated);
             }
 
             if (status != ReadStatus.Ok || _stage == Stage.Complete)
@@ -132,17 +132,17 @@ public sealed class GossipStreamReader : IDisposable
     /// <summary>The other side will send no more: a message that is not complete now never will be.</summary>
     public void ReceiveEnd()
     {
-        if (_stage is not (Stage.Complete or Stage.Refused))
+        if (_stage is not (Stage.Complete or Stage.Rejected))
         {
             bool isInLabel = _stage == Stage.Label && _received.Length > 0;
-            Refuse(isInLabel ? StreamFault.LabelMalformed : StreamFault.Truncated);
+            Reject(isInLabel ? StreamError.LabelMalformed : StreamError.Truncated);
         }
     }
 
     public void Dispose()
     {
         // The span that Body returned is no longer valid.
-        _stage = Stage.Refused;
+        _stage = Stage.Rejected;
         _received.Dispose();
     }
 
@@ -151,7 +151,7 @@ public sealed class GossipStreamReader : IDisposable
     {
         Stage.Label => ReadLabel(),
         Stage.Type => ReadType(),
-        Stage.Sealed => ReadSealed(),
+        Stage.Encrypted => ReadEncrypted(),
         Stage.Compressed => ReadCompressed(),
         Stage.Header => ReadHeader(),
         Stage.Records => ReadRecord(),
@@ -168,15 +168,15 @@ public sealed class GossipStreamReader : IDisposable
             return ReadStatus.NeedMore;
         }
 
-        ReadStatus status = Label.TryStrip(source, out ReadOnlySpan<byte> label, out ReadOnlySpan<byte> rest);
+        ReadStatus status = Label.Strip(source, out ReadOnlySpan<byte> label, out ReadOnlySpan<byte> rest);
         if (status != ReadStatus.Ok)
         {
-            return status == ReadStatus.NeedMore ? status : Refuse(StreamFault.LabelMalformed);
+            return status == ReadStatus.NeedMore ? status : Reject(StreamError.LabelMalformed);
         }
 
         if (!Label.IsAccepted(label, _label, LabelTransition))
         {
-            return Refuse(StreamFault.LabelMismatch);
+            return Reject(StreamError.LabelMismatch);
         }
 
         if (!label.SequenceEqual(_label))
@@ -200,10 +200,10 @@ public sealed class GossipStreamReader : IDisposable
         _position++;
         _bodyStart = _position;
         _objectStart = _position;
-        if (!IsInside && Type != MessageType.Encrypt && _encryption is { RefusesClear: true })
+        if (!IsInside && Type != MessageType.Encrypt && _encryption is { RejectsClear: true })
         {
-            return Refuse(
-                StreamFault.NotSealed,
+            return Reject(
+                StreamError.NotEncrypted,
                 "encryption is configured but remote state is not encrypted");
         }
 
@@ -224,19 +224,19 @@ public sealed class GossipStreamReader : IDisposable
             case MessageType.Encrypt when !IsInside:
                 if (_encryption is { IsOn: true })
                 {
-                    _stage = Stage.Sealed;
+                    _stage = Stage.Encrypted;
                     return ReadStatus.Ok;
                 }
 
-                return Refuse(
-                    StreamFault.Encrypted,
+                return Reject(
+                    StreamError.Encrypted,
                     "remote state is encrypted and encryption is not configured");
             default:
-                return Refuse(StreamFault.UnknownType);
+                return Reject(StreamError.UnknownType);
         }
     }
 
-    private ReadStatus ReadSealed()
+    private ReadStatus ReadEncrypted()
     {
         ReadOnlySpan<byte> frame = _received.Written[(_bodyStart - 1)..];
         if (frame.Length < FrameHeadSize)
@@ -247,7 +247,7 @@ public sealed class GossipStreamReader : IDisposable
         uint size = BinaryPrimitives.ReadUInt32BigEndian(frame[1..]);
         if (size > Limits.StreamSizeMax)
         {
-            return Refuse(StreamFault.TooLarge, $"remote node state is larger than limit ({size})");
+            return Reject(StreamError.TooLarge, $"remote node state is larger than limit ({size})");
         }
 
         if (frame.Length - FrameHeadSize < (int)size)
@@ -258,14 +258,14 @@ public sealed class GossipStreamReader : IDisposable
         Span<byte> associated = stackalloc byte[FrameHeadSize + Label.SizeMax];
         frame[..FrameHeadSize].CopyTo(associated);
         _label.CopyTo(associated[FrameHeadSize..]);
-        SealedSize = (int)size;
+        EncryptedSize = (int)size;
         int start = _bodyStart - 1 + FrameHeadSize;
         string? error = _encryption!.OpenEnd(
-            _received, start, SealedSize, associated[..(FrameHeadSize + _label.Length)]);
+            _received, start, EncryptedSize, associated[..(FrameHeadSize + _label.Length)]);
         if (error is not null || _received.Length == start)
         {
             IsCutInside = error is null;
-            return Refuse(StreamFault.SealBroken, error ?? "decrypted message is empty");
+            return Reject(StreamError.EncryptionBroken, error ?? "decrypted message is empty");
         }
 
         _isOpened = true;
@@ -279,17 +279,17 @@ public sealed class GossipStreamReader : IDisposable
         ReadStatus status = ScanObject(Limits.StreamSizeMax, out ReadOnlySpan<byte> map);
         if (status is ReadStatus.NeedMore or ReadStatus.TooLarge)
         {
-            return RefuseBody(status);
+            return RejectBody(status);
         }
 
         using ByteBuffer expanded = new();
         string? error = status == ReadStatus.Ok
-            && WireCodec.TryRead(map, out Compressed message) == ReadStatus.Ok
+            && WireCodec.Read(map, out Compressed message) == ReadStatus.Ok
             ? Expand(message, expanded)
             : "msgpack decode error";
         if (error is not null)
         {
-            return Refuse(StreamFault.CompressMalformed, error);
+            return Reject(StreamError.CompressMalformed, error);
         }
 
         _received.Dispose();
@@ -319,29 +319,29 @@ public sealed class GossipStreamReader : IDisposable
         ReadStatus status = ScanObject(sizeMax, out ReadOnlySpan<byte> map);
         if (status != ReadStatus.Ok)
         {
-            return RefuseBody(status);
+            return RejectBody(status);
         }
 
         long contentSize = 0;
         switch (Type)
         {
             case MessageType.PushPull:
-                status = WireCodec.TryRead(map, out PushPullHeader state);
+                status = WireCodec.Read(map, out PushPullHeader state);
                 contentSize = state.UserStateSize;
                 _recordsLeft = state.NodeCount;
                 _recordsStart = _position;
                 break;
             case MessageType.Ping:
-                status = WireCodec.TryRead(map, out Ping _);
+                status = WireCodec.Read(map, out Ping _);
                 break;
             case MessageType.Ack:
-                status = WireCodec.TryRead(map, out Ack _);
+                status = WireCodec.Read(map, out Ack _);
                 break;
             case MessageType.Err:
-                status = WireCodec.TryRead(map, out ErrReply _);
+                status = WireCodec.Read(map, out ErrReply _);
                 break;
             default:
-                status = WireCodec.TryRead(map, out UserStreamHeader header);
+                status = WireCodec.Read(map, out UserStreamHeader header);
                 contentSize = header.MessageSize;
                 break;
         }
@@ -349,7 +349,7 @@ public sealed class GossipStreamReader : IDisposable
         if (status != ReadStatus.Ok || contentSize is < 0 or > Limits.StreamSizeMax
             || _recordsLeft is < 0 or > Limits.PushPullNodeCountMax)
         {
-            return Refuse(StreamFault.BodyMalformed);
+            return Reject(StreamError.BodyMalformed);
         }
 
         _contentSize = (int)contentSize;
@@ -369,12 +369,12 @@ public sealed class GossipStreamReader : IDisposable
         ReadStatus status = ScanObject(sizeMax, out ReadOnlySpan<byte> map);
         if (status != ReadStatus.Ok)
         {
-            return RefuseBody(status);
+            return RejectBody(status);
         }
 
-        if (WireCodec.TryRead(map, out NodeRecord _) != ReadStatus.Ok)
+        if (WireCodec.Read(map, out NodeRecord _) != ReadStatus.Ok)
         {
-            return Refuse(StreamFault.BodyMalformed);
+            return Reject(StreamError.BodyMalformed);
         }
 
         _recordsLeft--;
@@ -414,25 +414,25 @@ public sealed class GossipStreamReader : IDisposable
         return status;
     }
 
-    private ReadStatus RefuseBody(ReadStatus status) => status switch
+    private ReadStatus RejectBody(ReadStatus status) => status switch
     {
         ReadStatus.NeedMore => status,
-        ReadStatus.TooLarge => Refuse(StreamFault.TooLarge),
-        _ => Refuse(StreamFault.BodyMalformed),
+        ReadStatus.TooLarge => Reject(StreamError.TooLarge),
+        _ => Reject(StreamError.BodyMalformed),
     };
 
-    private ReadStatus Refuse(StreamFault fault, string? errReply = null)
+    private ReadStatus Reject(StreamError error, string? errReply = null)
     {
-        Fault = fault;
+        Error = error;
         ErrReply = errReply;
-        _stage = Stage.Refused;
+        _stage = Stage.Rejected;
         _received.Dispose();
-        return fault == StreamFault.TooLarge ? ReadStatus.TooLarge : ReadStatus.Mismatch;
+        return error == StreamError.TooLarge ? ReadStatus.TooLarge : ReadStatus.Mismatch;
     }
 }
 
 /// <summary>Why a stream was refused.</summary>
-public enum StreamFault : byte
+public enum StreamError : byte
 {
     None,
 
@@ -445,10 +445,10 @@ public enum StreamFault : byte
     Encrypted,
 
     /// <summary>Not sealed, where all must be. Answered with an err reply.</summary>
-    NotSealed,
+    NotEncrypted,
 
     /// <summary>The sealed block cannot be opened, or is empty. Answered with an err reply.</summary>
-    SealBroken,
+    EncryptionBroken,
 
     /// <summary>
     /// Undecodable compress message, wrong algorithm, broken LZW, over the limit. Answered with an err reply.

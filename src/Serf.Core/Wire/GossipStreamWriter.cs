@@ -73,7 +73,7 @@ public sealed class GossipStreamWriter
         }
 
         _frameStart = destination.Length;
-        if (_encryption is { Seals: true })
+        if (_encryption is { Encrypts: true })
         {
             Skip(FrameHeadSize + Encryption.HeaderSize);
         }
@@ -143,7 +143,7 @@ public sealed class GossipStreamWriter
         Span<byte> associated = stackalloc byte[FrameHeadSize + Label.SizeMax];
         head.CopyTo(associated);
         _agreedLabel.CopyTo(associated[FrameHeadSize..]);
-        _encryption.Seal(output, _plainStart, associated[..(FrameHeadSize + _agreedLabel.Length)]);
+        _encryption.Encrypt(output, _plainStart, associated[..(FrameHeadSize + _agreedLabel.Length)]);
     }
 
     private void Skip(int size)

@@ -45,35 +45,35 @@ public interface IFields
     /// </summary>
     bool IncludesOwn(bool isSet);
 
-    void Flag(int place, ReadOnlySpan<byte> name, scoped ref bool value);
+    void Flag(int index, ReadOnlySpan<byte> name, scoped ref bool value);
 
     /// <summary>A number outside the range of its type cannot be read.</summary>
-    void Number<TNumber>(int place, ReadOnlySpan<byte> name, scoped ref TNumber value)
+    void Number<TNumber>(int index, ReadOnlySpan<byte> name, scoped ref TNumber value)
         where TNumber : IBinaryInteger<TNumber>, IMinMaxValue<TNumber>;
 
-    void Real(int place, ReadOnlySpan<byte> name, scoped ref double value);
+    void Real(int index, ReadOnlySpan<byte> name, scoped ref double value);
 
-    void Reals(int place, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<double> value);
+    void Reals(int index, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<double> value);
 
-    void Text(int place, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value);
+    void Text(int index, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value);
 
     /// <summary>The default span is the wire's nil.</summary>
-    void Bytes(int place, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value);
+    void Bytes(int index, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value);
 
     /// <summary>Null is the wire's nil.</summary>
-    void Texts(int place, ReadOnlySpan<byte> name, scoped ref IReadOnlyList<ByteString>? value);
+    void Texts(int index, ReadOnlySpan<byte> name, scoped ref IReadOnlyList<ByteString>? value);
 
     /// <summary>Null is the wire's nil.</summary>
-    void Tags(int place, ReadOnlySpan<byte> name, scoped ref Tags? value);
+    void Tags(int index, ReadOnlySpan<byte> name, scoped ref Tags? value);
 
     /// <summary>A list that stays encoded, for a <see cref="ListReader{TElement}"/>.</summary>
-    void List<TElement>(int place, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
+    void List<TElement>(int index, ReadOnlySpan<byte> name, scoped ref ReadOnlySpan<byte> value)
         where TElement : IElement<TElement>, allows ref struct;
 
     /// <summary>A list of records that outlives the message. The wire's nil is an empty list.</summary>
-    void Records<TRecord>(int place, ReadOnlySpan<byte> name, scoped ref IReadOnlyList<TRecord> value)
+    void Records<TRecord>(int index, ReadOnlySpan<byte> name, scoped ref IReadOnlyList<TRecord> value)
         where TRecord : struct, IRecord;
 
-    void Record<TRecord>(int place, ReadOnlySpan<byte> name, scoped ref TRecord value)
+    void Record<TRecord>(int index, ReadOnlySpan<byte> name, scoped ref TRecord value)
         where TRecord : IRecord, allows ref struct;
 }

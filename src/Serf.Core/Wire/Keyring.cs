@@ -11,7 +11,7 @@ namespace Serf.Wire;
 /// </summary>
 public sealed class Keyring
 {
-    private readonly List<SealCipher> _keys = [];
+    private readonly List<GcmCipher> _keys = [];
 
     // Hashes of all keys that were ever added. A key with a new hash is new and needs no search, so a long
     // file loads faster.
@@ -21,7 +21,7 @@ public sealed class Keyring
 
     public bool IsEmpty => _keys.Count == 0;
 
-    internal IReadOnlyList<SealCipher> Keys => _keys;
+    internal IReadOnlyList<GcmCipher> Keys => _keys;
 
     /// <summary>AES-128, AES-192 or AES-256.</summary>
     public static bool IsKeySize(int size) => size is 16 or 24 or 32;
@@ -45,7 +45,7 @@ public sealed class Keyring
         ByteString mark = ByteString.Copy(BitConverter.GetBytes(hash.ToHashCode()));
         if (_hashes.Add(mark) || IndexOf(key) < 0)
         {
-            _keys.Add(new SealCipher(key));
+            _keys.Add(new GcmCipher(key));
         }
 
         return true;
@@ -61,7 +61,7 @@ public sealed class Keyring
             return false;
         }
 
-        SealCipher primary = _keys[index];
+        GcmCipher primary = _keys[index];
         _keys.RemoveAt(index);
         _keys.Insert(0, primary);
         return true;

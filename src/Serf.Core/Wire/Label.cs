@@ -49,7 +49,7 @@ public static class Label
     /// Splits off the header, if there is one. NeedMore: it is truncated, which is an error in a packet.
     /// Mismatch: a header with an empty label.
     /// </summary>
-    public static ReadStatus TryStrip(
+    public static ReadStatus Strip(
         ReadOnlySpan<byte> source,
         out ReadOnlySpan<byte> label,
         out ReadOnlySpan<byte> rest)

@@ -36,7 +36,7 @@ public ref struct MsgpackReader
     }
 
     // bool = c2 | c3; peers also accept 00 | 01 | nil
-    public ReadStatus TryReadBool(out bool value)
+    public ReadStatus ReadBool(out bool value)
     {
         int code = Code;
         value = code is MsgpackCode.True or 1;
@@ -50,12 +50,12 @@ public ref struct MsgpackReader
     }
 
     /// <summary>Any integer form that is not negative.</summary>
-    public ReadStatus TryReadUInt64(out ulong value) => TryReadUnsigned(ulong.MaxValue, out value);
+    public ReadStatus ReadUInt64(out ulong value) => ReadUnsigned(ulong.MaxValue, out value);
 
     /// <summary>
-    /// As <see cref="TryReadUInt64"/>, with anything above <paramref name="max"/> a mismatch.
+    /// As <see cref="ReadUInt64"/>, with anything above <paramref name="max"/> a mismatch.
     /// </summary>
-    public ReadStatus TryReadUnsigned(ulong max, out ulong value)
+    public ReadStatus ReadUnsigned(ulong max, out ulong value)
     {
         value = 0;
         ReadStatus status = PeekInteger(out ulong bits, out bool negative, out int size);
@@ -77,7 +77,7 @@ public ref struct MsgpackReader
     /// <summary>
     /// Any integer form; an unsigned one above the signed range wraps to negative, as it does at peers.
     /// </summary>
-    public ReadStatus TryReadInt64(out long value)
+    public ReadStatus ReadInt64(out long value)
     {
         value = 0;
         ReadStatus status = PeekInteger(out ulong bits, out _, out int size);
@@ -91,7 +91,7 @@ public ref struct MsgpackReader
     }
 
     // float = ca BE32 | cb BE64; peers also accept any integer
-    public ReadStatus TryReadDouble(out double value)
+    public ReadStatus ReadDouble(out double value)
     {
         int code = Code;
         ReadStatus status;
@@ -119,15 +119,15 @@ public ref struct MsgpackReader
     /// Text or bytes in any raw, str or bin form; nil gives the default span. <paramref name="limit"/> is
     /// checked before the length is trusted.
     /// </summary>
-    public ReadStatus TryReadRaw(int limit, out ReadOnlySpan<byte> value)
+    public ReadStatus ReadRaw(int limit, out ReadOnlySpan<byte> value)
     {
         value = default;
-        return TryReadNil() ? ReadStatus.Ok : TryReadKey(limit, out value);
+        return TryReadNil() ? ReadStatus.Ok : ReadKey(limit, out value);
     }
 
     // raw = a0..bf | d9 BE8 | da BE16 | db BE32 | c4 BE8 | c5 BE16 | c6 BE32, then that many bytes
-    /// <summary>As <see cref="TryReadRaw"/>, but nil is a mismatch: the key of a map.</summary>
-    public ReadStatus TryReadKey(int limit, out ReadOnlySpan<byte> value)
+    /// <summary>As <see cref="ReadRaw"/>, but nil is a mismatch: the key of a map.</summary>
+    public ReadStatus ReadKey(int limit, out ReadOnlySpan<byte> value)
     {
         value = default;
         int code = Code;
@@ -166,22 +166,22 @@ public ref struct MsgpackReader
     }
 
     /// <summary>
-    /// A byte array: as <see cref="TryReadRaw"/>, or a list (or map) of integers up to 255. Only such a list
+    /// A byte array: as <see cref="ReadRaw"/>, or a list (or map) of integers up to 255. Only such a list
     /// is copied into new memory, which is never larger than the bytes present.
     /// </summary>
-    public ReadStatus TryReadBytes(int limit, out ReadOnlySpan<byte> value)
+    public ReadStatus ReadBytes(int limit, out ReadOnlySpan<byte> value)
     {
-        ReadStatus status = TryReadRaw(limit, out value);
+        ReadStatus status = ReadRaw(limit, out value);
         if (status != ReadStatus.Mismatch)
         {
             return status;
         }
 
         MsgpackReader ahead = this;
-        status = ahead.TryReadArrayHeader(limit, out int count);
+        status = ahead.ReadArrayHeader(limit, out int count);
         if (status == ReadStatus.Mismatch)
         {
-            status = ahead.TryReadMapHeader(limit / 2, out count);
+            status = ahead.ReadMapHeader(limit / 2, out count);
             count *= 2;
         }
 
@@ -199,7 +199,7 @@ public ref struct MsgpackReader
         byte[] bytes = new byte[count];
         for (int i = 0; i < count; i++)
         {
-            status = ahead.TryReadUnsigned(byte.MaxValue, out ulong element);
+            status = ahead.ReadUnsigned(byte.MaxValue, out ulong element);
             if (status != ReadStatus.Ok)
             {
                 return status;
@@ -214,18 +214,18 @@ public ref struct MsgpackReader
     }
 
     // map = 80..8f | de BE16 | df BE32, then key and value for each entry
-    public ReadStatus TryReadMapHeader(int limit, out int count) =>
-        TryReadContainerHeader(MsgpackCode.FixMap, MsgpackCode.Map16, limit, out count);
+    public ReadStatus ReadMapHeader(int limit, out int count) =>
+        ReadContainerHeader(MsgpackCode.FixMap, MsgpackCode.Map16, limit, out count);
 
     // array = 90..9f | dc BE16 | dd BE32, then each element
-    public ReadStatus TryReadArrayHeader(int limit, out int count) =>
-        TryReadContainerHeader(MsgpackCode.FixArray, MsgpackCode.Array16, limit, out count);
+    public ReadStatus ReadArrayHeader(int limit, out int count) =>
+        ReadContainerHeader(MsgpackCode.FixArray, MsgpackCode.Array16, limit, out count);
 
     /// <summary>Steps over one value of any kind, ext included.</summary>
     /// <param name="depthMax">
     /// The maximum nesting depth of containers; see <see cref="MsgpackScanner"/>.
     /// </param>
-    public ReadStatus TrySkip(int depthMax)
+    public ReadStatus Skip(int depthMax)
     {
         MsgpackScanner scanner = default;
         ReadStatus status = scanner.Scan(Remaining, depthMax, out int consumed);
@@ -240,7 +240,7 @@ public ref struct MsgpackReader
         _position += size;
     }
 
-    private ReadStatus TryReadContainerHeader(byte fix, byte code16, int limit, out int count)
+    private ReadStatus ReadContainerHeader(byte fix, byte code16, int limit, out int count)
     {
         count = 0;
         int code = Code;

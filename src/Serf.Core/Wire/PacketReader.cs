@@ -42,16 +42,16 @@ public sealed class PacketReader
     /// <param name="sourceHash">A hash of the sender. Its last key is tried first.</param>
     public void Read(ReadOnlySpan<byte> packet, IPacketSink sink, int sourceHash = 0)
     {
-        if (Label.TryStrip(packet, out ReadOnlySpan<byte> label, out ReadOnlySpan<byte> rest)
+        if (Label.Strip(packet, out ReadOnlySpan<byte> label, out ReadOnlySpan<byte> rest)
             != ReadStatus.Ok)
         {
-            sink.Refuse(PacketFault.LabelMalformed, 0);
+            sink.Reject(PacketError.LabelMalformed, 0);
             return;
         }
 
         if (!Label.IsAccepted(label, _label, LabelTransition))
         {
-            sink.Refuse(PacketFault.LabelMismatch, 0);
+            sink.Reject(PacketError.LabelMismatch, 0);
             return;
         }
 
@@ -59,15 +59,15 @@ public sealed class PacketReader
         // (docs/protocol/wire.md#encryption).
         if (_encryption is { IsOn: true } encryption)
         {
-            SealFault fault = encryption.TryOpen(rest, label, _opened, sourceHash);
-            if (fault == SealFault.None)
+            DecryptError error = encryption.Decrypt(rest, label, _opened, sourceHash);
+            if (error == DecryptError.None)
             {
                 sink.Enter(MessageType.Encrypt);
                 rest = _opened.Written;
             }
             else if (encryption.VerifyIncoming)
             {
-                sink.Refuse(PacketFault.SealBroken, (int)fault);
+                sink.Reject(PacketError.EncryptionBroken, (int)error);
                 return;
             }
         }
@@ -86,7 +86,7 @@ public sealed class PacketReader
             uint crc = BinaryPrimitives.ReadUInt32BigEndian(rest[1..]);
             if (Crc32.HashToUInt32(rest[ChecksumHeaderSize..]) != crc)
             {
-                sink.Refuse(PacketFault.CrcMismatch, 0, rest);
+                sink.Reject(PacketError.CrcMismatch, 0, rest);
                 return;
             }
 
@@ -100,7 +100,7 @@ public sealed class PacketReader
     {
         if (command.IsEmpty)
         {
-            sink.Refuse(PacketFault.Empty, 0, command);
+            sink.Reject(PacketError.Empty, 0, command);
             return;
         }
 
@@ -118,7 +118,7 @@ public sealed class PacketReader
                 sink.Accept(type, command[1..]);
                 break;
             case MessageType.Compound or MessageType.Compress when depth == Limits.PacketDepthMax:
-                sink.Refuse(PacketFault.TooDeep, command[0], command);
+                sink.Reject(PacketError.TooDeep, command[0], command);
                 break;
             case MessageType.Compound:
                 ReadCompound(command, depth, sink);
@@ -127,7 +127,7 @@ public sealed class PacketReader
                 ReadCompressed(command, depth, sink);
                 break;
             default:
-                sink.Refuse(PacketFault.UnknownType, command[0], command);
+                sink.Reject(PacketError.UnknownType, command[0], command);
                 break;
         }
     }
@@ -135,9 +135,9 @@ public sealed class PacketReader
     private void ReadCompound(ReadOnlySpan<byte> command, int depth, IPacketSink sink)
     {
         sink.Enter(MessageType.Compound);
-        if (Compound.TryOpen(command[1..], out Compound compound) != ReadStatus.Ok)
+        if (Compound.Open(command[1..], out Compound compound) != ReadStatus.Ok)
         {
-            sink.Refuse(PacketFault.CompoundMalformed, 0, command);
+            sink.Reject(PacketError.CompoundMalformed, 0, command);
             return;
         }
 
@@ -145,7 +145,7 @@ public sealed class PacketReader
         {
             if (_partsLeft == 0)
             {
-                sink.Refuse(PacketFault.TooLarge, 0, command);
+                sink.Reject(PacketError.TooLarge, 0, command);
                 return;
             }
 
@@ -155,17 +155,17 @@ public sealed class PacketReader
 
         if (compound.TruncatedCount > 0)
         {
-            sink.Refuse(PacketFault.CompoundTruncated, compound.TruncatedCount, command);
+            sink.Reject(PacketError.CompoundTruncated, compound.TruncatedCount, command);
         }
     }
 
     private void ReadCompressed(ReadOnlySpan<byte> command, int depth, IPacketSink sink)
     {
         sink.Enter(MessageType.Compress);
-        ReadStatus status = WireCodec.TryRead(command[1..], out Compressed compressed);
+        ReadStatus status = WireCodec.Read(command[1..], out Compressed compressed);
         if (status != ReadStatus.Ok || compressed.Algorithm != 0)
         {
-            sink.Refuse(PacketFault.CompressMalformed, (int)status, command);
+            sink.Reject(PacketError.CompressMalformed, (int)status, command);
             return;
         }
 
@@ -180,10 +180,10 @@ public sealed class PacketReader
                 ReadCommand(expanded.Written, depth + 1, sink);
                 break;
             case ReadStatus.TooLarge:
-                sink.Refuse(PacketFault.TooLarge, 0, command);
+                sink.Reject(PacketError.TooLarge, 0, command);
                 break;
             default:
-                sink.Refuse(PacketFault.CompressMalformed, (int)status, command);
+                sink.Reject(PacketError.CompressMalformed, (int)status, command);
                 break;
         }
     }
@@ -216,14 +216,14 @@ public interface IPacketSink
     void Accept(MessageType type, ReadOnlySpan<byte> body);
 
     /// <summary>A part, or the whole packet, was refused.</summary>
-    /// <param name="fault">The reason.</param>
+    /// <param name="error">The reason.</param>
     /// <param name="detail">The offending type byte, the number of truncated parts, the
     /// <see cref="ReadStatus"/> of a compressed part, or 0.</param>
     /// <param name="part">
     /// The refused bytes, starting with the type byte or the checksum. Empty if the layers around them were
     /// refused.
     /// </param>
-    void Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part = default)
+    void Reject(PacketError error, int detail, ReadOnlySpan<byte> part = default)
     {
     }
 
@@ -236,14 +236,14 @@ public interface IPacketSink
 /// <summary>
 /// Why a packet, or a part of one, was refused (<c>docs/protocol/wire.md#refused-input</c>).
 /// </summary>
-public enum PacketFault : byte
+public enum PacketError : byte
 {
     Empty,
     LabelMalformed,
     LabelMismatch,
 
-    /// <summary>Not sealed, or with no key of ours; the detail is a <see cref="SealFault"/>.</summary>
-    SealBroken,
+    /// <summary>Not sealed, or with no key of ours; the detail is a <see cref="DecryptError"/>.</summary>
+    EncryptionBroken,
     CrcMismatch,
     UnknownType,
     CompressMalformed,

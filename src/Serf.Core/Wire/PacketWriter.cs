@@ -113,9 +113,9 @@ public sealed class PacketWriter
             BinaryPrimitives.WriteUInt32BigEndian(packet[(start + 1)..], crc);
         }
 
-        if (_encryption is { Seals: true } encryption)
+        if (_encryption is { Encrypts: true } encryption)
         {
-            start = encryption.Seal(buffer, start, _label);
+            start = encryption.Encrypt(buffer, start, _label);
             packet = buffer.WrittenForUpdate;
         }
 

@@ -1,5 +1,5 @@
 /*
- * AES-GCM for SealCipher.cs in the static program: OpenSSL's block cipher and GCM mode, called directly.
+ * AES-GCM for GcmCipher.cs in the static program: OpenSSL's block cipher and GCM mode, called directly.
  *
  * OpenSSL's usual interface (EVP) finds ciphers through tables that name every algorithm of the library. The linker
  * follows these tables, which adds 1 to 6 MB depending on OpenSSL's version. The functions below add 50 KB and have

@@ -18,19 +18,19 @@ public readonly ref struct StateDigest
     public ReadOnlySpan<byte> UserDigest { get; init; }
 
     /// <param name="members">Sums of the hashes of all members.</param>
-    public void Write(HashSums members, ByteBuffer output)
+    public void Write(BucketChecksums members, ByteBuffer output)
     {
         members.Write(output);
         Varint.WriteText(UserState, output);
         output.Write(UserDigest);
     }
 
-    /// <param name="members">Receives the sums; <see cref="HashSums.Count"/> long.</param>
+    /// <param name="members">Receives the sums; <see cref="BucketChecksums.Count"/> long.</param>
     /// <returns>False if the bytes are damaged.</returns>
     public static bool TryRead(ReadOnlySpan<byte> source, scoped Span<ulong> members, out StateDigest digest)
     {
         digest = default;
-        if (!HashSums.TryRead(ref source, members))
+        if (!BucketChecksums.TryRead(ref source, members))
         {
             return false;
         }

@@ -101,15 +101,15 @@ public struct Nack : IRecord
     public uint SequenceNumber;
 
     /// <summary>The target's host has refused the ping. Originals skip the field.</summary>
-    public bool IsRefused;
+    public bool IsRejected;
 
     public static byte? TypeByte => (byte)MessageType.Nack;
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
-        if (fields.IncludesOwn(IsRefused))
+        if (fields.IncludesOwn(IsRejected))
         {
-            fields.Flag(1, "Refused"u8, ref IsRefused);
+            fields.Flag(1, "Refused"u8, ref IsRejected);
         }
 
         fields.Number(0, "SeqNo"u8, ref SequenceNumber);
@@ -155,7 +155,7 @@ public ref struct Dead : IRecord
     /// The node's host refuses packets, as this member has confirmed; <see cref="From"/> if no other member
     /// could. Originals skip the field.
     /// </summary>
-    public ReadOnlySpan<byte> Refused;
+    public ReadOnlySpan<byte> Rejected;
 
     /// <summary>The receiver should notify all members.</summary>
     public bool IsForAll;
@@ -170,9 +170,9 @@ public ref struct Dead : IRecord
         fields.Text(2, "From"u8, ref From);
         fields.Number(0, "Incarnation"u8, ref Incarnation);
         fields.Text(1, "Node"u8, ref Node);
-        if (fields.IncludesOwn(!Refused.IsEmpty))
+        if (fields.IncludesOwn(!Rejected.IsEmpty))
         {
-            fields.Text(3, "Refused"u8, ref Refused);
+            fields.Text(3, "Refused"u8, ref Rejected);
         }
 
         if (fields.IncludesOwn(IsForAll))

@@ -37,25 +37,25 @@ public static class TagsCodec
         }
 
         MsgpackReader reader = new(meta[1..]);
-        return TryReadMap(ref reader, out tags);
+        return ReadMap(ref reader, out tags);
     }
 
     /// <summary>
     /// A bare MessagePack map from string to string, no magic byte; nil gives no tags. On an error the tags
     /// are those decoded before it.
     /// </summary>
-    public static ReadStatus TryReadMap(
+    public static ReadStatus ReadMap(
         ref MsgpackReader reader, out Tags tags, int countMax = Limits.StreamSizeMax)
     {
-        ReadStatus status = reader.TryReadMapHeader(countMax, out int count);
+        ReadStatus status = reader.ReadMapHeader(countMax, out int count);
 
         // Grows with the entries that are there, whatever number was announced.
         List<KeyValuePair<ByteString, ByteString>> entries = [];
         while (status == ReadStatus.Ok && entries.Count < count)
         {
             ReadOnlySpan<byte> value = default;
-            status = reader.TryReadKey(Limits.StreamSizeMax, out ReadOnlySpan<byte> key);
-            status = status == ReadStatus.Ok ? reader.TryReadRaw(Limits.StreamSizeMax, out value) : status;
+            status = reader.ReadKey(Limits.StreamSizeMax, out ReadOnlySpan<byte> key);
+            status = status == ReadStatus.Ok ? reader.ReadRaw(Limits.StreamSizeMax, out value) : status;
             if (status == ReadStatus.Ok)
             {
                 entries.Add(new(ByteString.Copy(key), ByteString.Copy(value)));

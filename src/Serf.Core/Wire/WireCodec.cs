@@ -19,13 +19,13 @@ public static class WireCodec
     /// <param name="body">Begins after the type byte.</param>
     /// <param name="message">Contains what was read before an error.</param>
     /// <param name="reals">Receives a list of real numbers. A longer list is refused.</param>
-    public static ReadStatus TryRead<TRecord>(
+    public static ReadStatus Read<TRecord>(
         ReadOnlySpan<byte> body, out TRecord message, Span<double> reals = default)
-        where TRecord : IRecord, allows ref struct => FieldReader.TryRead(body, out message, out _, reals);
+        where TRecord : IRecord, allows ref struct => FieldReader.Read(body, out message, out _, reals);
 
     /// <summary>On success moves <paramref name="reader"/> past the record.</summary>
-    public static ReadStatus TryRead<TRecord>(scoped ref MsgpackReader reader, out TRecord record)
-        where TRecord : IRecord, allows ref struct => FieldReader.TryRead(ref reader, out record);
+    public static ReadStatus Read<TRecord>(scoped ref MsgpackReader reader, out TRecord record)
+        where TRecord : IRecord, allows ref struct => FieldReader.Read(ref reader, out record);
 
     /// <summary>Reads the state of the cluster in a state exchange, its type byte first.</summary>
     /// <returns>False if there is none, or if it cannot be decoded.</returns>
@@ -33,17 +33,17 @@ public static class WireCodec
     {
         view = default;
         return state is [(byte)SerfMessageType.PushPull, ..]
-            && TryRead(state[1..], out view) == ReadStatus.Ok;
+            && Read(state[1..], out view) == ReadStatus.Ok;
     }
 
     /// <param name="inner">The whole Serf message after the header, its type byte first.</param>
-    public static ReadStatus TryRead(
+    public static ReadStatus Read(
         ReadOnlySpan<byte> body,
         out RelayHeader header,
         out ReadOnlySpan<byte> inner)
     {
         MsgpackReader reader = new(body);
-        ReadStatus status = WireCodec.TryRead(ref reader, out header);
+        ReadStatus status = WireCodec.Read(ref reader, out header);
         inner = status == ReadStatus.Ok ? reader.Remaining : default;
         return status;
     }

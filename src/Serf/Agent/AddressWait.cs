@@ -18,11 +18,11 @@ namespace Serf.Agent;
 /// <param name="manager">The service manager, which is asked for more time; null for none.</param>
 internal sealed class AddressWait(TimeSpan limit, Action<string> report, ServiceNotifier? manager = null)
 {
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(200);
 
     // Longest wait for an address that other hosts can reach. After that, an address that only local
     // containers can reach is accepted: a host without a network will never have a better one.
-    private static readonly TimeSpan SecludedLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _secludedLimit = TimeSpan.FromSeconds(10);
 
     private string _reported = "";
 
@@ -36,7 +36,7 @@ internal sealed class AddressWait(TimeSpan limit, Action<string> report, Service
     public void ForAny()
     {
         const string Missing = "this host does not have a reachable address yet";
-        Until(SecludedLimit, Missing, () => OwnAddress.Choose().Kind > OwnAddressKind.HostOnly);
+        Until(_secludedLimit, Missing, () => OwnAddress.Choose().Kind > OwnAddressKind.HostOnly);
         Until(limit, Missing, () => OwnAddress.Choose().Kind != OwnAddressKind.None);
     }
 
@@ -97,7 +97,7 @@ internal sealed class AddressWait(TimeSpan limit, Action<string> report, Service
                 nextCall += ServiceNotifier.ExtensionPeriod;
             }
 
-            Thread.Sleep(Pause);
+            Thread.Sleep(Delay);
         }
     }
 }

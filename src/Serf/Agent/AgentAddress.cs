@@ -122,9 +122,9 @@ internal sealed class AddressWatch(
     AddressWatch.IHost host, NodeAddress advertised, string onlyInterface, bool isSecluded)
     : ILoopTimer
 {
-    private static readonly TimeSpan Period = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan SameInterfaceDelay = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan OtherInterfaceDelay = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _period = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _sameInterfaceDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _otherInterfaceDelay = TimeSpan.FromSeconds(10);
 
     private NodeAddress _advertised = advertised;
     private string _interface =
@@ -162,7 +162,7 @@ internal sealed class AddressWatch(
             return;
         }
 
-        NextDeadline = now + Period;
+        NextDeadline = now + _period;
         if (!_isSecluded && host.IsHere(_advertised))
         {
             _goneSince = Instant.Never;
@@ -176,7 +176,7 @@ internal sealed class AddressWatch(
         }
 
         TimeSpan gone = now - _goneSince;
-        bool isLost = !TryFollow(now, gone) && gone >= OtherInterfaceDelay;
+        bool isLost = !TryFollow(now, gone) && gone >= _otherInterfaceDelay;
         if (isLost && !_isReported && !_isSecluded)
         {
             _isReported = true;
@@ -186,14 +186,14 @@ internal sealed class AddressWatch(
 
     private bool TryFollow(Instant now, TimeSpan gone)
     {
-        if (gone < SameInterfaceDelay)
+        if (gone < _sameInterfaceDelay)
         {
             return false;
         }
 
         List<InterfaceAddress> addresses = host.List();
         bool isFound = TryFind(addresses, _interface, isSameFamily: true, out InterfaceAddress next);
-        if (!isFound && gone >= OtherInterfaceDelay)
+        if (!isFound && gone >= _otherInterfaceDelay)
         {
             string name = onlyInterface.Length > 0 ? onlyInterface : host.DefaultRouteInterface();
             isFound = TryFind(addresses, name, isSameFamily: false, out next);

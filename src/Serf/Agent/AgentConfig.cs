@@ -81,7 +81,7 @@ internal sealed class AgentConfig
     /// <summary>A file with these settings. Secrets are masked; there is no newline at the end.</summary>
     public string ToJson()
     {
-        JsonBytes json = new(isIndented: true);
+        JsonWriter json = new(isIndented: true);
         json.BeginObject();
         string parent = "";
         foreach (Setting setting in Settings.All)

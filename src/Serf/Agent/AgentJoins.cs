@@ -34,7 +34,7 @@ internal sealed class AgentJoins(
     private bool _isResolvingSeeds;
 
     // Why the startup joins have not succeeded yet; null once they have.
-    private string? _obstacle = SeedsOf(options, options) is { Length: > 0 } seeds
+    private string? _notReadyReason = SeedsOf(options, options) is { Length: > 0 } seeds
         ? "joining " + string.Join(", ", seeds)
         : null;
 
@@ -46,7 +46,8 @@ internal sealed class AgentJoins(
     /// has. Names that do not exist, or resolve only to this node, are ignored: the first node of a cluster
     /// has no peers. The node is also considered joined once another node has joined it.
     /// </summary>
-    public string? Obstacle => !MayJoin ? RpcNames.Leaving : !IsAlone ? null : _obstacle ?? RejoinObstacle;
+    public string? NotReadyReason =>
+        !MayJoin ? RpcNames.Leaving : !IsAlone ? null : _notReadyReason ?? RejoinNotReadyReason;
 
     public ILog Log { get; } = log;
 
@@ -59,7 +60,7 @@ internal sealed class AgentJoins(
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
     // All members from the last run may be gone for good, and each unresponsive one costs seconds.
-    private string? RejoinObstacle => node.IsRejoining && MonotonicClock.Now < _rejoinEnd
+    private string? RejoinNotReadyReason => node.IsRejoining && MonotonicClock.Now < _rejoinEnd
         ? "rejoining the previously known members"
         : null;
 
@@ -87,7 +88,7 @@ internal sealed class AgentJoins(
         }
 
         MdnsService service = MdnsDiscovery.CreateService(_options, advertised);
-        MdnsDiscovery discovery = MdnsDiscovery.Open(settings, service, this, loop.Inbox, entropy);
+        MdnsDiscovery discovery = MdnsDiscovery.Open(settings, service, this, loop.Mailbox, entropy);
         _mdns = discovery;
         loop.Post(_ =>
         {
@@ -97,7 +98,7 @@ internal sealed class AgentJoins(
     }
 
     public void Begin(
-        IReadOnlyList<string> texts, bool replay, CallEnded ended, LogLevel level = LogLevel.Info)
+        IReadOnlyList<string> texts, bool replay, CallCompleted onCompleted, LogLevel level = LogLevel.Info)
     {
         IReadOnlyList<string> addresses = JoinList.Split(texts);
         string replayText = replay ? "true" : "false";
@@ -109,34 +110,34 @@ internal sealed class AgentJoins(
                 Log.Write(level, "agent: Join reached only this node");
             }
 
-            End(error, count, end, ended);
+            End(error, count, end, onCompleted);
         }
 
         if (!TryResolve(addresses, (targets, now) => node.BeginJoin(targets, !replay, EndJoin, now)))
         {
-            End("too many joins wait for their names", 0, MonotonicClock.Now, ended);
+            End("too many joins wait for their names", 0, MonotonicClock.Now, onCompleted);
         }
     }
 
     /// <summary>An address did not answer; <see cref="ISerfEffects.JoinUnanswered"/>.</summary>
-    public void NoteUnanswered(string error) => _unanswered = error;
+    public void RecordUnanswered(string error) => _unanswered = error;
 
     /// <summary>Joins the addresses of the start join.</summary>
-    public void BeginStart(CallEnded ended) => Begin(
+    public void BeginStart(CallCompleted onCompleted) => Begin(
         _options.StartJoin,
         _options.Get(Settings.ReplayOnJoin),
         (error, count, now) =>
         {
             // If the start join fails, the agent exits, and must not report ready in the meantime.
-            _obstacle = error is null && _current.RetryJoin.Count == 0 ? null : _obstacle;
-            ended(error, count, now);
+            _notReadyReason = error is null && _current.RetryJoin.Count == 0 ? null : _notReadyReason;
+            onCompleted(error, count, now);
         });
 
     /// <summary>
     /// The node is alone, and wants the configured addresses to be tried. It cannot accept them during the
     /// call, so <see cref="Advance"/> passes them in the same loop iteration.
     /// </summary>
-    public void TrySeeds()
+    public void JoinSeeds()
     {
         // Until the retry join succeeds, it tries the same addresses with its own interval and limit.
         NextDeadline = _retry is { IsActive: true } ? NextDeadline : default;
@@ -154,7 +155,7 @@ internal sealed class AgentJoins(
         {
             // One lookup at a time, however slow the name server is.
             _isResolvingSeeds = true;
-            if (!TryResolve(SeedsOf(_options, _current), TakeSeeds))
+            if (!TryResolve(SeedsOf(_options, _current), SetSeeds))
             {
                 _isResolvingSeeds = false;
             }
@@ -185,7 +186,7 @@ internal sealed class AgentJoins(
             _retry.Stop();
             loop.Remove(_retry);
             _retry = null;
-            _obstacle = options.RetryJoin.Count == 0 ? null : _obstacle;
+            _notReadyReason = options.RetryJoin.Count == 0 ? null : _notReadyReason;
         }
 
         BeginRetry(isOptional);
@@ -211,7 +212,7 @@ internal sealed class AgentJoins(
                 retry.Ended(error, count, now);
                 if (retry == _retry)
                 {
-                    _obstacle = retry is { IsActive: true, IsOptional: false } ? _unanswered : null;
+                    _notReadyReason = retry is { IsActive: true, IsOptional: false } ? _unanswered : null;
                 }
             },
             level);
@@ -222,13 +223,13 @@ internal sealed class AgentJoins(
         node.Members().FindAll(member => member.Status == MemberStatus.Alive)
             .ConvertAll(member => member.Address);
 
-    void MdnsJoiner.IHost.BeginJoin(IReadOnlyList<string> addresses, CallEnded ended) =>
-        Begin(addresses, _current.Get(Settings.ReplayOnJoin), ended);
+    void MdnsJoiner.IHost.BeginJoin(IReadOnlyList<string> addresses, CallCompleted onCompleted) =>
+        Begin(addresses, _current.Get(Settings.ReplayOnJoin), onCompleted);
 
-    private void TakeSeeds(IReadOnlyList<JoinTarget> targets, Instant now)
+    private void SetSeeds(IReadOnlyList<JoinTarget> targets, Instant now)
     {
         _isResolvingSeeds = false;
-        node.TrySeeds(targets, now);
+        node.JoinSeeds(targets, now);
     }
 
     // Name resolution is slow. IP addresses do not wait for it.
@@ -257,7 +258,7 @@ internal sealed class AgentJoins(
         }
     }
 
-    private void End(string? error, int count, Instant now, CallEnded ended)
+    private void End(string? error, int count, Instant now, CallCompleted onCompleted)
     {
         if (count > 0)
         {
@@ -269,7 +270,7 @@ internal sealed class AgentJoins(
             Log.WriteLines(LogLevel.Warn, "agent: error joining: " + error);
         }
 
-        ended(error, count, now);
+        onCompleted(error, count, now);
         _unanswered = null;
     }
 }

@@ -86,7 +86,7 @@ internal sealed record AgentNetwork(NodeAddress Bind, NodeAddress Advertise, str
     {
         if (_lacksHost)
         {
-            throw Settings.Advertise.Refuse(_final.Words + "failed to parse advertise address \"<nil>\"");
+            throw Settings.Advertise.Reject(_final.Words + "failed to parse advertise address \"<nil>\"");
         }
 
         if (!Advertise.IsNone)
@@ -123,21 +123,21 @@ internal sealed record AgentNetwork(NodeAddress Bind, NodeAddress Advertise, str
     }
 
     private static NodeAddress Parse(AgentOptions options, TextSetting setting) =>
-        BindAddress.TryParse(options.Get(setting), out NodeAddress address) is { } reason
-            ? throw Refuse(setting, reason)
+        BindAddress.Parse(options.Get(setting), out NodeAddress address) is { } reason
+            ? throw Reject(setting, reason)
             : address;
 
     private static void ThrowIfUnreachable(
         in NodeAddress address, IReadOnlyList<InterfaceAddress> own, TextSetting setting)
     {
-        if (OwnAddress.Fault(address, own) is { } reason)
+        if (OwnAddress.Error(address, own) is { } reason)
         {
-            throw Refuse(setting, $"{address.IpText()}: {reason}");
+            throw Reject(setting, $"{address.IpText()}: {reason}");
         }
     }
 
-    private static SerfException Refuse(TextSetting setting, string reason) =>
-        setting.Refuse($"Invalid {setting.Key} address: {reason}");
+    private static SerfException Reject(TextSetting setting, string reason) =>
+        setting.Reject($"Invalid {setting.Key} address: {reason}");
 
     private static NodeAddress OnInterface(
         string name, NodeAddress bind, AddressWait wait, out string? notice)
@@ -151,7 +151,7 @@ internal sealed record AgentNetwork(NodeAddress Bind, NodeAddress Advertise, str
         List<InterfaceAddress> known = LinkTable.Addresses();
         if (!IsThere(known))
         {
-            throw Settings.Interface.Refuse(!known.Exists(own => own.Name == name && !own.Address.IsNone)
+            throw Settings.Interface.Reject(!known.Exists(own => own.Name == name && !own.Address.IsNone)
                 ? $"Interface '{name}' has no addresses"
                 : isFree ? $"Failed to find usable address for interface '{name}'"
                 : $"Interface '{name}' has no '{bind.IpText()}' address");

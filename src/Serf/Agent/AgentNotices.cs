@@ -33,7 +33,7 @@ internal enum AgentNoticeKind : byte
     HandlersDrained,
 
     /// <summary>No handler has an item of the work queue, or the wait for that has timed out.</summary>
-    ItemsFinished,
+    JobsFinished,
 }
 
 /// <summary>One event for the main thread of the agent.</summary>

@@ -48,8 +48,8 @@ internal sealed record AgentOptions
     public required IReadOnlyList<AgentWarning> Warnings { get; init; }
 
     /// <summary>There is a <c>one:</c> handler.</summary>
-    public bool TakesItems =>
-        new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Filter.IsForItems);
+    public bool TakesJobs =>
+        new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Filter.IsForJobs);
 
     /// <summary>With a key, the node would still send or accept plaintext.</summary>
     public bool AllowsPlaintext =>
@@ -60,7 +60,7 @@ internal sealed record AgentOptions
     /// <summary>The keys in <see cref="Signers"/>, with the files that list them.</summary>
     public List<SignerListing> SignerListings { get; init; } = [];
 
-    public HandlerRetries HandlerRetries => new(
+    public HandlerRetryPolicy HandlerRetries => new(
         Get(Settings.HandlerRetries), Get(Settings.HandlerRetryOrder), Get(Settings.HandlerAgeMax));
 
     /// <summary>Cluster name in all gossip; empty for none. The length is not checked yet.</summary>
@@ -69,7 +69,7 @@ internal sealed record AgentOptions
     /// <summary>The timings of gossip and failure detection.</summary>
     /// <exception cref="SerfException">The profile does not exist.</exception>
     public SwimOptions Profile => ProfileOf(Config)
-        ?? throw Settings.Profile.Refuse("Unknown profile: " + Get(Settings.Profile));
+        ?? throw Settings.Profile.Reject("Unknown profile: " + Get(Settings.Profile));
 
     /// <summary>One address per string.</summary>
     public IReadOnlyList<string> StartJoin => JoinList.Split(Get(Settings.StartJoin));
@@ -85,11 +85,11 @@ internal sealed record AgentOptions
     public static AgentOptions Load(AgentArguments arguments, AgentMachine machine)
     {
         AgentConfig config = new();
-        ConfigNotes notes = new(arguments.IsCheck);
+        ConfigWarnings warnings = new(arguments.IsCheck);
         List<SignerListing> listings = [];
         foreach (string path in arguments.ConfigPaths)
         {
-            foreach (AgentConfig file in ConfigFile.Load(path, notes))
+            foreach (AgentConfig file in ConfigFile.Load(path, warnings))
             {
                 listings.AddRange(SignerListing.In(file));
                 config.Merge(file);
@@ -116,11 +116,11 @@ internal sealed record AgentOptions
 
         try
         {
-            return Complete(config, handlers, machine, notes.Warnings) with { SignerListings = listings };
+            return Complete(config, handlers, machine, warnings.Warnings) with { SignerListings = listings };
         }
-        catch (SerfException refusal)
+        catch (SerfException exception)
         {
-            throw SettingFault.Explain(refusal, config);
+            throw SettingErrors.Explain(exception, config);
         }
     }
 
@@ -184,9 +184,9 @@ internal sealed record AgentOptions
         {
             return HandlerRule.Parse(specification, isWorker);
         }
-        catch (SerfException refusal)
+        catch (SerfException exception)
         {
-            throw SettingFault.ExplainHandler(refusal, specification, config);
+            throw SettingErrors.ExplainHandler(exception, specification, config);
         }
     }
 
@@ -196,7 +196,7 @@ internal sealed record AgentOptions
         string name = config.Get(Settings.Interface);
         if (name.Length != 0 && !machine.HasInterface(name))
         {
-            throw Settings.Interface.Refuse("Invalid network interface: " + UnknownInterface);
+            throw Settings.Interface.Reject("Invalid network interface: " + UnknownInterface);
         }
 
         MdnsSettings mdns = CheckedMdns(config, machine);
@@ -217,21 +217,21 @@ internal sealed record AgentOptions
             Mdns = mdns,
             Warnings = warnings,
         };
-        options.CheckItems();
+        options.CheckJobs();
         return options;
     }
 
-    private void CheckItems()
+    private void CheckJobs()
     {
         const string Start = "Invalid event script: a one: handler ";
         if (Get(Settings.EventStore).Length == 0
             && new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Options.Retries > 0)
-            && !TakesItems)
+            && !TakesJobs)
         {
             throw new SerfException("Invalid event script: a handler with retries needs an event store");
         }
 
-        if (!TakesItems)
+        if (!TakesJobs)
         {
             return;
         }
@@ -248,7 +248,7 @@ internal sealed record AgentOptions
         // Other members ask only nodes whose metadata shows the release.
         if (Get(Settings.DisableEagerGossip))
         {
-            throw Settings.DisableEagerGossip.Refuse(Start + "does not work with disable_eager_gossip");
+            throw Settings.DisableEagerGossip.Reject(Start + "does not work with disable_eager_gossip");
         }
 
         byte[] meta = TagsCodec.Encode(Tags, Get(Settings.Protocol));
@@ -271,12 +271,12 @@ internal sealed record AgentOptions
             return mdns with { Interface = config.Get(Settings.Interface) };
         }
 
-        string? fault = !mdns.IsOn ? "mDNS interface specified without enabling mDNS discovery"
+        string? error = !mdns.IsOn ? "mDNS interface specified without enabling mDNS discovery"
             : !machine.HasInterface(mdns.Interface) ? "Invalid mDNS network interface: " + UnknownInterface
             : mdns is { DisableIPv4: true, DisableIPv6: true }
                 ? "Invalid mDNS configuration: both IPv4 and IPv6 are disabled"
             : null;
-        return fault is null ? mdns : throw Settings.MdnsInterface.Refuse(fault);
+        return error is null ? mdns : throw Settings.MdnsInterface.Reject(error);
     }
 
     // Only limits that the original does not have. It accepts negative values for all other limits.
@@ -288,7 +288,7 @@ internal sealed record AgentOptions
             string value = setting.TextOf(config).Trim('"');
             if (value.StartsWith('-'))
             {
-                throw setting.Refuse(
+                throw setting.Reject(
                     $"Invalid {setting.Key.Replace('_', ' ')}: {value}. It must not be negative");
             }
         }

@@ -26,12 +26,12 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
     /// <returns>The configuration in effect: the current one if the new one has an error.</returns>
     public AgentOptions Run(AgentArguments arguments, AgentOptions current, AgentConfig started)
     {
-        Action<ReloadReply, Instant> answer = agent.ReloadRequests.Take();
+        Action<ReloadReply, Instant> response = agent.ReloadRequests.Take();
         log.Console.Output("Reloading configuration...");
         Keyring? keys = LoadKeys(started);
         if (Load(arguments, keys) is not { } options)
         {
-            agent.RefuseReload(ReloadReply.Of(ReloadReply.Failed, _errors, _warnings), answer);
+            agent.RejectReload(ReloadReply.Of(ReloadReply.Failed, _errors, _warnings), response);
             return current;
         }
 
@@ -58,16 +58,16 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
         agent.Reload(
             options,
             error => log.Console.Error(TagsFailure + error),
-            refusal =>
+            rejection =>
             {
                 if (started.Has(Settings.KeyringFile) && !agent.Uses(keys))
                 {
                     Warn(_errors, KeysDiffer);
                 }
 
-                List<string> errors = refusal is null ? _errors : [.. _errors, TagsFailure + refusal];
+                List<string> errors = rejection is null ? _errors : [.. _errors, TagsFailure + rejection];
                 string result = errors.Count == 0 ? ReloadReply.Ok : ReloadReply.Partial;
-                agent.EndReload(ReloadReply.Of(result, errors, _warnings), answer);
+                agent.EndReload(ReloadReply.Of(result, errors, _warnings), response);
             });
         return options;
     }
@@ -77,7 +77,7 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
     {
         try
         {
-            _ = Base64Text.TryDecode(TextFile.Bare(started.Get(Settings.EncryptKey)), out byte[] key);
+            _ = Base64Text.Decode(TextFile.Bare(started.Get(Settings.EncryptKey)), out byte[] key);
             return GossipKeys.Load(key, started.Get(Settings.KeyringFile), new WarningLog()).ToKeyring();
         }
         catch (SerfException)
@@ -93,7 +93,7 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
         {
             AgentOptions options = AgentOptions.Load(arguments, AgentMachine.Local);
             GossipKeys.CheckSigners(options, keys);
-            if (!options.TakesItems || agent.HasStore)
+            if (!options.TakesJobs || agent.HasStore)
             {
                 return options;
             }
@@ -119,10 +119,10 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
 
     private void SetLogLevel(AgentOptions options)
     {
-        if (LogLevels.TryParse(options.Get(Settings.LogLevel), out LogLevel level) is { } fault)
+        if (LogLevels.Parse(options.Get(Settings.LogLevel), out LogLevel level) is { } error)
         {
-            _errors.Add(fault);
-            log.Console.Error(fault);
+            _errors.Add(error);
+            log.Console.Error(error);
         }
         else
         {

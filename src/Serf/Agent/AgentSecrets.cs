@@ -87,9 +87,9 @@ internal static class AgentSecrets
 
     private static string Read(string kind, string path, List<AgentWarning> warnings)
     {
-        string fault = $"Error reading the {kind} file: ";
-        byte[] content = TextFile.Read(path, fault, Limits.SecretFileSizeMax, SecretMask.PathOfSecret(path));
-        string secret = new StartStep(fault).Run(() => TextFile.Secret(content, path));
+        string error = $"Error reading the {kind} file: ";
+        byte[] content = TextFile.Read(path, error, Limits.SecretFileSizeMax, SecretMask.PathOfSecret(path));
+        string secret = new StartStep(error).Run(() => TextFile.Secret(content, path));
         warnings.AddRange(SecretFile.Warnings(kind, path, secret));
         return secret;
     }

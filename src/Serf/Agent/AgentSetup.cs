@@ -25,9 +25,9 @@ internal static class AgentSetup
         {
             return Check(options);
         }
-        catch (SerfException refusal)
+        catch (SerfException exception)
         {
-            throw SettingFault.Explain(refusal, options.Config);
+            throw SettingErrors.Explain(exception, options.Config);
         }
     }
 
@@ -58,7 +58,7 @@ internal static class AgentSetup
 
         StartStep.Rpc.Run(() => CheckRpc(loaded, log));
         StartStep.Http.Run(() => HttpServer.Check(loaded, log));
-        WarnOfLateFaults(options, log);
+        WarnOfLateErrors(options, log);
         List<AgentWarning> review = SettingReview.Of(options.Config, keys.Exist);
         review.AddRange(SignerReview.Of(options).ConvertAll(static text => new AgentWarning(text)));
         return options with { Warnings = [.. options.Warnings, .. log.Warnings, .. review] };
@@ -69,18 +69,18 @@ internal static class AgentSetup
     public static LogLevel CheckLog(AgentOptions options)
     {
         string format = options.Get(Settings.LogFormat);
-        return LogLevels.TryParse(options.Get(Settings.LogLevel), out LogLevel level) is { } fault
-            ? throw Settings.LogLevel.Refuse(fault)
+        return LogLevels.Parse(options.Get(Settings.LogLevel), out LogLevel level) is { } error
+            ? throw Settings.LogLevel.Reject(error)
             : LogFormats.IsKnown(format)
             ? level
-            : throw Settings.LogFormat.Refuse(
+            : throw Settings.LogFormat.Reject(
                 $"Invalid log format: {format}. Valid log formats are: [text json]");
     }
 
     /// <exception cref="SerfException">The key is not base64.</exception>
     public static byte[] DecodeKey(AgentOptions options) =>
-        Base64Text.TryDecode(TextFile.Bare(options.Get(Settings.EncryptKey)), out byte[] key) is { } fault
-            ? throw Settings.EncryptKey.Refuse("Invalid encryption key: " + fault)
+        Base64Text.Decode(TextFile.Bare(options.Get(Settings.EncryptKey)), out byte[] key) is { } error
+            ? throw Settings.EncryptKey.Reject("Invalid encryption key: " + error)
             : key;
 
     /// <returns>The options with the tags of the tags file, if there is one.</returns>
@@ -153,7 +153,7 @@ internal static class AgentSetup
     }
 
     // These errors do not abort startup: the agent logs them later.
-    private static void WarnOfLateFaults(AgentOptions options, WarningLog log)
+    private static void WarnOfLateErrors(AgentOptions options, WarningLog log)
     {
         if (options.Mdns is { IsOn: true, DisableIPv4: true, DisableIPv6: true })
         {
@@ -164,9 +164,9 @@ internal static class AgentSetup
         {
             string address = options.Get(setting);
             if (address.Length > 0
-                && MetricConnection.TryCreate(address, isStream: false, out _) is { } fault)
+                && MetricConnection.Create(address, isStream: false, out _) is { } error)
             {
-                log.Write(LogLevel.Warn, AgentTelemetry.SinkFault(kind, fault));
+                log.Write(LogLevel.Warn, AgentTelemetry.SinkError(kind, error));
             }
         }
     }
@@ -192,12 +192,12 @@ internal sealed record StartStep(string Words, Setting? Setting = null)
         {
             return action();
         }
-        catch (SerfException reason)
+        catch (SerfException exception)
         {
-            throw new SerfException(Words + reason.Message)
+            throw new SerfException(Words + exception.Message)
             {
-                Hint = reason.Hint,
-                Setting = reason.Setting.Length > 0 ? reason.Setting : Setting?.Key ?? "",
+                Hint = exception.Hint,
+                Setting = exception.Setting.Length > 0 ? exception.Setting : Setting?.Key ?? "",
             };
         }
     }

@@ -21,7 +21,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
     /// <param name="applied">Called with null once this node has the tags, or with why it has not.</param>
     public void Reload(Tags configured, Instant now, Action<string> failed, Action<string?> applied)
     {
-        string? refusal = null;
+        string? rejection = null;
         Set(
             () => Reloaded(configured),
             now,
@@ -29,23 +29,23 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
             {
                 if (error is not null)
                 {
-                    refusal = error;
+                    rejection = error;
                     failed(error);
                 }
             },
-            () => applied(refusal));
+            () => applied(rejection));
     }
 
     /// <param name="change">Returns the new tags. Called after all earlier changes.</param>
     /// <param name="decided">
-    /// Called when the node has the tags, before others know them; or after <paramref name="ended"/> has
+    /// Called when the node has the tags, before others know them; or after <paramref name="onCompleted"/> has
     /// received a refusal.
     /// </param>
-    public void Set(Func<Tags> change, Instant now, CallEnded ended, Action? decided = null)
+    public void Set(Func<Tags> change, Instant now, CallCompleted onCompleted, Action? decided = null)
     {
         if (_file.Length == 0)
         {
-            node.BeginSetTags(change(), ended, now);
+            node.BeginSetTags(change(), onCompleted, now);
             decided?.Invoke();
             return;
         }
@@ -57,12 +57,12 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
             {
                 if (error is null)
                 {
-                    node.BeginSetTags(tags, ended, end);
+                    node.BeginSetTags(tags, onCompleted, end);
                 }
                 else
                 {
                     log.Write(LogLevel.Err, "agent: " + error);
-                    ended(error, 0, end);
+                    onCompleted(error, 0, end);
                 }
 
                 decided?.Invoke();

@@ -14,10 +14,10 @@ internal static class AtomicFile
     /// and its target is replaced. A device, a pipe or a file that cannot be replaced is written to directly.
     /// </summary>
     /// <returns>0, or the error number.</returns>
-    public static int TryWrite(string path, ReadOnlySpan<byte> content)
+    public static int WriteOrErrno(string path, ReadOnlySpan<byte> content)
     {
         string target = Libc.TargetOf(path);
-        bool exists = Libc.TryGetFacts(target, out FileFacts old);
+        bool exists = Libc.TryStat(target, out FileStat old);
         bool mustOverwrite = exists && !old.IsRegular;
         int error = 0;
         if (!mustOverwrite)
@@ -32,7 +32,7 @@ internal static class AtomicFile
     }
 
     /// <returns>Null, or <c>open PATH: REASON</c>.</returns>
-    public static string? Fault(string path, int error) =>
+    public static string? Error(string path, int error) =>
         error == 0 ? null : $"open {path}: {Spawn.ErrorText(error)}";
 
     /// <summary>
@@ -44,7 +44,7 @@ internal static class AtomicFile
     /// <param name="watcher">Called after each step, where tests simulate a crash.</param>
     /// <returns>The new file, open for appending, or the negated error number.</returns>
     internal static int Replace(
-        string target, string suffix, FileFacts? old, ReadOnlySpan<byte> content, out string step,
+        string target, string suffix, FileStat? old, ReadOnlySpan<byte> content, out string step,
         Action<string>? watcher = null)
     {
         string fresh = target + suffix;
@@ -58,9 +58,9 @@ internal static class AtomicFile
         }
 
         watcher?.Invoke(step);
-        if (old is { } facts)
+        if (old is { } stat)
         {
-            Libc.TakeOver(descriptor, facts);
+            Libc.TakeOver(descriptor, stat);
         }
 
         step = "write";
@@ -87,7 +87,7 @@ internal static class AtomicFile
         }
 
         watcher?.Invoke(step);
-        Libc.SyncFolderOf(target);
+        Libc.SyncDirectoryOf(target);
         return descriptor;
     }
 
@@ -107,7 +107,7 @@ internal static class AtomicFile
             return -descriptor;
         }
 
-        bool isRegular = Libc.TryGetFacts(descriptor, out FileFacts facts) && facts.IsRegular;
+        bool isRegular = Libc.TryStat(descriptor, out FileStat stat) && stat.IsRegular;
         int error = Libc.WriteAll(descriptor, content, out _);
         error = error != 0 || !isRegular ? error : Libc.CutFile(descriptor, content.Length);
         error = error != 0 || !isRegular ? error : Libc.SyncFile(descriptor);

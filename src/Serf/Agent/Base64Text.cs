@@ -12,15 +12,15 @@ internal static class Base64Text
     private const string Alphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
     /// <returns>Null, or <c>illegal base64 data at input byte 3</c>.</returns>
-    public static string? TryDecode(string text, out byte[] bytes)
+    public static string? Decode(string text, out byte[] bytes)
     {
-        int fault = FaultIn(Encoding.UTF8.GetBytes(text));
-        bytes = fault < 0 ? Convert.FromBase64String(text) : [];
-        return fault < 0 ? null : $"illegal base64 data at input byte {fault}";
+        int error = ErrorIn(Encoding.UTF8.GetBytes(text));
+        bytes = error < 0 ? Convert.FromBase64String(text) : [];
+        return error < 0 ? null : $"illegal base64 data at input byte {error}";
     }
 
     /// <returns>The offset in the original's error, or -1.</returns>
-    private static int FaultIn(ReadOnlySpan<byte> source)
+    private static int ErrorIn(ReadOnlySpan<byte> source)
     {
         // Counts for the last group. The two add up to four.
         int digits = 0;

@@ -5,12 +5,12 @@ using Serf.Primitives;
 namespace Serf.Agent;
 
 /// <summary>The settings read from one file so far, and its faults.</summary>
-internal sealed class ConfigDecoding(ConfigNotes notes)
+internal sealed class ConfigDecoding(ConfigWarnings warnings)
 {
-    private readonly List<string> _faults = [];
+    private readonly List<string> _errors = [];
     private readonly List<string> _unknown = [];
     private int _unlistedCount;
-    private string? _durationFault;
+    private string? _durationError;
 
     public AgentConfig Config { get; } = new();
 
@@ -37,7 +37,7 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
             setting.Read(given, this);
             if (Config.Has(setting))
             {
-                NotePlace(setting, given);
+                RecordPlace(setting, given);
             }
         }
 
@@ -45,16 +45,16 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
     }
 
     /// <inheritdoc cref="AgentConfig.AddPlace"/>
-    public void NotePlace(Setting setting, JsonValue value, string item = "") =>
-        Config.AddPlace(setting, notes.Path, value.Line, item);
+    public void RecordPlace(Setting setting, JsonValue value, string item = "") =>
+        Config.AddPlace(setting, warnings.Path, value.Line, item);
 
     /// <param name="meant">The suggested value, as it should be written in the file, or null.</param>
-    public void AddFault(string fault, int line, string? meant = null)
+    public void AddError(string error, int line, string? meant = null)
     {
-        if (_faults.Count < Limits.ConfigFaultCountMax)
+        if (_errors.Count < Limits.ConfigErrorCountMax)
         {
             string question = meant is null ? "" : $"; did you mean {meant}?";
-            _faults.Add($"{fault} (line {line}{question})");
+            _errors.Add($"{error} (line {line}{question})");
         }
         else
         {
@@ -63,10 +63,10 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
     }
 
     /// <summary>Adds an error for a value of the wrong type.</summary>
-    public void AddTypeFault(string key, JsonKind wanted, JsonValue value, string? meant)
+    public void AddTypeError(string key, JsonKind wanted, JsonValue value, string? meant)
     {
         string type = wanted == JsonKind.Bool ? "bool" : wanted == JsonKind.Number ? "int" : "string";
-        AddFault(
+        AddError(
             $"'{key}' expected type '{type}', got unconvertible type '{value.TypeName}'", value.Line, meant);
     }
 
@@ -78,23 +78,23 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
         if (!isText)
         {
             string? meant = value.IsScalar ? GoText.Quote(value.Text) : null;
-            AddTypeFault($"{setting.Key}[{place}]", JsonKind.Text, value, meant);
+            AddTypeError($"{setting.Key}[{place}]", JsonKind.Text, value, meant);
         }
 
         return isText;
     }
 
     /// <summary>Reports only the first bad duration, and only if the file has no other fault.</summary>
-    public void AddDurationFault(Setting setting, JsonValue value, string fault)
+    public void AddDurationError(Setting setting, JsonValue value, string error)
     {
         string question = DurationHint.Of(value.Text) is { } text ? $"; did you mean \"{text}\"?" : "";
-        _durationFault ??= $"{fault} (line {value.Line}: '{setting.Key}'{question})";
+        _durationError ??= $"{error} (line {value.Line}: '{setting.Key}'{question})";
     }
 
     /// <summary>Warns, in a check, of a value that is accepted but is probably a mistake.</summary>
-    /// <param name="fault">The text after key and line.</param>
-    public void Advise(Setting setting, JsonValue value, string fault) =>
-        notes.Advise($"'{setting.Key}' on line {value.Line} {fault}");
+    /// <param name="error">The text after key and line.</param>
+    public void Advise(Setting setting, JsonValue value, string error) =>
+        warnings.Advise($"'{setting.Key}' on line {value.Line} {error}");
 
     /// <summary>Warns, in a check, of a negative number, and of a zero that has no effect.</summary>
     public void AdviseOfSign(Setting setting, JsonValue value, long number)
@@ -117,7 +117,7 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
         Dictionary<string, JsonValue> members = new(StringComparer.Ordinal);
         if (value.Kind is not (JsonKind.Map or JsonKind.Null))
         {
-            AddFault($"'{key}' expected a map, got '{value.KindName}'", value.Line);
+            AddError($"'{key}' expected a map, got '{value.KindName}'", value.Line);
         }
 
         foreach (JsonValue item in value.Kind == JsonKind.Map ? value.Items : [])
@@ -125,7 +125,7 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
             if (members.TryGetValue(item.Name, out JsonValue? earlier))
             {
                 string name = key.Length == 0 ? item.Name : $"{key}.{item.Name}";
-                notes.Warn($"'{name}' is set twice, on lines {earlier.Line} and {item.Line}"
+                warnings.Warn($"'{name}' is set twice, on lines {earlier.Line} and {item.Line}"
                     + ": the last value is used");
             }
 
@@ -136,22 +136,22 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
     }
 
     /// <exception cref="SerfException">The file has faults.</exception>
-    public void ThrowIfFaulty()
+    public void ThrowIfInvalid()
     {
         if (_unlistedCount > 0)
         {
-            _faults.Add($"and {_unlistedCount} more");
+            _errors.Add($"and {_unlistedCount} more");
         }
 
-        if (_faults.Count > 0)
+        if (_errors.Count > 0)
         {
-            string lines = string.Join('\n', [.. _faults, .. _unknown]);
+            string lines = string.Join('\n', [.. _errors, .. _unknown]);
             throw new SerfException("decoding failed due to the following error(s):\n\n" + lines);
         }
 
-        if (_durationFault is not null)
+        if (_durationError is not null)
         {
-            throw new SerfException(_durationFault);
+            throw new SerfException(_durationError);
         }
     }
 
@@ -176,11 +176,11 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
         List<string> names = [.. members.Keys];
         names.Sort(static (left, right) =>
             ByteString.FromText(left).CompareTo(ByteString.FromText(right)));
-        int more = Math.Max(names.Count - Limits.ConfigFaultCountMax, 0);
+        int more = Math.Max(names.Count - Limits.ConfigErrorCountMax, 0);
         names.RemoveRange(names.Count - more, more);
         string rest = more > 0 ? $" and {more} more" : "";
         string parent = key.Length == 0 ? "agent.Config" : key;
-        _faults.Add($"'{parent}' has invalid keys: {string.Join(", ", names)}{rest}");
+        _errors.Add($"'{parent}' has invalid keys: {string.Join(", ", names)}{rest}");
         foreach (string name in names)
         {
             string? meant = (key.Length == 0 ? Settings.Find(name)?.Key : null)
@@ -193,7 +193,7 @@ internal sealed class ConfigDecoding(ConfigNotes notes)
 
 /// <summary>Warnings about the configuration files that are read.</summary>
 /// <param name="isCheck">Whether a file is refused if a start would ignore a part of it.</param>
-internal sealed class ConfigNotes(bool isCheck = false)
+internal sealed class ConfigWarnings(bool isCheck = false)
 {
     private readonly List<AgentWarning> _warnings = [];
     private int _unlistedCount;
@@ -208,14 +208,14 @@ internal sealed class ConfigNotes(bool isCheck = false)
     /// <summary>
     /// Reports a part of the file that has no effect. Startup continues, as in the original.
     /// </summary>
-    /// <param name="fault">The error that a check reports.</param>
+    /// <param name="error">The error that a check reports.</param>
     /// <param name="consequence">The warning printed at startup.</param>
     /// <exception cref="SerfException">This is a check.</exception>
-    public void Lose(string fault, string consequence)
+    public void Lose(string error, string consequence)
     {
         if (isCheck)
         {
-            throw new SerfException(fault);
+            throw new SerfException(error);
         }
 
         Warn(consequence);
@@ -232,7 +232,7 @@ internal sealed class ConfigNotes(bool isCheck = false)
 
     public void Warn(string text)
     {
-        if (_warnings.Count < Limits.ConfigFaultCountMax)
+        if (_warnings.Count < Limits.ConfigErrorCountMax)
         {
             _warnings.Add(new($"'{Path}': {text}"));
         }

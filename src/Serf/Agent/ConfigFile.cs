@@ -16,22 +16,22 @@ internal static class ConfigFile
     /// <summary>
     /// Loads a file, or the <c>*.json</c> files of a directory in byte order of their names.
     /// </summary>
-    /// <param name="notes">Receives warnings.</param>
+    /// <param name="warnings">Receives warnings.</param>
     /// <exception cref="SerfException">A file has an error.</exception>
-    public static IReadOnlyList<AgentConfig> Load(string path, ConfigNotes notes) => IsFolder(path)
-        ? NamesIn(path, notes).ConvertAll(name => LoadOne(Clean(path + "/" + name), notes))
-        : [LoadOne(path, notes)];
+    public static IReadOnlyList<AgentConfig> Load(string path, ConfigWarnings warnings) => IsDirectory(path)
+        ? NamesIn(path, warnings).ConvertAll(name => LoadOne(Clean(path + "/" + name), warnings))
+        : [LoadOne(path, warnings)];
 
     /// <summary>Reads the first JSON value of a file. At startup, anything after it is ignored.</summary>
     /// <exception cref="SerfException">The reason, without the name of the file.</exception>
-    public static AgentConfig Decode(ReadOnlySpan<byte> json, ConfigNotes notes)
+    public static AgentConfig Decode(ReadOnlySpan<byte> json, ConfigWarnings warnings)
     {
         if (JsonParser.Parse(json, out JsonValue file, out int end) is { } error)
         {
-            throw new SerfException(JsonFault.Place(json, end, error));
+            throw new SerfException(JsonErrorLocator.Place(json, end, error));
         }
 
-        ReportLosses(json, end, file.Kind == JsonKind.Map, notes);
+        ReportLosses(json, end, file.Kind == JsonKind.Map, warnings);
         if (file.Kind is not (JsonKind.Map or JsonKind.Null))
         {
             string cause = file.Kind == JsonKind.List
@@ -41,18 +41,18 @@ internal static class ConfigFile
                 $"'' expected a map or struct, got \"{file.KindName}\" (line {file.Line}: {cause})");
         }
 
-        ConfigDecoding decoding = new(notes);
+        ConfigDecoding decoding = new(warnings);
         decoding.ReadObject("", file);
-        decoding.ThrowIfFaulty();
+        decoding.ThrowIfInvalid();
         return decoding.Config;
     }
 
     // These files are accepted at startup, because the original accepts them.
-    private static void ReportLosses(ReadOnlySpan<byte> json, int end, bool isObject, ConfigNotes notes)
+    private static void ReportLosses(ReadOnlySpan<byte> json, int end, bool isObject, ConfigWarnings warnings)
     {
-        if (TextFile.EncodingFault(json) is { } fault)
+        if (TextFile.EncodingError(json) is { } error)
         {
-            notes.Lose(fault, fault + "; otherwise some characters are lost");
+            warnings.Lose(error, error + "; otherwise some characters are lost");
         }
 
         // Without an opening brace there are no settings at all, which is a separate error.
@@ -61,8 +61,8 @@ internal static class ConfigFile
             int next = json.Length - json[end..].TrimStart(" \t\r\n"u8).Length;
             int line = TextFile.LineOf(json, end);
             string lost = KeysIn(json[end..]);
-            notes.Lose(
-                JsonFault.Place(json, next, extra)
+            warnings.Lose(
+                JsonErrorLocator.Place(json, next, extra)
                 + $"; the settings end on line {line}, and the agent ignores the rest{lost}",
                 $"the settings end on line {line}: the rest is ignored{lost}");
         }
@@ -76,46 +76,46 @@ internal static class ConfigFile
         return found.Count == 0 ? "" : ", including " + string.Join(", ", found);
     }
 
-    private static AgentConfig LoadOne(string path, ConfigNotes notes)
+    private static AgentConfig LoadOne(string path, ConfigWarnings warnings)
     {
         string shown = SecretMask.PathOrToken(path);
         byte[] json = TextFile.Read(path, $"Error reading '{shown}': ", shown: shown);
-        notes.Path = path;
-        AgentConfig config = new StartStep($"Error decoding '{path}': ").Run(() => Decode(json, notes));
+        warnings.Path = path;
+        AgentConfig config = new StartStep($"Error decoding '{path}': ").Run(() => Decode(json, warnings));
         foreach (Setting setting in Settings.All)
         {
             if (setting is TextSetting { IsSecret: true } && config.Has(setting)
                 && SecretFile.IsReadableByAll(path))
             {
-                notes.Warn($"every user on this machine can read the secret '{setting.Key}'");
+                warnings.Warn($"every user on this machine can read the secret '{setting.Key}'");
             }
         }
 
         if (!config.Has(Settings.Signers)
             && Path.GetFileName(path).Contains(Settings.Signers.Key, StringComparison.OrdinalIgnoreCase))
         {
-            notes.Warn("the file sets no signers, so it protects no handler");
+            warnings.Warn("the file sets no signers, so it protects no handler");
         }
 
         return config;
     }
 
-    private static List<string> NamesIn(string path, ConfigNotes notes)
+    private static List<string> NamesIn(string path, ConfigWarnings warnings)
     {
         List<string> names = [];
-        if (Libc.ListFolder(path, names) is not 0 and int error)
+        if (Libc.ListDirectory(path, names) is not 0 and int error)
         {
             throw new SerfException($"Error reading '{path}': open {path}: {Spawn.ErrorText(error)}");
         }
 
         List<string> found = names.FindAll(name => name.EndsWith(".json", StringComparison.Ordinal)
-            && !IsFolder(path + "/" + name) && !IsByproduct(path, name));
+            && !IsDirectory(path + "/" + name) && !IsByproduct(path, name));
         if (found.Count == 0)
         {
-            WarnOfUnread(path, names, notes);
+            WarnOfUnread(path, names, warnings);
         }
 
-        WarnOfUnreadSigners(path, names, notes);
+        WarnOfUnreadSigners(path, names, warnings);
         found.Sort(static (left, right) => ByteString.FromText(left).CompareTo(ByteString.FromText(right)));
         return found;
     }
@@ -140,9 +140,9 @@ internal static class ConfigFile
 
     // Without the warning an agent could start without its key, because the name of the file has the wrong
     // extension.
-    private static void WarnOfUnread(string path, List<string> names, ConfigNotes notes)
+    private static void WarnOfUnread(string path, List<string> names, ConfigWarnings warnings)
     {
-        notes.Path = path;
+        warnings.Path = path;
         names.RemoveAll(static name => name.EndsWith(".json", StringComparison.Ordinal));
         names.Sort(StringComparer.Ordinal);
         string? settings = names.Find(static name =>
@@ -151,19 +151,19 @@ internal static class ConfigFile
             || Path.GetExtension(name) is ".conf" or ".cfg" or ".hcl" or ".yaml" or ".yml");
         if (settings is not null)
         {
-            notes.Warn($"'{settings}' is skipped: its name does not end in \".json\"");
+            warnings.Warn($"'{settings}' is skipped: its name does not end in \".json\"");
         }
         else
         {
-            notes.Advise("no file name ends in \".json\"");
+            warnings.Advise("no file name ends in \".json\"");
         }
     }
 
     // A file that was renamed, as by a package upgrade, leaves its handlers unprotected. A backup next to the
     // file itself does not.
-    private static void WarnOfUnreadSigners(string path, List<string> names, ConfigNotes notes)
+    private static void WarnOfUnreadSigners(string path, List<string> names, ConfigWarnings warnings)
     {
-        notes.Path = path;
+        warnings.Path = path;
         HashSet<string> all = [.. names];
         List<string> skipped = names.FindAll(name => !name.EndsWith(".json", StringComparison.Ordinal)
             && !(name.LastIndexOf(".json", StringComparison.Ordinal) is > 0 and int end
@@ -173,7 +173,7 @@ internal static class ConfigFile
         {
             if (MentionsSigners(path + "/" + name))
             {
-                notes.Warn(
+                warnings.Warn(
                     $"the signers in {GoText.Quote(name)} are not in effect: "
                     + "its name does not end in \".json\"");
             }
@@ -184,7 +184,7 @@ internal static class ConfigFile
     {
         try
         {
-            return Libc.TryGetFacts(path, out FileFacts facts) && facts.IsRegular
+            return Libc.TryStat(path, out FileStat stat) && stat.IsRegular
                 && TextFile.Read(path, "", Limits.SkippedFileSizeMax).AsSpan().IndexOf("\"signers\""u8) >= 0;
         }
         catch (SerfException)
@@ -194,8 +194,8 @@ internal static class ConfigFile
         }
     }
 
-    internal static bool IsFolder(string path) =>
-        path.Length != 0 && Libc.TryGetFacts(path, out FileFacts facts) && facts.IsFolder;
+    internal static bool IsDirectory(string path) =>
+        path.Length != 0 && Libc.TryStat(path, out FileStat stat) && stat.IsDirectory;
 
     // The shortest spelling: no empty parts, no "." and no ".." that a part before it would cancel.
     private static string Clean(string path)

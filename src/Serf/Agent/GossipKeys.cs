@@ -78,7 +78,7 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
         Keyring keyring = restored ?? new Keyring();
         if (configured.Length > 0 && !keyring.Add(configured))
         {
-            throw Settings.EncryptKey.Refuse("Failed to create memberlist: " + SizeInvalid);
+            throw Settings.EncryptKey.Reject("Failed to create memberlist: " + SizeInvalid);
         }
 
         return keyring;
@@ -89,9 +89,9 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
         List<byte[]> keys = [];
         foreach (string entry in entries)
         {
-            if (Base64Text.TryDecode(TextFile.Bare(entry), out byte[] key) is { } fault)
+            if (Base64Text.Decode(TextFile.Bare(entry), out byte[] key) is { } error)
             {
-                throw Fault("Failed to decode key from keyring: " + fault, keys.Count);
+                throw Error("Failed to decode key from keyring: " + error, keys.Count);
             }
 
             keys.Add(key);
@@ -107,13 +107,13 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
         {
             if (!keyring.Add(keys[index]))
             {
-                throw Fault("Failed to restore keyring: " + SizeInvalid, index);
+                throw Error("Failed to restore keyring: " + SizeInvalid, index);
             }
         }
 
         return keyring;
 
-        SerfException Fault(string text, int index) =>
+        SerfException Error(string text, int index) =>
             new(text) { Hint = $"See key {index + 1} in '{path}'" };
     }
 
@@ -127,7 +127,7 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
     /// <summary>One key per line, the primary one first. There is no newline at the end.</summary>
     internal static string Text(Keyring keyring)
     {
-        JsonBytes json = new JsonBytes(isIndented: true).BeginArray();
+        JsonWriter json = new JsonWriter(isIndented: true).BeginArray();
         for (int index = 0; index < keyring.Count; index++)
         {
             json.Text(Convert.ToBase64String(keyring.KeyAt(index)));

@@ -13,15 +13,15 @@ internal sealed class JsonFile(string kind, string form)
     /// <exception cref="SerfException"><c>Failed to read keyring file: REASON</c></exception>
     public byte[] Read(string path, ILog log)
     {
-        if (ConfigFile.IsFolder(path))
+        if (ConfigFile.IsDirectory(path))
         {
             throw new SerfException($"Failed to read {kind}: read {path}: is a directory");
         }
 
         byte[] json = TextFile.Read(path, $"Failed to read {kind}: ");
-        if (TextFile.EncodingFault(json) is { } fault)
+        if (TextFile.EncodingError(json) is { } error)
         {
-            log.Write(LogLevel.Warn, $"agent: Invalid characters in the {kind} '{path}': {fault}");
+            log.Write(LogLevel.Warn, $"agent: Invalid characters in the {kind} '{path}': {error}");
         }
 
         return json;
@@ -40,7 +40,7 @@ internal sealed class JsonFile(string kind, string form)
         {
             throw new SerfException($"Failed to decode {kind}: {error.Text}")
             {
-                Hint = $"See '{path}', {JsonFault.Find(json, end, error)}",
+                Hint = $"See '{path}', {JsonErrorLocator.Find(json, end, error)}",
             };
         }
 
@@ -55,7 +55,7 @@ internal sealed class JsonFile(string kind, string form)
 
     /// <returns>Null, or <c>Failed to write keyring file: REASON</c>.</returns>
     public string? Write(string path, string text) =>
-        AtomicFile.Fault(path, AtomicFile.TryWrite(path, ByteText.ToBytes(text))) is { } reason
+        AtomicFile.Error(path, AtomicFile.WriteOrErrno(path, ByteText.ToBytes(text))) is { } reason
             ? $"Failed to write {kind}: {reason}"
             : null;
 

@@ -96,10 +96,10 @@ internal ref struct JsonParser
             value = parser._position < json.Length ? parser.ReadValue() : throw new SerfException("EOF");
             return null;
         }
-        catch (SerfException fault)
+        catch (SerfException exception)
         {
             value = new JsonValue(JsonKind.Null, "", "", 1);
-            return new JsonError(fault.Message, parser._where);
+            return new JsonError(exception.Message, parser._where);
         }
         finally
         {
@@ -353,7 +353,7 @@ internal ref struct JsonParser
 }
 
 /// <summary>Finds the location and the likely cause of a syntax error in JSON.</summary>
-internal static class JsonFault
+internal static class JsonErrorLocator
 {
     private const string CommaTooMuch = "remove the comma before it";
     private const string OddQuote = "this is a curly quote; JSON needs straight quotes";

@@ -14,7 +14,7 @@ namespace Serf.Agent;
 /// newer one, so the next rotation replaces them all. On the node's thread.
 /// </summary>
 internal sealed class KeyRotation(
-    SerfNode node, IEntropy entropy, RotateKeysRequest request, Action<string?, List<string>> ended)
+    SerfNode node, IEntropy entropy, RotateKeysRequest request, Action<string?, List<string>> onCompleted)
 {
     private const int KeySize = 32;
 
@@ -36,18 +36,18 @@ internal sealed class KeyRotation(
     private void Choose(KeyReport report)
     {
         // They would refuse the new key too, and each attempt would leave one more key on the others.
-        List<string> refusals = [];
+        List<string> rejections = [];
         foreach ((ByteString name, ByteString reason) in report.Messages)
         {
             if (!report.Succeeded.Contains(name))
             {
-                refusals.Add($"{name} ({reason})");
+                rejections.Add($"{name} ({reason})");
             }
         }
 
-        if (refusals.Count > 0)
+        if (rejections.Count > 0)
         {
-            End("these members do not list their keys: " + string.Join(", ", refusals));
+            End("these members do not list their keys: " + string.Join(", ", rejections));
             return;
         }
 
@@ -68,7 +68,7 @@ internal sealed class KeyRotation(
 
     private void Install() => Change(KeyOperation.Install, _new, report =>
     {
-        if (Repeats(report, held => held.Contains(_new), Install, "have not confirmed the new key", TakeBack))
+        if (Repeats(report, held => held.Contains(_new), Install, "have not confirmed the new key", RollBack))
         {
             return;
         }
@@ -150,7 +150,7 @@ internal sealed class KeyRotation(
         KeyReport report,
         Predicate<List<string>> isDone,
         Action step,
-        string fault,
+        string error,
         Action<string>? whenUnsaved = null)
     {
         List<string> open = [];
@@ -158,13 +158,13 @@ internal sealed class KeyRotation(
         foreach (MemberInfo member in node.Members().FindAll(member => member.Status == MemberStatus.Alive))
         {
             List<string>? held = report.Holders.GetValueOrDefault(member.Name);
-            bool isRefused = _losers.TryGetValue(member.Name, out ByteString reason);
-            string name = isRefused ? $"{member.Name} ({reason})" : member.Name.ToString();
-            if (held is null || !isDone(held) || !(isRefused || _savers.Contains(member.Name)))
+            bool isRejected = _losers.TryGetValue(member.Name, out ByteString reason);
+            string name = isRejected ? $"{member.Name} ({reason})" : member.Name.ToString();
+            if (held is null || !isDone(held) || !(isRejected || _savers.Contains(member.Name)))
             {
                 open.Add(name);
             }
-            else if (isRefused)
+            else if (isRejected)
             {
                 unsaved.Add(name);
             }
@@ -183,7 +183,7 @@ internal sealed class KeyRotation(
         }
         else if (open.Count > 0)
         {
-            End($"these members {fault}: {string.Join(", ", open)}");
+            End($"these members {error}: {string.Join(", ", open)}");
         }
         else
         {
@@ -210,10 +210,10 @@ internal sealed class KeyRotation(
     }
 
     /// <summary>Removes the new key again, so that the keys in memory are those on disk.</summary>
-    private void TakeBack(string fault) => Call(KeyOperation.Remove, _new, (_, _) =>
+    private void RollBack(string error) => Call(KeyOperation.Remove, _new, (_, _) =>
     {
         _lines.Add("All keys stay as they are");
-        End(fault);
+        End(error);
     });
 
     // The original reports success without a keyring file.
@@ -231,11 +231,11 @@ internal sealed class KeyRotation(
     private void Change(KeyOperation operation, string key, Action<KeyReport> next) =>
         Call(operation, key, (_, changed) =>
         {
-            NoteSaved(changed);
+            RecordSaved(changed);
             List(next);
         });
 
-    private void NoteSaved(KeyReport changed)
+    private void RecordSaved(KeyReport changed)
     {
         foreach (ByteString name in changed.Succeeded)
         {
@@ -283,5 +283,5 @@ internal sealed class KeyRotation(
             MonotonicClock.Now);
     }
 
-    private void End(string? fault) => ended(fault, _lines);
+    private void End(string? error) => onCompleted(error, _lines);
 }

@@ -16,22 +16,22 @@ namespace Serf.Agent;
 /// thread.
 /// </summary>
 internal sealed class MdnsDiscovery(
-    MdnsSettings settings, MdnsService service, MdnsJoiner.IHost host, Inbox inbox, IEntropy entropy)
+    MdnsSettings settings, MdnsService service, MdnsJoiner.IHost host, NodeMailbox mailbox, IEntropy entropy)
     : ILoopTimer, IDisposable
 {
-    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(60);
-    private static readonly TimeSpan PollTime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _pollInterval = TimeSpan.FromSeconds(60);
+    private static readonly TimeSpan _pollTime = TimeSpan.FromSeconds(1);
 
     private readonly MdnsJoiner _joiner = new(host, service.Address);
     private readonly MdnsResponder _responder = new(service);
     private readonly MdnsReplyLimit _replies = new();
     private readonly MdnsCollector _collector = new(service);
     private readonly List<MdnsSocket> _listeners = [];
-    private readonly List<MdnsSocket> _askers = [];
+    private readonly List<MdnsSocket> _requesters = [];
     private readonly List<NodeAddress> _found = [];
     private Instant _pollAt;
     private Instant _pollEnd = Instant.Never;
-    private string _lastFault = "";
+    private string _lastError = "";
     private volatile bool _isPolling;
     private bool _isOver;
 
@@ -48,7 +48,7 @@ internal sealed class MdnsDiscovery(
         string cluster = options.Mdns.Cluster;
 
         // The original starts with such a name, but finds nobody and is not found.
-        return MdnsService.TryCreate(
+        return MdnsService.CreateOrNull(
             cluster, options.Get(Settings.NodeName), Libc.HostName(out _), address)
             ?? throw new SerfException($"the cluster name '{cluster}' does not fit into a DNS name");
     }
@@ -56,9 +56,9 @@ internal sealed class MdnsDiscovery(
     /// <summary>Main thread: opens the listeners. <see cref="Start"/> starts them.</summary>
     /// <exception cref="SerfException">See <see cref="StartStep.Discovery"/>.</exception>
     public static MdnsDiscovery Open(
-        MdnsSettings settings, MdnsService service, MdnsJoiner.IHost host, Inbox inbox, IEntropy entropy)
+        MdnsSettings settings, MdnsService service, MdnsJoiner.IHost host, NodeMailbox mailbox, IEntropy entropy)
     {
-        MdnsDiscovery discovery = new(settings, service, host, inbox, entropy);
+        MdnsDiscovery discovery = new(settings, service, host, mailbox, entropy);
         if (settings.TryFindInterface(out uint index))
         {
             discovery.OpenSockets(discovery._listeners, index, listens: true);
@@ -86,7 +86,7 @@ internal sealed class MdnsDiscovery(
 
         if (now >= _pollAt)
         {
-            _pollAt = now + PollInterval;
+            _pollAt = now + _pollInterval;
             if (host.MayJoin)
             {
                 Poll(now);
@@ -154,7 +154,7 @@ internal sealed class MdnsDiscovery(
                 Interlocked.Increment(ref waitingCount);
                 NodeAddress sender = source;
                 byte[] message = packet.ToArray();
-                inbox.PostAtOnce(now =>
+                mailbox.PostAtOnce(now =>
                 {
                     Interlocked.Decrement(ref waitingCount);
                     Receive(socket, sender, scope, message, now);
@@ -188,7 +188,7 @@ internal sealed class MdnsDiscovery(
     private void Answer(
         MdnsSocket socket, in NodeAddress source, uint scope, ReadOnlySpan<byte> question, Instant now)
     {
-        _responder.Ask(question);
+        _responder.HandleQuery(question);
         if (!_responder.Plain.IsEmpty && _replies.Allows(source, now))
         {
             socket.Send(source, scope, _responder.Plain);
@@ -226,22 +226,22 @@ internal sealed class MdnsDiscovery(
             return;
         }
 
-        OpenAskers();
+        OpenRequesters();
         _isPolling = true;
-        bool sent = Ask(service.Service, DnsMessage.TypePtr, out string? fault);
-        fault = _askers.Count == 0 ? "failed to bind to any unicast udp port" : fault;
+        bool sent = Ask(service.Service, DnsMessage.TypePtr, out string? error);
+        error = _requesters.Count == 0 ? "failed to bind to any unicast udp port" : error;
         if (!sent)
         {
             EndPoll();
-            LogFailure(LogLevel.Err, fault!);
+            LogFailure(LogLevel.Err, error!);
             return;
         }
 
-        _pollEnd = now + PollTime;
-        LogHalfFailure(fault);
+        _pollEnd = now + _pollTime;
+        LogHalfFailure(error);
     }
 
-    private void OpenAskers()
+    private void OpenRequesters()
     {
         if (!settings.TryFindInterface(out uint index))
         {
@@ -254,25 +254,25 @@ internal sealed class MdnsDiscovery(
             listener.Join(index);
         }
 
-        OpenSockets(_askers, index, listens: false);
-        _askers.ForEach(Receive);
+        OpenSockets(_requesters, index, listens: false);
+        _requesters.ForEach(Receive);
     }
 
-    /// <param name="fault">The first error, even if the other address family has sent the question.</param>
+    /// <param name="error">The first error, even if the other address family has sent the question.</param>
     /// <returns>Whether the question was sent at all.</returns>
-    private bool Ask(ReadOnlySpan<byte> name, ushort type, out string? fault)
+    private bool Ask(ReadOnlySpan<byte> name, ushort type, out string? error)
     {
         Span<byte> query = stackalloc byte[DnsMessage.QuerySizeMax];
         Span<byte> id = stackalloc byte[2];
         entropy.Fill(id);
         int size = DnsMessage.WriteQuery(query, BinaryPrimitives.ReadUInt16BigEndian(id), 0, name, type);
-        fault = null;
+        error = null;
         bool sent = false;
-        foreach (MdnsSocket asker in _askers)
+        foreach (MdnsSocket requester in _requesters)
         {
-            string? one = asker.SendToGroup(query[..size]);
+            string? one = requester.SendToGroup(query[..size]);
             sent |= one is null;
-            fault ??= one;
+            error ??= one;
         }
 
         return sent;
@@ -282,20 +282,20 @@ internal sealed class MdnsDiscovery(
     {
         _isPolling = false;
         _pollEnd = Instant.Never;
-        _askers.ForEach(static asker => asker.Dispose());
-        _askers.Clear();
+        _requesters.ForEach(static requester => requester.Dispose());
+        _requesters.Clear();
     }
 
     // In a network without IPv4 or without IPv6, that half of each poll fails. Repeats are not logged.
-    private void LogHalfFailure(string? fault)
+    private void LogHalfFailure(string? error)
     {
-        string kind = fault is null ? "" : fault[..Math.Min(fault.Length, "write udp4".Length)];
-        if (kind.Length > 0 && kind != _lastFault)
+        string kind = error is null ? "" : error[..Math.Min(error.Length, "write udp4".Length)];
+        if (kind.Length > 0 && kind != _lastError)
         {
-            LogFailure(LogLevel.Debug, fault!);
+            LogFailure(LogLevel.Debug, error!);
         }
 
-        _lastFault = kind;
+        _lastError = kind;
     }
 
     private void LogFailure(LogLevel level, string reason) =>

@@ -15,7 +15,7 @@ namespace Serf.Agent;
 internal sealed class MdnsJoiner(MdnsJoiner.IHost host, NodeAddress own)
 {
     private const int RetryShiftMax = 5;
-    private static readonly TimeSpan QuietTime = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _quietTime = TimeSpan.FromMilliseconds(100);
 
     private readonly List<NodeAddress> _batch = [];
     private readonly List<NodeAddress> _joining = [];
@@ -34,8 +34,8 @@ internal sealed class MdnsJoiner(MdnsJoiner.IHost host, NodeAddress own)
         /// <summary>The addresses of members that are alive.</summary>
         List<NodeAddress> Members();
 
-        /// <param name="ended">Called at the end, perhaps before this returns.</param>
-        void BeginJoin(IReadOnlyList<string> addresses, CallEnded ended);
+        /// <param name="onCompleted">Called at the end, perhaps before this returns.</param>
+        void BeginJoin(IReadOnlyList<string> addresses, CallCompleted onCompleted);
     }
 
     public Instant NextDeadline => _joining.Count > 0 ? Instant.Never : _quietEnd;
@@ -53,7 +53,7 @@ internal sealed class MdnsJoiner(MdnsJoiner.IHost host, NodeAddress own)
         }
 
         _batch.Add(address);
-        _quietEnd = now + QuietTime;
+        _quietEnd = now + _quietTime;
     }
 
     public void Advance(Instant now)

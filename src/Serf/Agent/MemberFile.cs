@@ -27,9 +27,9 @@ internal static class MemberFile
             node.KeepMembers(Read(path, log), Write, MonotonicClock.Now);
         }
 
-        void Write(byte[] content, Action ended) => schedule(() =>
+        void Write(byte[] content, Action onCompleted) => schedule(() =>
         {
-            int error = AtomicFile.TryWrite(path, content);
+            int error = AtomicFile.WriteOrErrno(path, content);
             if (error != 0 && error != lastError)
             {
                 log.Write(
@@ -38,7 +38,7 @@ internal static class MemberFile
             }
 
             lastError = error;
-            loop.Post(_ => ended());
+            loop.Post(_ => onCompleted());
         });
     }
 
@@ -46,11 +46,11 @@ internal static class MemberFile
     {
         try
         {
-            return RecordFile.Read(path, Limits.RollSizeMax);
+            return RecordFile.Read(path, Limits.PersistedMemberSizeMax);
         }
-        catch (SerfException fault)
+        catch (SerfException exception)
         {
-            log.Write(LogLevel.Warn, "agent: Cannot load the members: " + fault.Message);
+            log.Write(LogLevel.Warn, "agent: Cannot load the members: " + exception.Message);
             return default;
         }
     }

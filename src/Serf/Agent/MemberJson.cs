@@ -8,7 +8,7 @@ namespace Serf.Agent;
 internal static class MemberJson
 {
     /// <summary>Adds the key <c>members</c> and its list.</summary>
-    public static void WriteAll(IReadOnlyList<RpcMember> members, JsonBytes json)
+    public static void WriteAll(IReadOnlyList<RpcMember> members, JsonWriter json)
     {
         json.Key("members"u8).BeginArray();
         for (int index = 0; index < members.Count; index++)
@@ -20,7 +20,7 @@ internal static class MemberJson
     }
 
     /// <summary>Adds the object of one member, and leaves it open.</summary>
-    public static JsonBytes Begin(in RpcMember member, JsonBytes json)
+    public static JsonWriter Begin(in RpcMember member, JsonWriter json)
     {
         json.BeginObject();
         json.Text("name"u8, member.Name.Span);

@@ -10,14 +10,14 @@ namespace Serf.Agent;
 internal static class QueueJson
 {
     /// <summary>Adds the keys that say whether this node takes jobs to an open object.</summary>
-    public static JsonBytes Node(JsonBytes json, bool isDraining, int heldCount, string pause) => json
+    public static JsonWriter Node(JsonWriter json, bool isDraining, int heldCount, string pause) => json
         .Key("draining"u8).Bool(isDraining)
         .Key("idle"u8).Bool(heldCount == 0)
         .Number("held"u8, heldCount)
         .Text("pause"u8, pause);
 
     /// <summary>Adds the object of one queue.</summary>
-    public static JsonBytes Queue(JsonBytes json, QueueSummary queue)
+    public static JsonWriter Queue(JsonWriter json, QueueSummary queue)
     {
         json.BeginObject()
             .Text("name"u8, queue.Name.Span)
@@ -43,7 +43,7 @@ internal static class QueueJson
     }
 
     /// <summary>Adds the object of a waiting, running or failed job.</summary>
-    public static JsonBytes Job(JsonBytes json, JobInfo job)
+    public static JsonWriter Job(JsonWriter json, JobInfo job)
     {
         byte[] payload = job.Event.Payload ?? [];
         json.BeginObject()
@@ -62,7 +62,7 @@ internal static class QueueJson
     }
 
     /// <summary>Adds the object of a job that has ended.</summary>
-    public static JsonBytes Job(JsonBytes json, JobEnd end) => json.BeginObject()
+    public static JsonWriter Job(JsonWriter json, JobEnd end) => json.BeginObject()
         .Text("id"u8, end.Id.ToString())
         .Text("state"u8, end.State)
         .Text("node"u8, end.Node)

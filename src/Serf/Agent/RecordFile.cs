@@ -17,15 +17,15 @@ internal static class RecordFile
         int error = descriptor == -Libc.ErrorNotFound ? 0 : Math.Max(-descriptor, 0);
         byte[] content = [];
         int count = 0;
-        if (descriptor >= 0 && Libc.TryGetFacts(descriptor, out FileFacts facts))
+        if (descriptor >= 0 && Libc.TryStat(descriptor, out FileStat stat))
         {
-            content = new byte[Math.Min(facts.Size, sizeMax)];
+            content = new byte[Math.Min(stat.Size, sizeMax)];
             error = Libc.ReadAt(descriptor, 0, content, out count);
         }
 
         Spawn.Close(ref descriptor);
-        return AtomicFile.Fault(path, error) is { } fault
-            ? throw new SerfException(fault)
+        return AtomicFile.Error(path, error) is { } failure
+            ? throw new SerfException(failure)
             : content.AsSpan(0, count);
     }
 

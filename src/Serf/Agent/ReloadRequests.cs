@@ -17,7 +17,7 @@ internal sealed class ReloadRequests(AgentNotices notices, Action<Action<Instant
     private List<Action<ReloadReply, Instant>> _waiting = [];
     private bool _isClosed;
 
-    private static ReloadReply Refusal =>
+    private static ReloadReply Rejection =>
         ReloadReply.Of(ReloadReply.Failed, ["the agent is shutting down"], []);
 
     /// <summary>Whether no client waits. A reload for SIGHUP may have answered them all.</summary>
@@ -33,14 +33,14 @@ internal sealed class ReloadRequests(AgentNotices notices, Action<Action<Instant
     }
 
     /// <summary>Node thread.</summary>
-    /// <param name="ended">Called on the node thread, now or later.</param>
-    public void Add(Action<ReloadReply, Instant> ended, Instant now)
+    /// <param name="onCompleted">Called on the node thread, now or later.</param>
+    public void Add(Action<ReloadReply, Instant> onCompleted, Instant now)
     {
         lock (_gate)
         {
             if (!_isClosed)
             {
-                _waiting.Add(ended);
+                _waiting.Add(onCompleted);
                 if (_waiting.Count == 1)
                 {
                     notices.Post(new AgentNotice(AgentNoticeKind.Reload));
@@ -50,7 +50,7 @@ internal sealed class ReloadRequests(AgentNotices notices, Action<Action<Instant
             }
         }
 
-        ended(Refusal, now);
+        onCompleted(Rejection, now);
     }
 
     /// <summary>Main thread, before the files are read.</summary>
@@ -61,7 +61,7 @@ internal sealed class ReloadRequests(AgentNotices notices, Action<Action<Instant
         {
             List<Action<ReloadReply, Instant>> taken = _waiting;
             _waiting = [];
-            return (reply, now) => taken.ForEach(ended => ended(reply, now));
+            return (reply, now) => taken.ForEach(onCompleted => onCompleted(reply, now));
         }
     }
 
@@ -73,7 +73,7 @@ internal sealed class ReloadRequests(AgentNotices notices, Action<Action<Instant
             _isClosed = true;
         }
 
-        Action<ReloadReply, Instant> answer = Take();
-        post(now => answer(Refusal, now));
+        Action<ReloadReply, Instant> response = Take();
+        post(now => response(Rejection, now));
     }
 }

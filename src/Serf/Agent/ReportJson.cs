@@ -42,7 +42,7 @@ internal static class ReportJson
     }
 
     /// <summary>Adds an object with a nested object for each section.</summary>
-    public static JsonBytes Info(JsonBytes json, List<Section> sections)
+    public static JsonWriter Info(JsonWriter json, List<Section> sections)
     {
         json.BeginObject();
         foreach ((string section, Tags entries) in sections)
@@ -54,7 +54,7 @@ internal static class ReportJson
     }
 
     /// <summary>Adds an object with the outcome of a change of keys, or with their list.</summary>
-    public static JsonBytes Keys(JsonBytes json, KeyReport report, bool isList, string? error)
+    public static JsonWriter Keys(JsonWriter json, KeyReport report, bool isList, string? error)
     {
         json.BeginObject().Number("nodes"u8, report.NodeCount);
         if (isList)
@@ -72,11 +72,11 @@ internal static class ReportJson
     }
 
     /// <summary>Adds an object with the steps of a rotation that were done.</summary>
-    public static JsonBytes Rotation(JsonBytes json, List<string> steps, string? error) =>
+    public static JsonWriter Rotation(JsonWriter json, List<string> steps, string? error) =>
         json.BeginObject().Key("steps"u8).Texts(steps).Text("error"u8, error).EndObject();
 
     /// <summary>Adds an array with an object for each handler.</summary>
-    public static JsonBytes Handlers(JsonBytes json, IReadOnlyList<HandlerState> handlers)
+    public static JsonWriter Handlers(JsonWriter json, IReadOnlyList<HandlerState> handlers)
     {
         json.BeginArray();
         foreach (HandlerState handler in handlers)
@@ -91,7 +91,7 @@ internal static class ReportJson
             (handler.Position < 0 ? json.Literal("null"u8) : json.Number(handler.Position))
                 .Text("last_status"u8, handler.LastStatus)
                 .Text("pause"u8, handler.Pause);
-            (handler.Item.Length > 0 ? json.Text("item"u8, handler.Item) : json).EndObject();
+            (handler.Job.Length > 0 ? json.Text("item"u8, handler.Job) : json).EndObject();
         }
 
         return json.EndArray();

@@ -14,7 +14,7 @@ internal static class RunJson
     public static string Line(string node, EventOutcome outcome)
     {
         EventReport report = outcome.Reports[node];
-        using JsonBytes json = new();
+        using JsonWriter json = new();
         json.BeginObject();
         json.Text("node"u8, node);
         json.Text("state"u8, RunsRecord.NameOf(report.State));
@@ -23,7 +23,7 @@ internal static class RunJson
         _ = report.ReplacedBy is { } newer ? json.Text("replaced_by"u8, newer.ToString()) : json;
         _ = report.IsOutOfOrder ? json.Text("out_of_order_with"u8, $"{report.OutOfOrderWith}") : json;
         _ = report.Signer.Length > 0 ? json.Text("signer"u8, report.Signer) : json;
-        _ = report is { IsItem: true, State: RunState.Ended } ? json.Key("job"u8).Bool(true) : json;
+        _ = report is { IsJob: true, State: RunState.Ended } ? json.Key("job"u8).Bool(true) : json;
         json.Key("results"u8);
         json.BeginArray();
         foreach (HandlerResult result in report.Results)

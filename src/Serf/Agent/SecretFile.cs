@@ -37,23 +37,23 @@ internal static class SecretFile
     public static bool IsReadableByAll(string path)
     {
         // The permissions of a pipe or a terminal say nothing about its content.
-        if (!Libc.TryGetFacts(path, out FileFacts below) || !below.IsRegular
+        if (!Libc.TryStat(path, out FileStat below) || !below.IsRegular
             || (below.Permissions & OthersRead) == 0)
         {
             return false;
         }
 
         // The root is its own parent.
-        string folder = Path.GetDirectoryName(Libc.TargetOf(path)) is { Length: > 0 } name ? name : ".";
-        while (Libc.TryGetFacts(folder, out FileFacts facts)
-            && (facts.Device, facts.Inode) != (below.Device, below.Inode))
+        string directory = Path.GetDirectoryName(Libc.TargetOf(path)) is { Length: > 0 } name ? name : ".";
+        while (Libc.TryStat(directory, out FileStat stat)
+            && (stat.Device, stat.Inode) != (below.Device, below.Inode))
         {
-            if ((facts.Permissions & OthersSearch) == 0)
+            if ((stat.Permissions & OthersSearch) == 0)
             {
                 return false;
             }
 
-            (below, folder) = (facts, folder + "/..");
+            (below, directory) = (stat, directory + "/..");
         }
 
         return true;

@@ -52,15 +52,15 @@ internal static class SecretMask
         bool isWhole = bare.Length == UnpaddedKeyLength || digits.Length < bare.Length;
         return IsKeyFile(text)
             || (isWhole && digits.Length >= KeyLengthMin && !digits.ContainsAnyExcept(_base64)
-                && HasBothCases(digits) && !BeginsWithFolder(text));
+                && HasBothCases(digits) && !BeginsWithDirectory(text));
     }
 
     private static bool IsPath(string text) =>
-        text is ['/', ..] or ['~', '/', ..] || BeginsWithFolder(text)
+        text is ['/', ..] or ['~', '/', ..] || BeginsWithDirectory(text)
         || Path.GetExtension(text) is ".json" or ".key" or ".keys" or ".pub" or ".token" or ".txt";
 
-    private static bool BeginsWithFolder(string text) =>
-        text.Length > 1 && text.IndexOf('/', 1) is > 0 and int end && ConfigFile.IsFolder(text[..end]);
+    private static bool BeginsWithDirectory(string text) =>
+        text.Length > 1 && text.IndexOf('/', 1) is > 0 and int end && ConfigFile.IsDirectory(text[..end]);
 
     private static bool IsKeyFile(string text) =>
         text.Contains("serf-signing-key ", StringComparison.Ordinal)
@@ -80,7 +80,7 @@ internal static class SecretMask
         ReadOnlySpan<char> rest = TextFile.Bare(text);
         if (!rest.ContainsAnyExcept(_base64))
         {
-            return IsRandom(rest) && !BeginsWithFolder(text);
+            return IsRandom(rest) && !BeginsWithDirectory(text);
         }
 
         for (int end; (end = rest.IndexOfAnyExcept(_base64)) >= 0; rest = rest[(end + 1)..])

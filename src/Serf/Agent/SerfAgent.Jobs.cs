@@ -11,22 +11,22 @@ namespace Serf.Agent;
 // The work queue, and the backlogs of handlers. On the node thread, unless a comment says otherwise.
 internal sealed partial class SerfAgent
 {
-    private static readonly TimeSpan StoredEndTime =
+    private static readonly TimeSpan _storedEndTime =
         TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
 
     // Timeout for the runs of jobs to end after their signal. SIGKILL follows after two seconds.
-    private static readonly TimeSpan ItemEndTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _jobEndTimeout = TimeSpan.FromSeconds(3);
 
     IJobQueues IClientAgent.Jobs => _node.Jobs;
 
     /// <summary>Main thread: lets the handlers finish their jobs. A notice reports the end.</summary>
     /// <param name="limit">How long to wait, unless the settings allow more.</param>
-    public void FinishItems(TimeSpan limit) => _loop.Post(now =>
-        FinishItems(limit, _ => _notices.Post(new AgentNotice(AgentNoticeKind.ItemsFinished)), now));
+    public void FinishJobs(TimeSpan limit) => _loop.Post(now =>
+        FinishJobs(limit, _ => _notices.Post(new AgentNotice(AgentNoticeKind.JobsFinished)), now));
 
     // On the handler thread.
-    void IHandlerObserver.RunAtDesk(Action<IItemDesk, Instant> work) =>
-        _loop.Post(now => work(_node.Items, now));
+    void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) =>
+        _loop.Post(now => work(_node.WorkQueue, now));
 
     HandlerList IClientAgent.Handlers()
     {
@@ -37,7 +37,7 @@ internal sealed partial class SerfAgent
             _eventCount);
     }
 
-    void IClientAgent.SkipHandler(CallEnded ended, string command) => _handlers.Do(handlers =>
+    void IClientAgent.SkipHandler(CallCompleted onCompleted, string command) => _handlers.Do(handlers =>
     {
         List<ByteString> queues = [];
         long? count = handlers.Skip(command, queues);
@@ -52,7 +52,7 @@ internal sealed partial class SerfAgent
                     + count.Value.ToString(CultureInfo.InvariantCulture));
             }
 
-            ended(
+            onCompleted(
                 count is null ? RpcNames.NoSuchHandler : null, (int)Math.Min(count ?? 0, int.MaxValue), now);
         });
     });
@@ -60,7 +60,7 @@ internal sealed partial class SerfAgent
     // The open jobs of a handler's queues, except those that its entries show as running.
     private long CountJobs(HandlerState handler, List<HandlerState> all)
     {
-        long count = -all.FindAll(other => other.Command == handler.Command && other.Item.Length > 0).Count;
+        long count = -all.FindAll(other => other.Command == handler.Command && other.Job.Length > 0).Count;
         new List<ByteString>(new HashSet<ByteString>(handler.Queues!, ByteString.Comparer))
             .ForEach(name => count += _node.Jobs.CountOpen(name));
         return Math.Max(count, 0);
@@ -78,7 +78,7 @@ internal sealed partial class SerfAgent
 
         // A job that is running may have begun under the previous settings.
         List<TimeSpan> times = new List<HandlerRule>(options.EventHandlers)
-            .FindAll(static rule => rule.Filter.IsForItems)
+            .FindAll(static rule => rule.Filter.IsForJobs)
             .ConvertAll(rule => rule.Options.Timeout ?? options.Get(Settings.HandlerTimeout));
         times.Add(options.Config.Has(Settings.LeaveTimeout) ? options.Get(Settings.LeaveTimeout) : default);
         times.Add(_node.Jobs.HeldCount > 0 ? _jobEndTime : default);
@@ -86,7 +86,7 @@ internal sealed partial class SerfAgent
         _jobEndTime = times[^1];
     }
 
-    private void FinishItems(TimeSpan limit, Action<Instant> ended, Instant start)
+    private void FinishJobs(TimeSpan limit, Action<Instant> onCompleted, Instant start)
     {
         limit = limit > _jobEndTime ? limit : _jobEndTime;
         if (_node.Jobs.HeldCount > 0)
@@ -96,12 +96,12 @@ internal sealed partial class SerfAgent
                 $"agent: Waiting up to {GoDuration.ToText(limit)} for running jobs: {_node.Jobs.HeldCount}");
         }
 
-        _node.FinishItems(
+        _node.FinishJobs(
             limit,
             now =>
             {
-                _handlers.EndItems();
-                _node.FinishItems(ItemEndTimeout, ended, now);
+                _handlers.EndJobs();
+                _node.FinishJobs(_jobEndTimeout, onCompleted, now);
             },
             start);
     }

@@ -8,16 +8,16 @@ namespace Serf.Agent;
 // The agent's side of `serf once`. On the node thread.
 internal sealed partial class SerfAgent
 {
-    VoteBook? ISerfEffects.Votes => _store?.Votes;
+    VoteStore? ISerfEffects.Votes => _store?.Votes;
 
-    string? IClientAgent.Once(in OnceOrder order, OnceClient client) =>
-        _node.BeginOnce(order, client, MonotonicClock.Now);
+    string? IClientAgent.Once(in OnceParameters parameters, OnceClient client) =>
+        _node.BeginOnce(parameters, client, MonotonicClock.Now);
 
     string? IClientAgent.ReportOnceRun(
-        in OnceOrder order, OnceTicket ticket, RunNews news, string detail, Func<bool> isThere) =>
-        _node.ReportOnceRun(order, ticket, news, detail, isThere, MonotonicClock.Now);
+        in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere) =>
+        _node.ReportOnceRun(parameters, ticket, state, detail, isThere, MonotonicClock.Now);
 
-    void IClientAgent.ResetVoters(Action<string?, string> ended) => _node.BeginVoterReset(
+    void IClientAgent.ResetVoters(Action<string?, string> onCompleted) => _node.BeginVoterReset(
         (error, voters) =>
         {
             if (error is null)
@@ -25,7 +25,7 @@ internal sealed partial class SerfAgent
                 Audit(new HistoryEntry(Now, "reset-voters", _node.Name.ToString(), Detail: "now " + voters));
             }
 
-            ended(error, voters);
+            onCompleted(error, voters);
         },
         MonotonicClock.Now);
 }

@@ -36,7 +36,7 @@ internal sealed partial class SerfAgent
         try
         {
             ClientListener listener = ClientListener.Open("unix://" + path);
-            RpcServer server = new(listener, this, _inbox) { IsForReload = true };
+            RpcServer server = new(listener, this, _mailbox) { IsForReload = true };
             _reloadServer = server;
             _loop.Post(_ =>
             {
@@ -44,9 +44,9 @@ internal sealed partial class SerfAgent
                 server.Start();
             });
         }
-        catch (SerfException fault)
+        catch (SerfException exception)
         {
-            _log.Write(LogLevel.Warn, $"agent: Cannot open {ReloadSocketVariable}: {fault.Message}");
+            _log.Write(LogLevel.Warn, $"agent: Cannot open {ReloadSocketVariable}: {exception.Message}");
         }
     }
 
@@ -86,11 +86,11 @@ internal sealed partial class SerfAgent
     }
 
     /// <summary>Main thread: ends a reload that changes nothing.</summary>
-    public void RefuseReload(ReloadReply reply, Action<ReloadReply, Instant> answer) =>
-        _loop.Post(_ => EndReload(reply, answer));
+    public void RejectReload(ReloadReply reply, Action<ReloadReply, Instant> response) =>
+        _loop.Post(_ => EndReload(reply, response));
 
     /// <summary>Logs and records the result of a reload, then passes it on.</summary>
-    public void EndReload(ReloadReply reply, Action<ReloadReply, Instant> answer)
+    public void EndReload(ReloadReply reply, Action<ReloadReply, Instant> response)
     {
         string errors = string.Join("; ", reply.Errors).Replace("\n\n", " ", StringComparison.Ordinal);
         (LogLevel level, string text) = reply.Result switch
@@ -108,11 +108,11 @@ internal sealed partial class SerfAgent
             new("time", WorkerLine.TimeText(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())),
             new("warnings", $"{reply.Warnings.Count}"),
         ]);
-        answer(reply, MonotonicClock.Now);
+        response(reply, MonotonicClock.Now);
     }
 
-    void IClientAgent.Reload(Action<ReloadReply, Instant> ended) =>
-        ReloadRequests.Add(ended, MonotonicClock.Now);
+    void IClientAgent.Reload(Action<ReloadReply, Instant> onCompleted) =>
+        ReloadRequests.Add(onCompleted, MonotonicClock.Now);
 
     // Main thread, at the start.
     private void ReviewProtection()

@@ -21,7 +21,7 @@ internal sealed partial class SerfAgent : IClientAgent
     private readonly Dictionary<RpcSession, LogFollower> _logFollowers = [];
     private IReadOnlyList<HandlerRule>? _handlerList;
     private ulong _droppedRecordCount;
-    private ulong _refusedEventCount;
+    private ulong _rejectedEventCount;
 
     /// <summary>All keys that the section <c>loss</c> can have. It shows only those with a loss.</summary>
     public static string[] LossKinds { get; } =
@@ -38,7 +38,7 @@ internal sealed partial class SerfAgent : IClientAgent
 
     long IClientAgent.WallTime => Now;
 
-    string? IClientAgent.Obstacle => _joins.Obstacle;
+    string? IClientAgent.NotReadyReason => _joins.NotReadyReason;
 
     /// <summary>The token that clients must send; empty for none.</summary>
     public ByteString AuthKey { get; }
@@ -48,32 +48,32 @@ internal sealed partial class SerfAgent : IClientAgent
 
     IReadOnlyList<MemberInfo> IClientAgent.Members()
     {
-        _node.NoteListed();
+        _node.OnMembersListed();
         return [.. _node.Members(), .. _node.FailedBefore(MonotonicClock.Now)];
     }
 
-    void IClientAgent.UserEvent(EventRequest request, Action<string?> ended)
+    void IClientAgent.UserEvent(EventRequest request, Action<string?> onCompleted)
     {
         _log.Write(LogLevel.Debug, () => Describe(request));
-        Send(request, (_, refusal) =>
+        Send(request, (_, rejection) =>
         {
-            NoteRefusal(refusal);
-            ended(refusal?.Text);
+            RecordRejection(rejection);
+            onCompleted(rejection?.Text);
         });
     }
 
-    void IClientAgent.Join(CallEnded ended, IReadOnlyList<ByteString> addresses, bool replay)
+    void IClientAgent.Join(CallCompleted onCompleted, IReadOnlyList<ByteString> addresses, bool replay)
     {
         List<string> texts = new List<ByteString>(addresses).ConvertAll(static address => address.ToString());
-        _joins.Begin(texts, replay, ended);
+        _joins.Begin(texts, replay, onCompleted);
     }
 
-    void IClientAgent.Leave(CallEnded ended) =>
-        FinishItems(StoredEndTime, now => LeaveAndEnd(ended, now), MonotonicClock.Now);
+    void IClientAgent.Leave(CallCompleted onCompleted) =>
+        FinishJobs(_storedEndTime, now => LeaveAndEnd(onCompleted, now), MonotonicClock.Now);
 
-    private void LeaveAndEnd(CallEnded ended, Instant start) => Leave(start, (error, count, now) =>
+    private void LeaveAndEnd(CallCompleted onCompleted, Instant start) => Leave(start, (error, count, now) =>
     {
-        ended(error, count, now);
+        onCompleted(error, count, now);
 
         // A second leave fails immediately. Only the end of the first one ends the agent.
         if (_leavingCount == 0)
@@ -82,7 +82,7 @@ internal sealed partial class SerfAgent : IClientAgent
         }
     });
 
-    void IClientAgent.ForceLeave(CallEnded ended, ReadOnlySpan<byte> node, bool prune)
+    void IClientAgent.ForceLeave(CallCompleted onCompleted, ReadOnlySpan<byte> node, bool prune)
     {
         string mark = prune ? " (prune)" : "";
         _log.Write(LogLevel.Info, $"agent: Force leaving node{mark}: {ByteString.Copy(node)}");
@@ -96,13 +96,13 @@ internal sealed partial class SerfAgent : IClientAgent
                     _log.Write(LogLevel.Warn, $"agent: failed to remove node{mark}: {error}");
                 }
 
-                ended(error, count, now);
+                onCompleted(error, count, now);
             },
             MonotonicClock.Now);
     }
 
-    void IClientAgent.SetTags(CallEnded ended, Tags set, IReadOnlyList<ByteString> delete) =>
-        _tags.Set(() => Changed(set, delete), MonotonicClock.Now, ended);
+    void IClientAgent.SetTags(CallCompleted onCompleted, Tags set, IReadOnlyList<ByteString> delete) =>
+        _tags.Set(() => Changed(set, delete), MonotonicClock.Now, onCompleted);
 
     private Tags Changed(Tags set, IReadOnlyList<ByteString> delete)
     {
@@ -118,7 +118,7 @@ internal sealed partial class SerfAgent : IClientAgent
 
     Coordinate? IClientAgent.GetCoordinate(ReadOnlySpan<byte> node) => _node.GetCachedCoordinate(node);
 
-    void IClientAgent.ChangeKeys(CallEnded ended, KeyOperation operation, ByteString key, KeyReport report)
+    void IClientAgent.ChangeKeys(CallCompleted onCompleted, KeyOperation operation, ByteString key, KeyReport report)
     {
         _log.Write(LogLevel.Info, "agent: Initiating " + operation switch
         {
@@ -128,19 +128,19 @@ internal sealed partial class SerfAgent : IClientAgent
             _ => "key listing",
         });
         byte[] bytes = [];
-        if (operation != KeyOperation.List && Base64Text.TryDecode(key.ToString(), out bytes) is { } fault)
+        if (operation != KeyOperation.List && Base64Text.Decode(key.ToString(), out bytes) is { } error)
         {
-            ended(fault, 0, MonotonicClock.Now);
+            onCompleted(error, 0, MonotonicClock.Now);
             return;
         }
 
-        _node.BeginKeyOperation(operation, bytes, report, ended, MonotonicClock.Now);
+        _node.BeginKeyOperation(operation, bytes, report, onCompleted, MonotonicClock.Now);
     }
 
-    void IClientAgent.RotateKeys(RotateKeysRequest request, Action<string?, List<string>> ended)
+    void IClientAgent.RotateKeys(RotateKeysRequest request, Action<string?, List<string>> onCompleted)
     {
         _log.Write(LogLevel.Info, "agent: Initiating key rotation");
-        new KeyRotation(_node, _entropy, request, ended).Begin();
+        new KeyRotation(_node, _entropy, request, onCompleted).Begin();
     }
 
     void IClientAgent.Audit(string kind, string name, string detail) =>
@@ -151,20 +151,20 @@ internal sealed partial class SerfAgent : IClientAgent
     private void Audit(HistoryEntry entry)
     {
         _log.Write(LogLevel.Info, $"agent: Audit: {entry.Kind} {entry.Name}: {entry.Detail}");
-        NoteEntry(entry);
+        RecordEntry(entry);
     }
 
-    EventRefusal? IClientAgent.Query(QueryParameters parameters, IQuerySink sink)
+    EventRejection? IClientAgent.Query(QueryParameters parameters, IQuerySink sink)
     {
         _log.Write(LogLevel.Debug, () =>
             $"agent: Requesting query send: {parameters.Name}. Payload: {GoText.Quote(parameters.Payload)}");
-        EventRefusal? refusal = _node.BeginQuery(parameters, sink, MonotonicClock.Now);
-        if (refusal is not null)
+        EventRejection? rejection = _node.BeginQuery(parameters, sink, MonotonicClock.Now);
+        if (rejection is not null)
         {
-            _log.Write(LogLevel.Warn, "agent: failed to start user query: " + refusal.Text);
+            _log.Write(LogLevel.Warn, "agent: failed to start user query: " + rejection.Text);
         }
 
-        return refusal;
+        return rejection;
     }
 
     void IClientAgent.AbandonQuery(IQuerySink sink) => _node.AbandonQuery(sink);
@@ -177,7 +177,7 @@ internal sealed partial class SerfAgent : IClientAgent
 
     void IClientAgent.AttachLog(RpcSession session)
     {
-        LogFollower follower = new(session, _inbox);
+        LogFollower follower = new(session, _mailbox);
         _logFollowers.Add(session, follower);
         _log.History.Subscribe(follower.Accept);
     }
@@ -232,8 +232,8 @@ internal sealed partial class SerfAgent : IClientAgent
 
     // The threads of this process. Without /proc, those of the thread pool.
     private static int ThreadCount() =>
-        Libc.TryGetFacts("/proc/self/task", out FileFacts facts)
-            ? (int)facts.LinkCount - 2
+        Libc.TryStat("/proc/self/task", out FileStat stat)
+            ? (int)stat.LinkCount - 2
             : ThreadPool.ThreadCount;
 
     private Tags HandlerStats()
@@ -256,7 +256,7 @@ internal sealed partial class SerfAgent : IClientAgent
         foreach ((string kind, ulong count) in (ReadOnlySpan<(string, ulong)>)
         [
             ("handler_events", (ulong)_handlers.DroppedCount), ("packets", _effects.DroppedPacketCount),
-            ("refused_requests", _refusedEventCount), ("rpc_records", _droppedRecordCount),
+            ("refused_requests", _rejectedEventCount), ("rpc_records", _droppedRecordCount),
         ])
         {
             if (count > 0)
@@ -268,15 +268,15 @@ internal sealed partial class SerfAgent : IClientAgent
         return losses.Count == 0 ? [] : [new("loss", AgentOptions.ToTags(losses))];
     }
 
-    private void Send(EventRequest request, Action<ulong, EventRefusal?> ended) => _node.SendUserEvent(
-        request.Name.Span, request.Payload, request.Coalesce, request.Lifetime, ended, MonotonicClock.Now);
+    private void Send(EventRequest request, Action<ulong, EventRejection?> onCompleted) => _node.SendUserEvent(
+        request.Name.Span, request.Payload, request.Coalesce, request.Lifetime, onCompleted, MonotonicClock.Now);
 
-    private void NoteRefusal(EventRefusal? refusal)
+    private void RecordRejection(EventRejection? rejection)
     {
-        if (refusal is not null)
+        if (rejection is not null)
         {
-            _refusedEventCount += refusal.Kind == EventRefusalKind.Overload ? 1UL : 0UL;
-            _log.Write(LogLevel.Warn, "agent: failed to send user event: " + refusal.Text);
+            _rejectedEventCount += rejection.Kind == EventRejectionKind.Overload ? 1UL : 0UL;
+            _log.Write(LogLevel.Warn, "agent: failed to send user event: " + rejection.Text);
         }
     }
 }

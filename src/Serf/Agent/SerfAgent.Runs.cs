@@ -16,56 +16,56 @@ internal sealed partial class SerfAgent
     private ByteString _describedName;
     private string _description = "";
 
-    IRunBook? ISerfEffects.Runs => _runs;
+    IHandlerResultStore? ISerfEffects.Runs => _results;
 
     SignatureGate? ISerfEffects.Gate => _gate;
 
-    void ISerfEffects.Deliver(SerfEvent happened)
+    void ISerfEffects.Deliver(SerfEvent serfEvent)
     {
-        _log.Write(LogLevel.Info, Describe(happened));
+        _log.Write(LogLevel.Info, Describe(serfEvent));
         int runCount = _handlers.IsEmpty && _store is null
             ? 0
-            : _handlers.Invoke(InvocationOf(happened));
+            : _handlers.Invoke(InvocationOf(serfEvent));
         bool isStreamed = false;
 
         // By index, because a session may remove itself during the call.
         for (int index = _eventSessions.Count - 1; index >= 0; index--)
         {
-            isStreamed |= _eventSessions[index].Deliver(happened, MonotonicClock.Now);
+            isStreamed |= _eventSessions[index].Deliver(serfEvent, MonotonicClock.Now);
         }
 
-        NoteDelivery(happened, runCount, isStreamed);
+        RecordDelivery(serfEvent, runCount, isStreamed);
     }
 
-    void ISerfEffects.Merging(UserEvent happened)
+    void ISerfEffects.Merging(UserEvent userEvent)
     {
-        if (happened.Position != EventStore.NoPosition)
+        if (userEvent.Position != EventStore.NoPosition)
         {
-            _handlers.Merging(InvocationOf(happened));
+            _handlers.Merging(InvocationOf(userEvent));
         }
 
-        _runs.Merging(happened);
-        NoteEvent(happened);
+        _results.Merging(userEvent);
+        RecordEvent(userEvent);
     }
 
-    void ISerfEffects.ItemEnded(HistoryEntry done)
+    void ISerfEffects.JobEnded(HistoryEntry done)
     {
-        NoteEntry(done);
-        _http?.Feeds.Take(done);
-        _node.NoteRuns(done.Id, MonotonicClock.Now);
+        RecordEntry(done);
+        _http?.Feeds.Publish(done);
+        _node.OnResultsChanged(done.Id, MonotonicClock.Now);
     }
 
-    void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member) => _http?.Feeds.Take(kind, member);
+    void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member) => _http?.Feeds.Publish(kind, member);
 
     IReadOnlyList<MemberInfo> IClientAgent.MembersOfCluster() => _node.MembersOfCluster(MonotonicClock.Now);
 
-    void IClientAgent.Publish(EventRequest request, Action<EventId, EventRefusal?> sent)
+    void IClientAgent.Publish(EventRequest request, Action<EventId, EventRejection?> sent)
     {
         if (request.Target is { } target)
         {
-            EventRefusal? unfit = _joins.Obstacle is { } obstacle
-                ? new EventRefusal(EventRefusalKind.Overload, RpcNames.NotJoined + obstacle)
-                : EventRefusal.Invalid(target.Check(_node.MembersOfCluster(MonotonicClock.Now)));
+            EventRejection? unfit = _joins.NotReadyReason is { } notReadyReason
+                ? new EventRejection(EventRejectionKind.Overload, RpcNames.NotJoined + notReadyReason)
+                : EventRejection.Invalid(target.Check(_node.MembersOfCluster(MonotonicClock.Now)));
             if (unfit is not null)
             {
                 sent(default, unfit);
@@ -75,19 +75,19 @@ internal sealed partial class SerfAgent
             request.Name = target.AddTo(request.Name);
         }
 
-        Send(request, (time, refusal) =>
+        Send(request, (time, rejection) =>
         {
-            NoteRefusal(refusal);
-            sent(EventId.Of(time, request.Name.Span, request.Payload), refusal);
+            RecordRejection(rejection);
+            sent(EventId.Of(time, request.Name.Span, request.Payload), rejection);
         });
     }
 
-    string? IClientAgent.FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IRunSink sink)
+    string? IClientAgent.FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink)
     {
         // The node would count nobody but itself.
-        if (request.Follow && _joins.Obstacle is { } obstacle)
+        if (request.Follow && _joins.NotReadyReason is { } notReadyReason)
         {
-            return RpcNames.NotJoined + obstacle;
+            return RpcNames.NotJoined + notReadyReason;
         }
 
         if (request.IsReadOnly && !_node.HasRoomForRunReader)
@@ -95,7 +95,7 @@ internal sealed partial class SerfAgent
             return "too many events are waited for";
         }
 
-        RetryOrder retry =
+        RetryRequest retry =
             request.Retry ? new(Math.Max((ulong)Now, 1), Signature.Read(request.Signature)) : default;
         return _node.BeginRunWatch(
             id, request.Follow, retry, request.OutputSize, limit, sink, MonotonicClock.Now);
@@ -115,7 +115,7 @@ internal sealed partial class SerfAgent
 
     void IClientAgent.AbandonRecords(object sink)
     {
-        if (sink is IRunSink runs)
+        if (sink is IResultSink runs)
         {
             _node.AbandonRunWatch(runs);
         }
@@ -130,40 +130,40 @@ internal sealed partial class SerfAgent
         HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
     {
         _http?.Runs.Add(command, outcome);
-        NoteEnd(invocation, command, outcome, isOver);
+        OnEnded(invocation, command, outcome, isOver);
     }
 
     // On the handler thread.
     void IHandlerObserver.Dropped(HandlerInvocation invocation, string command, string reason) =>
-        NoteEnd(invocation, command, new RunOutcome(reason), isOver: true);
+        OnEnded(invocation, command, new RunOutcome(reason), isOver: true);
 
     // On the handler thread.
-    private void NoteEnd(HandlerInvocation invocation, string command, RunOutcome outcome, bool isOver)
+    private void OnEnded(HandlerInvocation invocation, string command, RunOutcome outcome, bool isOver)
     {
         switch (invocation.Event)
         {
             case QueryEvent query:
                 _loop.Post(_ =>
                 {
-                    _queryHistory.Ended(query, RunBook.ResultOf(invocation, command, outcome, isOver));
-                    _queryReports.Ended(query, outcome);
+                    _queryHistory.Ended(query, HandlerResultStore.ResultOf(invocation, command, outcome, isOver));
+                    _queryResponder.Ended(query, outcome);
                 });
                 break;
             case UserEvent user:
-                HandlerResult result = RunBook.ResultOf(invocation, command, outcome, isOver);
+                HandlerResult result = HandlerResultStore.ResultOf(invocation, command, outcome, isOver);
                 HistoryEntry run = HistoryEntry.Of(user.Id, result, user.Name.ToString());
                 _loop.Post(
                     _ =>
                     {
-                        _runs.Ended(invocation, result);
-                        _node.NoteRuns(run.Id, MonotonicClock.Now);
-                        NoteEntry(run);
-                        _http?.Feeds.Take(run);
+                        _results.Ended(invocation, result);
+                        _node.OnResultsChanged(run.Id, MonotonicClock.Now);
+                        RecordEntry(run);
+                        _http?.Feeds.Publish(run);
                     },
-                    isPatient: !_history.IsFollowed && _http is null && !_runs.IsAsked);
+                    isPatient: !_history.IsFollowed && _http is null && !_results.IsAsked);
                 if (invocation.IsStored || invocation.Lease is not null)
                 {
-                    // On this thread, because runs also end after the node's. The store comes last: RunBook
+                    // On this thread, because runs also end after the node's. The store comes last: HandlerResultStore
                     // leaves out a stored result only if it has the same one already.
                     _store!.Add(run.Id, result);
                 }
@@ -172,45 +172,45 @@ internal sealed partial class SerfAgent
         }
     }
 
-    private HandlerInvocation InvocationOf(SerfEvent happened) =>
-        new(happened, _node.Name, _node.LocalMember.Tags);
+    private HandlerInvocation InvocationOf(SerfEvent serfEvent) =>
+        new(serfEvent, _node.Name, _node.LocalMember.Tags);
 
     // The node has checked the targets and signatures of live events only.
-    private HandlerInvocation StoredInvocationOf(UserEvent happened)
+    private HandlerInvocation StoredInvocationOf(UserEvent userEvent)
     {
-        happened.CheckTarget(_node.Name, _node.Tags);
-        if (happened is { Admission: null, Position: not EventStore.NoPosition })
+        userEvent.CheckTarget(_node.Name, _node.Tags);
+        if (userEvent is { Admission: null, Position: not EventStore.NoPosition })
         {
-            happened.Admission = _gate.Admit(happened, Now);
+            userEvent.Admission = _gate.Admit(userEvent, Now);
         }
 
-        return InvocationOf(happened);
+        return InvocationOf(userEvent);
     }
 
-    private void NoteEvent(UserEvent happened)
+    private void RecordEvent(UserEvent userEvent)
     {
-        if (happened.Admission is { Signer: { } signer, Refusal: null })
+        if (userEvent.Admission is { Signer: { } signer, Rejection: null })
         {
             _log.Write(
-                LogLevel.Info, $"agent: Event {happened.Name} {happened.Id} is signed by {signer.Name}");
+                LogLevel.Info, $"agent: Event {userEvent.Name} {userEvent.Id} is signed by {signer.Name}");
         }
 
         _eventCount++;
         long now = Now;
-        ulong position = _past.Add(happened, now);
+        ulong position = _past.Add(userEvent, now);
         if (_history.IsFollowed)
         {
-            _history.Follow(HistoryEntry.Of(happened, now));
+            _history.Follow(HistoryEntry.Of(userEvent, now));
         }
 
-        _http?.Feeds.Take(happened, position);
+        _http?.Feeds.Publish(userEvent, position);
         if (_node.AreRunsAwaited)
         {
-            _node.NoteRuns(happened.Id, MonotonicClock.Now);
+            _node.OnResultsChanged(userEvent.Id, MonotonicClock.Now);
         }
     }
 
-    private void NoteEntry(HistoryEntry entry)
+    private void RecordEntry(HistoryEntry entry)
     {
         _past.Add(entry);
         _history.Follow(entry);
@@ -219,42 +219,42 @@ internal sealed partial class SerfAgent
     private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
     // Events in a burst usually share a name. The text is then built once.
-    private string Describe(SerfEvent happened)
+    private string Describe(SerfEvent serfEvent)
     {
         const string Text = "agent: Received event: ";
-        if (happened is not UserEvent user)
+        if (serfEvent is not UserEvent user)
         {
-            return Text + happened;
+            return Text + serfEvent;
         }
 
         if (_describedName != user.Name || _description.Length == 0)
         {
             _describedName = user.Name;
-            _description = Text + happened;
+            _description = Text + serfEvent;
         }
 
         return _description;
     }
 
-    private void NoteDelivery(SerfEvent happened, int runCount, bool isStreamed)
+    private void RecordDelivery(SerfEvent serfEvent, int runCount, bool isStreamed)
     {
-        switch (happened)
+        switch (serfEvent)
         {
             case QueryEvent query:
                 _queryHistory.Begin(query, runCount, Now, MonotonicClock.Now);
-                _queryReports.Begin(query, runCount, isStreamed);
+                _queryResponder.Begin(query, runCount, isStreamed);
                 break;
             case UserEvent user:
-                if (_runs.Delivered(user, runCount))
+                if (_results.Delivered(user, runCount))
                 {
-                    NoteEvent(user);
+                    RecordEvent(user);
                 }
 
                 break;
             case MemberEvent changed:
                 foreach (MemberInfo member in changed.Members)
                 {
-                    NoteEntry(new HistoryEntry(
+                    RecordEntry(new HistoryEntry(
                         Now, changed.Kind.Label(), member.Name.ToString(), Detail: member.Reason));
                 }
 

@@ -33,13 +33,13 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     private static readonly StartStep _listen = new("Failed to create memberlist: ");
 
     // Timeout for sending the last answers to clients.
-    private static readonly TimeSpan RpcFlushTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _rpcFlushTimeout = TimeSpan.FromSeconds(1);
 
     private readonly AgentOptions _options;
     private readonly AgentLog _log;
     private readonly IMetrics _metrics;
     private readonly AgentNotices _notices;
-    private readonly Inbox _inbox = new();
+    private readonly NodeMailbox _mailbox = new();
     private readonly NodeEffects _effects;
     private readonly SerfNode _node;
     private readonly NodeLoop _loop;
@@ -54,12 +54,12 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     private readonly int _grantedBufferSize;
     private readonly SystemEntropy _entropy = new();
     private readonly List<RpcSession> _eventSessions = [];
-    private readonly QueryReports _queryReports;
+    private readonly QueryHandlerResponder _queryResponder;
     private readonly Keyring? _keyring;
     private readonly QueryHistory _queryHistory;
     private readonly SignatureGate _gate;
-    private readonly RunBook _runs;
-    private readonly HistoryBook _history;
+    private readonly HandlerResultStore _results;
+    private readonly HistorySubscriptions _history;
     private readonly RpcPort _rpcPort;
     private RpcServer? _rpc;
     private RpcServer? _reloadServer;
@@ -112,7 +112,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         Span<byte> seed = stackalloc byte[8];
         _entropy.Fill(seed);
         _grantedBufferSize = sockets.GrantedBufferSize;
-        _effects = new NodeEffects(sockets, _inbox, log, metrics);
+        _effects = new NodeEffects(sockets, _mailbox, log, metrics);
         _node = new SerfNode(
             serfOptions,
             options.ToSwimOptions(_advertise, Bound.Port, keyring, _entropy),
@@ -121,18 +121,18 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
             BinaryPrimitives.ReadUInt64LittleEndian(seed),
             _snapshot?.Log,
             _store is null ? null : (_store.Events, _store));
-        _loop = new NodeLoop(_node, _inbox);
-        _queryReports = new QueryReports(_node, log);
+        _loop = new NodeLoop(_node, _mailbox);
+        _queryResponder = new QueryHandlerResponder(_node, log);
         _joins = new AgentJoins(options, _node, _loop, log, notices, Bound.Port);
         _tags = new AgentTags(options, _node, _loop, log);
         _address = new AgentAddress(
             network, _effects, _node, log, keys.Exist, address => _joins.ChangeAddress(address));
-        _queryHistory = new QueryHistory(log, NoteEntry);
+        _queryHistory = new QueryHistory(log, RecordEntry);
         _rpcPort = new RpcPort(options.Get(Settings.RpcAddress));
         _handlers =
-            new HandlerRunner(this) { Loop = { RpcAddress = _rpcPort.Address, Runs = { Gate = _gate } } };
-        _runs = new(_handlers, _past, StoredInvocationOf, work => _loop.Post(_ => work()), _gate, new(_node));
-        _history = new HistoryBook(_past, _gate);
+            new HandlerRunner(this) { Loop = { RpcAddress = _rpcPort.Address, Scheduler = { Gate = _gate } } };
+        _results = new(_handlers, _past, StoredInvocationOf, work => _loop.Post(_ => work()), _gate, new(_node));
+        _history = new HistorySubscriptions(_past, _gate);
         _loop.Add(_history);
         if (_store is not null)
         {
@@ -161,7 +161,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         GossipKeys.CheckSigners(options, keyring);
         return options.Label.Length <= Label.SizeMax
             ? keyring
-            : throw Settings.Label.Refuse(
+            : throw Settings.Label.Reject(
                 $"{_listen.Words}could not use {GoText.Quote(options.Label.Span)} as a label: too long");
     }
 
@@ -226,7 +226,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
                 + $"but this agent listens on {_rpcPort.Address}");
         }
 
-        RpcServer server = new(listener, this, _inbox);
+        RpcServer server = new(listener, this, _mailbox);
         _rpc = server;
         _loop.Post(_ =>
         {
@@ -245,7 +245,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
             return;
         }
 
-        HttpServer server = HttpServer.Open(_options, this, _rpc!.Guard, _past, metrics, _inbox);
+        HttpServer server = HttpServer.Open(_options, this, _rpc!.Guard, _past, metrics, _mailbox);
         _loop.Post(_ =>
         {
             _loop.Add(server);
@@ -327,7 +327,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
             if (server is not null)
             {
                 _loop.Post(_ => server.Stop());
-                server.WaitClosed(RpcFlushTimeout);
+                server.WaitClosed(_rpcFlushTimeout);
             }
         }
 
@@ -347,8 +347,8 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     }
 
     /// <summary>Main thread: stops the node and everything else. Once.</summary>
-    /// <param name="orphans">Null if the process does not adopt any.</param>
-    public void Shutdown(Orphans? orphans)
+    /// <param name="reaper">Null if the process does not adopt any.</param>
+    public void Shutdown(ZombieReaper? reaper)
     {
         StopNode();
         _loop.Stop();
@@ -357,7 +357,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _handlers.Close();
 
         // The output of handlers is still read: otherwise one that prints while it cleans up dies of SIGPIPE.
-        orphans?.EndOthers(() => _handlers.IsRunning);
+        reaper?.EndOthers(() => _handlers.IsRunning);
         _handlers.Dispose();
 
         // Closed after the handlers, because their last results are written to it.
@@ -382,16 +382,16 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _notices.Post(new AgentNotice(AgentNoticeKind.Shutdown));
     }
 
-    void ISerfEffects.SeedsWanted() => _joins.TrySeeds();
+    void ISerfEffects.SeedsWanted() => _joins.JoinSeeds();
 
-    void ISerfEffects.JoinUnanswered(string error) => _joins.NoteUnanswered(error);
+    void ISerfEffects.JoinUnanswered(string error) => _joins.RecordUnanswered(error);
 
     void IHandlerObserver.Ran(byte[] command, TimeSpan time) => _metrics.Add(
         Metric.HandlerTimes, command.AsSpan(0, command.Length - 1), time.TotalMilliseconds);
 
     void IHandlerObserver.Report(LogLevel level, string text) => _log.Write(level, text);
 
-    void IHandlerObserver.ReadStored(StoredQueue queue, ulong position) =>
+    void IHandlerObserver.ReadStored(StoredEventQueue queue, ulong position) =>
         _store!.Read(position, (events, next, lostCount) =>
             _handlers.Fill(
                 queue, new List<UserEvent>(events).ConvertAll(StoredInvocationOf), next, lostCount));
@@ -419,7 +419,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     void IHandlerObserver.Drained() => _notices.Post(new AgentNotice(AgentNoticeKind.HandlersDrained));
 
     void IHandlerObserver.Respond(QueryEvent query, byte[] output) =>
-        _loop.Post(_ => _queryReports.Respond(query, output));
+        _loop.Post(_ => _queryResponder.Respond(query, output));
 
     private void ConfigureHandlers(AgentOptions options)
     {
@@ -430,7 +430,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _handlers.Configure(options.EventHandlers);
     }
 
-    private void Leave(Instant now, CallEnded ended)
+    private void Leave(Instant now, CallCompleted onCompleted)
     {
         _log.Write(LogLevel.Info, "agent: requesting graceful leave from Serf");
         _leavingCount++;
@@ -439,7 +439,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
             (error, count, end) =>
             {
                 _leavingCount--;
-                ended(error, count, end);
+                onCompleted(error, count, end);
             },
             now);
     }

@@ -67,20 +67,20 @@ internal abstract class Setting
     public abstract void Read(JsonValue value, ConfigDecoding decoding);
 
     /// <param name="showsSecrets">False to mask them.</param>
-    public abstract void Write(AgentConfig config, JsonBytes json, bool showsSecrets);
+    public abstract void Write(AgentConfig config, JsonWriter json, bool showsSecrets);
 
     /// <summary>Merges a later source's value into an earlier source's value.</summary>
     public abstract object Merge(object earlier, object later);
 
     public bool IsSame(AgentConfig left, AgentConfig right) => TextOf(left) == TextOf(right);
 
-    /// <summary>The error for a wrong value. <see cref="SettingFault"/> adds a hint.</summary>
-    public SerfException Refuse(string text) => new(text) { Setting = Key };
+    /// <summary>The error for a wrong value. <see cref="SettingErrors"/> adds a hint.</summary>
+    public SerfException Reject(string text) => new(text) { Setting = Key };
 
     /// <summary>The value as written in a file.</summary>
     public string TextOf(AgentConfig config)
     {
-        JsonBytes json = new(isIndented: true);
+        JsonWriter json = new(isIndented: true);
         Write(config, json, showsSecrets: true);
         return json.ToString();
     }
@@ -99,12 +99,12 @@ internal abstract class Setting<T>(string key, string topic, string type, T none
     /// <summary>Whether the value is set. Empty and zero values mean "not set".</summary>
     public abstract bool IsGiven(T value);
 
-    public sealed override void Write(AgentConfig config, JsonBytes json, bool showsSecrets) =>
+    public sealed override void Write(AgentConfig config, JsonWriter json, bool showsSecrets) =>
         Write(config.Get(this), json, showsSecrets);
 
     public sealed override object Merge(object earlier, object later) => Merge((T)earlier, (T)later);
 
-    protected abstract void Write(T value, JsonBytes json, bool showsSecrets);
+    protected abstract void Write(T value, JsonWriter json, bool showsSecrets);
 
     protected virtual T Merge(T earlier, T later) => later;
 }

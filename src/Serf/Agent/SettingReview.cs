@@ -17,10 +17,10 @@ namespace Serf.Agent;
 /// </summary>
 internal sealed class SettingReview(AgentConfig config)
 {
-    private static readonly SearchValues<char> SpacesAndQuotes = SearchValues.Create(" \t\r\n\"'");
+    private static readonly SearchValues<char> _spacesAndQuotes = SearchValues.Create(" \t\r\n\"'");
 
     // Shell metacharacters. A path that contains one is not looked up.
-    private static readonly SearchValues<char> ShellSigns = SearchValues.Create("$`\"'\\;|&<>(){}*?[]~=!#");
+    private static readonly SearchValues<char> _shellSigns = SearchValues.Create("$`\"'\\;|&<>(){}*?[]~=!#");
 
     /// <summary>Printed by a check in place of a secret.</summary>
     public const string Masked = "***";
@@ -43,10 +43,10 @@ internal sealed class SettingReview(AgentConfig config)
         review.ReviewFiles();
         review.ReviewHandlers();
         review.ReviewSigners();
-        int more = review._warnings.Count - Limits.ConfigFaultCountMax;
+        int more = review._warnings.Count - Limits.ConfigErrorCountMax;
         if (more > 0)
         {
-            review._warnings.RemoveRange(Limits.ConfigFaultCountMax, more);
+            review._warnings.RemoveRange(Limits.ConfigErrorCountMax, more);
             review._warnings.Add(new($"and {more} more"));
         }
 
@@ -82,9 +82,9 @@ internal sealed class SettingReview(AgentConfig config)
             {
                 _ = SyslogFacility.Parse(config.Get(Settings.SyslogFacility));
             }
-            catch (SerfException fault)
+            catch (SerfException exception)
             {
-                Warn(Settings.SyslogFacility, fault.Message);
+                Warn(Settings.SyslogFacility, exception.Message);
             }
         }
     }
@@ -95,15 +95,15 @@ internal sealed class SettingReview(AgentConfig config)
         foreach ((string name, string value) in config.Get(Settings.Tags))
         {
             string shown = GoText.Quote(name);
-            string? fault = name.Length == 0 ? "its name is empty"
+            string? error = name.Length == 0 ? "its name is empty"
                 : name.AsSpan().ContainsAny("=,") ? "its name contains \"=\" or \",\""
                 : name.Trim() != name ? "its name begins or ends with whitespace"
                 : HasControl(name) ? "its name contains control characters"
                 : HasControl(value) ? $"its value {GoText.Quote(value)} contains control characters"
                 : null;
-            if (fault is not null)
+            if (error is not null)
             {
-                Warn(Settings.Tags, $"member lists cannot show the tag {shown}: {fault}", name);
+                Warn(Settings.Tags, $"member lists cannot show the tag {shown}: {error}", name);
             }
 
             WarnOfTemplate(Settings.Tags, value, name);
@@ -178,9 +178,9 @@ internal sealed class SettingReview(AgentConfig config)
             foreach (string address in JoinList.Split([text]))
             {
                 string shown = GoText.Quote(address);
-                if (FaultIn(address) is { } fault)
+                if (ErrorIn(address) is { } error)
                 {
-                    Warn(setting, $"cannot join {shown}: {fault}", text);
+                    Warn(setting, $"cannot join {shown}: {error}", text);
                 }
                 else if (isUsual && address.EndsWith(":" + CommandPort, StringComparison.Ordinal))
                 {
@@ -224,7 +224,7 @@ internal sealed class SettingReview(AgentConfig config)
     private void ReviewPorts()
     {
         string address = config.Get(Settings.RpcAddress);
-        if (HostPort.TrySplit(address, out string rpcHost, out string rpcPort) is not null)
+        if (HostPort.Split(address, out string rpcHost, out string rpcPort) is not null)
         {
             return;
         }
@@ -246,7 +246,7 @@ internal sealed class SettingReview(AgentConfig config)
         }
 
         string bind = config.Get(Settings.Bind);
-        bool hasPort = HostPort.TrySplit(bind, out string host, out string port) is null;
+        bool hasPort = HostPort.Split(bind, out string host, out string port) is null;
         host = hasPort ? host : bind;
         port = hasPort ? port : "7946";
         bool isShared = host == rpcHost || AddressHint.IsEveryHost(host) || AddressHint.IsEveryHost(rpcHost);
@@ -288,7 +288,7 @@ internal sealed class SettingReview(AgentConfig config)
 
     // The agent replaces the file with a new one, or else overwrites it.
     private static bool IsChangeable(string path) =>
-        Libc.CheckAccess(Path.GetDirectoryName(path) ?? "/", Libc.AccessFolder) == 0
+        Libc.CheckAccess(Path.GetDirectoryName(path) ?? "/", Libc.AccessDirectory) == 0
         || Libc.CheckAccess(path, Libc.AccessWrite) == 0;
 
     private void ReviewHandlers()
@@ -299,17 +299,17 @@ internal sealed class SettingReview(AgentConfig config)
             int split = specification.IndexOf('=');
             string command = specification[(split + 1)..].Trim();
             string events = specification[..Math.Max(split, 0)];
-            string? fault = command.Length == 0 ? "has no command"
+            string? error = command.Length == 0 ? "has no command"
                 : HandlerHint.IsEventAlone(specification)
                     ? "has no command: add one after the event and \"=\""
                 : !seen.Add(specification) ? "is listed twice, " + EffectOfRepeating(specification)
                 : Array.Exists(events.Split(','), HasLooseName)
                     ? "matches a name that begins or ends with whitespace"
-                : FaultInCommand(command);
-            if (fault is not null)
+                : ErrorInCommand(command);
+            if (error is not null)
             {
                 string shown = GoText.Quote(specification);
-                Warn(Settings.EventHandlers, $"The event handler {shown} {fault}", specification);
+                Warn(Settings.EventHandlers, $"The event handler {shown} {error}", specification);
             }
         }
     }
@@ -318,7 +318,7 @@ internal sealed class SettingReview(AgentConfig config)
     private string EffectOfRepeating(string specification) =>
         !config.Has(Settings.EventStore) ? "so it runs twice for each event"
         : new List<HandlerRule>(HandlerRule.Parse(specification))
-            .TrueForAll(static rule => rule.Filter.Type == "user" || rule.Filter.IsForItems)
+            .TrueForAll(static rule => rule.Filter.Type == "user" || rule.Filter.IsForJobs)
             ? "but runs only once for each event"
         : "so it runs twice for each query or member event that it matches";
 
@@ -341,37 +341,37 @@ internal sealed class SettingReview(AgentConfig config)
     }
 
     // Checks only an absolute path at the start: all else depends on the shell and on the directory.
-    private static string? FaultInCommand(string command)
+    private static string? ErrorInCommand(string command)
     {
         int end = command.AsSpan().IndexOfAny(" \t\r\n");
         string program = end < 0 ? command : command[..end];
-        if (program[0] != '/' || program.AsSpan().ContainsAny(ShellSigns))
+        if (program[0] != '/' || program.AsSpan().ContainsAny(_shellSigns))
         {
             return null;
         }
 
         int error = Libc.CheckAccess(program, Libc.AccessRun);
         return error != 0 ? $"cannot run: {program}: {Spawn.ErrorText(error)}"
-            : ConfigFile.IsFolder(program) ? $"cannot run: {program}: is a directory"
+            : ConfigFile.IsDirectory(program) ? $"cannot run: {program}: is a directory"
             : null;
     }
 
     // An address is an IP or a host name, perhaps with a port, perhaps with a node name and a slash in front.
-    private static string? FaultIn(string address)
+    private static string? ErrorIn(string address)
     {
         int slash = address.IndexOf('/', StringComparison.Ordinal);
         bool isNetwork = slash > 0 && byte.TryParse(address.AsSpan(slash + 1), out _)
             && NodeAddress.TryParseIp(address.AsSpan(0, slash), 0, out _);
         string place = address[(slash + 1)..];
-        bool isWhole = JoinAddress.TrySplit(address, 1, out string host, out ushort number) is null;
+        bool isWhole = JoinAddress.Split(address, 1, out string host, out ushort number) is null;
         bool isIp = NodeAddress.TryParseIp(host, 0, out _);
         return address.Trim().Length == 0 ? "it is empty"
             : address.Contains("://", StringComparison.Ordinal)
                 ? "expected a host name or IP address, not a URL"
             : isNetwork ? "it is a network, not a node"
-            : address.AsSpan().ContainsAny(SpacesAndQuotes) ? "it contains whitespace or quotes"
-            : !isWhole ? HostPort.TrySplit(place, out _, out string port) is null
-                ? HostPort.TryParsePort(port, out _)
+            : address.AsSpan().ContainsAny(_spacesAndQuotes) ? "it contains whitespace or quotes"
+            : !isWhole ? HostPort.Split(place, out _, out string port) is null
+                ? HostPort.ParsePort(port, out _)
                 : null
             : number == 0 ? "port 0 is not valid"
             : isIp && AddressHint.IsEveryHost(host) ? "it is a wildcard address"

@@ -14,16 +14,16 @@ internal abstract class ScalarSetting<T>(string key, string topic, string type, 
     {
         if (value.Kind == kind)
         {
-            Take(value, decoding);
+            FromJson(value, decoding);
         }
         else
         {
-            decoding.AddTypeFault(Key, kind, value, Suggest(value));
+            decoding.AddTypeError(Key, kind, value, Suggest(value));
         }
     }
 
     /// <summary>Copies a value of the right kind.</summary>
-    protected abstract void Take(JsonValue value, ConfigDecoding decoding);
+    protected abstract void FromJson(JsonValue value, ConfigDecoding decoding);
 
     /// <returns>The suggested value, as it should be written in a file, or null.</returns>
     protected abstract string? Suggest(JsonValue value);
@@ -40,13 +40,13 @@ internal sealed class TextSetting(string key, string topic)
 
     public override bool IsGiven(string value) => value.Length > 0;
 
-    protected override void Take(JsonValue value, ConfigDecoding decoding) =>
+    protected override void FromJson(JsonValue value, ConfigDecoding decoding) =>
         decoding.Config.Add(this, value.Text);
 
     protected override string? Suggest(JsonValue value) =>
         value.IsScalar && !IsSecret ? GoText.Quote(value.Text) : null;
 
-    protected override void Write(string value, JsonBytes json, bool showsSecrets) =>
+    protected override void Write(string value, JsonWriter json, bool showsSecrets) =>
         json.Text(IsSecret && !showsSecrets && value.Length > 0 ? SettingReview.Masked : value);
 }
 
@@ -65,7 +65,7 @@ internal sealed class BoolSetting(string key, string topic)
 
     public override bool IsGiven(bool value) => value || Default;
 
-    protected override void Take(JsonValue value, ConfigDecoding decoding) =>
+    protected override void FromJson(JsonValue value, ConfigDecoding decoding) =>
         decoding.Config.Add(this, value.Text == "true");
 
     protected override string? Suggest(JsonValue value) => value.Text.Trim().ToLowerInvariant() switch
@@ -75,7 +75,7 @@ internal sealed class BoolSetting(string key, string topic)
         _ => null,
     };
 
-    protected override void Write(bool value, JsonBytes json, bool showsSecrets) => json.Bool(value);
+    protected override void Write(bool value, JsonWriter json, bool showsSecrets) => json.Bool(value);
 }
 
 internal sealed class NumberSetting(string key, string topic)
@@ -88,13 +88,13 @@ internal sealed class NumberSetting(string key, string topic)
 
     // A fraction is truncated. A number beyond 32 bits is clamped, as with flags; one beyond 64 bits is
     // refused, where the original wraps it around.
-    protected override void Take(JsonValue value, ConfigDecoding decoding)
+    protected override void FromJson(JsonValue value, ConfigDecoding decoding)
     {
         double number = double.Parse(value.Text, CultureInfo.InvariantCulture);
         double whole = Math.Truncate(number);
         if (whole is < long.MinValue or >= -(double)long.MinValue)
         {
-            decoding.AddFault($"'{Key}' is out of range: {number}", value.Line);
+            decoding.AddError($"'{Key}' is out of range: {number}", value.Line);
             return;
         }
 
@@ -114,7 +114,7 @@ internal sealed class NumberSetting(string key, string topic)
     protected override string? Suggest(JsonValue value) =>
         int.TryParse(value.Text, out int number) ? $"{number}" : null;
 
-    protected override void Write(int value, JsonBytes json, bool showsSecrets) => json.Number(value);
+    protected override void Write(int value, JsonWriter json, bool showsSecrets) => json.Number(value);
 }
 
 internal sealed class DurationSetting(string key, string topic)
@@ -122,7 +122,7 @@ internal sealed class DurationSetting(string key, string topic)
 {
     public override bool IsGiven(TimeSpan value) => value != TimeSpan.Zero;
 
-    protected override void Take(JsonValue value, ConfigDecoding decoding)
+    protected override void FromJson(JsonValue value, ConfigDecoding decoding)
     {
         if (value.Text.Length == 0)
         {
@@ -136,14 +136,14 @@ internal sealed class DurationSetting(string key, string topic)
         }
         else
         {
-            decoding.AddDurationFault(this, value, error);
+            decoding.AddDurationError(this, value, error);
         }
     }
 
     protected override string? Suggest(JsonValue value) =>
         value.IsScalar && DurationHint.Of(value.Text) is { } meant ? GoText.Quote(meant) : null;
 
-    protected override void Write(TimeSpan value, JsonBytes json, bool showsSecrets) =>
+    protected override void Write(TimeSpan value, JsonWriter json, bool showsSecrets) =>
         json.Text(GoDuration.ToText(value));
 }
 
@@ -159,7 +159,7 @@ internal sealed class SizeSetting(string key, string topic)
 
     public override bool IsGiven(long value) => value != 0;
 
-    protected override void Take(JsonValue value, ConfigDecoding decoding)
+    protected override void FromJson(JsonValue value, ConfigDecoding decoding)
     {
         if (TryParse(value.Text, out long bytes))
         {
@@ -167,7 +167,7 @@ internal sealed class SizeSetting(string key, string topic)
         }
         else if (value.Text.Length > 0)
         {
-            decoding.AddFault($"'{Key}' is not a size: {GoText.Quote(value.Text)}", value.Line, "\"64MiB\"");
+            decoding.AddError($"'{Key}' is not a size: {GoText.Quote(value.Text)}", value.Line, "\"64MiB\"");
         }
     }
 
@@ -176,7 +176,7 @@ internal sealed class SizeSetting(string key, string topic)
             ? GoText.Quote(ToText(bytes))
             : null;
 
-    protected override void Write(long value, JsonBytes json, bool showsSecrets) => json.Text(ToText(value));
+    protected override void Write(long value, JsonWriter json, bool showsSecrets) => json.Text(ToText(value));
 
     private static bool TryParse(string text, out long bytes)
     {
@@ -230,7 +230,7 @@ internal sealed class ListSetting(string key, string topic)
             string? meant = value.Kind != JsonKind.Text ? null
                 : value.Text.Length == 0 ? "[]"
                 : $"[{GoText.Quote(value.Text)}]";
-            decoding.AddFault(
+            decoding.AddError(
                 $"'{Key}': source data must be an array or slice, got {value.KindName}", value.Line, meant);
             return;
         }
@@ -241,7 +241,7 @@ internal sealed class ListSetting(string key, string topic)
             JsonValue item = value.Items[index];
             if (decoding.ExpectText(this, $"{index}", item))
             {
-                decoding.NotePlace(this, item, item.Text);
+                decoding.RecordPlace(this, item, item.Text);
                 texts.Add(item.Text);
             }
         }
@@ -252,7 +252,7 @@ internal sealed class ListSetting(string key, string topic)
     protected override IReadOnlyList<string> Merge(
         IReadOnlyList<string> earlier, IReadOnlyList<string> later) => [.. earlier, .. later];
 
-    protected override void Write(IReadOnlyList<string> value, JsonBytes json, bool showsSecrets) =>
+    protected override void Write(IReadOnlyList<string> value, JsonWriter json, bool showsSecrets) =>
         json.Texts(value);
 }
 
@@ -271,7 +271,7 @@ internal sealed class MapSetting(string key, string topic)
         {
             if (decoding.ExpectText(this, item.Name, item))
             {
-                decoding.NotePlace(this, item, item.Name);
+                decoding.RecordPlace(this, item, item.Name);
                 texts[item.Name] = item.Text;
             }
         }
@@ -292,7 +292,7 @@ internal sealed class MapSetting(string key, string topic)
     }
 
     protected override void Write(
-        SortedDictionary<string, string> value, JsonBytes json, bool showsSecrets)
+        SortedDictionary<string, string> value, JsonWriter json, bool showsSecrets)
     {
         json.BeginObject();
         foreach ((string name, string text) in value)

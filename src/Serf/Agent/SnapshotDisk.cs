@@ -13,7 +13,7 @@ namespace Serf.Agent;
 /// </summary>
 /// <param name="path">No link.</param>
 /// <param name="watcher">Called after each step of a replacement, where tests simulate a crash.</param>
-internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts, Action<string>? watcher)
+internal sealed class SnapshotDisk(string path, int descriptor, FileStat stat, Action<string>? watcher)
     : IDisposable
 {
     /// <summary>Suffix of the new file during a replacement, as in the original.</summary>
@@ -22,12 +22,12 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
     private const uint ModeOfNew = 0x1A4; // rw-r--r--
     private const int ReadSize = 64 * 1024;
 
-    private FileFacts _facts = facts;
+    private FileStat _stat = stat;
     private int _descriptor = descriptor;
-    private long _size = facts.Size;
+    private long _size = stat.Size;
     private bool _isTorn;
     private bool _isCut;
-    private bool _isFolderSynced;
+    private bool _isDirectorySynced;
 
     /// <param name="path">The file is created if it does not exist.</param>
     /// <exception cref="SerfException"><c>open PATH: permission denied</c></exception>
@@ -36,8 +36,8 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
         int descriptor = Libc.OpenFile(
             path, Libc.OpenReadWrite | Libc.OpenAppend | Libc.OpenCreate, ModeOfNew);
         int error = descriptor < 0 ? -descriptor : 0;
-        FileFacts facts = default;
-        if (error == 0 && !Libc.TryGetFacts(descriptor, out facts))
+        FileStat stat = default;
+        if (error == 0 && !Libc.TryStat(descriptor, out stat))
         {
             error = Marshal.GetLastPInvokeError();
             _ = Libc.CloseDescriptor(descriptor);
@@ -49,7 +49,7 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
         }
 
         // A link stays, and its target is replaced.
-        return new SnapshotDisk(Libc.TargetOf(path), descriptor, facts, watcher);
+        return new SnapshotDisk(Libc.TargetOf(path), descriptor, stat, watcher);
     }
 
     /// <summary>Checks whether <see cref="Open"/> can succeed, without creating a file.</summary>
@@ -64,8 +64,8 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
         }
 
         int error = -descriptor;
-        string folder = Path.GetDirectoryName(path) is { Length: > 0 } parent ? parent : ".";
-        error = error == Libc.ErrorNotFound ? Libc.CheckAccess(folder, Libc.AccessFolder) : error;
+        string directory = Path.GetDirectoryName(path) is { Length: > 0 } parent ? parent : ".";
+        error = error == Libc.ErrorNotFound ? Libc.CheckAccess(directory, Libc.AccessDirectory) : error;
         return error == 0 ? null : $"open {path}: {Spawn.ErrorText(error)}";
     }
 
@@ -75,7 +75,7 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
     {
         byte[] buffer = new byte[ReadSize];
         int error = 0;
-        int size = _facts.IsRegular ? 1 : 0;
+        int size = _stat.IsRegular ? 1 : 0;
         while (error == 0 && size > 0)
         {
             error = Libc.Read(_descriptor, buffer, out size);
@@ -91,7 +91,7 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
     /// </returns>
     public string? Append(ReadOnlySpan<byte> lines)
     {
-        long before = _facts.IsRegular && Libc.TryGetFacts(_descriptor, out FileFacts now) ? now.Size : -1;
+        long before = _stat.IsRegular && Libc.TryStat(_descriptor, out FileStat now) ? now.Size : -1;
         _isCut |= before >= 0 && before < _size;
         int error = _isTorn ? Libc.WriteAll(_descriptor, "\n"u8, out _) : 0;
         _isTorn &= error != 0;
@@ -113,12 +113,12 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
     /// <returns>Null, or the error.</returns>
     public string? Sync()
     {
-        int error = _facts.IsRegular ? Libc.SyncFile(_descriptor) : 0;
-        if (_facts.IsRegular && !_isFolderSynced)
+        int error = _stat.IsRegular ? Libc.SyncFile(_descriptor) : 0;
+        if (_stat.IsRegular && !_isDirectorySynced)
         {
             // The entry of a new file in its directory must reach the disk, too.
-            _isFolderSynced = true;
-            Libc.SyncFolderOf(path);
+            _isDirectorySynced = true;
+            Libc.SyncDirectoryOf(path);
         }
 
         return error == 0 ? null : $"sync {path}: {Spawn.ErrorText(error)}";
@@ -126,7 +126,7 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
 
     /// <summary>Whether the open file still has its name, and has not been truncated.</summary>
     public bool IsInPlace() =>
-        !_facts.IsRegular || (IsNamed(out long size) && !_isCut && size >= _size);
+        !_stat.IsRegular || (IsNamed(out long size) && !_isCut && size >= _size);
 
     /// <summary>Replaces the content. The old one stays until the new one is complete.</summary>
     /// <returns>
@@ -134,13 +134,13 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
     /// </returns>
     public string? Replace(ReadOnlySpan<byte> content)
     {
-        if (!_facts.IsRegular)
+        if (!_stat.IsRegular)
         {
             return Append(content);
         }
 
         int descriptor = AtomicFile.Replace(
-            path, FreshSuffix, _facts, content, out string step, watcher);
+            path, FreshSuffix, _stat, content, out string step, watcher);
         if (descriptor >= 0)
         {
             Adopt(descriptor);
@@ -163,9 +163,9 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
 
     private bool IsNamed(out long size)
     {
-        bool isThere = Libc.TryGetFacts(path, out FileFacts found);
+        bool isThere = Libc.TryStat(path, out FileStat found);
         size = found.Size;
-        return isThere && found.Device == _facts.Device && found.Inode == _facts.Inode;
+        return isThere && found.Device == _stat.Device && found.Inode == _stat.Inode;
     }
 
     private void Adopt(int descriptor)
@@ -173,8 +173,8 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileFacts facts,
         _ = Libc.CloseDescriptor(_descriptor);
         _descriptor = descriptor;
         _isTorn = false;
-        _ = Libc.TryGetFacts(descriptor, out _facts);
-        _size = _facts.Size;
+        _ = Libc.TryStat(descriptor, out _stat);
+        _size = _stat.Size;
         _isCut = false;
     }
 

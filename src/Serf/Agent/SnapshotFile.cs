@@ -96,7 +96,7 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
 
     /// <summary>Waits until everything is written, or until the timeout. Any thread, once.</summary>
     /// <returns>False after the timeout.</returns>
-    public bool Close(TimeSpan patience)
+    public bool Close(TimeSpan timeout)
     {
         lock (_gate)
         {
@@ -104,7 +104,7 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
             Wake();
         }
 
-        return !_thread.IsAlive || _thread.Join(patience);
+        return !_thread.IsAlive || _thread.Join(timeout);
     }
 
     /// <summary>Closes the file if <see cref="Start"/> was never called.</summary>
@@ -152,9 +152,9 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
                 checkAt = Environment.TickCount64 + CheckMilliseconds;
             }
 
-            if (mustSync && !_keepsNothing && _disk.Sync() is { } fault)
+            if (mustSync && !_keepsNothing && _disk.Sync() is { } error)
             {
-                Lose(fault, 0);
+                Lose(error, 0);
             }
         }
 
@@ -183,16 +183,16 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
     {
         int count = lines.Count((byte)'\n');
         long start = Stopwatch.GetTimestamp();
-        string? fault = _disk.Append(lines);
+        string? error = _disk.Append(lines);
         double milliseconds = Stopwatch.GetElapsedTime(start).TotalMilliseconds;
         for (int line = 0; line < count; line++)
         {
             Metrics.Add(Metric.SnapshotLine, milliseconds / count);
         }
 
-        if (fault is not null)
+        if (error is not null)
         {
-            Lose(fault, count);
+            Lose(error, count);
         }
     }
 
@@ -204,10 +204,10 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
         }
 
         long start = Metrics.Start();
-        string? fault = _disk.Replace(content.Written);
+        string? error = _disk.Replace(content.Written);
         Metrics.Stop(Metric.SnapshotCompaction, start);
         content.Dispose();
-        if (fault is null)
+        if (error is null)
         {
             _keepsNothing = false;
             _isMissing = false;
@@ -215,7 +215,7 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
         }
         else
         {
-            _report!((log, now) => log.ReplaceFailed(fault, now));
+            _report!((log, now) => log.ReplaceFailed(error, now));
         }
     }
 
@@ -240,7 +240,7 @@ internal sealed class AgentSnapshot(SnapshotFile file, SnapshotLog log) : IDispo
 {
     private const string Prefix = "Failed to setup snapshot: failed to open snapshot: ";
 
-    private static readonly TimeSpan Patience =
+    private static readonly TimeSpan _timeout =
         TimeSpan.FromMilliseconds(Limits.SnapshotCloseMillisecondsMax);
 
     /// <summary>The part of the node that writes it.</summary>
@@ -267,7 +267,7 @@ internal sealed class AgentSnapshot(SnapshotFile file, SnapshotLog log) : IDispo
         catch (SerfException exception)
         {
             disk?.Dispose();
-            throw Settings.SnapshotPath.Refuse(Prefix + exception.Message);
+            throw Settings.SnapshotPath.Reject(Prefix + exception.Message);
         }
     }
 
@@ -278,7 +278,7 @@ internal sealed class AgentSnapshot(SnapshotFile file, SnapshotLog log) : IDispo
         string path = options.Get(Settings.SnapshotPath);
         if (path.Length != 0 && SnapshotDisk.Probe(path) is { } reason)
         {
-            throw Settings.SnapshotPath.Refuse(Prefix + reason);
+            throw Settings.SnapshotPath.Reject(Prefix + reason);
         }
     }
 
@@ -287,7 +287,7 @@ internal sealed class AgentSnapshot(SnapshotFile file, SnapshotLog log) : IDispo
     /// <summary>Waits for the last lines. Any thread but the node's, while the loop still runs.</summary>
     public void Close(NodeLoop loop, ILog log)
     {
-        if (!file.Close(Patience))
+        if (!file.Close(_timeout))
         {
             log.Write(LogLevel.Err, "agent: The last snapshot lines have not been written to disk yet");
         }

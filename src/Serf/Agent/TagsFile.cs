@@ -19,7 +19,7 @@ internal sealed class TagsFile(string path)
     {
         if (!configured.Entries.IsEmpty)
         {
-            throw Settings.TagsFile.Refuse("Tags config not allowed while using tag files");
+            throw Settings.TagsFile.Reject("Tags config not allowed while using tag files");
         }
 
         if (Libc.CheckAccess(path) != 0)
@@ -36,7 +36,7 @@ internal sealed class TagsFile(string path)
     public string? Save(Tags tags) => _file.Write(path, Text(tags));
 
     /// <summary>One tag per line, ordered by name. There is no newline at the end.</summary>
-    internal static string Text(Tags tags) => new JsonBytes(isIndented: true).Texts(tags.Entries).ToString();
+    internal static string Text(Tags tags) => new JsonWriter(isIndented: true).Texts(tags.Entries).ToString();
 
     internal static Tags Decode(byte[] json, string path = "") => AgentOptions.ToTags(
         _file.Decode(json, JsonKind.Map, "map[string]string", path).ConvertAll(

@@ -10,15 +10,15 @@ internal static class TextFile
 {
     /// <summary>
     /// Reads a file, a pipe or a device to its end. Byte-order marks are dropped and UTF-16 becomes UTF-8.
-    /// Other encodings are left as they are, for <see cref="EncodingFault"/> to find.
+    /// Other encodings are left as they are, for <see cref="EncodingError"/> to find.
     /// </summary>
-    /// <param name="fault">Prefix of the message if the file cannot be read.</param>
+    /// <param name="failure">Prefix of the message if the file cannot be read.</param>
     /// <param name="shown">Replaces the path in the message; null for the path itself.</param>
     /// <exception cref="SerfException">
     /// <c>FAULTopen PATH: permission denied</c>, or the file is larger than the limit.
     /// </exception>
     public static byte[] Read(
-        string path, string fault, int sizeMax = Limits.ConfigFileSizeMax, string? shown = null)
+        string path, string failure, int sizeMax = Limits.ConfigFileSizeMax, string? shown = null)
     {
         int descriptor = path.Length == 0 ? -Libc.ErrorNotFound : Libc.OpenFile(path, 0);
         int error = Math.Max(-descriptor, 0);
@@ -39,16 +39,16 @@ internal static class TextFile
         }
 
         Spawn.Close(ref descriptor);
-        return error != 0 ? throw new SerfException($"{fault}open {shown ?? path}: {Spawn.ErrorText(error)}")
+        return error != 0 ? throw new SerfException($"{failure}open {shown ?? path}: {Spawn.ErrorText(error)}")
             : length > sizeMax ? throw new SerfException(
                 $"Error reading '{path}': larger than {sizeMax} bytes")
             : TextDecoder.Decode(buffer.AsSpan(0, length)).ToArray();
     }
 
     /// <returns>Null for UTF-8, else <c>line 3 contains the byte 0xe9, which is not UTF-8</c>.</returns>
-    public static string? EncodingFault(ReadOnlySpan<byte> text)
+    public static string? EncodingError(ReadOnlySpan<byte> text)
     {
-        int offset = TextDecoder.FaultIn(text);
+        int offset = TextDecoder.ErrorIn(text);
         return offset < 0 ? null
             : $"line {LineOf(text, offset)} contains the byte 0x{text[offset]:x2}, which is not UTF-8: "
                 + "save the file as UTF-8";
@@ -66,9 +66,9 @@ internal static class TextFile
     /// <exception cref="SerfException"><c>PATH: empty</c></exception>
     public static string Secret(ReadOnlySpan<byte> content, string name)
     {
-        if (EncodingFault(content) is { } fault)
+        if (EncodingError(content) is { } error)
         {
-            throw new SerfException($"{name}: {fault}");
+            throw new SerfException($"{name}: {error}");
         }
 
         string text = Bare(ByteText.FromBytes(content));

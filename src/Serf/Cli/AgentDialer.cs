@@ -27,7 +27,7 @@ internal static class AgentDialer
         }
 
         bool isFile = UnixEndPoint.HasScheme(address);
-        string? firstFault = null;
+        string? firstError = null;
         foreach (EndPoint endPoint in isFile ? [FileOf(address)] : Resolve(address))
         {
             ProtocolType protocol = isFile ? ProtocolType.Unspecified : ProtocolType.Tcp;
@@ -49,19 +49,19 @@ internal static class AgentDialer
                 socket.Connect(endPoint);
                 return socket;
             }
-            catch (SocketException refusal)
+            catch (SocketException rejection)
             {
                 socket.Dispose();
-                firstFault ??= $"dial {NameOf(endPoint, address)}: {Reason(refusal.SocketErrorCode, isFile)}";
+                firstError ??= $"dial {NameOf(endPoint, address)}: {Reason(rejection.SocketErrorCode, isFile)}";
             }
         }
 
-        throw new RpcClientException(firstFault!, isAway: true);
+        throw new RpcClientException(firstError!, isAway: true);
     }
 
     private static UnixEndPoint FileOf(string address) =>
-        UnixEndPoint.TryParse(address, out UnixEndPoint endPoint) is { } fault
-            ? throw new RpcClientException("dial " + fault)
+        UnixEndPoint.Parse(address, out UnixEndPoint endPoint) is { } error
+            ? throw new RpcClientException("dial " + error)
             : endPoint;
 
     private static string NameOf(EndPoint endPoint, string address) =>
@@ -76,12 +76,12 @@ internal static class AgentDialer
     private static EndPoint[] Resolve(string address)
     {
         ushort port = 0;
-        string? fault = HostPort.TrySplit(address, out string host, out string portText) is { } badAddress
+        string? error = HostPort.Split(address, out string host, out string portText) is { } badAddress
             ? address.Length == 0 ? "missing address" : $"address {address}: {badAddress}"
-            : HostPort.TryParsePort(portText, out port)?.Replace("lookup tcp/", "address tcp/");
-        if (fault is not null)
+            : HostPort.ParsePort(portText, out port)?.Replace("lookup tcp/", "address tcp/");
+        if (error is not null)
         {
-            throw new RpcClientException("dial tcp: " + fault);
+            throw new RpcClientException("dial tcp: " + error);
         }
 
         // HashiCorp Serf does not look up the name, and tries both families.
@@ -97,7 +97,7 @@ internal static class AgentDialer
                 ? [IPAddress.Parse(host)]
                 : HostNames.Find(host);
         }
-        catch (Exception refusal) when (refusal is SocketException or ArgumentException or FormatException)
+        catch (Exception exception) when (exception is SocketException or ArgumentException or FormatException)
         {
             // Reported below.
         }

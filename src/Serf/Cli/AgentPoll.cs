@@ -7,34 +7,34 @@ namespace Serf.Cli;
 /// sees a change sooner than the event stream does, because agents delay events by a second or more.
 /// </summary>
 /// <param name="ask">Sends the request over the current connection.</param>
-internal sealed class AgentPoll<TAnswer>(Func<RpcClient> connect, Func<RpcClient, TAnswer> ask) : IDisposable
-    where TAnswer : class
+internal sealed class AgentPoll<TResponse>(Func<RpcClient> connect, Func<RpcClient, TResponse> ask) : IDisposable
+    where TResponse : class
 {
     private RpcClient? _client;
 
     /// <summary>Why the last poll failed; null if it succeeded.</summary>
-    public string? Fault { get; private set; }
+    public string? Error { get; private set; }
 
     /// <returns>Null if the agent is unreachable. The next call reconnects.</returns>
     /// <exception cref="RpcClientException">The agent rejected the request.</exception>
-    public TAnswer? Look()
+    public TResponse? Poll()
     {
         try
         {
             _client ??= connect();
-            Fault = null;
+            Error = null;
             return ask(_client);
         }
-        catch (RpcClientException refusal) when (refusal.IsAway)
+        catch (RpcClientException exception) when (exception.IsAway)
         {
             Dispose();
-            Fault = refusal.Message;
+            Error = exception.Message;
             return null;
         }
     }
 
     /// <exception cref="RpcClientException">The agent is unreachable or rejected the request.</exception>
-    public TAnswer Need() => Look() ?? throw new RpcClientException(Fault!);
+    public TResponse Need() => Poll() ?? throw new RpcClientException(Error!);
 
     public void Dispose()
     {

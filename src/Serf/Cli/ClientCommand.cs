@@ -16,7 +16,7 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
           -rpc-auth-file=PATH       RPC token file. Default: $SERF_RPC_AUTH_FILE.
         """;
 
-    /// <summary>The pause between two calls of <see cref="AgentPoll{TAnswer}.Look"/>.</summary>
+    /// <summary>The pause between two calls of <see cref="AgentPoll{TResponse}.Poll"/>.</summary>
     protected static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     /// <summary>A polled agent that does not respond within this time is considered hung.</summary>
@@ -30,21 +30,21 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
     private bool _hasReadFile;
 
     /// <summary>The time of the flag <c>-wait</c>.</summary>
-    protected static TimeSpan PatienceOf(Flag<string> wait) =>
+    protected static TimeSpan TimeoutOf(Flag<string> wait) =>
         wait.Value.Length == 0 ? TimeSpan.FromMinutes(5)
-        : GoDuration.TryParse(wait.Value, out TimeSpan patience, out _) && patience > TimeSpan.Zero ? patience
+        : GoDuration.TryParse(wait.Value, out TimeSpan timeout, out _) && timeout > TimeSpan.Zero ? timeout
         : throw new CommandException($"Invalid time for -wait: '{wait.Value}'. Example: -wait=10m");
 
     /// <param name="failure">The next <see cref="Command.Failure"/>.</param>
-    /// <param name="answerTimeout">Null for the default.</param>
-    protected RpcClient Connect(CliContext context, string failure, TimeSpan? answerTimeout = null)
+    /// <param name="responseTimeout">Null for the default.</param>
+    protected RpcClient Connect(CliContext context, string failure, TimeSpan? responseTimeout = null)
     {
         Failure = "Error reading RPC token: ";
         string token = Token(context);
         Failure = "Error connecting to Serf agent: ";
         string? address = _address.IsSet ? null : context.Environment("SERF_RPC_ADDR");
         RpcClient client = RpcClient.Connect(
-            string.IsNullOrEmpty(address) ? _address.Value : address, token, answerTimeout);
+            string.IsNullOrEmpty(address) ? _address.Value : address, token, responseTimeout);
         Failure = failure;
         return client;
     }

@@ -24,10 +24,10 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
     {
         MembersFilteredRequest nobody = new(Tags.Empty, ByteString.FromText("none"), default, Release: true);
         long end = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
-        _ = client.FilterMembers(nobody, out string? obstacle);
-        for (bool isFirst = true; obstacle is not null; isFirst = false)
+        _ = client.FilterMembers(nobody, out string? notReadyReason);
+        for (bool isFirst = true; notReadyReason is not null; isFirst = false)
         {
-            string text = RpcNames.NotJoined + obstacle;
+            string text = RpcNames.NotJoined + notReadyReason;
             if (Environment.TickCount64 >= end)
             {
                 throw new RpcClientException(text);
@@ -39,7 +39,7 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
             }
 
             Thread.Sleep(interval);
-            _ = client.FilterMembers(nobody, out obstacle);
+            _ = client.FilterMembers(nobody, out notReadyReason);
         }
     }
 
@@ -70,8 +70,8 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
             }
         }
 
-        return target.Fault is { } fault
-            ? throw new CommandException("Error: " + fault)
+        return target.Error is { } error
+            ? throw new CommandException("Error: " + error)
             : members.FindAll(Matches);
     }
 

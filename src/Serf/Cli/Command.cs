@@ -76,15 +76,15 @@ internal abstract class Command(FlagSet flags)
         }
         catch (CommandException failure) when (failure.IsUsage)
         {
-            return FlagSet.Refuse(failure.Message, Help, context);
+            return FlagSet.Reject(failure.Message, Help, context);
         }
         catch (CommandException failure)
         {
             context.Output.Write(failure.Message + "\n");
         }
-        catch (Exception refusal) when (refusal is SerfException or RpcClientException)
+        catch (Exception exception) when (exception is SerfException or RpcClientException)
         {
-            context.Output.Write(Failure + refusal.Message + "\n");
+            context.Output.Write(Failure + exception.Message + "\n");
         }
 
         return 1;

@@ -44,15 +44,15 @@ internal static class CommandTable
     {
         int end = arguments.IndexOf("--");
         string[] words = arguments[..(end < 0 ? arguments.Length : end)].ToArray();
-        int place = Array.FindIndex(words, IsName);
-        string name = place < 0 ? "" : words[place];
+        int index = Array.FindIndex(words, IsName);
+        string name = index < 0 ? "" : words[index];
         string? unknownFlag = Array.Find(
-            place < 0 ? words : words[..place],
+            index < 0 ? words : words[..index],
             static word => word.Length > 0 && word != "-version" && !IsHelp(word));
         bool wantsHelp = Array.Exists(words, IsHelp);
         if (name == "help")
         {
-            name = Array.Find(words[(place + 1)..], IsName) ?? "";
+            name = Array.Find(words[(index + 1)..], IsName) ?? "";
             wantsHelp |= name.Length > 0;
         }
 
@@ -65,7 +65,7 @@ internal static class CommandTable
         {
             entry = Find(table, VersionCommand);
             unknownFlag = null;
-            place = -1;
+            index = -1;
         }
 
         if (entry is null)
@@ -84,8 +84,8 @@ internal static class CommandTable
         }
 
         return unknownFlag is null
-            ? command.Run(arguments[(place + 1)..], context)
-            : FlagSet.Refuse(MisplacedFlags, command.Help, context);
+            ? command.Run(arguments[(index + 1)..], context)
+            : FlagSet.Reject(MisplacedFlags, command.Help, context);
     }
 
     /// <summary>The list of commands with their synopses. It ends with a newline.</summary>

@@ -49,14 +49,14 @@ internal static class EventText
             return "{\"error\":\"unreadable event\"}\n";
         }
 
-        using JsonBytes json = new();
+        using JsonWriter json = new();
         Append(json, value, []);
         return json.Take() + "\n";
     }
 
     /// <returns><c>{"log":"LINE"}</c> with a newline.</returns>
     public static string LogJson(string line) =>
-        new JsonBytes().BeginObject().Text("log"u8, ByteText.ToBytes(line)).EndObject() + "\n";
+        new JsonWriter().BeginObject().Text("log"u8, ByteText.ToBytes(line)).EndObject() + "\n";
 
     private static ReadOnlySpan<byte> BytesOf(object? value) =>
         value is ByteString text ? text.Span : value as byte[];
@@ -85,7 +85,7 @@ internal static class EventText
         return items;
     }
 
-    private static JsonBytes Append(JsonBytes json, object? value, ReadOnlySpan<byte> name) => value switch
+    private static JsonWriter Append(JsonWriter json, object? value, ReadOnlySpan<byte> name) => value switch
     {
         bool flag => json.Bool(flag),
         long number => json.Number(number),
@@ -96,14 +96,14 @@ internal static class EventText
         _ => json.Literal("null"u8),
     };
 
-    private static JsonBytes AppendList(JsonBytes json, List<object?> list)
+    private static JsonWriter AppendList(JsonWriter json, List<object?> list)
     {
         json.BeginArray();
         list.ForEach(item => Append(json, item, []));
         return json.EndArray();
     }
 
-    private static JsonBytes AppendFields(JsonBytes json, Fields fields)
+    private static JsonWriter AppendFields(JsonWriter json, Fields fields)
     {
         json.BeginObject();
         foreach ((object? key, object? field) in fields)
@@ -115,7 +115,7 @@ internal static class EventText
         return json.EndObject();
     }
 
-    private static JsonBytes AppendBytes(JsonBytes json, ReadOnlySpan<byte> bytes, ReadOnlySpan<byte> name)
+    private static JsonWriter AppendBytes(JsonWriter json, ReadOnlySpan<byte> bytes, ReadOnlySpan<byte> name)
     {
         if (name.SequenceEqual("Addr"u8) && bytes.Length is 4 or 16)
         {
@@ -150,29 +150,29 @@ internal static class EventText
 
         (ReadStatus status, value) = rest[0] switch
         {
-            0xC2 or 0xC3 => (reader.TryReadBool(out bool flag), (object?)flag),
-            <= 0x7F or >= 0xE0 or (>= 0xD0 and <= 0xD3) => (reader.TryReadInt64(out long signed), signed),
-            >= 0xCC and <= 0xCF => (reader.TryReadUInt64(out ulong unsigned), unsigned),
-            0xCA or 0xCB => (reader.TryReadDouble(out double real), real),
+            0xC2 or 0xC3 => (reader.ReadBool(out bool flag), (object?)flag),
+            <= 0x7F or >= 0xE0 or (>= 0xD0 and <= 0xD3) => (reader.ReadInt64(out long signed), signed),
+            >= 0xCC and <= 0xCF => (reader.ReadUInt64(out ulong unsigned), unsigned),
+            0xCA or 0xCB => (reader.ReadDouble(out double real), real),
             >= 0xC4 and <= 0xC6 => (
-                reader.TryReadRaw(Limits.RpcAnswerSizeMax, out ReadOnlySpan<byte> bytes), bytes.ToArray()),
+                reader.ReadRaw(Limits.RpcResponseSizeMax, out ReadOnlySpan<byte> bytes), bytes.ToArray()),
             (>= 0xA0 and <= 0xBF) or (>= 0xD9 and <= 0xDB) => (
-                reader.TryReadRaw(Limits.RpcAnswerSizeMax, out ReadOnlySpan<byte> text),
+                reader.ReadRaw(Limits.RpcResponseSizeMax, out ReadOnlySpan<byte> text),
                 ByteString.Copy(text)),
             (>= 0x80 and <= 0x9F) or (>= 0xDC and <= 0xDF) => (
-                TryReadItems(ref reader, depth - 1, out object? items), items),
-            _ => (reader.TrySkip(depth), "?"),
+                ReadItems(ref reader, depth - 1, out object? items), items),
+            _ => (reader.Skip(depth), "?"),
         };
         return status == ReadStatus.Ok;
     }
 
-    private static ReadStatus TryReadItems(ref MsgpackReader reader, int depth, out object? value)
+    private static ReadStatus ReadItems(ref MsgpackReader reader, int depth, out object? value)
     {
         bool isMap = reader.Remaining[0] is <= 0x8F or 0xDE or 0xDF;
         Fields fields = [];
         ReadStatus status = isMap
-            ? reader.TryReadMapHeader(Limits.RpcListCountMax, out int count)
-            : reader.TryReadArrayHeader(Limits.MemberCountMax, out count);
+            ? reader.ReadMapHeader(Limits.RpcListCountMax, out int count)
+            : reader.ReadArrayHeader(Limits.MemberCountMax, out count);
         for (int index = 0; index < count && status == ReadStatus.Ok; index++)
         {
             object? key = null;

@@ -31,8 +31,8 @@ internal static class ExpectFlag
                 $"{outcome.SucceededCount} of {outcome.CountedCount} nodes succeeded, expected {needed}",
             OutcomeVerdict.NoHandler => NoHandler(outcome, name, isQuery),
             OutcomeVerdict.NoRun => "no node has run a handler",
-            OutcomeVerdict.ItemQueued => "the item is still waiting for a free node",
-            OutcomeVerdict.ItemWithoutResult =>
+            OutcomeVerdict.JobQueued => "the item is still waiting for a free node",
+            OutcomeVerdict.JobWithoutResult =>
                 "no live node has a result: the job may be cancelled or expired; see 'serf history'",
             _ => null,
         };

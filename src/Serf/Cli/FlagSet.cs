@@ -30,7 +30,7 @@ internal sealed class FlagSet
     /// </summary>
     /// <param name="error">From <see cref="Parse"/>, or about the arguments; may be empty.</param>
     /// <returns>The exit code, 1.</returns>
-    public static int Refuse(string error, string help, CliContext context)
+    public static int Reject(string error, string help, CliContext context)
     {
         string mistake = error.Length == 0 ? "" : $"\n{VisibleText.Of(error, hasLines: true)}\n";
         context.Error.Write(help + "\n" + mistake);
@@ -65,8 +65,8 @@ internal sealed class FlagSet
     public Flag<long> AddInt(string name, long value = 0) => Add(
         name,
         value,
-        (_, text) => GoInteger.TryParse(text, out long number) is { } fault
-            ? throw Invalid(name, text, fault)
+        (_, text) => GoInteger.Parse(text, out long number) is { } error
+            ? throw Invalid(name, text, error)
             : number);
 
     /// <summary>A duration such as <c>1m30s</c>. A bad one is a syntax error.</summary>
@@ -168,9 +168,9 @@ internal sealed class FlagSet
             flag.Set(parts.Length > 1 ? parts[1] : flag.IsBool ? "true" : arguments[index++]);
             return null;
         }
-        catch (FormatException fault)
+        catch (FormatException error)
         {
-            return fault.Message;
+            return error.Message;
         }
     }
 

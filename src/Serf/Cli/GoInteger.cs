@@ -10,7 +10,7 @@ internal static class GoInteger
     /// <returns>Null, or the error as HashiCorp Serf words it.</returns>
     // number = [ sign ] ( decimal | "0" ( "x" | "o" | "b" | "" ) digits ) ; an underscore may appear between
     // two digits or between prefix and digit
-    public static string? TryParse(ReadOnlySpan<char> text, out long value)
+    public static string? Parse(ReadOnlySpan<char> text, out long value)
     {
         value = 0;
         bool negative = text.StartsWith('-');

@@ -13,7 +13,7 @@ internal sealed class JobNames
     private readonly Queue<EventId> _order = new();
 
     /// <summary>Remembers the name and payload of an event, and forgets the oldest at the limit.</summary>
-    public void Note(HistoryEntry entry)
+    public void Record(HistoryEntry entry)
     {
         if (entry.Kind != HistoryEntry.Event)
         {

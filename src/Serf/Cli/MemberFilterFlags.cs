@@ -31,9 +31,9 @@ internal sealed class MemberFilterFlags(FlagSet flags)
         foreach (ByteString expression in expressions)
         {
             // A HashiCorp Serf agent closes the connection when it receives an invalid expression.
-            if (!Expression.TryCreate(expression.Span, anchored: false, out _, out string? fault))
+            if (!Re2Regex.TryCreate(expression.Span, anchored: false, out _, out string? error))
             {
-                throw new CommandException("Error: " + fault);
+                throw new CommandException("Error: " + error);
             }
         }
 

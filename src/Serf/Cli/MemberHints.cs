@@ -69,7 +69,7 @@ internal static class MemberHints
     /// Fetches the members for a hint before the main call. If the agent does not respond, there is no hint:
     /// the main call then fails for the same reason and prints its error.
     /// </summary>
-    public static List<RpcMember>? TryMembers(RpcClient client)
+    public static List<RpcMember>? MembersOrNull(RpcClient client)
     {
         try
         {
@@ -101,7 +101,7 @@ internal static class MemberHints
     // The agent refuses an invalid expression, and its error needs no hint.
     private static bool Exists(
         List<RpcMember> members, ByteString pattern, bool anchored, Func<RpcMember, ByteString> value) =>
-        !Expression.TryCreate(pattern.Span, anchored, out Expression? expression, out _)
+        !Re2Regex.TryCreate(pattern.Span, anchored, out Re2Regex? expression, out _)
         || members.Exists(member => expression.Matches(value(member).Span));
 
     private static HashSet<string> KeysOf(List<RpcMember> members)

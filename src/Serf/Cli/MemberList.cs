@@ -25,7 +25,7 @@ internal static class MemberList
         });
         return isJson
             ? Json(members)
-            : Output.Trimmed(Output.Columns(members.ConvertAll(member => Row(member, isDetailed))));
+            : OutputFormat.Trimmed(OutputFormat.Columns(members.ConvertAll(member => Row(member, isDetailed))));
     }
 
     /// <summary>All tags of a member: <c>dc=eu,role=web</c>.</summary>
@@ -44,7 +44,7 @@ internal static class MemberList
 
     private static string Json(List<RpcMember> members)
     {
-        JsonBytes json = new JsonBytes(isIndented: true).BeginObject();
+        JsonWriter json = new JsonWriter(isIndented: true).BeginObject();
         if (members.Count == 0)
         {
             json.Key("members"u8).Literal("null"u8);

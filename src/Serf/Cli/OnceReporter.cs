@@ -81,7 +81,7 @@ internal sealed class OnceReporter : IDisposable
 
             return request.Ticket.Length > 0;
         }
-        catch (Exception refusal) when (refusal is SerfException or RpcClientException)
+        catch (Exception exception) when (exception is SerfException or RpcClientException)
         {
             _client?.Dispose();
             _client = null;

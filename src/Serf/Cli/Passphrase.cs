@@ -67,7 +67,7 @@ internal static class Passphrase
     {
         null => throw new SerfException($"no terminal to ask for the passphrase; set {Variable}"),
         [] => throw new SerfException("no passphrase given"),
-        byte[] answer => Checked(answer),
+        byte[] response => Checked(response),
     };
 
     // The runtime replaces invalid UTF-8 in environment variables. That would weaken the passphrase and make

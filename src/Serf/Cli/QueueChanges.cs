@@ -17,7 +17,7 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
     public int Retry(string id, SignFlag sign)
     {
         QueueChange change = client.RetryJobs([new NamedJob(id, sign.SignRetry(id))], out string? error);
-        return error is null ? Report($"Job {id} is waiting again", change) : throw Refusal(error);
+        return error is null ? Report($"Job {id} is waiting again", change) : throw Rejection(error);
     }
 
     public int RetryFailed(ByteString name, SignFlag sign)
@@ -25,8 +25,8 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
         _ = QueueViews.Select(client, name);
         JobList failed = client.Jobs(new JobsRequest(name, JobPhase.Failed.Label(), 0, "", IsBrief: true));
         List<RpcJob> jobs = [.. failed.Jobs];
-        string obstacle = failed.Obstacle.Length > 0 ? RpcNames.NotJoined + failed.Obstacle : "";
-        QueueChange total = new(0, Unconfirmed: obstacle);
+        string notReadyReason = failed.NotReadyReason.Length > 0 ? RpcNames.NotJoined + failed.NotReadyReason : "";
+        QueueChange total = new(0, Unconfirmed: notReadyReason);
         string? firstError = null;
         for (int start = 0; start < jobs.Count; start += Limits.RpcRetryCountMax)
         {
@@ -41,7 +41,7 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
         }
 
         string? rest = firstError is not null
-            ? $"{QueueText.Count(jobs.Count - total.Count)} not retried: {Refusal(firstError).Message}"
+            ? $"{QueueText.Count(jobs.Count - total.Count)} not retried: {Rejection(firstError).Message}"
             : failed.HasMore ? "further jobs have failed; repeat the command"
             : null;
         return Report($"Retried {QueueText.Count(total.Count)} of '{name}'", total, rest);
@@ -84,7 +84,7 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
         return ReportNode(change, list, error);
     }
 
-    private static RpcClientException Refusal(string error) => new(
+    private static RpcClientException Rejection(string error) => new(
         error.EndsWith("the retry is not signed", StringComparison.Ordinal) ? error + "; use -sign" : error);
 
     private static string RunsOf(QueueChange change) =>
@@ -92,7 +92,7 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
 
     private int ReportNode(QueueChange change, QueueList list, string? error)
     {
-        using JsonBytes json = new(isIndented: true);
+        using JsonWriter json = new(isIndented: true);
         QueueJson.Node(json.BeginObject(), list.IsDraining, list.HeldCount, list.Pause);
         string text = QueueText.NodeState(list) is { Length: > 0 } state ? state : "This node takes jobs";
         return Report(text, json, change, error);
@@ -100,12 +100,12 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
 
     private int Report(string text, QueueChange change, string? error = null)
     {
-        using JsonBytes json = new(isIndented: true);
+        using JsonWriter json = new(isIndented: true);
         json.BeginObject().Number("jobs"u8, change.Count).Text("still_running_on"u8, change.Running);
         return Report(text, json, change, error);
     }
 
-    private int Report(string text, JsonBytes json, QueueChange change, string? error)
+    private int Report(string text, JsonWriter json, QueueChange change, string? error)
     {
         string? missing = change.Unconfirmed.Length > 0 ? change.Unconfirmed : null;
         json.Text("unconfirmed"u8, missing).Text("error"u8, error).EndObject();

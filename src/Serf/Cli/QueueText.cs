@@ -22,13 +22,13 @@ internal static class QueueText
     public static string[] Row(QueueSummary queue, long now) =>
     [
         queue.Name.ToString(), $"{queue.WaitingCount}", $"{queue.RunningCount}", $"{queue.FailedCount}",
-        TopPicture.Age(queue.OldestAt, now), $"{queue.SucceededInLastMinute}/min", Workers(queue),
+        TopLayout.Age(queue.OldestAt, now), $"{queue.SucceededInLastMinute}/min", Workers(queue),
     ];
 
     public static string[] Row(RpcJob job, long now) =>
     [
         job.Id, job.Name.ToString(), job.State, $"{job.AttemptCount}", OrDash(job.Node),
-        TopPicture.Age(job.SentAt, now), OrDash(job.Reason.ToString()),
+        TopLayout.Age(job.SentAt, now), OrDash(job.Reason.ToString()),
         OrDash(ScreenText.Cut(VisibleText.Of(ByteText.FromBytes(job.Payload ?? [])), PayloadWidthMax)),
     ];
 
@@ -46,7 +46,7 @@ internal static class QueueText
             ["Reason:", job.Reason.ToString()],
             ["Payload:", ByteText.FromBytes(job.Payload ?? [])],
         ];
-        return Output.Columns(rows.FindAll(static row => row[1].Length > 0));
+        return OutputFormat.Columns(rows.FindAll(static row => row[1].Length > 0));
     }
 
     /// <summary>Why this node takes no jobs; empty if it does.</summary>
@@ -66,16 +66,16 @@ internal static class QueueText
         }
 
         List<string> notes = [];
-        Note("draining", queue.Workers.FindAll(static worker => worker.IsDraining));
-        Note("backing off", queue.Workers.FindAll(static worker => worker.IsBackingOff));
+        Record("draining", queue.Workers.FindAll(static worker => worker.IsDraining));
+        Record("backing off", queue.Workers.FindAll(static worker => worker.IsBackingOff));
         return $"{queue.Workers.Count}{(notes.Count > 0 ? $" ({string.Join("; ", notes)})" : "")}";
 
-        void Note(string state, List<WorkerSummary> workers) => notes.AddRange(
+        void Record(string state, List<WorkerSummary> workers) => notes.AddRange(
             workers.Count > 0 ? [$"{state}: {NameList.Of(workers.ConvertAll(static one => one.Node))}"] : []);
     }
 
     private static string Time(long at, long now) =>
-        $"{WorkerLine.TimeText(at)} ({TopPicture.Age(at, now)} ago)";
+        $"{WorkerLine.TimeText(at)} ({TopLayout.Age(at, now)} ago)";
 
     private static string OrDash(string text) => text.Length > 0 ? text : "-";
 }

@@ -22,7 +22,7 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
         if (found.Count == 0 && !name.IsEmpty)
         {
             string meant = Hint.Meant($"{name}", list.Summaries.ConvertAll(static queue => $"{queue.Name}"));
-            throw Absent($"there is no queue named '{name}'{meant}", list.Obstacle);
+            throw Absent($"there is no queue named '{name}'{meant}", list.NotReadyReason);
         }
 
         return list with { Queues = found };
@@ -34,11 +34,11 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
         List<QueueSummary> queues = list.Summaries;
         if (isJson)
         {
-            using JsonBytes json = BeginJson(list.Obstacle);
+            using JsonWriter json = BeginJson(list.NotReadyReason);
             QueueJson.Node(json, list.IsDraining, list.HeldCount, list.Pause).Key("queues"u8).BeginArray();
             queues.ForEach(queue => QueueJson.Queue(json, queue));
             context.Output.Write(json.EndArray().EndObject() + "\n");
-            return Conclude(list.Obstacle);
+            return Conclude(list.NotReadyReason);
         }
 
         WriteTable(QueueText.QueueHeading, queues.ConvertAll(static queue => QueueText.Row(queue, Now)));
@@ -47,7 +47,7 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
             context.Output.Write($"{(queues.Count > 0 ? "\n" : "")}{VisibleText.Of(state)}\n");
         }
 
-        if (queues.Count == 0 && list.Obstacle.Length == 0)
+        if (queues.Count == 0 && list.NotReadyReason.Length == 0)
         {
             Hint.Write(context, "there are no queues; a one: handler or 'serf queue -create NAME' makes one");
         }
@@ -57,7 +57,7 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
                 context, "events that no handler has received become jobs when a node gets a one: handler");
         }
 
-        return Conclude(list.Obstacle);
+        return Conclude(list.NotReadyReason);
     }
 
     public int ListJobs(ByteString name, string state, int limit)
@@ -67,10 +67,10 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
         List<RpcJob> jobs = [.. list.Jobs];
         if (isJson)
         {
-            using JsonBytes json = BeginJson(list.Obstacle).Key("jobs"u8).BeginArray();
+            using JsonWriter json = BeginJson(list.NotReadyReason).Key("jobs"u8).BeginArray();
             jobs.ForEach(job => Write(json, job));
             context.Output.Write(json.EndArray().Key("more"u8).Bool(list.HasMore).EndObject() + "\n");
-            return Conclude(list.Obstacle);
+            return Conclude(list.NotReadyReason);
         }
 
         WriteTable(QueueText.JobHeading, jobs.ConvertAll(static job => QueueText.Row(job, Now)));
@@ -81,41 +81,41 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
             Hint.Write(context, $"the list is cut after {QueueText.Count(jobs.Count)}; {advice}");
         }
 
-        return Conclude(list.Obstacle);
+        return Conclude(list.NotReadyReason);
     }
 
     public int ShowJob(string id)
     {
         JobList list = client.Jobs(new JobsRequest { Id = id });
-        RpcJob job = list.Jobs is [{ } found] ? found : throw Absent($"there is no job {id}", list.Obstacle);
-        using JsonBytes json = new(isIndented: true);
+        RpcJob job = list.Jobs is [{ } found] ? found : throw Absent($"there is no job {id}", list.NotReadyReason);
+        using JsonWriter json = new(isIndented: true);
         context.Output.Write((isJson ? Write(json, job).ToString() : QueueText.Details(job, Now)) + "\n");
-        return Conclude(list.Obstacle);
+        return Conclude(list.NotReadyReason);
     }
 
-    private static RpcClientException Absent(string text, string obstacle) =>
-        new(obstacle.Length > 0 ? RpcNames.NotJoined + obstacle : text);
+    private static RpcClientException Absent(string text, string notReadyReason) =>
+        new(notReadyReason.Length > 0 ? RpcNames.NotJoined + notReadyReason : text);
 
-    private static JsonBytes Write(JsonBytes json, RpcJob job) =>
+    private static JsonWriter Write(JsonWriter json, RpcJob job) =>
         job.ToInfo() is { } open ? QueueJson.Job(json, open) : QueueJson.Job(json, job.ToEnd());
 
-    private static JsonBytes BeginJson(string obstacle)
+    private static JsonWriter BeginJson(string notReadyReason)
     {
-        JsonBytes json = new(isIndented: true);
-        return obstacle.Length > 0 ? json.BeginObject().Text("not_ready"u8, obstacle) : json.BeginObject();
+        JsonWriter json = new(isIndented: true);
+        return notReadyReason.Length > 0 ? json.BeginObject().Text("not_ready"u8, notReadyReason) : json.BeginObject();
     }
 
     private void WriteTable(string[] heading, List<string[]> rows) =>
-        context.Output.Write(rows.Count == 0 ? "" : Output.Columns([heading, .. rows]) + "\n");
+        context.Output.Write(rows.Count == 0 ? "" : OutputFormat.Columns([heading, .. rows]) + "\n");
 
-    private int Conclude(string obstacle)
+    private int Conclude(string notReadyReason)
     {
-        if (obstacle.Length > 0)
+        if (notReadyReason.Length > 0)
         {
             context.Error.Write(
-                $"Error: jobs may be missing or outdated: {RpcNames.NotJoined}{VisibleText.Of(obstacle)}\n");
+                $"Error: jobs may be missing or outdated: {RpcNames.NotJoined}{VisibleText.Of(notReadyReason)}\n");
         }
 
-        return obstacle.Length > 0 ? 1 : 0;
+        return notReadyReason.Length > 0 ? 1 : 0;
     }
 }

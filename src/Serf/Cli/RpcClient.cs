@@ -35,7 +35,7 @@ internal enum QueryEnd
 }
 
 /// <summary>A blocking connection to an agent, for one command of the program.</summary>
-internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDisposable
+internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisposable
 {
     /// <summary>
     /// The message for <see cref="QueryEnd.Lost"/>. HashiCorp Serf treats this case as a normal end.
@@ -45,18 +45,18 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
 
     private const string ConnectionEnded = "client closed";
 
-    private static readonly TimeSpan AnswerTimeoutDefault = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan _responseTimeoutDefault = TimeSpan.FromSeconds(30);
 
     // For commands that wait for other nodes. The agent's own timeouts for them are shorter.
-    private static readonly TimeSpan LongAnswerTimeout = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan _longResponseTimeout = TimeSpan.FromMinutes(10);
     private static readonly HashSet<RpcCommand> _longCommands =
     [
         RpcCommands.Join, RpcCommands.ForceLeave, RpcCommands.Tags, RpcCommands.ListKeys,
         RpcCommands.InstallKey, RpcCommands.UseKey, RpcCommands.RemoveKey, RpcCommands.RotateKeys,
     ];
 
-    private readonly RpcCalls _calls = new();
-    private readonly Queue<RpcAnswer> _records = new();
+    private readonly RpcClientProtocol _calls = new();
+    private readonly Queue<RpcResponse> _records = new();
     private readonly byte[] _buffer = new byte[64 * 1024];
 
     private volatile bool _isInterrupted;
@@ -69,9 +69,9 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
 
     /// <summary>Connects, performs the handshake, and authenticates if there is a token.</summary>
     /// <exception cref="RpcClientException">Also thrown by the other calls of this class.</exception>
-    public static RpcClient Connect(string address, string token, TimeSpan? answerTimeout = null)
+    public static RpcClient Connect(string address, string token, TimeSpan? responseTimeout = null)
     {
-        RpcClient client = new(AgentDialer.Connect(address), answerTimeout ?? AnswerTimeoutDefault);
+        RpcClient client = new(AgentDialer.Connect(address), responseTimeout ?? _responseTimeoutDefault);
         try
         {
             client.Call(RpcCommands.Handshake, new(RpcNames.Version));
@@ -109,7 +109,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         {
             socket.Shutdown(SocketShutdown.Both);
         }
-        catch (Exception refusal) when (refusal is SocketException or ObjectDisposedException)
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {
             // The connection has ended already.
         }
@@ -119,28 +119,28 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     /// Sends a command and waits for the reply. Use <see cref="TryTakeRecord"/> to read any records that
     /// follow.
     /// </summary>
-    public RpcAnswer Call(RpcCommand command) => Accepted(AnswerTo(command, _calls.Send(command)));
+    public RpcResponse Call(RpcCommand command) => Accepted(RespondTo(command, _calls.Send(command)));
 
     /// <inheritdoc cref="Call(RpcCommand)"/>
-    public RpcAnswer Call<TRequest>(RpcCommand<TRequest> command, in TRequest request)
-        where TRequest : struct, IRecord => Accepted(AnswerTo(command, _calls.Send(command, request)));
+    public RpcResponse Call<TRequest>(RpcCommand<TRequest> command, in TRequest request)
+        where TRequest : struct, IRecord => Accepted(RespondTo(command, _calls.Send(command, request)));
 
     /// <returns>The number of nodes that were reached.</returns>
     public int Join(JoinRequest request) => Read<JoinReply>(Call(RpcCommands.Join, request)).Count;
 
-    /// <param name="obstacle">Null, or why the agent does not know the members of its cluster yet. Only
+    /// <param name="notReadyReason">Null, or why the agent does not know the members of its cluster yet. Only
     /// detailed requests get it.</param>
-    public List<RpcMember> FilterMembers(MembersFilteredRequest request, out string? obstacle)
+    public List<RpcMember> FilterMembers(MembersFilteredRequest request, out string? notReadyReason)
     {
         MembersReply reply = Read<MembersReply>(Call(RpcCommands.MembersFiltered, request));
-        obstacle = reply.Obstacle is { Length: > 0 } text ? text : null;
+        notReadyReason = reply.NotReadyReason is { Length: > 0 } text ? text : null;
         return [.. reply.Members];
     }
 
     public List<RpcMember> Members() => [.. Read<MembersReply>(Call(RpcCommands.Members)).Members];
 
     public List<KeyValuePair<string, Tags>> Stats() =>
-        Read<List<KeyValuePair<string, Tags>>>(Call(RpcCommands.Stats), RpcCodec.TryReadStats);
+        Read<List<KeyValuePair<string, Tags>>>(Call(RpcCommands.Stats), RpcCodec.ReadStats);
 
     /// <returns>The agent's node name; null if the agent does not report it.</returns>
     public string? OwnName() =>
@@ -152,25 +152,25 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     /// <returns>Null, or why the rotation is not finished.</returns>
     public string? RotateKeys(RotateKeysRequest request, out List<string> lines)
     {
-        RpcAnswer answer = AnswerTo(
+        RpcResponse response = RespondTo(
             RpcCommands.RotateKeys, _calls.Send(RpcCommands.RotateKeys, request));
         lines = [];
-        foreach (ByteString line in answer.Body.Length > 0 ? Read<RotateKeysReply>(answer).Lines : [])
+        foreach (ByteString line in response.Body.Length > 0 ? Read<RotateKeysReply>(response).Lines : [])
         {
             lines.Add(line.ToString());
         }
 
-        return answer.Error.Length == 0 ? null : answer.Error;
+        return response.Error.Length == 0 ? null : response.Error;
     }
 
     /// <returns>The ID of the event.</returns>
     public string Publish(EventRequest request)
     {
         (ByteString name, byte[]? payload, bool coalesce, uint lifetime) = request;
-        RpcAnswer answer = request.Target is { } target
+        RpcResponse response = request.Target is { } target
             ? Call(RpcCommands.PublishTo, new(name, payload, coalesce, lifetime, target.Nodes, target.Tags))
             : Call(RpcCommands.Publish, request);
-        return Read<PublishReply>(answer).Id;
+        return Read<PublishReply>(response).Id;
     }
 
     public OnceReply Once(OnceRequest request) => Read<OnceReply>(Call(RpcCommands.Once, request));
@@ -199,9 +199,9 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     /// <param name="error">Null, or the first reason why a job was not retried.</param>
     public QueueChange RetryJobs(List<NamedJob> jobs, out string? error)
     {
-        RpcAnswer answer = AnswerTo(RpcCommands.RetryJobs, _calls.Send(RpcCommands.RetryJobs, new(jobs)));
-        error = answer.Error.Length == 0 ? null : answer.Error;
-        return Read<QueueChange>(answer.Body.Length > 0 ? answer : Accepted(answer));
+        RpcResponse response = RespondTo(RpcCommands.RetryJobs, _calls.Send(RpcCommands.RetryJobs, new(jobs)));
+        error = response.Error.Length == 0 ? null : response.Error;
+        return Read<QueueChange>(response.Body.Length > 0 ? response : Accepted(response));
     }
 
     /// <summary>Makes the agent leave. It first waits for its running jobs, which may take hours.</summary>
@@ -210,22 +210,22 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     {
         ulong sequence = _calls.Send(RpcCommands.Leave);
         Send();
-        for (int missCount = 0; !socket.Poll(answerTimeout, SelectMode.SelectRead);)
+        for (int missCount = 0; !socket.Poll(responseTimeout, SelectMode.SelectRead);)
         {
             missCount = responds() ? 0 : missCount + 1;
-            if (missCount >= LongAnswerTimeout / AnswerTimeoutDefault)
+            if (missCount >= _longResponseTimeout / _responseTimeoutDefault)
             {
                 throw Timeout("read");
             }
         }
 
-        _ = Accepted(AnswerTo(RpcCommands.Leave, sequence));
+        _ = Accepted(RespondTo(RpcCommands.Leave, sequence));
     }
 
     /// <returns>Null if the agent does not know the coordinate.</returns>
     public Coordinate? GetCoordinate(string node) =>
         Read<Coordinate?>(
-            Call(RpcCommands.GetCoordinate, new(ByteString.FromText(node))), RpcCodec.TryReadCoordinate);
+            Call(RpcCommands.GetCoordinate, new(ByteString.FromText(node))), RpcCodec.ReadCoordinate);
 
     /// <param name="report">The responses of the nodes, even if some failed.</param>
     /// <returns>Null, or the error.</returns>
@@ -238,20 +238,20 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
             KeyOperation.Remove => RpcCommands.RemoveKey,
             _ => null,
         };
-        RpcAnswer answer = change is null
-            ? AnswerTo(RpcCommands.ListKeys, _calls.Send(RpcCommands.ListKeys))
-            : AnswerTo(change, _calls.Send(change, new(ByteString.FromText(key))));
-        report = answer.Body.Length > 0 ? Read<KeyReport>(answer, RpcCodec.TryReadKeys) : new KeyReport();
-        return answer.Error.Length == 0 ? null : answer.Error;
+        RpcResponse response = change is null
+            ? RespondTo(RpcCommands.ListKeys, _calls.Send(RpcCommands.ListKeys))
+            : RespondTo(change, _calls.Send(change, new(ByteString.FromText(key))));
+        report = response.Body.Length > 0 ? Read<KeyReport>(response, RpcCodec.ReadKeys) : new KeyReport();
+        return response.Error.Length == 0 ? null : response.Error;
     }
 
     /// <summary>Waits for the next record of any stream; see <see cref="EndRecordsWithin"/>.</summary>
     /// <returns>False if <see cref="Interrupt"/> closed the connection.</returns>
-    public bool TryTakeRecord([NotNullWhen(true)] out RpcAnswer? record)
+    public bool TryTakeRecord([NotNullWhen(true)] out RpcResponse? record)
     {
         try
         {
-            record = _records.TryDequeue(out RpcAnswer? next) ? next : Take(_recordsEnd);
+            record = _records.TryDequeue(out RpcResponse? next) ? next : Take(_recordsEnd);
             return true;
         }
         catch (RpcClientException) when (_isInterrupted)
@@ -267,9 +267,9 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     public bool Follow<TRecord>(Func<TRecord, bool> take)
         where TRecord : struct, IRecord
     {
-        while (TryTakeRecord(out RpcAnswer? answer))
+        while (TryTakeRecord(out RpcResponse? response))
         {
-            if (!take(Read<TRecord>(Accepted(answer))))
+            if (!take(Read<TRecord>(Accepted(response))))
             {
                 return true;
             }
@@ -280,7 +280,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
 
     /// <summary>An agent whose stream has not ended well after its own timeout is considered hung.</summary>
     public void EndRecordsWithin(TimeSpan timeout) =>
-        _recordsEnd = Environment.TickCount64 + (long)(timeout + answerTimeout).TotalMilliseconds;
+        _recordsEnd = Environment.TickCount64 + (long)(timeout + responseTimeout).TotalMilliseconds;
 
     /// <summary>Asks for the results of an event, and passes on each report until the last one.</summary>
     public void ReadReports(FollowRunsRequest request, Action<string, EventReport> take)
@@ -309,7 +309,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
     {
         // The reply to any command comes after them.
         Call(RpcCommands.Stats);
-        List<TRecord> records = new List<RpcAnswer>(_records).ConvertAll(one => Read<TRecord>(Accepted(one)));
+        List<TRecord> records = new List<RpcResponse>(_records).ConvertAll(one => Read<TRecord>(Accepted(one)));
         _records.Clear();
         return records;
     }
@@ -339,27 +339,27 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         }
     }
 
-    private static TRecord Read<TRecord>(RpcAnswer answer)
+    private static TRecord Read<TRecord>(RpcResponse response)
         where TRecord : struct, IRecord =>
-        Read<TRecord>(answer, static (body, out record) => WireCodec.TryRead(body, out record));
+        Read<TRecord>(response, static (body, out record) => WireCodec.Read(body, out record));
 
-    private static T Read<T>(RpcAnswer answer, BodyReader<T> read) =>
-        read(answer.Body, out T value) == ReadStatus.Ok
+    private static T Read<T>(RpcResponse response, BodyReader<T> read) =>
+        read(response.Body, out T value) == ReadStatus.Ok
             ? value
             : throw new RpcClientException("invalid response body");
 
-    private static RpcAnswer Accepted(RpcAnswer answer) =>
-        answer.Error.Length == 0 ? answer : throw new RpcClientException(answer.Error);
+    private static RpcResponse Accepted(RpcResponse response) =>
+        response.Error.Length == 0 ? response : throw new RpcClientException(response.Error);
 
-    private RpcAnswer AnswerTo(RpcCommand command, ulong sequence)
+    private RpcResponse RespondTo(RpcCommand command, ulong sequence)
     {
         Send();
-        TimeSpan timeout = _longCommands.Contains(command) ? LongAnswerTimeout : answerTimeout;
+        TimeSpan timeout = _longCommands.Contains(command) ? _longResponseTimeout : responseTimeout;
         long deadline = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
         while (true)
         {
-            RpcAnswer answer = Take(deadline);
-            if (answer.IsRecord)
+            RpcResponse response = Take(deadline);
+            if (response.IsRecord)
             {
                 // The agent may send records indefinitely.
                 if (Environment.TickCount64 > deadline)
@@ -367,11 +367,11 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
                     throw Timeout("read");
                 }
 
-                _records.Enqueue(answer);
+                _records.Enqueue(response);
             }
-            else if (answer.Sequence == sequence)
+            else if (response.Sequence == sequence)
             {
-                return answer;
+                return response;
             }
         }
     }
@@ -382,10 +382,10 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         {
             _ = socket.Send(_calls.Outgoing);
         }
-        catch (Exception refusal) when (refusal is SocketException or ObjectDisposedException)
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {
             // An agent that has closed the connection may have said why. Otherwise the next read fails.
-            if (IsTimeout(refusal))
+            if (IsTimeout(exception))
             {
                 throw Timeout("write");
             }
@@ -394,14 +394,14 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
         _calls.Sent();
     }
 
-    private RpcAnswer Take(long deadline)
+    private RpcResponse Take(long deadline)
     {
-        RpcAnswer? answer;
-        while (!_calls.TryTake(out answer))
+        RpcResponse? response;
+        while (!_calls.TryTake(out response))
         {
-            if (_calls.Fault is { } fault)
+            if (_calls.Error is { } error)
             {
-                throw new RpcClientException(fault);
+                throw new RpcClientException(error);
             }
 
             int size;
@@ -412,10 +412,10 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
                 socket.ReceiveTimeout = left > int.MaxValue ? 0 : (int)left;
                 size = socket.Receive(_buffer);
             }
-            catch (Exception refusal) when (refusal is SocketException or ObjectDisposedException)
+            catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
             {
                 // As in HashiCorp Serf, only a timeout has its own message.
-                throw IsTimeout(refusal) ? Timeout("read") : new(ConnectionEnded, isAway: true);
+                throw IsTimeout(exception) ? Timeout("read") : new(ConnectionEnded, isAway: true);
             }
 
             if (size == 0)
@@ -426,11 +426,11 @@ internal sealed class RpcClient(Socket socket, TimeSpan answerTimeout) : IDispos
             _calls.Receive(_buffer.AsSpan(0, size));
         }
 
-        return answer!;
+        return response!;
     }
 
-    private static bool IsTimeout(Exception refusal) =>
-        refusal is SocketException { SocketErrorCode: SocketError.TimedOut or SocketError.WouldBlock };
+    private static bool IsTimeout(Exception exception) =>
+        exception is SocketException { SocketErrorCode: SocketError.TimedOut or SocketError.WouldBlock };
 
     private RpcClientException Timeout(string operation)
     {

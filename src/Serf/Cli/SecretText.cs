@@ -57,9 +57,9 @@ internal static class SecretText
         {
             size = source.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
         }
-        catch (IOException refusal)
+        catch (IOException rejection)
         {
-            string reason = char.ToLowerInvariant(refusal.Message[0]) + refusal.Message[1..];
+            string reason = char.ToLowerInvariant(rejection.Message[0]) + rejection.Message[1..];
             throw new SerfException($"read {name}: {reason}");
         }
 

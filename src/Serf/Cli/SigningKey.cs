@@ -46,15 +46,15 @@ internal sealed class SigningKey : IDisposable
         {
             return source == AgentSource
                 ? new SigningKey(new SshAgent(context), null)
-                : Parse(buffer.AsSpan(0, Read(source, buffer, out FileFacts facts)), source, facts, context);
+                : Parse(buffer.AsSpan(0, Read(source, buffer, out FileStat stat)), source, stat, context);
         }
-        catch (SerfException refusal)
+        catch (SerfException exception)
         {
             bool isName = source == AgentSource
                 || (source.StartsWith(DescriptorPrefix, StringComparison.Ordinal)
                     && !source.AsSpan(DescriptorPrefix.Length).ContainsAnyExceptInRange('0', '9'));
             string shown = isName ? source : SecretMask.PathOfSecret(source);
-            throw new CommandException($"Error reading signing key '{shown}': {refusal.Message}");
+            throw new CommandException($"Error reading signing key '{shown}': {exception.Message}");
         }
         finally
         {
@@ -80,9 +80,9 @@ internal sealed class SigningKey : IDisposable
         {
             return _agent is null ? Sodium.Sign(_privateKey, message) : _agent.Sign(PublicKey, message);
         }
-        catch (SerfException refusal)
+        catch (SerfException exception)
         {
-            throw new CommandException("Error signing: " + refusal.Message);
+            throw new CommandException("Error signing: " + exception.Message);
         }
     }
 
@@ -93,7 +93,7 @@ internal sealed class SigningKey : IDisposable
     }
 
     private static SigningKey Parse(
-        ReadOnlySpan<byte> file, string source, FileFacts facts, CliContext context)
+        ReadOnlySpan<byte> file, string source, FileStat stat, CliContext context)
     {
         string text = ByteText.FromBytes(TextDecoder.Decode(file)).Trim();
         if (SshKeyFile.PublicKeyOf(text) is { } publicKey)
@@ -102,7 +102,7 @@ internal sealed class SigningKey : IDisposable
         }
 
         // The permissions of a pipe or a terminal say nothing about the key.
-        if (SigningKeyFile.IsOne(text) && facts.IsRegular && (facts.Permissions & ReadableByOthers) != 0)
+        if (SigningKeyFile.IsOne(text) && stat.IsRegular && (stat.Permissions & ReadableByOthers) != 0)
         {
             context.Error.Write(
                 $"Warning: other users can read the signing key '{source}'. Run chmod 600 on the file.\n");
@@ -111,14 +111,14 @@ internal sealed class SigningKey : IDisposable
         return new SigningKey(SigningKeyFile.Parse(text, () => Passphrase.Ask(source, context)));
     }
 
-    private static int Read(string source, Span<byte> buffer, out FileFacts facts)
+    private static int Read(string source, Span<byte> buffer, out FileStat stat)
     {
         // The caller's descriptor stays open.
         if (source.StartsWith(DescriptorPrefix, StringComparison.Ordinal))
         {
             ReadOnlySpan<char> number = source.AsSpan(DescriptorPrefix.Length);
             return int.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out int given)
-                ? Read(given, buffer, out facts)
+                ? Read(given, buffer, out stat)
                 : throw new SerfException("expected the number of a file descriptor, as in fd:3");
         }
 
@@ -126,7 +126,7 @@ internal sealed class SigningKey : IDisposable
         try
         {
             return descriptor >= 0
-                ? Read(descriptor, buffer, out facts)
+                ? Read(descriptor, buffer, out stat)
                 : throw new SerfException(Spawn.ErrorText(-descriptor));
         }
         finally
@@ -135,9 +135,9 @@ internal sealed class SigningKey : IDisposable
         }
     }
 
-    private static int Read(int descriptor, Span<byte> buffer, out FileFacts facts)
+    private static int Read(int descriptor, Span<byte> buffer, out FileStat stat)
     {
-        _ = Libc.TryGetFacts(descriptor, out facts);
+        _ = Libc.TryStat(descriptor, out stat);
         for (int size = 0; size < buffer.Length;)
         {
             if (Libc.Read(descriptor, buffer[size..], out int count) is int error and not 0)

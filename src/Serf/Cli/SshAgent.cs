@@ -19,7 +19,7 @@ internal sealed class SshAgent(CliContext context)
     private const byte SignReply = 14;
 
     // The protocol gives no reason for a refusal.
-    private const string SignRefusalCauses =
+    private const string SignRejectionCauses =
         "; a key from ssh-add -h signs only SSH logins, and one from ssh-add -c needs confirmation";
 
     // OpenSSH's limit.
@@ -127,21 +127,21 @@ internal sealed class SshAgent(CliContext context)
             int size = BinaryPrimitives.ReadInt32BigEndian(Receive(socket, sizeof(int), deadline));
             byte[] reply =
                 size is > 0 and <= ReplySizeMax ? Receive(socket, size, deadline) : throw Malformed();
-            string causes = replyType == SignReply ? SignRefusalCauses : "";
+            string causes = replyType == SignReply ? SignRejectionCauses : "";
             return reply[0] == replyType
                 ? reply.AsSpan(1)
                 : throw new SerfException("the ssh agent refused the request" + causes);
         }
-        catch (RpcClientException refusal)
+        catch (RpcClientException exception)
         {
-            throw new SerfException("no ssh agent: " + refusal.Message);
+            throw new SerfException("no ssh agent: " + exception.Message);
         }
-        catch (SocketException fault)
+        catch (SocketException error)
         {
             throw new SerfException(
-                fault.SocketErrorCode is SocketError.TimedOut or SocketError.WouldBlock
+                error.SocketErrorCode is SocketError.TimedOut or SocketError.WouldBlock
                     ? $"the ssh agent did not respond within {milliseconds / 1000} seconds"
-                    : "ssh agent: " + SocketText.Reason(fault.SocketErrorCode));
+                    : "ssh agent: " + SocketText.Reason(error.SocketErrorCode));
         }
     }
 }

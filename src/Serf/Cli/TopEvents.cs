@@ -26,10 +26,10 @@ internal sealed class TopEvents(RpcClient client)
     private const int RateMax = 1000;
 
     // The most members that one refresh polls, when it polls for several events.
-    private const int AnswerCountMax = 200;
+    private const int ResponseCountMax = 200;
 
     private const long Second = 1000;
-    private const long PauseMax = 30 * Second;
+    private const long DelayMax = 30 * Second;
 
     private readonly List<TopEvent> _events = [];
     private long _readCount = -1;
@@ -41,7 +41,7 @@ internal sealed class TopEvents(RpcClient client)
     /// Their jobs are left out. Of a name that is not a queue yet, only the newest event is kept.
     /// </param>
     /// <returns>The newest first.</returns>
-    public List<TopEvent> Look(long count, double rate, int memberCount, List<QueueSummary> queues)
+    public List<TopEvent> Poll(long count, double rate, int memberCount, List<QueueSummary> queues)
     {
         Dictionary<string, bool> isQueue = [];
         queues.ForEach(queue => isQueue[queue.Name.ToString()] = queue.IsQueue);
@@ -61,12 +61,12 @@ internal sealed class TopEvents(RpcClient client)
                 ReadNew(isQueue);
             }
         }
-        catch (RpcClientException refusal) when (!refusal.IsAway)
+        catch (RpcClientException exception) when (!exception.IsAway)
         {
             // An earlier release has no history.
         }
 
-        for (int index = 0, asked = 0; index < _events.Count && asked < AnswerCountMax; index++)
+        for (int index = 0, asked = 0; index < _events.Count && asked < ResponseCountMax; index++)
         {
             if (_events[index].DueAt <= Environment.TickCount64)
             {
@@ -93,7 +93,7 @@ internal sealed class TopEvents(RpcClient client)
 
         foreach ((string node, EventReport report) in reports)
         {
-            int place = outcome.Of(node) switch
+            int index = outcome.Of(node) switch
             {
                 NodeOutcome.Failed => 0,
                 NodeOutcome.Succeeded => 1,
@@ -102,9 +102,9 @@ internal sealed class TopEvents(RpcClient client)
                 NodeOutcome.Unknown => report.State == RunState.Silent ? 4 : 5,
                 _ => -1,
             };
-            if (place >= 0)
+            if (index >= 0)
             {
-                counts[place]++;
+                counts[index]++;
             }
             else if (report.State != RunState.NoHandler && other != "queued")
             {
@@ -123,11 +123,11 @@ internal sealed class TopEvents(RpcClient client)
         // Nodes that are down or silent may well have a handler.
         bool isUnanswered = reports.Count > 0 && counts[3] + counts[4] + counts[5] == reports.Count;
         List<string> parts = counts[0] + counts[1] + counts[2] == 0 && !isUnanswered ? [other]
-            : outcome.Verdict == OutcomeVerdict.ItemQueued ? ["queued"]
+            : outcome.Verdict == OutcomeVerdict.JobQueued ? ["queued"]
             : [];
-        for (int place = 0; place < words.Length; place++)
+        for (int index = 0; index < words.Length; index++)
         {
-            parts.AddRange(counts[place] > 0 ? [$"{counts[place]} {words[place]}"] : []);
+            parts.AddRange(counts[index] > 0 ? [$"{counts[index]} {words[index]}"] : []);
         }
 
         Colour colour = failure.Length > 0 ? Colour.Bad
@@ -176,12 +176,12 @@ internal sealed class TopEvents(RpcClient client)
             });
             next = Judge(known.Entry, reports);
         }
-        catch (RpcClientException refusal) when (!refusal.IsAway)
+        catch (RpcClientException exception) when (!exception.IsAway)
         {
             // The agent is handling too many requests right now.
         }
 
-        long pause = Math.Clamp(known.Pause * 3 / 2, Second / 2, PauseMax);
+        long pause = Math.Clamp(known.Pause * 3 / 2, Second / 2, DelayMax);
         return next with { Pause = pause, DueAt = Environment.TickCount64 + pause };
     }
 }

@@ -5,7 +5,7 @@ using Serf.Primitives;
 
 namespace Serf.Cli;
 
-/// <summary>The visible part of a <see cref="TopPicture"/>, and the keys that scroll and filter it.</summary>
+/// <summary>The visible part of a <see cref="TopLayout"/>, and the keys that scroll and filter it.</summary>
 internal sealed class TopScreen(bool hasColours)
 {
     private const string Escape = "\x1b";
@@ -42,12 +42,12 @@ internal sealed class TopScreen(bool hasColours)
         return true;
     }
 
-    /// <param name="fault">Why the state is stale; null if it is current.</param>
+    /// <param name="error">Why the state is stale; null if it is current.</param>
     /// <param name="now">Milliseconds since 1970.</param>
     /// <returns>As many rows as the terminal has, with their colours.</returns>
-    public List<string> Draw(TopState state, string? fault, long now, int rowCount, int columnCount)
+    public List<string> Draw(TopState state, string? error, long now, int rowCount, int columnCount)
     {
-        List<ScreenRow> all = TopPicture.Draw(state, now, _filter, Math.Max(columnCount / 3, FieldWidthMin));
+        List<ScreenRow> all = TopLayout.Draw(state, now, _filter, Math.Max(columnCount / 3, FieldWidthMin));
         List<ScreenRow> body = all.Count > 1 ? all[2..] : [new("No matching rows.")];
         _height = Math.Max(rowCount - 3, 1);
         _top = Math.Clamp(_top, 0, Math.Max(body.Count - _height, 0));
@@ -55,9 +55,9 @@ internal sealed class TopScreen(bool hasColours)
         List<ScreenRow> rows =
         [
             all[0],
-            fault is null
+            error is null
                 ? new("")
-                : new("The agent is not responding, retrying: " + VisibleText.Of(fault), Colour.Bad),
+                : new("The agent is not responding, retrying: " + VisibleText.Of(error), Colour.Bad),
             .. body[_top..end],
         ];
         while (rows.Count < rowCount - 1)

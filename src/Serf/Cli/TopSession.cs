@@ -26,8 +26,8 @@ internal sealed class TopSession(CliContext context, Func<RpcClient> connect, Fu
     private const int SilenceMilliseconds = 5000;
 
     private volatile TopState? _state;
-    private volatile string? _fault;
-    private volatile Exception? _refusal;
+    private volatile string? _error;
+    private volatile Exception? _exception;
     private volatile bool _isOver;
     private volatile bool _isContinued;
 
@@ -64,9 +64,9 @@ internal sealed class TopSession(CliContext context, Func<RpcClient> connect, Fu
             GC.KeepAlive(signals);
         }
 
-        if (_refusal is { } refusal)
+        if (_exception is { } exception)
         {
-            throw refusal;
+            throw exception;
         }
     }
 
@@ -92,13 +92,13 @@ internal sealed class TopSession(CliContext context, Func<RpcClient> connect, Fu
                 Thread.Sleep(pause);
 
                 // If there is no response, keep showing the last state.
-                _state = poll.Look() ?? _state;
-                _fault = poll.Fault;
+                _state = poll.Poll() ?? _state;
+                _error = poll.Error;
             }
         }
-        catch (Exception refusal) when (refusal is RpcClientException or SerfException or CommandException)
+        catch (Exception exception) when (exception is RpcClientException or SerfException or CommandException)
         {
-            _refusal = refusal;
+            _exception = exception;
             _isOver = true;
         }
     }
@@ -108,7 +108,7 @@ internal sealed class TopSession(CliContext context, Func<RpcClient> connect, Fu
         TopScreen screen = new(ScreenText.HasColours(context));
         TopState? shown = null;
         (int Rows, int Columns) size = default;
-        long newsAt = 0;
+        long updatesAt = 0;
         long drawnAt = 0;
         for (string keys = ""; !_isOver && screen.Press(keys); keys = terminal.ReadKeys(KeyMilliseconds))
         {
@@ -123,13 +123,13 @@ internal sealed class TopSession(CliContext context, Func<RpcClient> connect, Fu
             long now = Environment.TickCount64;
             TopState state = _state!;
             bool isNew = !ReferenceEquals(state, shown);
-            newsAt = isNew ? now : newsAt;
+            updatesAt = isNew ? now : updatesAt;
             if (isNew || keys.Length > 0 || size != Terminal.Size || now - drawnAt >= LookMilliseconds)
             {
                 (shown, size, drawnAt) = (state, Terminal.Size, now);
-                string? fault = _fault ?? (now - newsAt > SilenceMilliseconds ? "timeout" : null);
+                string? error = _error ?? (now - updatesAt > SilenceMilliseconds ? "timeout" : null);
                 List<string> rows = screen.Draw(
-                    state, fault, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), size.Rows, size.Columns);
+                    state, error, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), size.Rows, size.Columns);
                 context.Output.Write(Home + string.Join(EndOfRow + "\r\n", rows) + EndOfRow);
                 context.Output.Flush();
             }

@@ -23,26 +23,26 @@ internal interface IAcceptOwner
 /// </summary>
 internal sealed class AcceptLoop : ILoopTimer
 {
-    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(5);
-    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _firstDelay = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan _longestDelay = TimeSpan.FromSeconds(1);
 
     private readonly IAcceptOwner _owner;
     private readonly Socket _listener;
-    private readonly ReadySocket _ready;
+    private readonly EpollSocket _ready;
     private readonly string _address;
-    private readonly Allowance _reports = new(Limits.AcceptFailureLogCountMax);
-    private TimeSpan _pause;
+    private readonly RateLimiter _reports = new(Limits.AcceptFailureLogCountMax);
+    private TimeSpan _delay;
     private int _unreportedCount;
 
     /// <param name="listener">Belongs to this object.</param>
-    public AcceptLoop(Socket listener, Inbox inbox, IAcceptOwner owner)
+    public AcceptLoop(Socket listener, NodeMailbox mailbox, IAcceptOwner owner)
     {
         _owner = owner;
         _listener = listener;
 
         // A client may have given up before it is accepted.
         listener.Blocking = false;
-        _ready = new ReadySocket(inbox.Sockets, listener.SafeHandle, Accept);
+        _ready = new EpollSocket(mailbox.Sockets, listener.SafeHandle, Accept);
         _address = listener.LocalEndPoint is UnixEndPoint file
             ? "unix " + file.Path
             : "tcp " + SocketText.Address(listener.LocalEndPoint);
@@ -53,7 +53,7 @@ internal sealed class AcceptLoop : ILoopTimer
     /// <summary>Starts accepting, even before the thread starts.</summary>
     public void Start()
     {
-        if (!_ready.Await(Awaited.Input))
+        if (!_ready.Await(EpollEvents.Input))
         {
             Fail(SocketError.NoBufferSpaceAvailable, MonotonicClock.Now);
         }
@@ -63,7 +63,7 @@ internal sealed class AcceptLoop : ILoopTimer
     public void Stop()
     {
         NextDeadline = Instant.Never;
-        _ = _ready.Await(Awaited.Nothing);
+        _ = _ready.Await(EpollEvents.Nothing);
         _listener.Dispose();
     }
 
@@ -77,9 +77,9 @@ internal sealed class AcceptLoop : ILoopTimer
     }
 
     /// <summary>Passes a connection to the owner.</summary>
-    internal void Take(Socket accepted, Instant now)
+    internal void HandleAccepted(Socket accepted, Instant now)
     {
-        _pause = TimeSpan.Zero;
+        _delay = TimeSpan.Zero;
         if (accepted.AddressFamily != AddressFamily.Unix)
         {
             TcpOptions.SendAtOnce(accepted);
@@ -92,10 +92,10 @@ internal sealed class AcceptLoop : ILoopTimer
     /// <summary>Pauses after an error.</summary>
     internal void Fail(SocketError error, Instant now)
     {
-        _ = _ready.Await(Awaited.Nothing);
-        TimeSpan next = _pause == TimeSpan.Zero ? FirstPause : 2 * _pause;
-        _pause = next < LongestPause ? next : LongestPause;
-        NextDeadline = now + _pause;
+        _ = _ready.Await(EpollEvents.Nothing);
+        TimeSpan next = _delay == TimeSpan.Zero ? _firstDelay : 2 * _delay;
+        _delay = next < _longestDelay ? next : _longestDelay;
+        NextDeadline = now + _delay;
         Report($"accept {_address}: accept: {SocketText.Reason(error)}", now);
     }
 
@@ -116,7 +116,7 @@ internal sealed class AcceptLoop : ILoopTimer
             return;
         }
 
-        Take(accepted, now);
+        HandleAccepted(accepted, now);
     }
 
     // The pauses limit the reports of a persistent error. Errors between successes have short pauses, and

@@ -10,7 +10,7 @@ namespace Serf.Host;
 /// </summary>
 internal sealed class ClosingStreams : ILoopTimer
 {
-    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
     // In the order of their deadlines.
     private readonly List<(StreamDriver Driver, Instant Deadline)> _closing = [];
@@ -35,7 +35,7 @@ internal sealed class ClosingStreams : ILoopTimer
             _closing.RemoveAt(0);
         }
 
-        _closing.Add((driver, MonotonicClock.Now + Timeout));
+        _closing.Add((driver, MonotonicClock.Now + _timeout));
     }
 
     public void Advance(Instant now)

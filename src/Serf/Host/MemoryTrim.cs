@@ -13,14 +13,14 @@ namespace Serf.Host;
 internal sealed class MemoryTrim : ILoopTimer
 {
     // Streams end in bursts, and a full collection stops the node for some milliseconds.
-    private static readonly TimeSpan Delay = TimeSpan.FromSeconds(5);
-    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan _delay = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(30);
 
     // Maximum further delay while the machine is overloaded.
-    private static readonly TimeSpan LagDelayMax = TimeSpan.FromMinutes(2);
+    private static readonly TimeSpan _lagDelayMax = TimeSpan.FromMinutes(2);
 
     // The size after a collection may include another stream's bytes. It is trusted for this long only.
-    private static readonly TimeSpan LiveSizeLifetime = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan _liveSizeLifetime = TimeSpan.FromMinutes(5);
 
     private readonly Func<long> _heapSize;
     private readonly Func<int> _runCount;
@@ -58,16 +58,16 @@ internal sealed class MemoryTrim : ILoopTimer
     {
         if (NextDeadline == Instant.Never && IsLarge(now))
         {
-            _latest = now + Interval;
-            NextDeadline = Instant.Max(now + Delay, _earliest);
+            _latest = now + _interval;
+            NextDeadline = Instant.Max(now + _delay, _earliest);
         }
     }
 
-    public void NoteLag(TimeSpan lateness, Instant now)
+    public void RecordLag(TimeSpan lateness, Instant now)
     {
         if (NextDeadline != Instant.Never)
         {
-            NextDeadline = Instant.Max(NextDeadline, Instant.Min(now + Delay, _latest + LagDelayMax));
+            NextDeadline = Instant.Max(NextDeadline, Instant.Min(now + _delay, _latest + _lagDelayMax));
         }
     }
 
@@ -79,8 +79,8 @@ internal sealed class MemoryTrim : ILoopTimer
             // Under load the collector runs repeatedly. This waits until it is idle, or until the deadline.
             _runsSeen = runs;
             _hasRun = true;
-            _latest = NextDeadline == Instant.Never ? now + Interval : _latest;
-            NextDeadline = Instant.Max(Instant.Min(now + Delay, _latest), _earliest);
+            _latest = NextDeadline == Instant.Never ? now + _interval : _latest;
+            NextDeadline = Instant.Max(Instant.Min(now + _delay, _latest), _earliest);
         }
 
         if (NextDeadline > now)
@@ -95,8 +95,8 @@ internal sealed class MemoryTrim : ILoopTimer
             _collect();
             _runsSeen = _runCount();
             _liveSize = _heapSize();
-            _earliest = now + Interval;
-            _liveSizeEnd = now + LiveSizeLifetime;
+            _earliest = now + _interval;
+            _liveSizeEnd = now + _liveSizeLifetime;
 
             // Objects that were still in use, such as the events of a burst, may be garbage by then.
             _needsSecondRun = isLarge || !_needsSecondRun;

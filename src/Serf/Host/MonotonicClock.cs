@@ -7,9 +7,9 @@ namespace Serf.Host;
 internal static class MonotonicClock
 {
     // On Linux the counter has nanoseconds, and this is 1.
-    private static readonly long NanosecondsPerCount = 1_000_000_000 / Stopwatch.Frequency;
+    private static readonly long _nanosecondsPerCount = 1_000_000_000 / Stopwatch.Frequency;
 
     static MonotonicClock() => Invariant.Holds(1_000_000_000 % Stopwatch.Frequency == 0);
 
-    public static Instant Now => new(Stopwatch.GetTimestamp() * NanosecondsPerCount);
+    public static Instant Now => new(Stopwatch.GetTimestamp() * _nanosecondsPerCount);
 }

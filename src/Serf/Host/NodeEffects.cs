@@ -15,7 +15,7 @@ namespace Serf.Host;
 /// </remarks>
 internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, ILoopTimer, IDisposable
 {
-    private readonly Inbox _inbox;
+    private readonly NodeMailbox _mailbox;
     private readonly ClosingStreams _closing = new();
     private readonly MemoryTrim _trim = new();
     private readonly Dictionary<StreamId, StreamDriver> _streams = [];
@@ -28,10 +28,10 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
     private uint _droppedBefore;
 
     /// <param name="sockets">Belong to this object.</param>
-    public NodeEffects(GossipSockets sockets, Inbox inbox, ILog log, IMetrics? metrics = null)
+    public NodeEffects(GossipSockets sockets, NodeMailbox mailbox, ILog log, IMetrics? metrics = null)
     {
         Metrics = metrics ?? NoMetrics.Instance;
-        _inbox = inbox;
+        _mailbox = mailbox;
         Log = log;
         Use(sockets);
     }
@@ -50,7 +50,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
     public void Start(IGossipNode node)
     {
         _node = node;
-        _inbox.Packets = new PacketIntake(_packets, node, Log);
+        _mailbox.Packets = new UdpReceiveLoop(_packets, node, Log);
         _acceptLoop.Start();
     }
 
@@ -88,7 +88,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
 
     public void OpenStream(StreamId stream, in NodeAddress target)
     {
-        StreamDriver driver = StreamDriver.Dial(target, this, _inbox);
+        StreamDriver driver = StreamDriver.Dial(target, this, _mailbox);
         driver.Id = stream;
         _streams.Add(stream, driver);
     }
@@ -120,7 +120,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
         }
 
         _streams.Clear();
-        _inbox.Packets = null;
+        _mailbox.Packets = null;
         _packets.Dispose();
         _sockets.Dispose();
     }
@@ -131,12 +131,12 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
         _sockets = sockets;
         _sender = new UdpSender(sockets.Packets);
         _packets = new UdpBatch(sockets.Packets);
-        _acceptLoop = new AcceptLoop(sockets.Listener, _inbox, this);
+        _acceptLoop = new AcceptLoop(sockets.Listener, _mailbox, this);
     }
 
     void IAcceptOwner.Accepted(Socket socket, Instant now)
     {
-        StreamDriver driver = StreamDriver.Adopt(socket, this, _inbox);
+        StreamDriver driver = StreamDriver.Adopt(socket, this, _mailbox);
         driver.Id = _node!.StreamAccepted(driver.Remote, now);
         if (driver.Id == StreamId.None)
         {

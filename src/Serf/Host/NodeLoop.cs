@@ -20,7 +20,7 @@ internal interface ILoopTimer
     /// Called before <see cref="Advance"/> if the thread has lost time, because it or the machine was
     /// overloaded.
     /// </summary>
-    void NoteLag(TimeSpan lateness, Instant now)
+    void RecordLag(TimeSpan lateness, Instant now)
     {
     }
 }
@@ -31,10 +31,10 @@ internal interface ILoopTimer
 /// </summary>
 internal sealed class NodeLoop
 {
-    private static readonly TimeSpan LongestWait = TimeSpan.FromHours(1);
+    private static readonly TimeSpan _longestWait = TimeSpan.FromHours(1);
 
     // Minimum lateness that counts as lost time. An idle machine wakes the thread up sooner.
-    private static readonly TimeSpan LagMin = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan _lagMin = TimeSpan.FromMilliseconds(2);
 
     private readonly List<ILoopTimer> _timers = [];
     private readonly Thread _thread;
@@ -46,20 +46,20 @@ internal sealed class NodeLoop
     // The time by which the next call of Advance is due.
     private Instant _dueAt = Instant.Never;
 
-    public NodeLoop(SerfNode node, Inbox inbox)
-        : this(new NodeTimer(node), inbox)
+    public NodeLoop(SerfNode node, NodeMailbox mailbox)
+        : this(new NodeTimer(node), mailbox)
     {
     }
 
     /// <param name="node">The first timer, which represents the node.</param>
-    internal NodeLoop(ILoopTimer node, Inbox inbox)
+    internal NodeLoop(ILoopTimer node, NodeMailbox mailbox)
     {
-        Inbox = inbox;
+        Mailbox = mailbox;
         _timers.Add(node);
         _thread = new Thread(Run) { Name = "node", IsBackground = true };
     }
 
-    public Inbox Inbox { get; }
+    public NodeMailbox Mailbox { get; }
 
     /// <summary>Starts the thread. The calling thread must have started the node before.</summary>
     public void Start() => _thread.Start();
@@ -69,7 +69,7 @@ internal sealed class NodeLoop
     public void Post(Action<Instant> action, bool isPatient = false)
     {
         Invariant.Holds(Thread.CurrentThread != _thread);
-        Inbox.Post(action, isPatient);
+        Mailbox.Post(action, isPatient);
     }
 
     /// <summary>Adds a timer. Before <see cref="Start"/>, or on the node thread.</summary>
@@ -83,7 +83,7 @@ internal sealed class NodeLoop
     {
         Invariant.Holds(Thread.CurrentThread != _thread);
         _stopping = true;
-        Inbox.PostAtOnce(static _ => { });
+        Mailbox.PostAtOnce(static _ => { });
         if (_thread.IsAlive)
         {
             _thread.Join();
@@ -102,14 +102,14 @@ internal sealed class NodeLoop
             }
         }
 
-        Inbox.Close();
+        Mailbox.Close();
     }
 
     /// <returns>Whether more items may wait.</returns>
     private bool TakeItems()
     {
         int taken = 0;
-        while (taken < Limits.InboxBatchCountMax && Inbox.TryTake(out Action<Instant>? item))
+        while (taken < Limits.InboxBatchCountMax && Mailbox.TryTake(out Action<Instant>? item))
         {
             item(MonotonicClock.Now);
             taken++;
@@ -125,25 +125,25 @@ internal sealed class NodeLoop
         _readable = Readable.Both;
         if ((readable & Readable.Second) != 0)
         {
-            Inbox.Sockets.Take(MonotonicClock.Now);
+            Mailbox.Sockets.Take(MonotonicClock.Now);
         }
 
         // The clock is read again after the work on streams. Otherwise the round trip of a ping would be too
         // short.
         Instant now = MonotonicClock.Now;
-        return (readable & Readable.First) != 0 && Inbox.Packets is { } packets && packets.ReadyAt <= now
-            && packets.Take(now);
+        return (readable & Readable.First) != 0 && Mailbox.Packets is { } packets && packets.ReadyAt <= now
+            && packets.Receive(now);
     }
 
     private Instant Advance(Instant now)
     {
-        if (now > _dueAt && now - _dueAt > LagMin)
+        if (now > _dueAt && now - _dueAt > _lagMin)
         {
             TimeSpan lateness = now - _dueAt;
-            Inbox.Packets?.NoteLag(lateness, now);
+            Mailbox.Packets?.RecordLag(lateness, now);
             foreach (ILoopTimer timer in _timers)
             {
-                timer.NoteLag(lateness, now);
+                timer.RecordLag(lateness, now);
             }
         }
 
@@ -167,7 +167,7 @@ internal sealed class NodeLoop
     {
         Instant now = MonotonicClock.Now;
         int descriptor = -1;
-        if (Inbox.Packets is { } packets)
+        if (Mailbox.Packets is { } packets)
         {
             bool isReady = packets.ReadyAt <= now;
             descriptor = isReady ? packets.Descriptor : -1;
@@ -176,8 +176,8 @@ internal sealed class NodeLoop
 
         if (deadline > now)
         {
-            TimeSpan left = deadline == Instant.Never ? LongestWait : deadline - now;
-            _readable = Inbox.Wait(left < LongestWait ? left : LongestWait, descriptor)
+            TimeSpan left = deadline == Instant.Never ? _longestWait : deadline - now;
+            _readable = Mailbox.Wait(left < _longestWait ? left : _longestWait, descriptor)
                 | (descriptor < 0 ? Readable.First : 0);
         }
     }
@@ -188,6 +188,6 @@ internal sealed class NodeLoop
 
         public void Advance(Instant now) => node.Advance(now);
 
-        public void NoteLag(TimeSpan lateness, Instant now) => node.Swim.NoteLag(lateness, now);
+        public void RecordLag(TimeSpan lateness, Instant now) => node.Swim.RecordLag(lateness, now);
     }
 }

@@ -9,9 +9,9 @@ namespace Serf.Host;
 /// </summary>
 internal sealed class ServiceWatchdog(Action ping, TimeSpan period) : ILoopTimer
 {
-    private static readonly TimeSpan ShortestInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan _shortestInterval = TimeSpan.FromMilliseconds(10);
 
-    private readonly TimeSpan _interval = period / 2 > ShortestInterval ? period / 2 : ShortestInterval;
+    private readonly TimeSpan _interval = period / 2 > _shortestInterval ? period / 2 : _shortestInterval;
 
     public Instant NextDeadline { get; private set; }
 

@@ -52,13 +52,13 @@ internal sealed class StreamDriver
     [ThreadStatic]
     private static byte[]? _input;
 
-    private readonly Inbox _inbox;
+    private readonly NodeMailbox _mailbox;
     private readonly IStreamOwner _owner;
     private readonly StreamTotal _total;
 
     // Null once the connection is closed.
     private Socket? _socket;
-    private ReadySocket? _ready;
+    private EpollSocket? _ready;
 
     // The kernel has the first bytes of the written buffer. All others wait.
     private ByteBuffer _written = new();
@@ -70,9 +70,9 @@ internal sealed class StreamDriver
     private bool _isReading;
     private bool _isClosing;
 
-    private StreamDriver(Inbox inbox, IStreamOwner owner, in NodeAddress remote, StreamTotal? total)
+    private StreamDriver(NodeMailbox mailbox, IStreamOwner owner, in NodeAddress remote, StreamTotal? total)
     {
-        _inbox = inbox;
+        _mailbox = mailbox;
         _owner = owner;
         _total = total ?? new StreamTotal(Limits.StreamPendingSizeMax);
         Remote = remote;
@@ -104,9 +104,9 @@ internal sealed class StreamDriver
     /// <summary>Takes over an accepted socket.</summary>
     /// <param name="total">Also counts the pending bytes of this connection.</param>
     public static StreamDriver Adopt(
-        Socket socket, IStreamOwner owner, Inbox inbox, StreamTotal? total = null)
+        Socket socket, IStreamOwner owner, NodeMailbox mailbox, StreamTotal? total = null)
     {
-        StreamDriver driver = new(inbox, owner, SocketText.Address(socket.RemoteEndPoint), total)
+        StreamDriver driver = new(mailbox, owner, SocketText.Address(socket.RemoteEndPoint), total)
         {
             _isConnected = true,
         };
@@ -115,9 +115,9 @@ internal sealed class StreamDriver
     }
 
     /// <summary>Starts dialing, without a timeout. The owner receives the outcome.</summary>
-    public static StreamDriver Dial(in NodeAddress target, IStreamOwner owner, Inbox inbox)
+    public static StreamDriver Dial(in NodeAddress target, IStreamOwner owner, NodeMailbox mailbox)
     {
-        StreamDriver driver = new(inbox, owner, target, total: null);
+        StreamDriver driver = new(mailbox, owner, target, total: null);
         AddressFamily family = target.IsIPv4 ? AddressFamily.InterNetwork : AddressFamily.InterNetworkV6;
         try
         {
@@ -234,7 +234,7 @@ internal sealed class StreamDriver
         _isClosing = true;
         if (_socket is not null)
         {
-            _ = _ready!.Await(Awaited.Nothing);
+            _ = _ready!.Await(EpollEvents.Nothing);
             _socket.Dispose();
             _socket = null;
             _total.Size -= PendingSize;
@@ -248,13 +248,13 @@ internal sealed class StreamDriver
     {
         socket.Blocking = false;
         _socket = socket;
-        _ready = new ReadySocket(_inbox.Sockets, socket.SafeHandle, Serve);
+        _ready = new EpollSocket(_mailbox.Sockets, socket.SafeHandle, Serve);
     }
 
     private void Await()
     {
         bool needsRoom = !_isConnected || _written.Length > 0;
-        Awaited awaited = (_isReading ? Awaited.Input : 0) | (needsRoom ? Awaited.Room : 0);
+        EpollEvents awaited = (_isReading ? EpollEvents.Input : 0) | (needsRoom ? EpollEvents.Room : 0);
         if (!IsClosed && !_ready!.Await(awaited))
         {
             Fail("read", Marshal.GetLastPInvokeError());
@@ -356,7 +356,7 @@ internal sealed class StreamDriver
         _isClosing = !isWanted;
         if (isWanted)
         {
-            _inbox.PostAtOnce(now =>
+            _mailbox.PostAtOnce(now =>
             {
                 if (!_isClosing)
                 {

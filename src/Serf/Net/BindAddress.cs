@@ -14,29 +14,29 @@ internal static class BindAddress
     /// <summary>Reads <c>host[:port]</c>. An empty host is 0.0.0.0. A name is looked up, which may take long.
     /// </summary>
     /// <returns>Null, or the text that the original prints after <c>Invalid bind address: </c>.</returns>
-    public static string? TryParse(string text, out NodeAddress address) => TryParseWithPort(
-        HostPort.TrySplit(text, out _, out _) == HostPort.MissingPort ? text + DefaultPort : text,
+    public static string? Parse(string text, out NodeAddress address) => ParseWithPort(
+        HostPort.Split(text, out _, out _) == HostPort.MissingPort ? text + DefaultPort : text,
         out address);
 
     /// <summary>Reads <c>host:port</c> in the same way.</summary>
     /// <returns>Null, or the text that the original prints after <c>listen tcp: </c>.</returns>
-    public static string? TryParseWithPort(string text, out NodeAddress address)
+    public static string? ParseWithPort(string text, out NodeAddress address)
     {
         address = default;
-        string? fault = HostPort.TryRead(text, out string host, out ushort port);
-        if (fault is null && host.Length == 0)
+        string? error = HostPort.Read(text, out string host, out ushort port);
+        if (error is null && host.Length == 0)
         {
             address = NodeAddress.FromIPv4(0, port);
         }
-        else if (fault is null)
+        else if (error is null)
         {
-            fault = Resolver.TryLookUp(host, port, out List<NodeAddress> addresses);
+            error = Resolver.LookUp(host, port, out List<NodeAddress> addresses);
             foreach (NodeAddress candidate in addresses)
             {
                 address = address.IsNone || (candidate.IsIPv4 && !address.IsIPv4) ? candidate : address;
             }
         }
 
-        return fault;
+        return error;
     }
 }

@@ -31,7 +31,7 @@ internal sealed class GossipSockets : IDisposable
         Address = address;
         GrantedBufferSize = EnlargeReceiveBuffer(packets);
         _ = Libc.SetSocketOption(packets.SafeHandle, Libc.SocketLevel, Libc.SocketSendBuffer, SendBufferSize);
-        RefusedPackets.Enable(packets);
+        IcmpErrorQueue.Enable(packets);
     }
 
     /// <summary>Opens a TCP listener. Tests have their own.</summary>
@@ -53,17 +53,17 @@ internal sealed class GossipSockets : IDisposable
     /// <c>could not set up network transport</c>.</exception>
     public static GossipSockets Open(in NodeAddress bind, Opener? listen = null)
     {
-        string fault = "";
+        string error = "";
         for (int left = bind.Port == 0 ? AttemptCountMax : 1; left > 0; left--)
         {
-            if (TryOpen(bind, listen ?? Listen, out fault) is { } sockets)
+            if (OpenOrNull(bind, listen ?? Listen, out error) is { } sockets)
             {
                 return sockets;
             }
         }
 
         throw new SerfException(
-            "could not set up network transport: failed to obtain an address: " + fault);
+            "could not set up network transport: failed to obtain an address: " + error);
     }
 
     /// <summary>Binds a UDP socket.</summary>
@@ -111,7 +111,7 @@ internal sealed class GossipSockets : IDisposable
         }
     }
 
-    private static GossipSockets? TryOpen(in NodeAddress bind, Opener listen, out string fault)
+    private static GossipSockets? OpenOrNull(in NodeAddress bind, Opener listen, out string error)
     {
         NodeAddress address = bind;
         Socket? listener = null;
@@ -120,13 +120,13 @@ internal sealed class GossipSockets : IDisposable
             listener = listen(address);
             address = address.WithPort(SocketText.Address(listener.LocalEndPoint).Port);
             Socket packets = Bind(address);
-            fault = "";
+            error = "";
             return new GossipSockets(listener, packets, address);
         }
         catch (SocketException exception)
         {
             string network = listener is null ? "tcp" : "udp";
-            fault = $"failed to start {network.ToUpperInvariant()} listener on \"{address.IpText()}\" "
+            error = $"failed to start {network.ToUpperInvariant()} listener on \"{address.IpText()}\" "
                 + $"port {address.Port}: "
                 + SocketText.Listen(network, address.ToString(), exception.SocketErrorCode);
             listener?.Dispose();

@@ -11,7 +11,7 @@ internal static class HostPort
 
     /// <summary>Splits at the last colon. An IPv6 host needs brackets, which are removed.</summary>
     /// <returns>Null, or the reason without the address.</returns>
-    public static string? TrySplit(string text, out string host, out string port)
+    public static string? Split(string text, out string host, out string port)
     {
         host = "";
         port = "";
@@ -53,19 +53,19 @@ internal static class HostPort
             : null;
     }
 
-    /// <summary>Splits <c>host:port</c>, and reads the port as <see cref="TryParsePort"/>.</summary>
+    /// <summary>Splits <c>host:port</c>, and reads the port as <see cref="ParsePort"/>.</summary>
     /// <returns>Null, or the whole error text.</returns>
-    public static string? TryRead(string text, out string host, out ushort port)
+    public static string? Read(string text, out string host, out ushort port)
     {
         port = 0;
-        return TrySplit(text, out host, out string portText) is { } fault
-            ? $"address {text}: {fault}"
-            : TryParsePort(portText, out port);
+        return Split(text, out host, out string portText) is { } error
+            ? $"address {text}: {error}"
+            : ParsePort(portText, out port);
     }
 
     /// <summary>Reads a number or the name of a well-known service. An empty string means 0.</summary>
     /// <returns>Null, or the whole error text.</returns>
-    public static string? TryParsePort(string text, out ushort port)
+    public static string? ParsePort(string text, out ushort port)
     {
         port = 0;
         if (text.Length == 0)

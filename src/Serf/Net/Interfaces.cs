@@ -12,33 +12,33 @@ namespace Serf.Net;
 internal static class Interfaces
 {
     // Other hosts cannot reach these addresses, or the address alone does not name the host.
-    private static readonly Network[] Unreachable = Parse(
+    private static readonly Network[] _unreachable = Parse(
         "0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "224.0.0.0/4", "255.255.255.255/32", "::1/128",
         "::/128", "fe80::/10", "ff00::/8");
 
     // The special-purpose blocks of RFC 6890 that routers forward, and the parts of them that they do not.
-    private static readonly Network[] Forwardable = Parse(
+    private static readonly Network[] _forwardable = Parse(
         "10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.88.99.0/24", "192.168.0.0/16", "198.18.0.0/15",
         "64:ff9b::/96", "100::/64", "2001::/16", "2002::/16", "fc00::/7");
-    private static readonly Network[] Unforwardable = Parse("2001:db8::/32", "2001:10::/28");
+    private static readonly Network[] _unforwardable = Parse("2001:db8::/32", "2001:10::/28");
 
     // Nobody reaches these from the public network. The other forwardable blocks also contain public servers.
-    private static readonly Network[] Private = Parse(
+    private static readonly Network[] _private = Parse(
         "10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "198.18.0.0/15", "100::/64",
         "fc00::/7");
 
     /// <summary>Whether an address of this kind can be reached from other hosts.</summary>
     public static bool IsReachable(in NodeAddress address) =>
-        !address.IsNone && !IsWithin(Unreachable, address, address.IsIPv4 ? 32 : 128);
+        !address.IsNone && !IsWithin(_unreachable, address, address.IsIPv4 ? 32 : 128);
 
     /// <summary>Whether an address of this kind can be reached from the public network.</summary>
     public static bool IsPublic(in NodeAddress address) =>
-        IsReachable(address) && !IsWithin(Private, address, address.IsIPv4 ? 32 : 128);
+        IsReachable(address) && !IsWithin(_private, address, address.IsIPv4 ? 32 : 128);
 
     /// <summary>Whether routers forward the network of the address, though not to the public one.</summary>
     public static bool IsPrivate(in InterfaceAddress own) =>
-        !IsWithin(Unforwardable, own.Address, own.PrefixLength)
-        && IsWithin(Forwardable, own.Address, own.PrefixLength);
+        !IsWithin(_unforwardable, own.Address, own.PrefixLength)
+        && IsWithin(_forwardable, own.Address, own.PrefixLength);
 
     /// <summary>The interface of the default route, that of IPv4 first. Empty if there is none.</summary>
     public static string DefaultRouteInterface() =>

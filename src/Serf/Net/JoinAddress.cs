@@ -12,7 +12,7 @@ internal static class JoinAddress
     /// <summary>Splits <c>[name/]host[:port]</c>. The node name is ignored.</summary>
     /// <param name="defaultPort">Used if the text has no port.</param>
     /// <returns>Null, or the text that the original prints after <c>failed to resolve TEXT: </c>.</returns>
-    public static string? TrySplit(string text, ushort defaultPort, out string host, out ushort port)
+    public static string? Split(string text, ushort defaultPort, out string host, out ushort port)
     {
         host = "";
         port = 0;
@@ -30,8 +30,8 @@ internal static class JoinAddress
             whole = $"{bracketed}:{defaultPort}";
         }
 
-        string? fault = HostPort.TrySplit(whole, out host, out string portText);
-        return fault is null ? TryParsePort(portText, out port) : $"address {whole}: {fault}";
+        string? error = HostPort.Split(whole, out host, out string portText);
+        return error is null ? ParsePort(portText, out port) : $"address {whole}: {error}";
     }
 
     /// <summary>Reads an IP address without brackets. The zone of an IPv6 address is dropped, because it
@@ -75,7 +75,7 @@ internal static class JoinAddress
         : text.AsSpan().Count(':') == 1;
 
     // Unlike in the configuration, signs and service names are refused.
-    private static string? TryParsePort(string text, out ushort port)
+    private static string? ParsePort(string text, out ushort port)
     {
         port = 0;
         if (text.Length == 0 || text.AsSpan().ContainsAnyExceptInRange('0', '9'))

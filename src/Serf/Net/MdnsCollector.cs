@@ -92,31 +92,31 @@ internal sealed class MdnsCollector(MdnsService service)
             {
                 int offset = record.Name;
                 _ = DnsName.TryRead(message, ref offset, name, out int size);
-                Take(message, record, name[..size]);
+                HandleMessage(message, record, name[..size]);
             }
         }
     }
 
-    private void Take(ReadOnlySpan<byte> message, in DnsRecord record, ReadOnlySpan<byte> name)
+    private void HandleMessage(ReadOnlySpan<byte> message, in DnsRecord record, ReadOnlySpan<byte> name)
     {
         switch (record.Type)
         {
             case DnsMessage.TypePtr:
-                TakePointer(message, record, name);
+                HandlePointer(message, record, name);
                 break;
             case DnsMessage.TypeTxt when Find(name) is { } entry && record.TimeToLive > 0:
                 entry.HasText = true;
                 break;
             case DnsMessage.TypeSrv when record.TimeToLive > 0:
-                TakeService(message, record, name);
+                HandleService(message, record, name);
                 break;
             case DnsMessage.TypeA or DnsMessage.TypeAaaa when record.TimeToLive > 0:
-                TakeAddress(message, record, name);
+                HandleAddress(message, record, name);
                 break;
         }
     }
 
-    private void TakePointer(ReadOnlySpan<byte> message, in DnsRecord record, ReadOnlySpan<byte> name)
+    private void HandlePointer(ReadOnlySpan<byte> message, in DnsRecord record, ReadOnlySpan<byte> name)
     {
         Span<byte> instance = stackalloc byte[DnsName.SizeMax];
         int offset = record.Data;
@@ -137,7 +137,7 @@ internal sealed class MdnsCollector(MdnsService service)
     }
 
     // data = priority weight port name
-    private void TakeService(ReadOnlySpan<byte> message, in DnsRecord record, ReadOnlySpan<byte> name)
+    private void HandleService(ReadOnlySpan<byte> message, in DnsRecord record, ReadOnlySpan<byte> name)
     {
         const int PortOffset = 4;
         const int NameOffset = 6;
@@ -158,7 +158,7 @@ internal sealed class MdnsCollector(MdnsService service)
 
     // The last address wins. Several nodes may run on one host: an address belongs to the node whose port is
     // in the same message.
-    private void TakeAddress(ReadOnlySpan<byte> message, in DnsRecord record, ReadOnlySpan<byte> name)
+    private void HandleAddress(ReadOnlySpan<byte> message, in DnsRecord record, ReadOnlySpan<byte> name)
     {
         if (!DnsMessage.TryReadAddress(message, record, 0, out NodeAddress address)
             || address.IsUnspecified || IsMulticast(address))

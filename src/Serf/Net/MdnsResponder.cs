@@ -16,8 +16,8 @@ internal sealed class MdnsResponder(MdnsService service)
     private const ushort FlagsAnswer = 0x8400;
     private const ushort ClassUnicastMark = 0x8000;
 
-    private readonly DnsWriter _plain = new(Limits.MdnsAnswerSizeMax);
-    private readonly DnsWriter _echoing = new(Limits.MdnsAnswerSizeMax);
+    private readonly DnsWriter _plain = new(Limits.MdnsResponseSizeMax);
+    private readonly DnsWriter _echoing = new(Limits.MdnsResponseSizeMax);
 
     /// <summary>The answer to multicast questions, with identifier 0. Empty if there is none.</summary>
     public ReadOnlySpan<byte> Plain => _plain.RecordCount == 0 ? default : _plain.Message;
@@ -35,7 +35,7 @@ internal sealed class MdnsResponder(MdnsService service)
     }
 
     /// <summary>Reads questions. <see cref="Plain"/> and <see cref="Echoing"/> have the answers.</summary>
-    public void Ask(ReadOnlySpan<byte> message)
+    public void HandleQuery(ReadOnlySpan<byte> message)
     {
         bool isQuestion = IsQuestion(message);
         _ = DnsReader.TryOpen(message, out DnsReader reader);
@@ -136,14 +136,14 @@ internal sealed class MdnsResponder(MdnsService service)
 /// </summary>
 internal sealed class MdnsReplyLimit
 {
-    private readonly Allowance _answers = new(Limits.MdnsAnswerCountMax);
+    private readonly RateLimiter _answers = new(Limits.MdnsResponseCountMax);
     private readonly Dictionary<NodeAddress, int> _counts = [];
 
     /// <summary>Counts an answer and returns whether it may be sent.</summary>
     public bool Allows(in NodeAddress source, Instant now)
     {
         ref long left = ref _answers.Left(now);
-        if (left == Limits.MdnsAnswerCountMax)
+        if (left == Limits.MdnsResponseCountMax)
         {
             // A new second has begun.
             _counts.Clear();
@@ -151,7 +151,7 @@ internal sealed class MdnsReplyLimit
 
         NodeAddress host = source.WithPort(0);
         int toHost = _counts.GetValueOrDefault(host);
-        if (left == 0 || toHost >= Limits.MdnsAnswersToOneCountMax)
+        if (left == 0 || toHost >= Limits.MdnsResponsesToOneCountMax)
         {
             return false;
         }

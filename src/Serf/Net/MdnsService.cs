@@ -42,12 +42,12 @@ internal sealed class MdnsService
     /// <param name="nodeName">Dots in it separate labels, as in the original.</param>
     /// <param name="hostName">Dots in it separate labels, too.</param>
     /// <returns>Null if the name of the cluster does not fit into a DNS name.</returns>
-    public static MdnsService? TryCreate(
+    public static MdnsService? CreateOrNull(
         string cluster, string nodeName, string hostName, in NodeAddress address)
     {
         string type = $"_serf_{cluster}._tcp.local";
-        byte[]? service = TryName(type);
-        byte[]? shortest = TryName(Shortened(nodeName) + "." + type);
+        byte[]? service = NameOrNull(type);
+        byte[]? shortest = NameOrNull(Shortened(nodeName) + "." + type);
         if (service is null || shortest is null)
         {
             return null;
@@ -56,15 +56,15 @@ internal sealed class MdnsService
         byte[] text = Encoding.UTF8.GetBytes($"Serf '{cluster}' cluster");
         return new MdnsService(
             service,
-            TryName(nodeName + "." + type) ?? shortest,
-            TryName(hostName) ?? TryName(Shortened(hostName))!,
+            NameOrNull(nodeName + "." + type) ?? shortest,
+            NameOrNull(hostName) ?? NameOrNull(Shortened(hostName))!,
             [(byte)text.Length, .. text])
         {
             Address = address.Canonical(),
         };
     }
 
-    private static byte[]? TryName(string name)
+    private static byte[]? NameOrNull(string name)
     {
         Span<byte> wire = stackalloc byte[DnsName.SizeMax];
         int size = DnsName.Write(wire, Encoding.UTF8.GetBytes(name));

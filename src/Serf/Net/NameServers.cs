@@ -47,7 +47,7 @@ internal sealed class NameServers(
     /// <summary>Finds all addresses of the first existing name that the given name may expand to.</summary>
     /// <param name="port">The port to use for every address.</param>
     /// <returns>Null, or why there are no addresses.</returns>
-    public string? TryLookUp(string name, ushort port, out List<NodeAddress> found)
+    public string? LookUp(string name, ushort port, out List<NodeAddress> found)
     {
         found = [];
         IsDenied = false;
@@ -57,7 +57,7 @@ internal sealed class NameServers(
             return $"no name server in {files.Resolver}";
         }
 
-        string? fault = null;
+        string? error = null;
         byte[] query = new byte[DnsMessage.QuerySizeMax];
         foreach (string candidate in settings.Candidates(name))
         {
@@ -69,7 +69,7 @@ internal sealed class NameServers(
             // One dead domain in the search list must not hide the remaining domains. The C library tries
             // them, too.
             string domain = ResolverSettings.DomainOf(name, candidate);
-            bool isDenied = IsUnknown(settings, candidate, domain, port, found, ref fault);
+            bool isDenied = IsUnknown(settings, candidate, domain, port, found, ref error);
             if (found.Count > 0)
             {
                 break;
@@ -79,18 +79,18 @@ internal sealed class NameServers(
         }
 
         EndName();
-        return found.Count > 0 ? null : fault ?? "it is not a valid DNS name";
+        return found.Count > 0 ? null : error ?? "it is not a valid DNS name";
     }
 
     /// <summary>Asks the servers in turn until one knows the addresses, or that there are none.</summary>
-    /// <param name="fault">Keeps the first error.</param>
+    /// <param name="error">Keeps the first error.</param>
     private bool IsUnknown(
         ResolverSettings settings,
         string name,
         string domain,
         ushort port,
         List<NodeAddress> found,
-        ref string? fault)
+        ref string? error)
     {
         TimeSpan limit = settings.Timeout ?? stepLimit;
         TimeSpan answerLimit;
@@ -108,21 +108,21 @@ internal sealed class NameServers(
                 continue;
             }
 
-            NameExchange exchange = new(server, limit, answerLimit, stop);
+            DnsExchange exchange = new(server, limit, answerLimit, stop);
             string verdict = exchange.LookUp(name, port, settings.IsIPv4Only, found);
-            fault ??= verdict;
-            Note(server, domain, exchange);
+            error ??= verdict;
+            Record(server, domain, exchange);
             if (found.Count > 0 || exchange.IsDenied)
             {
                 return exchange.IsDenied;
             }
         }
 
-        fault ??= "the name server failed earlier";
+        error ??= "the name server failed earlier";
         return false;
     }
 
-    private void Note(IPEndPoint server, string domain, NameExchange exchange)
+    private void Record(IPEndPoint server, string domain, DnsExchange exchange)
     {
         if (exchange.HasAnswer)
         {

@@ -91,7 +91,7 @@ internal readonly record struct OwnAddress(OwnAddressKind Kind, InterfaceAddress
     /// <summary>Why no node can be reached at a configured address.</summary>
     /// <param name="addresses">The addresses of this host.</param>
     /// <returns>Null if the address can belong to a node.</returns>
-    public static string? Fault(in NodeAddress address, IReadOnlyList<InterfaceAddress> addresses)
+    public static string? Error(in NodeAddress address, IReadOnlyList<InterfaceAddress> addresses)
     {
         if (address.IsUnspecified)
         {

@@ -74,7 +74,7 @@ internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeS
     {
         foreach (string text in texts)
         {
-            if (JoinAddress.TrySplit(text, defaultPort, out string host, out ushort port) is null
+            if (JoinAddress.Split(text, defaultPort, out string host, out ushort port) is null
                 && JoinAddress.IsName(host) && !TryReadAddress(host, port, out _))
             {
                 return false;
@@ -91,11 +91,11 @@ internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeS
         List<JoinTarget> targets = [];
         foreach (string text in texts)
         {
-            string? fault =
-                TryResolve(servers, text, defaultPort, out List<NodeAddress> addresses, out bool isUnknown);
-            if (fault is not null)
+            string? error =
+                Resolve(servers, text, defaultPort, out List<NodeAddress> addresses, out bool isUnknown);
+            if (error is not null)
             {
-                targets.Add(new JoinTarget(text, default, $"failed to resolve {text}: {fault}")
+                targets.Add(new JoinTarget(text, default, $"failed to resolve {text}: {error}")
                 {
                     IsUnknown = isUnknown,
                 });
@@ -110,11 +110,11 @@ internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeS
     /// <summary>Looks up an IP address, <c>localhost</c> or a name that the C library knows.</summary>
     /// <param name="addresses">At least one, unless there is a fault.</param>
     /// <returns>Null, or <c>lookup NAME: no such host</c>.</returns>
-    public static string? TryLookUp(string host, ushort port, out List<NodeAddress> addresses) =>
-        TryLookUp(host, port, out addresses, out _);
+    public static string? LookUp(string host, ushort port, out List<NodeAddress> addresses) =>
+        LookUp(host, port, out addresses, out _);
 
     /// <param name="isUnknown">The host does not exist, or has no address.</param>
-    private static string? TryLookUp(
+    private static string? LookUp(
         string host, ushort port, out List<NodeAddress> addresses, out bool isUnknown)
     {
         addresses = [];
@@ -154,25 +154,25 @@ internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeS
     private static bool TryReadAddress(string host, ushort port, out NodeAddress address) =>
         JoinAddress.TryParseLiteral(JoinAddress.IsLocalhost(host) ? "127.0.0.1" : host, port, out address);
 
-    private string? TryResolve(
+    private string? Resolve(
         NameServers servers, string text, ushort defaultPort, out List<NodeAddress> addresses,
         out bool isUnknown)
     {
         addresses = [];
         isUnknown = false;
-        if (JoinAddress.TrySplit(text, defaultPort, out string host, out ushort port) is { } mistake)
+        if (JoinAddress.Split(text, defaultPort, out string host, out ushort port) is { } mistake)
         {
             return mistake;
         }
 
         if (!JoinAddress.IsName(host) || TryReadAddress(host, port, out _))
         {
-            return TryLookUp(host, port, out addresses, out isUnknown);
+            return LookUp(host, port, out addresses, out isUnknown);
         }
 
         addresses = HostsFile.Find(files.Hosts, host, port);
-        string? fault = addresses.Count > 0 ? null : servers.TryLookUp(host, port, out addresses);
-        if (fault is null)
+        string? error = addresses.Count > 0 ? null : servers.LookUp(host, port, out addresses);
+        if (error is null)
         {
             return null;
         }
@@ -189,8 +189,8 @@ internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeS
             return NoSuchHost(host);
         }
 
-        report($"memberlist: no address of {host} over TCP, asking the C library: {fault}");
-        return TryLookUp(host, port, out addresses, out isUnknown);
+        report($"memberlist: no address of {host} over TCP, asking the C library: {error}");
+        return LookUp(host, port, out addresses, out isUnknown);
     }
 }
 

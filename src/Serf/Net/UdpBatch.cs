@@ -106,7 +106,7 @@ internal sealed unsafe class UdpBatch : IDisposable
     private bool TakeRefusals()
     {
         int count = 0;
-        while (count < CountMax && RefusedPackets.TryTake(_socket, out NodeAddress target))
+        while (count < CountMax && IcmpErrorQueue.TryTake(_socket, out NodeAddress target))
         {
             count++;
             if (!target.IsNone && !_refusing.Contains(target))

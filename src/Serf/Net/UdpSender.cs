@@ -47,7 +47,7 @@ internal sealed class UdpSender
         }
 
         int pendingCount = Volatile.Read(ref _pendingCount);
-        int error = pendingCount > 0 ? Libc.ErrorTryAgain : TrySend(packet);
+        int error = pendingCount > 0 ? Libc.ErrorTryAgain : Send(packet);
         if (error != Libc.ErrorTryAgain)
         {
             return error;
@@ -68,7 +68,7 @@ internal sealed class UdpSender
     }
 
     // The socket layer doubles the cost of the system call. It sends what has to wait.
-    private unsafe int TrySend(ReadOnlySpan<byte> packet)
+    private unsafe int Send(ReadOnlySpan<byte> packet)
     {
         const int Flags = Libc.SendDontWait | Libc.SendNoSignal;
         int error = 0;

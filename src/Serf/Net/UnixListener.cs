@@ -40,7 +40,7 @@ internal sealed class UnixEndPoint : EndPoint
 
     /// <param name="address">Begins with the scheme.</param>
     /// <returns>Null, or why there can be no such socket: <c>unix /run/...: path too long</c></returns>
-    public static string? TryParse(string address, out UnixEndPoint endPoint)
+    public static string? Parse(string address, out UnixEndPoint endPoint)
     {
         string path = address[Scheme.Length..];
         endPoint = new UnixEndPoint(path);
@@ -82,16 +82,16 @@ internal sealed class UnixListener
     public const uint OwnerOnly = 0x180;
 
     private const int Backlog = 128;
-    private static readonly TimeSpan LockTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _lockTimeout = TimeSpan.FromSeconds(1);
 
     private readonly string _path;
-    private readonly FileFacts _facts;
+    private readonly FileStat _stat;
 
     private UnixListener(Socket socket, string path)
     {
         Socket = socket;
         _path = path;
-        _ = Libc.TryGetFacts(path, followsLinks: false, out _facts);
+        _ = Libc.TryStat(path, followsLinks: false, out _stat);
     }
 
     public Socket Socket { get; }
@@ -101,7 +101,7 @@ internal sealed class UnixListener
     /// </exception>
     public static UnixListener Open(UnixEndPoint endPoint, uint mode = OwnerOnly)
     {
-        int held = Lock(FolderOf(endPoint));
+        int held = Lock(DirectoryOf(endPoint));
         try
         {
             if (HasSocket(endPoint) && IsDead(endPoint))
@@ -122,7 +122,7 @@ internal sealed class UnixListener
     public static void Check(UnixEndPoint endPoint)
     {
         _ = HasSocket(endPoint);
-        int error = Libc.CheckAccess(FolderOf(endPoint), Libc.AccessFolder);
+        int error = Libc.CheckAccess(DirectoryOf(endPoint), Libc.AccessDirectory);
         if (error != 0)
         {
             throw new SerfException($"listen unix {endPoint.Path}: bind: {Spawn.ErrorText(error)}");
@@ -132,24 +132,24 @@ internal sealed class UnixListener
     /// <summary>Removes the file if it is still the one that this listener made.</summary>
     public void RemoveFile()
     {
-        bool exists = Libc.TryGetFacts(_path, followsLinks: false, out FileFacts facts);
-        if (exists && facts.Inode == _facts.Inode && facts.Device == _facts.Device)
+        bool exists = Libc.TryStat(_path, followsLinks: false, out FileStat stat);
+        if (exists && stat.Inode == _stat.Inode && stat.Device == _stat.Device)
         {
             Libc.RemoveFile(_path);
         }
     }
 
-    private static string FolderOf(UnixEndPoint endPoint) =>
+    private static string DirectoryOf(UnixEndPoint endPoint) =>
         Path.GetDirectoryName(Path.GetFullPath(endPoint.Path)) ?? "/";
 
     // Two agents may find the same dead file. The lock keeps one from removing the file that the other has
     // just made. An agent holds it for a moment only, so a longer wait would be for another program.
-    private static int Lock(string folder)
+    private static int Lock(string directory)
     {
-        int descriptor = Libc.OpenFile(folder, 0);
+        int descriptor = Libc.OpenFile(directory, 0);
         long start = Stopwatch.GetTimestamp();
-        while (descriptor >= 0 && Libc.TryLock(descriptor) == Libc.ErrorTryAgain
-            && Stopwatch.GetElapsedTime(start) < LockTimeout)
+        while (descriptor >= 0 && Libc.Lock(descriptor) == Libc.ErrorTryAgain
+            && Stopwatch.GetElapsedTime(start) < _lockTimeout)
         {
             Thread.Sleep(1);
         }
@@ -160,8 +160,8 @@ internal sealed class UnixListener
     /// <exception cref="SerfException">There is a file of another kind.</exception>
     private static bool HasSocket(UnixEndPoint endPoint)
     {
-        bool exists = Libc.TryGetFacts(endPoint.Path, followsLinks: false, out FileFacts facts);
-        return !exists || facts.IsSocket ? exists : throw new SerfException(
+        bool exists = Libc.TryStat(endPoint.Path, followsLinks: false, out FileStat stat);
+        return !exists || stat.IsSocket ? exists : throw new SerfException(
             SocketText.Listen("unix", endPoint.Path, SocketError.AddressAlreadyInUse) + ": not a socket");
     }
 

@@ -59,9 +59,9 @@ internal sealed unsafe class ChildProgram : IDisposable
                 return $"its previous run (process {_process}) could not be killed and is still running";
             }
 
-            if (Start(input) is { } fault)
+            if (Start(input) is { } error)
             {
-                return fault;
+                return error;
             }
         }
 

@@ -99,8 +99,8 @@ internal static unsafe class ForegroundProgram
         return error != 0 ? Spawn.ErrorText(error) : status == 0 ? null : new ExitStatus(status).ToString();
     }
 
-    private static bool IsExecutable(string file) => Libc.TryGetFacts(file, out FileFacts facts)
-        && facts.IsRegular && Libc.CheckAccess(file, Libc.AccessRun) == 0;
+    private static bool IsExecutable(string file) => Libc.TryStat(file, out FileStat stat)
+        && stat.IsRegular && Libc.CheckAccess(file, Libc.AccessRun) == 0;
 
     // Empty if the file cannot be read.
     private static ReadOnlySpan<byte> FirstLineOf(string file)

@@ -11,18 +11,18 @@ namespace Serf.Posix;
 /// <param name="Mode">Kind and permissions.</param>
 /// <param name="LinkCount">Names of the file. A directory has two, and one more for each directory in
 /// it.</param>
-internal readonly record struct FileFacts(
+internal readonly record struct FileStat(
     ulong Device, ulong Inode, long Size, ushort Mode, uint User, uint Group, uint LinkCount)
 {
     private const int KindMask = 0xF000;
     private const int KindRegular = 0x8000;
-    private const int KindFolder = 0x4000;
+    private const int KindDirectory = 0x4000;
     private const int KindLink = 0xA000;
     private const int KindSocket = 0xC000;
 
     public bool IsLink => (Mode & KindMask) == KindLink;
 
-    public bool IsFolder => (Mode & KindMask) == KindFolder;
+    public bool IsDirectory => (Mode & KindMask) == KindDirectory;
 
     public bool IsSocket => (Mode & KindMask) == KindSocket;
 
@@ -51,7 +51,7 @@ internal static unsafe partial class Libc
     public const int OpenAppend = 0x400;
 
     private const uint CloseMemoryOnExec = 1;
-    private const int AtWorkingFolder = -100;
+    private const int AtWorkingDirectory = -100;
     private const int AtEmptyPath = 0x1000;
     private const int AtNoFollow = 0x100;
     private const int PathSizeMax = 4096;
@@ -62,7 +62,7 @@ internal static unsafe partial class Libc
     public const uint AccessWrite = 2;
 
     /// <summary>To create files in a directory.</summary>
-    public const uint AccessFolder = AccessRun | AccessWrite;
+    public const uint AccessDirectory = AccessRun | AccessWrite;
 
     // struct dirent on 64-bit Linux: inode, offset, length, kind, name.
     private const int EntryNameOffset = 19;
@@ -87,7 +87,7 @@ internal static unsafe partial class Libc
     /// <returns>The final target of a link. The path itself if there is no link or no target.</returns>
     public static string TargetOf(string path)
     {
-        if (!TryGetFacts(AtWorkingFolder, path, AtNoFollow, out FileFacts facts) || !facts.IsLink)
+        if (!TryStat(AtWorkingDirectory, path, AtNoFollow, out FileStat stat) || !stat.IsLink)
         {
             return path;
         }
@@ -101,14 +101,14 @@ internal static unsafe partial class Libc
         }
     }
 
-    public static bool TryGetFacts(string path, out FileFacts facts) =>
-        TryGetFacts(AtWorkingFolder, path, 0, out facts);
+    public static bool TryStat(string path, out FileStat stat) =>
+        TryStat(AtWorkingDirectory, path, 0, out stat);
 
-    public static bool TryGetFacts(string path, bool followsLinks, out FileFacts facts) =>
-        TryGetFacts(AtWorkingFolder, path, followsLinks ? 0 : AtNoFollow, out facts);
+    public static bool TryStat(string path, bool followsLinks, out FileStat stat) =>
+        TryStat(AtWorkingDirectory, path, followsLinks ? 0 : AtNoFollow, out stat);
 
-    public static bool TryGetFacts(int descriptor, out FileFacts facts) =>
-        TryGetFacts(descriptor, "", AtEmptyPath, out facts);
+    public static bool TryStat(int descriptor, out FileStat stat) =>
+        TryStat(descriptor, "", AtEmptyPath, out stat);
 
     /// <summary>Writes all bytes, with several calls if necessary.</summary>
     /// <param name="written">Bytes written, also before an error.</param>
@@ -207,7 +207,7 @@ internal static unsafe partial class Libc
     }
 
     /// <returns>0, or the error number.</returns>
-    public static int MakeFolder(string path, uint mode) => Call(&MakeFolder, path, mode);
+    public static int MakeDirectory(string path, uint mode) => Call(&MakeDirectory, path, mode);
 
     /// <summary>Flushes a file to the disk, if the file system can do that.</summary>
     /// <returns>0, or the error number.</returns>
@@ -221,13 +221,13 @@ internal static unsafe partial class Libc
     /// Flushes the names in the directory of a file to the disk. Otherwise a new or replaced file may be gone
     /// after a power failure. Errors are ignored.
     /// </summary>
-    public static void SyncFolderOf(string path)
+    public static void SyncDirectoryOf(string path)
     {
-        int folder = OpenFile(Path.GetDirectoryName(path) is { Length: > 0 } parent ? parent : ".", 0);
-        if (folder >= 0)
+        int directory = OpenFile(Path.GetDirectoryName(path) is { Length: > 0 } parent ? parent : ".", 0);
+        if (directory >= 0)
         {
-            _ = SyncFile(folder);
-            _ = CloseDescriptor(folder);
+            _ = SyncFile(directory);
+            _ = CloseDescriptor(directory);
         }
     }
 
@@ -252,14 +252,14 @@ internal static unsafe partial class Libc
     }
 
     /// <summary>Copies owner, group and permissions of another file, as far as this process may.</summary>
-    public static void TakeOver(int descriptor, in FileFacts facts)
+    public static void TakeOver(int descriptor, in FileStat stat)
     {
-        if (ChangeOwner(descriptor, facts.User, facts.Group) != 0)
+        if (ChangeOwner(descriptor, stat.User, stat.Group) != 0)
         {
-            _ = ChangeOwner(descriptor, KeepOwner, facts.Group);
+            _ = ChangeOwner(descriptor, KeepOwner, stat.Group);
         }
 
-        _ = ChangeMode(descriptor, facts.Permissions);
+        _ = ChangeMode(descriptor, stat.Permissions);
     }
 
     /// <summary>Sets the permissions of an open file, or of the file that a socket will have.</summary>
@@ -271,24 +271,24 @@ internal static unsafe partial class Libc
 
     /// <summary>Locks a file until it is closed.</summary>
     /// <returns>0, or the error number: <see cref="ErrorTryAgain"/> if it is locked already.</returns>
-    public static int TryLock(int descriptor) => Outcome(LockFile(descriptor, LockAloneAtOnce));
+    public static int Lock(int descriptor) => Outcome(LockFile(descriptor, LockAloneAtOnce));
 
     /// <summary>Adds the names in a directory, in no order.</summary>
     /// <returns>0, or the error number.</returns>
-    public static int ListFolder(string path, List<string> names)
+    public static int ListDirectory(string path, List<string> names)
     {
-        nint folder;
+        nint directory;
         fixed (byte* name = PathBytes(path))
         {
-            folder = name is null ? 0 : OpenFolder(name);
-            if (folder == 0)
+            directory = name is null ? 0 : OpenDirectory(name);
+            if (directory == 0)
             {
                 return name is null ? ErrorInvalid : Marshal.GetLastPInvokeError();
             }
         }
 
         byte* entry;
-        while ((entry = ReadFolder(folder)) != null)
+        while ((entry = ReadDirectory(directory)) != null)
         {
             string name = ByteText.FromBytes(
                 MemoryMarshal.CreateReadOnlySpanFromNullTerminated(entry + EntryNameOffset));
@@ -301,7 +301,7 @@ internal static unsafe partial class Libc
         // 0 at the end: the runtime clears the number before each call, and readdir sets it only for an
         // error.
         int error = Marshal.GetLastPInvokeError();
-        _ = CloseFolder(folder);
+        _ = CloseDirectory(directory);
         return error;
     }
 
@@ -328,14 +328,14 @@ internal static unsafe partial class Libc
         path.Contains('\0', StringComparison.Ordinal) ? [] : ByteText.ToBytes(path + "\0");
 
     // struct stat: on x86 the number of links is a long before the mode, on ARM an int after it.
-    private static bool TryGetFacts(int folder, string path, int flags, out FileFacts facts)
+    private static bool TryStat(int directory, string path, int flags, out FileStat stat)
     {
         const int RecordSize = 256;
         ulong* record = stackalloc ulong[RecordSize / sizeof(ulong)];
-        facts = default;
+        stat = default;
         fixed (byte* name = PathBytes(path))
         {
-            if (name is null || GetFacts(folder, name, record, flags) != 0)
+            if (name is null || GetFacts(directory, name, record, flags) != 0)
             {
                 return false;
             }
@@ -346,7 +346,7 @@ internal static unsafe partial class Libc
         uint* mode = half + (isArm ? 4 : 6);
         uint* user = half + (isArm ? 6 : 7);
         uint linkCount = isArm ? half[5] : (uint)record[2];
-        facts = new(record[0], record[1], (long)record[6], (ushort)*mode, user[0], user[1], linkCount);
+        stat = new(record[0], record[1], (long)record[6], (ushort)*mode, user[0], user[1], linkCount);
         return true;
     }
 
@@ -360,13 +360,13 @@ internal static unsafe partial class Libc
     private static partial int MakeMemoryFile(byte* name, uint flags);
 
     [LibraryImport("libc", EntryPoint = "mkdir", SetLastError = true)]
-    private static partial int MakeFolder(byte* path, uint mode);
+    private static partial int MakeDirectory(byte* path, uint mode);
 
     [LibraryImport("libc", EntryPoint = "open", SetLastError = true)]
     private static partial int OpenPath(byte* path, int flags, uint mode);
 
     [LibraryImport("libc", EntryPoint = "fstatat", SetLastError = true)]
-    private static partial int GetFacts(int folder, byte* path, ulong* record, int flags);
+    private static partial int GetFacts(int directory, byte* path, ulong* record, int flags);
 
     [LibraryImport("libc", EntryPoint = "isatty")]
     private static partial int IsATerminal(int descriptor);
@@ -402,11 +402,11 @@ internal static unsafe partial class Libc
     private static partial int LockFile(int descriptor, int operation);
 
     [LibraryImport("libc", EntryPoint = "opendir", SetLastError = true)]
-    private static partial nint OpenFolder(byte* path);
+    private static partial nint OpenDirectory(byte* path);
 
     [LibraryImport("libc", EntryPoint = "readdir", SetLastError = true)]
-    private static partial byte* ReadFolder(nint folder);
+    private static partial byte* ReadDirectory(nint directory);
 
     [LibraryImport("libc", EntryPoint = "closedir")]
-    private static partial int CloseFolder(nint folder);
+    private static partial int CloseDirectory(nint directory);
 }

@@ -76,12 +76,12 @@ internal static unsafe partial class Libc
     /// Neither of them blocks.
     /// </summary>
     /// <returns>0, or the error number. Both descriptors are -1 then.</returns>
-    public static int OpenBell(out int bell, out int button)
+    public static int OpenWakeup(out int wakeup, out int button)
     {
-        int error = Spawn.CreatePipe(out bell, out button);
+        int error = Spawn.CreatePipe(out wakeup, out button);
         if (error == 0)
         {
-            Spawn.SetNonBlocking(bell);
+            Spawn.SetNonBlocking(wakeup);
             Spawn.SetNonBlocking(button);
         }
 

@@ -97,7 +97,7 @@ internal sealed unsafe class ServiceNotifier
 
     private void Send(ReadOnlySpan<byte> text, int flags)
     {
-        int error = TrySend(text, flags | Libc.SendNoSignal);
+        int error = SendOrErrno(text, flags | Libc.SendNoSignal);
         if (error is not (0 or Libc.ErrorTryAgain) && Interlocked.Exchange(ref _isReported, 1) == 0)
         {
             _log.Write(
@@ -106,7 +106,7 @@ internal sealed unsafe class ServiceNotifier
         }
     }
 
-    private int TrySend(ReadOnlySpan<byte> text, int flags)
+    private int SendOrErrno(ReadOnlySpan<byte> text, int flags)
     {
         // A new socket for each datagram, because there are few.
         const int Type = Libc.SocketDatagram | Libc.OpenCloseOnExec;

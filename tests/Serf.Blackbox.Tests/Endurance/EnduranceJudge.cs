@@ -51,25 +51,25 @@ public sealed class EnduranceJudge(
         string name = nodes[node].Name;
         for (int sender = 0; sender < nodes.Length; sender++)
         {
-            foreach (SentEvent happened in sent[sender])
+            foreach (SentEvent serfEvent in sent[sender])
             {
-                if (!happened.IsConfirmed || !EnduranceHandlers.Owes(handler, happened.Number))
+                if (!serfEvent.IsConfirmed || !EnduranceHandlers.Owes(handler, serfEvent.Number))
                 {
                     continue;
                 }
 
-                if (!runs.TryGetValue(happened.Payload, out List<EnduranceRun>? own))
+                if (!runs.TryGetValue(serfEvent.Payload, out List<EnduranceRun>? own))
                 {
-                    (string who, string? loss) = Carriers(sender, happened);
-                    string? excuse = Absence(nodes[node], handler, happened) ?? loss;
-                    yield return new Trouble("LOST", name, handler, happened.Payload, happened.At, who, excuse);
+                    (string who, string? loss) = Carriers(sender, serfEvent);
+                    string? excuse = Absence(nodes[node], handler, serfEvent) ?? loss;
+                    yield return new Trouble("LOST", name, handler, serfEvent.Payload, serfEvent.At, who, excuse);
                 }
                 else if (!own[^1].IsDone)
                 {
                     string? line = LineWith(nodes[node], own[^1].Id, own[^1].Begin, double.PositiveInfinity)
-                        ?? Carriers(sender, happened).Excuse;
+                        ?? Carriers(sender, serfEvent).Excuse;
                     yield return new Trouble(
-                        "UNFINISHED", name, handler, happened.Payload, own[^1].Begin, Text(own[^1]), line);
+                        "UNFINISHED", name, handler, serfEvent.Payload, own[^1].Begin, Text(own[^1]), line);
                 }
             }
         }
@@ -79,17 +79,17 @@ public sealed class EnduranceJudge(
     /// The nodes that had the event. The loss is excused if a file of each was damaged before they could fetch it from
     /// each other again, and each has said so.
     /// </summary>
-    private (string Who, string? Excuse) Carriers(int sender, SentEvent happened)
+    private (string Who, string? Excuse) Carriers(int sender, SentEvent serfEvent)
     {
         int[] carriers =
         [
             .. Enumerable.Range(0, nodes.Length).Where(node => node == sender
-                || EnduranceHandlers.Names.Any(name => ledgers[node].Of(name).ContainsKey(happened.Payload))),
+                || EnduranceHandlers.Names.Any(name => ledgers[node].Of(name).ContainsKey(serfEvent.Payload))),
         ];
         string who = $"{string.Join('+', carriers.Select(node => nodes[node].Name))} had it";
-        foreach (double at in nodes[sender].Damages.Select(damage => damage.At).Where(at => at > happened.At))
+        foreach (double at in nodes[sender].Damages.Select(damage => damage.At).Where(at => at > serfEvent.At))
         {
-            double from = Math.Max(happened.At, at - FetchTime);
+            double from = Math.Max(serfEvent.At, at - FetchTime);
             string?[] excuses =
             [
                 .. carriers.Select(node => Explanation(nodes[node], from, at + FetchTime, eventsOnly: true)
@@ -107,9 +107,9 @@ public sealed class EnduranceJudge(
     /// <summary>
     /// The handler was not configured for a while, and the store has dropped events in that time.
     /// </summary>
-    private static string? Absence(EnduranceNode node, string handler, SentEvent happened) => node.Lives
+    private static string? Absence(EnduranceNode node, string handler, SentEvent serfEvent) => node.Lives
         .SelectMany(life => life.Log)
-        .FirstOrDefault(line => line.At >= happened.At && line.IsComplaint
+        .FirstOrDefault(line => line.At >= serfEvent.At && line.IsComplaint
             && Names(line, "fell too far behind") && Names(line, $"' {handler} '"))
         ?.Text.Trim();
 

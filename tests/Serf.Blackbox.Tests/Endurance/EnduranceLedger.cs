@@ -53,10 +53,10 @@ public sealed class EnduranceLedger(string path)
     }
 
     /// <summary>Events that a handler still has to run for.</summary>
-    public int CountOpen(IEnumerable<SentEvent> sent) => sent.Where(happened => happened.IsConfirmed).Sum(happened =>
+    public int CountOpen(IEnumerable<SentEvent> sent) => sent.Where(serfEvent => serfEvent.IsConfirmed).Sum(serfEvent =>
         EnduranceHandlers.Names.Count(name =>
-            EnduranceHandlers.Owes(name, happened.Number)
-            && !(_runs[name].TryGetValue(happened.Payload, out List<EnduranceRun>? runs) && runs[^1].IsDone)));
+            EnduranceHandlers.Owes(name, serfEvent.Number)
+            && !(_runs[name].TryGetValue(serfEvent.Payload, out List<EnduranceRun>? runs) && runs[^1].IsDone)));
 
     private void Take(string[] words)
     {

@@ -23,7 +23,7 @@ public sealed class ArrivalOrderTests
 
         Assert.Equal(
             ["7 e", "7 other", "8 e", "9 e"],
-            effects.Events.OfType<UserEvent>().Select(happened => $"{happened.LamportTime} {happened.Name}"));
+            effects.Events.OfType<UserEvent>().Select(userEvent => $"{userEvent.LamportTime} {userEvent.Name}"));
     }
 
     [Fact]
@@ -37,7 +37,7 @@ public sealed class ArrivalOrderTests
         node.Swim.Receive(NodeAddress.FromIPv4(0x7F000002, 7946), packet, Now);
 
         Assert.Equal(
-            [7UL, 9UL], effects.Events.OfType<UserEvent>().Select(happened => happened.LamportTime));
+            [7UL, 9UL], effects.Events.OfType<UserEvent>().Select(userEvent => userEvent.LamportTime));
     }
 
     private static SerfNode Started(RecordingEffects effects)

@@ -404,7 +404,7 @@ public sealed class CatalogueMembershipTests
         return (node, effects);
     }
 
-    private static Member Known(string name, ushort port = 7946) => new(ByteString.FromText(name))
+    private static SwimMember Known(string name, ushort port = 7946) => new(ByteString.FromText(name))
     {
         Address = NodeAddress.FromIPv4(0x0A000001, port),
         Meta = [0xff, 0x80],
@@ -447,10 +447,10 @@ public sealed class CatalogueMembershipTests
     private static MemberStatus? StatusOf(SerfNode node, string name) =>
         node.Members().FirstOrDefault(one => one.Name.ToString() == name)?.Status;
 
-    private static string Describe(SerfEvent happened)
+    private static string Describe(SerfEvent serfEvent)
     {
-        MemberInfo member = ((MemberEvent)happened).Members.Single();
-        return $"{happened} {member.Name} {member.Status}";
+        MemberInfo member = ((MemberEvent)serfEvent).Members.Single();
+        return $"{serfEvent} {member.Name} {member.Status}";
     }
 
     private static string Last(RecordingEffects effects) => Describe(effects.Events[^1]);

@@ -19,7 +19,7 @@ public sealed class CatalogueNameTests
         Assert.True(rows.GetArrayLength() >= 10);
         foreach (JsonElement row in rows.EnumerateArray())
         {
-            string? fault = NodeName.Fault(ByteText.ToBytes(row[0].GetString()!));
+            string? fault = NodeName.Error(ByteText.ToBytes(row[0].GetString()!));
             Assert.Equal(row[1].GetBoolean(), fault is null);
             Assert.Equal(row[2].GetString(), fault);
         }

@@ -99,8 +99,8 @@ public sealed class CatalogueQueryTests
         world.Run(0.1);
         Assert.Equal("n1=" + new string('x', 1100), Assert.Single(sink.Answers));
         SerfHost host = world.Hosts[0];
-        Assert.Equal($"response exceeds limit of {Limits.LongAnswerSizeMax} bytes", host.Serf.Respond(
-            host.Delivered.OfType<QueryEvent>().Last(), new byte[Limits.LongAnswerSizeMax], world.Now));
+        Assert.Equal($"response exceeds limit of {Limits.LongResponseSizeMax} bytes", host.Serf.Respond(
+            host.Delivered.OfType<QueryEvent>().Last(), new byte[Limits.LongResponseSizeMax], world.Now));
         host.Hear(Query("of an original", 50));
         Assert.Equal("response exceeds limit of 1200 bytes", host.Serf.Respond(
             host.Delivered.OfType<QueryEvent>().Last(), new byte[1200], world.Now));
@@ -283,24 +283,24 @@ public sealed class CatalogueQueryTests
     [Fact]
     public void The_expressions_of_the_last_queries_are_kept_and_no_more()
     {
-        ExpressionCache cache = new();
-        Assert.True(cache.TryGet("^(a|b)$"u8, out Expression? first, out string? error));
+        RegexCache cache = new();
+        Assert.True(cache.TryGet("^(a|b)$"u8, out Re2Regex? first, out string? error));
         Assert.Null(error);
-        Assert.True(cache.TryGet("^(a|b)$"u8, out Expression? again, out _));
+        Assert.True(cache.TryGet("^(a|b)$"u8, out Re2Regex? again, out _));
         Assert.Same(first, again);
         Assert.False(cache.TryGet("("u8, out _, out error));
         Assert.Equal("error parsing regexp: missing closing ): `(`", error);
         for (int number = 0; number < Limits.ExpressionsKept; number++)
         {
-            Assert.True(cache.TryGet(Encoding.ASCII.GetBytes($"(x){number}"), out Expression? other, out _));
+            Assert.True(cache.TryGet(Encoding.ASCII.GetBytes($"(x){number}"), out Re2Regex? other, out _));
             Assert.True(other.Matches(Encoding.ASCII.GetBytes($"x{number}")));
             Assert.False(other.Matches("a"u8));
         }
 
-        Assert.True(cache.TryGet("^(a|b)$"u8, out Expression? anew, out _));
+        Assert.True(cache.TryGet("^(a|b)$"u8, out Re2Regex? anew, out _));
         Assert.NotSame(first, anew);
         Assert.True(anew.Matches("a"u8));
-        Assert.True(cache.TryGet(""u8, out Expression? empty, out _));
+        Assert.True(cache.TryGet(""u8, out Re2Regex? empty, out _));
         Assert.True(empty.Matches("anything"u8));
     }
 

@@ -106,7 +106,7 @@ public sealed class CatalogueStateTests
             Merge(host, State(list));
             Assert.Equal(["3 c", "45 a", "45 b"], EventsOf(host));
             Assert.Equal(["user a", "user b", "user c"], host.Events.Skip(1).Order());
-            Assert.DoesNotContain(host.Delivered.OfType<UserEvent>(), happened => happened.Coalesce);
+            Assert.DoesNotContain(host.Delivered.OfType<UserEvent>(), userEvent => userEvent.Coalesce);
             Assert.Equal((42UL, 50UL, 100UL), host.Serf.ClockTimes);
         }
     }
@@ -167,7 +167,7 @@ public sealed class CatalogueStateTests
     private static void Merge(SerfHost host, byte[] state) =>
         ((ISwimObserver)host.Serf).MergeRemoteState(state, join: false, StreamId.None, new Instant(2_000_000_000));
 
-    private static Member Known(string name) => new(ByteString.FromText(name))
+    private static SwimMember Known(string name) => new(ByteString.FromText(name))
     {
         Address = NodeAddress.FromIPv4(0x0A000064, 7946),
         Meta = [0xff, 0x80],

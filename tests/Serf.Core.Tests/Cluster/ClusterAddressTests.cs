@@ -35,7 +35,7 @@ public sealed class ClusterAddressTests
 
             AssertKnown(world, mover);
             Assert.Contains("member-update n4", mover.Events);
-            Assert.DoesNotContain(mover.Events, happened => happened.EndsWith("n0", StringComparison.Ordinal));
+            Assert.DoesNotContain(mover.Events, serfEvent => serfEvent.EndsWith("n0", StringComparison.Ordinal));
             if (loss == 0)
             {
                 Assert.All(world.Hosts.SkipLast(1), host => Assert.Equal(

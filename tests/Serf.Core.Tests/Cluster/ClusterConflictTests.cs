@@ -359,7 +359,7 @@ public sealed class ClusterConflictTests
         KeptMessages sink = new();
         ((ISwimObserver)host.Serf).CollectBroadcasts(default, 3, 4000, sink);
         byte[] message = Assert.Single(sink.Messages, one => one[0] == (byte)SerfMessageType.Query);
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(message.AsSpan(1), out QueryMessage query));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(message.AsSpan(1), out QueryMessage query));
         Assert.Equal("_serf_conflict n0", Encoding.ASCII.GetString([.. query.Name, 32, .. query.Payload]));
         return (query.LamportTime, query.Id);
     }

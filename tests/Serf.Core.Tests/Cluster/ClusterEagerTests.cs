@@ -189,7 +189,7 @@ public sealed class ClusterEagerTests
         {
             ProtocolVersion = protocol, Tags = SerfHost.TagsOf(("role", "web")),
         });
-        Assert.Equal(protocol >= 3, EagerMark.IsIn(host.Node.Self.Meta));
+        Assert.Equal(protocol >= 3, EagerFlag.IsIn(host.Node.Self.Meta));
         Assert.Equal("web", host.Serf.LocalMember.Tags["role"u8].ToString());
     }
 }

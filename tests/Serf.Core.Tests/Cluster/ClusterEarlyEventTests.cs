@@ -118,8 +118,8 @@ public sealed class ClusterEarlyEventTests
     {
         SerfOptions options = ClusterWorld.Plain with { ReplaysOnJoin = false };
         ClusterWorld world = new(8);
-        SerfHost first = world.Add("first", options, store: hasStores ? new MemoryFolder() : null);
-        SerfHost second = world.Add("second", options, store: hasStores ? new MemoryFolder() : null);
+        SerfHost first = world.Add("first", options, store: hasStores ? new MemoryDirectory() : null);
+        SerfHost second = world.Add("second", options, store: hasStores ? new MemoryDirectory() : null);
         for (int number = 0; number < count; number++)
         {
             second.BeginEvent("e", $"{number}");

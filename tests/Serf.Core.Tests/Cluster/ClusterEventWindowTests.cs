@@ -66,21 +66,21 @@ public sealed class ClusterEventWindowTests
     public void A_window_of_any_size_tells_news_duplicates_and_the_old_apart(int window, bool shrinks)
     {
         EventBuffer events = new(window, (1, 2));
-        Prng chance = new(5);
+        Prng random = new(5);
         HashSet<ulong> seen = [];
         ulong clock = 1;
         for (int round = 0; round < 20_000; round++)
         {
-            ulong time = clock + (ulong)chance.Next(chance.Next(1000) == 0 ? 3 * window : 20);
-            time -= Math.Min(time, (ulong)chance.Next(2 * window));
+            ulong time = clock + (ulong)random.Next(random.Next(1000) == 0 ? 3 * window : 20);
+            time -= Math.Min(time, (ulong)random.Next(2 * window));
             clock = Math.Max(clock, time + 1);
             EventVerdict expected = clock > (ulong)window && time < clock - (ulong)window
                 ? EventVerdict.TooOld
                 : seen.Add(time) ? EventVerdict.New : EventVerdict.Duplicate;
             Assert.Equal((round, expected), (round, events.Offer(time, "e"u8, default, clock, out _)));
-            if (shrinks && chance.Next(50) == 0)
+            if (shrinks && random.Next(50) == 0)
             {
-                events.Shrink(clock - Math.Min(clock, (ulong)chance.Next(window)));
+                events.Shrink(clock - Math.Min(clock, (ulong)random.Next(window)));
             }
         }
     }
@@ -429,7 +429,7 @@ public sealed class ClusterEventWindowTests
 
     private static List<ulong> Times(byte[] state)
     {
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(state.AsSpan(1), out SerfPushPullView view));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(state.AsSpan(1), out SerfPushPullView view));
         List<ulong> times = [];
         ListReader<EventBucketElement> buckets = new(view.Events);
         while (buckets.TryNext(out EventBucketElement bucket))

@@ -286,7 +286,7 @@ public sealed class ClusterHealingTests
         ISwimObserver observer = host.Serf;
         for (int number = 0; number < 20; number++)
         {
-            Member member = new(ByteString.FromText($"x{number}"))
+            SwimMember member = new(ByteString.FromText($"x{number}"))
             {
                 Address = world.Hosts[number % 2].Address,
             };
@@ -304,7 +304,7 @@ public sealed class ClusterHealingTests
     [Fact]
     public void Lost_peers_are_bounded_and_the_longest_lost_gives_way()
     {
-        LostPeers lost = new(new ClusterMembers(default));
+        LostPeers lost = new(new ClusterMemberTable(default));
         ClusterMember[] peers =
         [
             .. Enumerable.Range(0, Limits.LostPeerCountMax + 5).Select(number => ClusterMember.Lost(
@@ -412,7 +412,7 @@ public sealed class ClusterHealingTests
         {
             for (int number = 0; number < dead; number++)
             {
-                Member member = new(ByteString.Copy(Encoding.UTF8.GetBytes($"x{number}")))
+                SwimMember member = new(ByteString.Copy(Encoding.UTF8.GetBytes($"x{number}")))
                 {
                     Address = NodeAddress.FromIPv4(0x0B000000 + (uint)number, 7946),
                 };

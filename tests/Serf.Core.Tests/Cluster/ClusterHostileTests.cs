@@ -118,19 +118,19 @@ public sealed class ClusterHostileTests
         ClusterWorld world = ClusterWorld.Joined(3, 3);
         SerfHost host = world.Hosts[0];
         ISwimObserver observer = host.Serf;
-        Prng chance = new(77);
+        Prng random = new(77);
         byte[] bytes = new byte[300];
         for (int round = 0; round < 20_000; round++)
         {
-            int size = chance.Next(bytes.Length + 1);
+            int size = random.Next(bytes.Length + 1);
             for (int index = 0; index < size; index++)
             {
-                bytes[index] = (byte)chance.Next(256);
+                bytes[index] = (byte)random.Next(256);
             }
 
             if (size > 0)
             {
-                bytes[0] = (byte)chance.Next(11);
+                bytes[0] = (byte)random.Next(11);
             }
 
             observer.UserMessage(bytes.AsSpan(0, size), world.Now);
@@ -150,14 +150,14 @@ public sealed class ClusterHostileTests
         SerfHost host = world.Hosts[0];
         ISwimObserver observer = host.Serf;
         List<byte[]> seeds = Seeds(world.Hosts[1]);
-        Prng chance = new(78);
+        Prng random = new(78);
         for (int round = 0; round < 30_000; round++)
         {
-            byte[] seed = seeds[chance.Next(seeds.Count)];
-            byte[] copy = seed[..(chance.Next(4) == 0 ? chance.Next(seed.Length + 1) : seed.Length)];
-            for (int change = chance.Next(4); change > 0 && copy.Length > 0; change--)
+            byte[] seed = seeds[random.Next(seeds.Count)];
+            byte[] copy = seed[..(random.Next(4) == 0 ? random.Next(seed.Length + 1) : seed.Length)];
+            for (int change = random.Next(4); change > 0 && copy.Length > 0; change--)
             {
-                copy[chance.Next(copy.Length)] = (byte)chance.Next(256);
+                copy[random.Next(copy.Length)] = (byte)random.Next(256);
             }
 
             observer.UserMessage(copy, world.Now);
@@ -299,9 +299,9 @@ public sealed class ClusterHostileTests
         ((ISwimObserver)host.Serf).MergeRemoteState(
             state, join: false, StreamId.None, new Instant(2_000_000_000_000));
 
-    private static byte[] State(ulong member, ulong happened, ulong query)
+    private static byte[] State(ulong member, ulong serfEvent, ulong query)
     {
-        SerfPushPull state = new() { LamportTime = member, EventTime = happened, QueryTime = query };
+        SerfPushPull state = new() { LamportTime = member, EventTime = serfEvent, QueryTime = query };
         byte[] bytes = new byte[WireCodec.SizeOf(state)];
         WireCodec.Write(state, bytes);
         return bytes;

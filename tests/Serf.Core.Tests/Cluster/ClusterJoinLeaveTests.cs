@@ -273,7 +273,7 @@ public sealed class ClusterJoinLeaveTests
         KeptMessages sink = new();
         ((ISwimObserver)host.Serf).CollectBroadcasts(default, 3, 1400, sink);
         byte[] message = Assert.Single(sink.Messages);
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(message.AsSpan(1), out LeaveIntent intent));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(message.AsSpan(1), out LeaveIntent intent));
         Assert.Equal(SerfMessageType.Leave, (SerfMessageType)message[0]);
         Assert.True(intent.Node.SequenceEqual("n0"u8));
     }

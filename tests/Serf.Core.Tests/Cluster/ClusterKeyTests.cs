@@ -81,7 +81,7 @@ public sealed class ClusterKeyTests
         long call = world.Hosts[0].OperateKeys(KeyOperation.List, [], report);
         world.Run(1);
         Assert.Null(world.Hosts[0].Completed[call].Error);
-        Assert.Equal(3, report.AnswerCount);
+        Assert.Equal(3, report.ResponseCount);
     }
 
     [Fact]
@@ -258,7 +258,7 @@ public sealed class ClusterKeyTests
         host.Hear(Response(time, id, "stranger", [8, 0xC0]));
         world.Run(0.1);
         Assert.Equal("2/3 nodes reported failure", host.Completed[call].Error);
-        Assert.Equal((3, 3, 2), (report.NodeCount, report.AnswerCount, report.ErrorCount));
+        Assert.Equal((3, 3, 2), (report.NodeCount, report.ResponseCount, report.ErrorCount));
         Assert.Equal("Invalid key query response type: 7", report.Messages[ByteString.FromText("n1")].ToString());
         Assert.StartsWith(
             "Failed to decode key query response: ", report.Messages[ByteString.FromText("n2")].ToString());
@@ -275,7 +275,7 @@ public sealed class ClusterKeyTests
         Assert.Equal(MemberStatus.Leaving, host.StatusOf("n2"));
         KeyReport report = new();
         long call = world.Hosts[0].OperateKeys(KeyOperation.List, [], report);
-        while (report.AnswerCount < 2)
+        while (report.ResponseCount < 2)
         {
             world.Run(0.01);
         }
@@ -283,7 +283,7 @@ public sealed class ClusterKeyTests
         // The answer that was lost comes a second time.
         isSlow = false;
         world.Run(3);
-        Assert.Equal((3, 3), (report.NodeCount, report.AnswerCount));
+        Assert.Equal((3, 3), (report.NodeCount, report.ResponseCount));
         Assert.Null(host.Completed[call].Error);
     }
 
@@ -304,7 +304,7 @@ public sealed class ClusterKeyTests
         WireCodec.Write(response, answer);
         host.Hear(Response(time, id, "n2", answer));
         world.Run(3);
-        Assert.Equal((2, 3), (report.NodeCount, report.AnswerCount));
+        Assert.Equal((2, 3), (report.NodeCount, report.ResponseCount));
         Assert.Null(host.Completed[call].Error);
     }
 
@@ -382,8 +382,8 @@ public sealed class ClusterKeyTests
         {
             if (message[0] == (byte)SerfMessageType.QueryResponse)
             {
-                Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(message.AsSpan(1), out QueryResponseMessage response));
-                Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(response.Payload[1..], out KeyResponse keys));
+                Assert.Equal(ReadStatus.Ok, WireCodec.Read(message.AsSpan(1), out QueryResponseMessage response));
+                Assert.Equal(ReadStatus.Ok, WireCodec.Read(response.Payload[1..], out KeyResponse keys));
                 answers.Add((keys.Keys!.Count, Encoding.UTF8.GetString(keys.Message)));
             }
         }
@@ -440,7 +440,7 @@ public sealed class ClusterKeyTests
         KeyReport report = new();
         long call = world.Hosts[index].OperateKeys(operation, key, report);
         world.Run(4);
-        List<string> parts = [$"{report.NodeCount} {report.AnswerCount} {report.ErrorCount}"];
+        List<string> parts = [$"{report.NodeCount} {report.ResponseCount} {report.ErrorCount}"];
         parts.AddRange(report.Messages.Select(entry => $"{entry.Key}:{entry.Value}"));
         string? error = world.Hosts[index].Completed[call].Error;
         return (error is null ? "" : error + ": ") + string.Join(' ', parts);

@@ -90,7 +90,7 @@ public sealed class ClusterLongEventTests
     public void An_event_that_a_node_with_a_store_accepts_is_not_too_long_for_others()
     {
         ClusterWorld world = new(9);
-        SerfHost sender = world.Add("n0", Long, store: new MemoryFolder());
+        SerfHost sender = world.Add("n0", Long, store: new MemoryDirectory());
         SerfHost receiver = world.Add("n1", Long);
         receiver.Join([sender]);
         world.Run(6);

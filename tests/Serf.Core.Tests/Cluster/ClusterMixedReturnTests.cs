@@ -215,7 +215,7 @@ public sealed class ClusterMixedReturnTests
 
     private static bool IsAlive((MessageType Type, byte[] Body) message, uint incarnation) =>
         message.Type == MessageType.Alive
-        && WireCodec.TryRead(message.Body, out Alive alive) == ReadStatus.Ok
+        && WireCodec.Read(message.Body, out Alive alive) == ReadStatus.Ok
         && alive.Node.SequenceEqual("n2"u8) && alive.Incarnation >= incarnation;
 
     private static bool IsJoin((MessageType Type, byte[] Body) message) =>

@@ -58,7 +58,7 @@ public sealed class ClusterOwnQueryTests
                 world.Hosts[0],
                 Load with
                 {
-                    EndPause = TimeSpan.FromMilliseconds(100), Timeout = TimeSpan.FromMilliseconds(timeout),
+                    EndDelay = TimeSpan.FromMilliseconds(100), Timeout = TimeSpan.FromMilliseconds(timeout),
                 });
             world.Run(0.01);
             Answer(world, 0, "a");
@@ -208,7 +208,7 @@ public sealed class ClusterOwnQueryTests
         ClusterWorld world = ClusterWorld.Joined(3, 7);
         RecordingSink sink = Ask(
             world.Hosts[0],
-            Load with { EndPause = TimeSpan.FromSeconds(2), Timeout = TimeSpan.FromSeconds(10) });
+            Load with { EndDelay = TimeSpan.FromSeconds(2), Timeout = TimeSpan.FromSeconds(10) });
         world.Run(1);
         Answer(world, 0, "a");
         Answer(world, 1, "b");
@@ -355,12 +355,12 @@ public sealed class ClusterOwnQueryTests
         SerfHost host = world.Hosts[0];
         RecordingSink sink = Ask(host, Load with { RequestAck = false });
         QueryEvent query = (QueryEvent)host.Delivered[0];
-        for (int number = 0; number < 2 * Limits.QueryStrangerCountMax; number++)
+        for (int number = 0; number < 2 * Limits.QueryUnverifiedCountMax; number++)
         {
             host.Hear(Response(query.LamportTime, query.Id, "s" + number, "x"));
         }
 
-        Assert.Equal(Limits.QueryStrangerCountMax, sink.Lines.Count);
+        Assert.Equal(Limits.QueryUnverifiedCountMax, sink.Lines.Count);
         Assert.Contains(host.Lines, line => line.Contains("from s0, which is not a member"));
         Assert.Equal(Limits.RefusalLogCountMax, host.Lines.Count(line => line.Contains("not a member")));
         world.Run(1);
@@ -384,7 +384,7 @@ public sealed class ClusterOwnQueryTests
         world.Net.PacketPasses = (_, _) => true;
         Assert.Null(asker.StatusOf("late"));
 
-        QueryParameters query = Load with { RequestAck = isAckWanted, EndPause = TimeSpan.FromSeconds(0.1) };
+        QueryParameters query = Load with { RequestAck = isAckWanted, EndDelay = TimeSpan.FromSeconds(0.1) };
         RecordingSink sink = Ask(asker, query);
         world.Run(0.05);
         Answer(world, 0, "a");
@@ -403,7 +403,7 @@ public sealed class ClusterOwnQueryTests
     {
         ClusterWorld world = ClusterWorld.Joined(1, 18);
         SerfHost host = world.Hosts[0];
-        RecordingSink sink = Ask(host, Load with { EndPause = TimeSpan.FromSeconds(0.1) });
+        RecordingSink sink = Ask(host, Load with { EndDelay = TimeSpan.FromSeconds(0.1) });
         QueryEvent query = (QueryEvent)host.Delivered[0];
         Answer(world, 0, "a");
         world.Run(0.05);
@@ -426,7 +426,7 @@ public sealed class ClusterOwnQueryTests
         }
 
         Assert.Equal(
-            new EventRefusal(EventRefusalKind.Overload, "too many queries are open"),
+            new EventRejection(EventRejectionKind.Overload, "too many queries are open"),
             host.Serf.BeginQuery(Load, new RecordingSink(), world.Net.Now));
         world.Run(3.3);
         Assert.All(sinks, sink => Assert.True(sink.IsEnded));

@@ -346,7 +346,7 @@ public sealed class ClusterQueryTests
     {
         Answer answer = Assert.Single(Internal(name, Convert.FromHexString(payload), 0));
         Assert.Equal(8, answer.Bytes[0]);
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(answer.Bytes.AsSpan(1), out KeyResponse response));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(answer.Bytes.AsSpan(1), out KeyResponse response));
         Assert.False(response.Result);
         Assert.Equal(message, Encoding.ASCII.GetString(response.Message));
     }
@@ -418,7 +418,7 @@ public sealed class ClusterQueryTests
     private static IEnumerable<Answer> Answers(SwimHost asker) => asker.RawMessages.Select(message =>
     {
         Assert.Equal((byte)SerfMessageType.QueryResponse, message[0]);
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(message.AsSpan(1), out QueryResponseMessage response));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(message.AsSpan(1), out QueryResponseMessage response));
         return new Answer(
             Encoding.UTF8.GetString(response.From),
             (response.Flags & QueryResponseMessage.FlagAck) != 0,

@@ -131,7 +131,7 @@ public sealed class ClusterSeedTests
         SerfHost host = world.Add("n0", Seeded);
         host.Seeds = [SerfHost.Target(NodeAddress.FromIPv4(0x0A0000C8, 7946))];
         host.Leave();
-        host.Serf.TrySeeds(host.Seeds, world.Now);
+        host.Serf.JoinSeeds(host.Seeds, world.Now);
         world.Run(600);
         Assert.Equal(0, host.SeedsWantedCount);
         Assert.Empty(Dials(host));

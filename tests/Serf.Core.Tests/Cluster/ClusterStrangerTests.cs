@@ -24,7 +24,7 @@ public sealed class ClusterStrangerTests
             host.Hear(Ask(id, Victim, "who"));
         }
 
-        Assert.Equal(Limits.StrangerAnswerCountMax, SentTo(host, Victim));
+        Assert.Equal(Limits.UnverifiedResponseCountMax, SentTo(host, Victim));
         Assert.Contains(host.Lines, line => line.Contains($"failed to send ack to {Victim}"));
 
         // The name of a member does not help at another address, and a second later it starts again.
@@ -34,7 +34,7 @@ public sealed class ClusterStrangerTests
             host.Hear(Ask(id, Victim, "n1"));
         }
 
-        Assert.Equal(2 * Limits.StrangerAnswerCountMax, SentTo(host, Victim));
+        Assert.Equal(2 * Limits.UnverifiedResponseCountMax, SentTo(host, Victim));
         QueryEvent query = host.Delivered.OfType<QueryEvent>().Last();
         Assert.Equal($"failed to send the response to {Victim}", host.Serf.Respond(query, "x"u8, world.Now));
         world.Run(1);

@@ -52,7 +52,7 @@ public sealed class ClusterUserEventTests
         world.Run(100);
 
         Assert.Equal(["user first", "user second"], curious.Events.Where(line => line.StartsWith("user")));
-        Assert.DoesNotContain(curious.Delivered.OfType<UserEvent>(), happened => happened.Coalesce);
+        Assert.DoesNotContain(curious.Delivered.OfType<UserEvent>(), userEvent => userEvent.Coalesce);
         Assert.DoesNotContain(aloof.Events, line => line.StartsWith("user"));
 
         world.Hosts[1].SendEvent("third");
@@ -263,7 +263,7 @@ public sealed class ClusterUserEventTests
         Assert.Equal(0, host.CountOf("user foo"));
         world.Run(0.002);
         Assert.Equal([2], Assert.Single(
-            host.Delivered.OfType<UserEvent>(), happened => happened.Name.ToString() == "foo").Payload!);
+            host.Delivered.OfType<UserEvent>(), userEvent => userEvent.Name.ToString() == "foo").Payload!);
     }
 
     [Fact]

@@ -70,7 +70,7 @@ internal sealed class ClusterWorld(ulong seed)
         SwimOptions? swim = null,
         NodeAddress address = default,
         SnapshotLog? snapshot = null,
-        MemoryFolder? store = null)
+        MemoryDirectory? store = null)
     {
         int number = ++_lastNumber;
         SerfHost host = new(
@@ -111,13 +111,13 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
         SwimOptions swim,
         ulong seed,
         SnapshotLog? snapshot = null,
-        MemoryFolder? store = null)
+        MemoryDirectory? store = null)
         : base(world, address)
     {
         Entropy = new CountingEntropy(seed);
         Store = store is null
             ? null
-            : StoreOpening.Open(store, store.Limits with { Node = ByteString.FromText(name) }, new ListLog(Lines));
+            : StoreLoader.Open(store, store.Limits with { Node = ByteString.FromText(name) }, new ListLog(Lines));
         Serf = new SerfNode(
             options,
             swim with { Name = ByteString.FromText(name), AdvertiseAddress = address },
@@ -156,7 +156,7 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
 
     public IEntropy Entropy { get; }
 
-    public IRunBook? Runs { get; set; }
+    public IHandlerResultStore? Runs { get; set; }
 
     public override SwimNode Node => Serf.Swim;
 
@@ -167,11 +167,11 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
     public Dictionary<long, (string? Error, int Count, Instant At)> Completed { get; } = [];
 
     /// <summary>Member events as <c>member-join n1</c>, user events as <c>user NAME</c>.</summary>
-    public IEnumerable<string> Events => Delivered.SelectMany(happened => happened switch
+    public IEnumerable<string> Events => Delivered.SelectMany(serfEvent => serfEvent switch
     {
         MemberEvent member => member.Members.Select(one => $"{member} {one.Name}"),
         UserEvent user => [$"user {user.Name}"],
-        _ => [happened.ToString()],
+        _ => [serfEvent.ToString()],
     });
 
     public override void Advance(Instant now)
@@ -180,7 +180,7 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
         Assert.True(Serf.NextDeadline > now, "work is left after an advance");
     }
 
-    public void Deliver(SerfEvent happened) => Delivered.Add(happened);
+    public void Deliver(SerfEvent serfEvent) => Delivered.Add(serfEvent);
 
     public List<string> Audited { get; } = [];
 
@@ -211,7 +211,7 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
     public Action WhenCompleted { get; set; } = () => { };
 
     /// <summary>Notes the end of the next call in <see cref="Completed"/>, under the call's number.</summary>
-    private CallEnded NewCall()
+    private CallCompleted NewCall()
     {
         long call = ++_lastCall;
         return (error, count, _) =>
@@ -229,7 +229,7 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
     public void SeedsWanted()
     {
         SeedsWantedCount++;
-        World.Schedule(TimeSpan.FromMilliseconds(20), () => Serf.TrySeeds(Seeds, World.Now));
+        World.Schedule(TimeSpan.FromMilliseconds(20), () => Serf.JoinSeeds(Seeds, World.Now));
     }
 
     public Instant Now => World.Now;
@@ -245,7 +245,7 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
 
     public string Stat(string key) => Serf.Stats().Single(entry => entry.Key == key).Value;
 
-    public int CountOf(string happened) => Events.Count(line => line == happened);
+    public int CountOf(string serfEvent) => Events.Count(line => line == serfEvent);
 
     public long Join(IEnumerable<SerfHost> targets, bool ignoreOld = false) =>
         Join(ignoreOld, [.. targets.Select(target => Target(target.Address))]);
@@ -298,7 +298,7 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
     /// <summary>Sends an event whose result comes later.</summary>
     public long BeginEvent(string name, string payload)
     {
-        CallEnded ended = NewCall();
+        CallCompleted ended = NewCall();
         Serf.SendUserEvent(
             Encoding.UTF8.GetBytes(name),
             Encoding.UTF8.GetBytes(payload),
@@ -337,14 +337,14 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
 
     public void HearEvent(string name, ulong time, byte[]? payload = null)
     {
-        UserEventMessage happened = new()
+        UserEventMessage serfEvent = new()
         {
             LamportTime = time,
             Name = Encoding.UTF8.GetBytes(name),
             Payload = payload,
         };
-        byte[] message = new byte[WireCodec.SizeOf(happened)];
-        WireCodec.Write(happened, message);
+        byte[] message = new byte[WireCodec.SizeOf(serfEvent)];
+        WireCodec.Write(serfEvent, message);
         Hear(message);
     }
 }

@@ -134,7 +134,7 @@ public sealed class CoalescerTests
         users.Absorb(Event("bar", 1, 5), _now);
         _now += Quiet;
         users.Advance(_now);
-        Assert.Equal([2, 3, 4], _effects.Events.Cast<UserEvent>().Select(happened => (int)happened.Payload![0]));
+        Assert.Equal([2, 3, 4], _effects.Events.Cast<UserEvent>().Select(userEvent => (int)userEvent.Payload![0]));
     }
 
     [Theory]

@@ -26,9 +26,9 @@ public sealed class EventOutcomeTests
     [InlineData("Ended Ended Ended Silent", "76%", OutcomeVerdict.TooFew)]
     [InlineData("Ended Ended", "3", OutcomeVerdict.TooFew)]
     [InlineData("item Elsewhere Foreign", "100%", OutcomeVerdict.Success)]
-    [InlineData("Ended Queued", "1", OutcomeVerdict.ItemQueued)]
+    [InlineData("Ended Queued", "1", OutcomeVerdict.JobQueued)]
     [InlineData("Ended Taken", "1", OutcomeVerdict.TooFew)]
-    [InlineData("Ended Elsewhere", "100%", OutcomeVerdict.ItemWithoutResult)]
+    [InlineData("Ended Elsewhere", "100%", OutcomeVerdict.JobWithoutResult)]
     public void The_verdict_follows_from_all_nodes(string states, string expect, OutcomeVerdict verdict)
     {
         Assert.True(Expectation.TryParse(expect, out Expectation expectation));
@@ -36,7 +36,7 @@ public sealed class EventOutcomeTests
         foreach ((int index, string word) in states.Split(' ', StringSplitOptions.RemoveEmptyEntries).Index())
         {
             RunState state = word == "item" ? RunState.Ended : Enum.Parse<RunState>(word);
-            outcome.Add($"n{index}", new EventReport(state, []) { IsItem = word is "item" or "Queued" or "Taken" or "Elsewhere" });
+            outcome.Add($"n{index}", new EventReport(state, []) { IsJob = word is "item" or "Queued" or "Taken" or "Elsewhere" });
         }
 
         Assert.Equal(verdict, outcome.Verdict);

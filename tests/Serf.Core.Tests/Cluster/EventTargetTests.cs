@@ -15,11 +15,11 @@ public sealed class EventTargetTests
     [Fact]
     public void The_target_travels_behind_the_name()
     {
-        UserEvent happened = new(1, _name, null, coalesce: false);
+        UserEvent userEvent = new(1, _name, null, coalesce: false);
 
         Assert.Equal("676F00C10102773104726F6C65025E77", Convert.ToHexString(_name.Span));
-        Assert.Equal(("go", "w1 role=^w"), (happened.Name.ToString(), happened.Target!.ToString()));
-        Assert.NotEqual(new UserEvent(1, happened.Name, null, coalesce: false).Id, happened.Id);
+        Assert.Equal(("go", "w1 role=^w"), (userEvent.Name.ToString(), userEvent.Target!.ToString()));
+        Assert.NotEqual(new UserEvent(1, userEvent.Name, null, coalesce: false).Id, userEvent.Id);
     }
 
     [Theory]
@@ -28,13 +28,13 @@ public sealed class EventTargetTests
     [InlineData("w1", "db", false)]
     public void No_filter_matches_until_the_node_is_found_in_the_target(string node, string role, bool isSelected)
     {
-        UserEvent happened = new(1, _name, null, coalesce: false);
+        UserEvent userEvent = new(1, _name, null, coalesce: false);
         EventFilter everything = EventFilter.ParseList([])[0];
-        Assert.False(everything.Matches(happened));
+        Assert.False(everything.Matches(userEvent));
 
-        happened.CheckTarget(ByteString.FromText(node), Role(role));
+        userEvent.CheckTarget(ByteString.FromText(node), Role(role));
 
-        Assert.Equal(isSelected, everything.Matches(happened));
+        Assert.Equal(isSelected, everything.Matches(userEvent));
     }
 
     [Theory]
@@ -45,11 +45,11 @@ public sealed class EventTargetTests
     [InlineData("00C10004726F6C650128")]
     public void A_damaged_or_empty_target_selects_nobody(string hex)
     {
-        UserEvent happened = new(1, new ByteString(Convert.FromHexString(hex)), null, coalesce: false);
+        UserEvent userEvent = new(1, new ByteString(Convert.FromHexString(hex)), null, coalesce: false);
 
-        happened.CheckTarget(_web, Role("web"));
+        userEvent.CheckTarget(_web, Role("web"));
 
-        Assert.False(happened.IsForThisNode);
+        Assert.False(userEvent.IsForThisNode);
     }
 
     private static Tags Role(string value) =>

@@ -31,8 +31,8 @@ public sealed class FilterWeightTests
     [InlineData("a{", 2)]
     public void The_size_of_an_expression_counts_its_repetitions(string pattern, long size)
     {
-        Assert.True(Expression.TryCreate(
-            Encoding.UTF8.GetBytes(pattern), anchored: false, out Expression? expression, out string? error), error);
+        Assert.True(Re2Regex.TryCreate(
+            Encoding.UTF8.GetBytes(pattern), anchored: false, out Re2Regex? expression, out string? error), error);
         Assert.Equal(size, expression.Size);
     }
 

@@ -127,12 +127,12 @@ public sealed class HostileCostTests
     [Fact]
     public void Members_stay_in_the_order_of_their_names()
     {
-        ClusterMembers members = new(default);
+        ClusterMemberTable members = new(default);
         SortedDictionary<ByteString, ClusterMember> expected = [];
-        Prng chance = new(6);
+        Prng random = new(6);
         for (int round = 0; round < 20_000; round++)
         {
-            ByteString name = ByteString.FromText("n" + chance.Next(200));
+            ByteString name = ByteString.FromText("n" + random.Next(200));
             if (members.Find(name.Span) is { } known)
             {
                 members.Remove(known);
@@ -145,11 +145,11 @@ public sealed class HostileCostTests
             }
 
             Assert.Equal(expected.Count, members.Count);
-            if (chance.Next(7) == 0)
+            if (random.Next(7) == 0)
             {
                 Assert.Equal(expected.Values, members.All);
             }
-            else if (chance.Next(7) == 0)
+            else if (random.Next(7) == 0)
             {
                 Assert.Equal(
                     expected.Keys, Enumerable.Range(0, members.Count).Select(index => members.At(index).Name).Order());
@@ -159,7 +159,7 @@ public sealed class HostileCostTests
 
     private static void ComeAndGo(ClusterMember[] come, ClusterMember[] go)
     {
-        ClusterMembers members = new(default);
+        ClusterMemberTable members = new(default);
         foreach (ClusterMember member in come)
         {
             member.IsErased = false;

@@ -20,7 +20,7 @@ public sealed class JobTableTests
         one.End(Done(first[1].Id));
         one.SetEpoch(one.Queues[0], 1);
 
-        other.End(4, [Completions.KeyOf(first[1].Id)]);
+        other.End(4, [CompletionIndex.KeyOf(first[1].Id)]);
         other.SetEpoch(other.QueueOf(ByteString.FromText("q"))!, 1);
         Job second = Add(other, "q", 1);
         Assert.NotEqual(one.Sum, other.Sum);
@@ -50,30 +50,30 @@ public sealed class JobTableTests
         JobQueue queue = table.QueueOf(ByteString.FromText("q"))!;
         table.SetEpoch(queue, 1);
 
-        Assert.All(Enumerable.Range(1, 3 * Limits.ItemNameCountMax), time => Add(table, $"name{time}", (ulong)time));
+        Assert.All(Enumerable.Range(1, 3 * Limits.JobNameCountMax), time => Add(table, $"name{time}", (ulong)time));
 
-        Assert.Equal((Limits.ItemNameCountMax, queue), (table.Queues.Count, table.Find(queue.Name)));
+        Assert.Equal((Limits.JobNameCountMax, queue), (table.Queues.Count, table.Find(queue.Name)));
     }
 
     [Fact]
     public void A_job_that_has_waited_longer_than_all_completions_keeps_its_tombstone()
     {
-        Completions completions = new(countMax: 2 * BlockSums.BlockSize);
+        CompletionIndex completions = new(countMax: 2 * BlockChecksums.BlockSize);
         Assert.All(Enumerable.Range(1024, 3 * 1024), time => completions.Add(new EventId((ulong)time, 1)));
 
         completions.Add(new EventId(7, 1));
 
         Assert.True(completions.Contains(new EventId(7, 1)) && completions.Contains(new EventId(4095, 1)));
         Assert.False(completions.Contains(new EventId(1024, 1)));
-        Assert.InRange(completions.Count, 1, 2 * BlockSums.BlockSize);
+        Assert.InRange(completions.Count, 1, 2 * BlockChecksums.BlockSize);
     }
 
-    private static ItemMark Done(EventId id) => new(id, ItemOutcome.Ok, 7, 1000);
+    private static JobCompletion Done(EventId id) => new(id, JobOutcome.Ok, 7, 1000);
 
     private static Job Add(JobTable table, string name, ulong time)
     {
-        UserEvent happened = new(time, ByteString.FromText(name), null, coalesce: false);
-        Job job = new(happened.Id, happened, table.QueueOf(happened.Name)!);
+        UserEvent userEvent = new(time, ByteString.FromText(name), null, coalesce: false);
+        Job job = new(userEvent.Id, userEvent, table.QueueOf(userEvent.Name)!);
         Assert.True(table.TryAdd(job));
         return job;
     }

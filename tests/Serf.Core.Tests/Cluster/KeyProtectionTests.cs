@@ -32,8 +32,8 @@ public sealed class KeyProtectionTests
         Operate(partial, operation, out string? error);
 
         Assert.Empty(asked.Keys);
-        Assert.Contains(asked.Messages, entry => $"{entry.Key}: {entry.Value}" == "partial: " + InternalQueries.PlaintextRefusal);
-        Assert.Equal(InternalQueries.PlaintextRefusal, error);
+        Assert.Contains(asked.Messages, entry => $"{entry.Key}: {entry.Value}" == "partial: " + InternalQueries.PlaintextRejection);
+        Assert.Equal(InternalQueries.PlaintextRejection, error);
         Assert.Empty(partial.SavedKeys);
     }
 

@@ -105,7 +105,7 @@ public sealed class MemberTruthTests
         Pass();
         _effects.Events.Clear();
         Change("a", '!', 1);
-        _members.NoteListed();
+        _members.OnMembersListed();
         Change("a", '+', 1);
         Pass();
         Assert.Equal(["member-failed a 1/1", "member-join a 1/1"], _effects.Events.Select(Describe));
@@ -118,7 +118,7 @@ public sealed class MemberTruthTests
     [InlineData(4)]
     public void Whatever_happens_in_whatever_windows_nobody_is_left_with_a_wrong_member(ulong seed)
     {
-        SimChance chance = new(seed);
+        SimRandom random = new(seed);
         MemberViewChecker everything = new();
         MemberViewChecker balancer = new(hearsAll: false);
         MemberViewChecker late = new();
@@ -126,10 +126,10 @@ public sealed class MemberTruthTests
         for (int round = 0; round < 3000; round++)
         {
             MemberViewChecker client = new();
-            for (int count = chance.Below(12); count > 0; count--)
+            for (int count = random.Below(12); count > 0; count--)
             {
-                Happen("n" + chance.Below(5), chance);
-                if (chance.Below(8) == 0)
+                Happen("n" + random.Below(5), random);
+                if (random.Below(8) == 0)
                 {
                     _members.ReleaseJoins();
                 }
@@ -138,9 +138,9 @@ public sealed class MemberTruthTests
             // A client begins with a list in the middle of a window.
             int heard = _effects.Events.Count;
             client.Begin([.. _list.Values]);
-            _members.NoteListed();
-            Happen("n" + chance.Below(5), chance);
-            Happen("n" + chance.Below(5), chance);
+            _members.OnMembersListed();
+            Happen("n" + random.Below(5), random);
+            Happen("n" + random.Below(5), random);
             Pass();
             for (int index = 0; index < _effects.Events.Count; index++)
             {
@@ -159,7 +159,7 @@ public sealed class MemberTruthTests
             Assert.Null(everything.Compare([.. _list.Values]));
             Assert.Null(balancer.Compare([.. _list.Values]));
             Assert.Null(client.Compare([.. _list.Values]));
-            if (chance.Below(10) == 0)
+            if (random.Below(10) == 0)
             {
                 Assert.All(backlog.Take(), told => Assert.Null(late.Observe(told)));
                 Assert.Null(late.Compare([.. _list.Values]));
@@ -168,7 +168,7 @@ public sealed class MemberTruthTests
     }
 
     // Something that can happen to a member as it is.
-    private void Happen(string name, SimChance chance)
+    private void Happen(string name, SimRandom random)
     {
         MemberStatus status = _list.GetValueOrDefault(ByteString.FromText(name))?.Status ?? MemberStatus.None;
         string possible = status switch
@@ -178,7 +178,7 @@ public sealed class MemberTruthTests
             MemberStatus.Left => "+x",
             _ => "+",
         };
-        Change(name, possible[chance.Below(possible.Length)], 1 + chance.Below(2));
+        Change(name, possible[random.Below(possible.Length)], 1 + random.Below(2));
     }
 
     private void Change(string name, char change, int number)
@@ -211,8 +211,8 @@ public sealed class MemberTruthTests
         _members.Advance(_now);
     }
 
-    private static string Describe(SerfEvent happened) => happened + " " + string.Join(
+    private static string Describe(SerfEvent serfEvent) => serfEvent + " " + string.Join(
         ' ',
-        ((MemberEvent)happened).Members.Select(member =>
+        ((MemberEvent)serfEvent).Members.Select(member =>
             $"{member.Name} {member.Address.IpText()[^1]}/{member.Tags["v"u8]}"));
 }

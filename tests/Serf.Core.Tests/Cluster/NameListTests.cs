@@ -57,7 +57,7 @@ public sealed class NameListTests
         {
             string inner = string.Concat(Enumerable.Range(0, random.Next(1, 7)).Select(_ => pieces[random.Next(pieces.Length)]));
             string pattern = random.Next(2) == 0 ? $"({inner})" : inner;
-            Expression expression = Create(pattern, anchored: false);
+            Re2Regex expression = Create(pattern, anchored: false);
 
             // Only there does a dollar sign also match before a final newline.
             Regex same = new(pattern.Replace("$", "\\z", StringComparison.Ordinal), RegexOptions.CultureInvariant);
@@ -79,7 +79,7 @@ public sealed class NameListTests
         string[] names = [.. Enumerable.Range(0, 20_000).Select(number => $"web-{number}.example.net")];
         Stopwatch watch = Stopwatch.StartNew();
 
-        Expression expression = Create($"({string.Join('|', names[..10_000])})", anchored: true);
+        Re2Regex expression = Create($"({string.Join('|', names[..10_000])})", anchored: true);
 
         Assert.Equal(10_000, names.Count(name => expression.Matches(Encoding.UTF8.GetBytes(name))));
 
@@ -92,16 +92,16 @@ public sealed class NameListTests
     {
         string pattern = string.Join('|', Enumerable.Range(0, 2000).Select(number => $"web-{number}[a-z]*"));
 
-        Expression expression = Create($"({pattern})", anchored: true);
+        Re2Regex expression = Create($"({pattern})", anchored: true);
 
         Assert.True(expression.Matches("web-1999abc"u8));
         Assert.False(expression.Matches("web-2000abc"u8));
     }
 
-    private static Expression Create(string pattern, bool anchored)
+    private static Re2Regex Create(string pattern, bool anchored)
     {
         Assert.True(
-            Expression.TryCreate(Encoding.UTF8.GetBytes(pattern), anchored, out Expression? expression, out string? error),
+            Re2Regex.TryCreate(Encoding.UTF8.GetBytes(pattern), anchored, out Re2Regex? expression, out string? error),
             error);
         return expression;
     }

@@ -43,7 +43,7 @@ public sealed class NumericVectorTests
             ulong shown = row[2].GetUInt64();
             if (row[0].GetString() == "increment")
             {
-                clock.Take();
+                clock.Increment();
                 Assert.Equal(unchecked(shown - ahead), clock.Time);
             }
             else if (row[1].GetUInt64() >= Limits.LamportTimeMax)
@@ -89,7 +89,7 @@ public sealed class NumericVectorTests
         ByteString node = ByteString.FromText(input.GetProperty("node").GetString()!);
         long credit = Limits.FilterWeightMax;
         bool passes = QueryFilter.Passes(
-            encoded.AsSpan(0, writer.Written), node, tags, new ExpressionCache(), ref credit, out _);
+            encoded.AsSpan(0, writer.Written), node, tags, new RegexCache(), ref credit, out _);
 
         Assert.Equal(vector.GetProperty("process").GetBoolean(), passes);
     }
@@ -248,11 +248,11 @@ public sealed class NumericVectorTests
             string expected = string.Join("; ", step.GetProperty("events").EnumerateObject()
                 .OrderBy(group => group.Name, StringComparer.Ordinal)
                 .SelectMany(group => group.Value.EnumerateArray()
-                    .Select(happened => $"{group.Name} {happened[0]} {happened[1]}")));
+                    .Select(serfEvent => $"{group.Name} {serfEvent[0]} {serfEvent[1]}")));
             string actual = string.Join("; ", effects.Events.Cast<UserEvent>()
-                .OrderBy(happened => happened.Name.ToString(), StringComparer.Ordinal)
-                .Select(happened => $"{happened.Name} {happened.LamportTime} "
-                    + Convert.ToHexStringLower(happened.Payload ?? [])));
+                .OrderBy(userEvent => userEvent.Name.ToString(), StringComparer.Ordinal)
+                .Select(userEvent => $"{userEvent.Name} {userEvent.LamportTime} "
+                    + Convert.ToHexStringLower(userEvent.Payload ?? [])));
             Assert.Equal(expected, actual);
             effects.Events.Clear();
         }
@@ -368,7 +368,7 @@ public sealed class NumericVectorTests
         node.Start(now);
         for (int number = 1; number < alive + failed + left; number++)
         {
-            Member member = new(ByteString.FromText($"m{number}"))
+            SwimMember member = new(ByteString.FromText($"m{number}"))
             {
                 Address = NodeAddress.FromIPv4(0x0A000001 + (uint)number, 7946),
             };

@@ -21,7 +21,7 @@ public sealed class PastEventsTests
 
     private static readonly SerfOptions _original = ClusterWorld.Plain with { EventBufferCount = 512 };
 
-    private readonly Dictionary<string, MemoryFolder> _stores = [];
+    private readonly Dictionary<string, MemoryDirectory> _stores = [];
     private readonly Dictionary<string, MemorySnapshot> _snapshots = [];
     private readonly Dictionary<string, NodeAddress> _addresses = [];
     private ClusterWorld _world = new(1);
@@ -127,14 +127,14 @@ public sealed class PastEventsTests
         [.. Enumerable.Range(0, count).Select(number => $"{name} {number}")];
 
     private static string[] Of(SerfHost host) => [.. host.Delivered.OfType<UserEvent>().Select(
-        happened => $"{happened.Name} {Encoding.UTF8.GetString(happened.Payload ?? [])}")];
+        userEvent => $"{userEvent.Name} {Encoding.UTF8.GetString(userEvent.Payload ?? [])}")];
 
     private SerfHost Start(string name, bool hasStore, bool hasSnapshot, bool isOriginal, bool joins)
     {
         _addresses.TryAdd(name, NodeAddress.FromIPv4(0x0A010001 + (uint)_addresses.Count, 7946));
         if (hasStore)
         {
-            _stores.TryAdd(name, new MemoryFolder());
+            _stores.TryAdd(name, new MemoryDirectory());
         }
 
         if (hasSnapshot)

@@ -36,10 +36,10 @@ public sealed class ProgramReleaseTests
     public void The_release_travels_behind_the_tags_and_leaves_them_as_they_are()
     {
         byte[] tags = Meta("role", "web");
-        byte[] meta = EagerMark.AddTo(ProgramRelease.Parse("1.1.0").AddTo(tags));
+        byte[] meta = EagerFlag.AddTo(ProgramRelease.Parse("1.1.0").AddTo(tags));
 
         Assert.Equal("1.1.0", ProgramRelease.In(meta).ToString());
-        Assert.True(EagerMark.IsIn(meta));
+        Assert.True(EagerFlag.IsIn(meta));
         Assert.Equal(ReadStatus.Ok, TagsCodec.Read(meta, out Tags read));
         Assert.Equal("web", read["role"u8].ToString());
         Assert.Equal(tags.Length + 5, meta.Length);
@@ -49,7 +49,7 @@ public sealed class ProgramReleaseTests
     public void A_tag_that_looks_like_a_release_is_none()
     {
         // The end of this value is the same four bytes: 0x93 and three small numbers.
-        byte[] meta = EagerMark.AddTo(Meta("role", "\u00d3\u0001\u0001\0"));
+        byte[] meta = EagerFlag.AddTo(Meta("role", "\u00d3\u0001\u0001\0"));
 
         Assert.Equal([0x93, 1, 1, 0, 0xC1], meta[^5..]);
         Assert.False(ProgramRelease.In(meta).IsKnown);
@@ -61,9 +61,9 @@ public sealed class ProgramReleaseTests
         byte[] tags = Meta("role", new string('x', 500));
         Assert.InRange(tags.Length, Limits.MetaSizeMax - 4, Limits.MetaSizeMax - 1);
 
-        byte[] meta = EagerMark.AddTo(ProgramRelease.Parse("1.1.0").AddTo(tags));
+        byte[] meta = EagerFlag.AddTo(ProgramRelease.Parse("1.1.0").AddTo(tags));
 
-        Assert.True(EagerMark.IsIn(meta));
+        Assert.True(EagerFlag.IsIn(meta));
         Assert.False(ProgramRelease.In(meta).IsKnown);
     }
 
@@ -73,7 +73,7 @@ public sealed class ProgramReleaseTests
         Assert.False(ProgramRelease.In([]).IsKnown);
         Assert.False(ProgramRelease.In(Encoding.UTF8.GetBytes("web")).IsKnown);
         Assert.False(ProgramRelease.In(Meta("role", "web")).IsKnown);
-        Assert.False(ProgramRelease.In(EagerMark.AddTo(Meta("role", "web"))).IsKnown);
+        Assert.False(ProgramRelease.In(EagerFlag.AddTo(Meta("role", "web"))).IsKnown);
     }
 
     private static byte[] Meta(string key, string value)

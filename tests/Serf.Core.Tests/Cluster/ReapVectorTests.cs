@@ -67,7 +67,7 @@ public sealed class ReapVectorTests
         ISwimObserver observer = node;
         foreach (JsonElement row in input.GetProperty("members").EnumerateArray())
         {
-            Member member = new(ByteString.FromText(row[0].GetString()!))
+            SwimMember member = new(ByteString.FromText(row[0].GetString()!))
             {
                 Address = NodeAddress.FromIPv4(0x7F000002, 7946), State = MemberState.Alive,
             };

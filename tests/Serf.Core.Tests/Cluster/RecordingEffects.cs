@@ -28,7 +28,7 @@ internal sealed class RecordingEffects : ISerfEffects, ISwimEffects, ILog
 
     public IEntropy Entropy { get; } = new CountingEntropy();
 
-    public void Deliver(SerfEvent happened) => Events.Add(happened);
+    public void Deliver(SerfEvent serfEvent) => Events.Add(serfEvent);
 
     public string? SaveKeyring(Keyring keyring) => null;
 

@@ -22,7 +22,7 @@ internal static class SentState
     {
         byte[] state = Write(node);
         Assert.Equal((byte)SerfMessageType.PushPull, state[0]);
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(state.AsSpan(1), out SerfPushPullView view));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(state.AsSpan(1), out SerfPushPullView view));
         return view;
     }
 

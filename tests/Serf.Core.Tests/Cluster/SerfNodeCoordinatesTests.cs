@@ -98,7 +98,7 @@ public sealed class SerfNodeCoordinatesTests
         string hex, string line, int rejected)
     {
         TestNode node = new("left", new());
-        Member peer = node.Meet("peer");
+        SwimMember peer = node.Meet("peer");
         byte[] before = new byte[AckPayloadSize];
         byte[] after = new byte[AckPayloadSize];
         node.Observer.WriteAckPayload(before);
@@ -116,7 +116,7 @@ public sealed class SerfNodeCoordinatesTests
     public void A_round_trip_that_is_too_long_is_rejected_and_a_flood_of_them_is_not_all_logged()
     {
         TestNode node = new("left", new());
-        Member peer = node.Meet("peer");
+        SwimMember peer = node.Meet("peer");
         int before = node.Effects.Lines.Count;
         for (int count = 0; count < 100; count++)
         {
@@ -136,12 +136,12 @@ public sealed class SerfNodeCoordinatesTests
     public void Nothing_is_learned_from_an_empty_payload_or_from_a_stranger()
     {
         TestNode node = new("left", new());
-        Member peer = node.Meet("peer");
+        SwimMember peer = node.Meet("peer");
         string before = Describe(node.Node.GetCoordinate());
         int lines = node.Effects.Lines.Count;
 
         node.Observer.PingCompleted(peer, RoundTrip, default, Start);
-        Member stranger = new(ByteString.FromText("stranger"));
+        SwimMember stranger = new(ByteString.FromText("stranger"));
         node.Observer.PingCompleted(stranger, RoundTrip, Payload(0.01), Start);
 
         Assert.Equal(before, Describe(node.Node.GetCoordinate()));
@@ -153,7 +153,7 @@ public sealed class SerfNodeCoordinatesTests
     public void What_is_accepted_is_cached_and_counted()
     {
         TestNode node = new("left", new());
-        Member peer = node.Meet("peer");
+        SwimMember peer = node.Meet("peer");
 
         node.Observer.PingCompleted(peer, TimeSpan.Zero, Payload(0.01), Start);
         Assert.Single(node.ValuesOf(Metric.CoordinateZeroRoundTrip));
@@ -176,7 +176,7 @@ public sealed class SerfNodeCoordinatesTests
     public void A_reaped_member_takes_its_coordinate_and_its_latencies_along()
     {
         TestNode node = new("left", new() { ReconnectTimeout = TimeSpan.FromMinutes(1) });
-        Member peer = node.Meet("peer");
+        SwimMember peer = node.Meet("peer");
         for (int count = 0; count < 3; count++)
         {
             node.Observer.PingCompleted(peer, TimeSpan.FromSeconds(1), Payload(0.01), Start);
@@ -201,7 +201,7 @@ public sealed class SerfNodeCoordinatesTests
     public void A_steady_exchange_of_coordinates_allocates_nothing()
     {
         TestNode node = new("left", new());
-        Member peer = node.Meet("peer");
+        SwimMember peer = node.Meet("peer");
         byte[] received = Payload(0.01);
         byte[] sent = new byte[Limits.AckPayloadSizeMax];
         Exchange(node, peer, received, sent, count: 100);
@@ -215,7 +215,7 @@ public sealed class SerfNodeCoordinatesTests
         Assert.Empty(node.ValuesOf(Metric.CoordinateRejected));
     }
 
-    private static void Exchange(TestNode node, Member peer, byte[] received, byte[] sent, int count)
+    private static void Exchange(TestNode node, SwimMember peer, byte[] received, byte[] sent, int count)
     {
         for (int index = 0; index < count; index++)
         {
@@ -269,9 +269,9 @@ public sealed class SerfNodeCoordinatesTests
         public string? Stat(string key) => Node.Stats().FirstOrDefault(entry => entry.Key == key).Value;
 
         /// <summary>A member that the gossip layer reports.</summary>
-        public Member Meet(string name)
+        public SwimMember Meet(string name)
         {
-            Member member = new(ByteString.FromText(name))
+            SwimMember member = new(ByteString.FromText(name))
             {
                 Address = NodeAddress.FromIPv4(0x7F000009, 7946),
                 Versions = new NodeVersions(1, 5, 2, 2, 5, 5),

@@ -22,14 +22,14 @@ public sealed class SnapshotCoordinateTests
     [Fact]
     public void Every_number_comes_back_to_the_last_digit()
     {
-        Prng chance = new(7);
+        Prng random = new(7);
         double[] numbers = new double[11];
         for (int round = 0; round < 2000; round++)
         {
             for (int index = 0; index < numbers.Length; index++)
             {
-                double any = BitConverter.UInt64BitsToDouble(chance.NextUInt64());
-                numbers[index] = chance.Next(2) == 0 && double.IsFinite(any) ? any : chance.NextDouble() - 0.5;
+                double any = BitConverter.UInt64BitsToDouble(random.NextUInt64());
+                numbers[index] = random.Next(2) == 0 && double.IsFinite(any) ? any : random.NextDouble() - 0.5;
             }
 
             using ByteBuffer line = new();

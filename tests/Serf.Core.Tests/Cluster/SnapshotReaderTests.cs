@@ -61,12 +61,12 @@ public sealed class SnapshotReaderTests
     [Theory]
     [InlineData(false, 3UL, 0UL)]
     [InlineData(true, 3UL, 9UL)]
-    public void After_a_leave_a_clock_begins_anew(bool rejoins, ulong member, ulong happened)
+    public void After_a_leave_a_clock_begins_anew(bool rejoins, ulong member, ulong serfEvent)
     {
         SnapshotState state = Read("clock: 17\nevent-clock: 9\nleave\nclock: 3\nclock: 2\n", rejoins);
 
         Assert.Equal(member, state.MemberTime);
-        Assert.Equal(happened, state.EventTime);
+        Assert.Equal(serfEvent, state.EventTime);
     }
 
     [Fact]

@@ -137,14 +137,14 @@ public sealed class SnapshotVectorTests
         replay.GetProperty("warnings").GetInt64());
 
     private static string Describe(
-        IEnumerable<(string Name, string Address)> alive, ulong member, ulong happened, ulong query, long warnings)
+        IEnumerable<(string Name, string Address)> alive, ulong member, ulong serfEvent, ulong query, long warnings)
     {
         IEnumerable<string> nodes = alive
             .OrderBy(node => node.Name, StringComparer.Ordinal)
             .Select(node => $"[{node.Name}|{node.Address}]");
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"{string.Concat(nodes)} clock {member}, event {happened}, query {query}, warnings {warnings}");
+            $"{string.Concat(nodes)} clock {member}, event {serfEvent}, query {query}, warnings {warnings}");
     }
 
     // As JSON shows bytes that are no text.
@@ -166,26 +166,26 @@ public sealed class SnapshotVectorTests
             compactionSizeMin: input.GetProperty("minCompactSize").GetInt64(),
             keepsFailed: keepsFailed);
         Instant now = new(0);
-        foreach (JsonElement happened in input.GetProperty("events").EnumerateArray())
+        foreach (JsonElement serfEvent in input.GetProperty("events").EnumerateArray())
         {
-            Apply(log, happened, now);
+            Apply(log, serfEvent, now);
             file.Report(log, now);
         }
 
         return file.Bytes;
     }
 
-    private static void Apply(SnapshotLog log, JsonElement happened, Instant now)
+    private static void Apply(SnapshotLog log, JsonElement serfEvent, Instant now)
     {
-        ulong clock = happened.GetProperty("clock").GetUInt64();
-        string kind = happened.GetProperty("event").GetString()!;
+        ulong clock = serfEvent.GetProperty("clock").GetUInt64();
+        string kind = serfEvent.GetProperty("event").GetString()!;
         switch (kind)
         {
             case "user":
-                log.RecordUserEvent(happened.GetProperty("ltime").GetUInt64(), now);
+                log.RecordUserEvent(serfEvent.GetProperty("ltime").GetUInt64(), now);
                 break;
             case "query":
-                log.RecordQuery(happened.GetProperty("ltime").GetUInt64(), now);
+                log.RecordQuery(serfEvent.GetProperty("ltime").GetUInt64(), now);
                 break;
             case "LEAVE":
                 log.Leave(now);
@@ -194,7 +194,7 @@ public sealed class SnapshotVectorTests
                 log.Close(clock);
                 break;
             default:
-                log.Record(new MemberEvent(KindOf(kind), [MemberOf(happened)]), clock, now);
+                log.Record(new MemberEvent(KindOf(kind), [MemberOf(serfEvent)]), clock, now);
                 break;
         }
     }
@@ -202,15 +202,15 @@ public sealed class SnapshotVectorTests
     private static SerfEventKind KindOf(string label) =>
         Enum.GetValues<SerfEventKind>().Single(kind => kind.Label() == label);
 
-    private static MemberInfo MemberOf(JsonElement happened)
+    private static MemberInfo MemberOf(JsonElement serfEvent)
     {
         NodeAddress address = default;
-        if (VectorFile.HexOrNull(happened, "addr") is { } ip)
+        if (VectorFile.HexOrNull(serfEvent, "addr") is { } ip)
         {
-            Assert.True(NodeAddress.TryFromBytes(ip, happened.GetProperty("port").GetUInt16(), out address));
+            Assert.True(NodeAddress.TryFromBytes(ip, serfEvent.GetProperty("port").GetUInt16(), out address));
         }
 
-        ByteString name = ByteString.FromText(happened.GetProperty("member").GetString()!);
+        ByteString name = ByteString.FromText(serfEvent.GetProperty("member").GetString()!);
         return new MemberInfo(name, address, Tags.Empty, MemberStatus.Alive, default);
     }
 }

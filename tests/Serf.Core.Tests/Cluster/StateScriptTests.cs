@@ -58,16 +58,16 @@ public sealed class StateScriptTests
         string.Join(" ", names.EnumerateArray().Select(name => name.GetString()).Order(StringComparer.Ordinal));
 
     private static string ExpectedEvents(JsonElement step) =>
-        string.Join("; ", step.GetProperty("events").EnumerateArray().Select(happened =>
+        string.Join("; ", step.GetProperty("events").EnumerateArray().Select(serfEvent =>
         {
-            string kind = happened.GetProperty("event").GetString()!;
+            string kind = serfEvent.GetProperty("event").GetString()!;
             return kind switch
             {
-                "user" => $"user {happened.GetProperty("name")} {happened.GetProperty("ltime")} "
-                    + $"{happened.GetProperty("payload")} {happened.GetProperty("coalesce").GetBoolean()}",
-                "query" => $"query {happened.GetProperty("name")} {happened.GetProperty("ltime")} "
-                    + happened.GetProperty("payload"),
-                _ => $"{kind} {happened.GetProperty("member")} {happened.GetProperty("status")}",
+                "user" => $"user {serfEvent.GetProperty("name")} {serfEvent.GetProperty("ltime")} "
+                    + $"{serfEvent.GetProperty("payload")} {serfEvent.GetProperty("coalesce").GetBoolean()}",
+                "query" => $"query {serfEvent.GetProperty("name")} {serfEvent.GetProperty("ltime")} "
+                    + serfEvent.GetProperty("payload"),
+                _ => $"{kind} {serfEvent.GetProperty("member")} {serfEvent.GetProperty("status")}",
             };
         }));
 
@@ -90,7 +90,7 @@ public sealed class StateScriptTests
         private static readonly Instant Now = new(1_000_000_000);
 
         private readonly RecordingEffects _effects = new();
-        private readonly Dictionary<string, Member> _known = [];
+        private readonly Dictionary<string, SwimMember> _known = [];
         private readonly SerfNode _node;
 
         public ScriptedNode(JsonElement input)
@@ -147,7 +147,7 @@ public sealed class StateScriptTests
 
         public string TakeEvents()
         {
-            string text = string.Join("; ", _effects.Events.Select(happened => happened switch
+            string text = string.Join("; ", _effects.Events.Select(serfEvent => serfEvent switch
             {
                 UserEvent user => $"user {user.Name} {user.LamportTime} {Hex(user.Payload)} {user.Coalesce}",
                 QueryEvent query => $"query {query.Name} {query.LamportTime} {Hex(query.Payload)}",
@@ -192,8 +192,8 @@ public sealed class StateScriptTests
             " ",
             _node.Members().Where(member => member.Status == status).Select(member => member.Name.ToString()));
 
-        private Member Known(string name) =>
-            _known.TryGetValue(name, out Member? member) ? member : new Member(ByteString.FromText(name));
+        private SwimMember Known(string name) =>
+            _known.TryGetValue(name, out SwimMember? member) ? member : new SwimMember(ByteString.FromText(name));
 
         private static string Hex(byte[]? bytes) => bytes is null ? "" : Convert.ToHexStringLower(bytes);
 
@@ -227,14 +227,14 @@ public sealed class StateScriptTests
             return null;
         }
 
-        private Member Describe(JsonElement step)
+        private SwimMember Describe(JsonElement step)
         {
             string name = step.GetProperty("node").GetString()!;
             Assert.True(NodeAddress.TryFromBytes(
                 Convert.FromHexString(step.GetProperty("addr").GetString()!),
                 step.GetProperty("port").GetUInt16(),
                 out NodeAddress address));
-            return _known[name] = new Member(ByteString.FromText(name))
+            return _known[name] = new SwimMember(ByteString.FromText(name))
             {
                 Address = address,
                 Meta = Convert.FromHexString(step.GetProperty("meta").GetString()!),

@@ -18,7 +18,7 @@ public sealed class UnsentEventTests
     private static readonly SerfOptions _options =
         ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0), ReplaysOnJoin = false };
 
-    private readonly MemoryFolder _folder = new();
+    private readonly MemoryDirectory _folder = new();
     private readonly List<SerfHost> _starts = [];
     private readonly NodeAddress _address = NodeAddress.FromIPv4(0x0A010063, 7946);
     private ClusterWorld _world = new(1);
@@ -144,7 +144,7 @@ public sealed class UnsentEventTests
         Send(node, "early", 30);
         _world.Run(7);
         SerfHost joining = _world.Add(
-            "new", _options with { ReplaysOnJoin = true }, store: haveStores ? new MemoryFolder() : null);
+            "new", _options with { ReplaysOnJoin = true }, store: haveStores ? new MemoryDirectory() : null);
         joining.Join([node], ignoreOld: false);
         _world.Run(10);
         Assert.Equal(Names("early", 30), Of(joining));
@@ -270,15 +270,15 @@ public sealed class UnsentEventTests
         [.. Enumerable.Range(0, count).Select(number => $"{name} {number}")];
 
     private static string[] Of(SerfHost host) => [.. host.Delivered.OfType<UserEvent>()
-        .Where(happened => happened.Name.ToString() != "past")
-        .Select(happened => $"{happened.Name} {Encoding.UTF8.GetString(happened.Payload ?? [])}")];
+        .Where(userEvent => userEvent.Name.ToString() != "past")
+        .Select(userEvent => $"{userEvent.Name} {Encoding.UTF8.GetString(userEvent.Payload ?? [])}")];
 
     private SerfHost[] StartOthers(bool hasStores, int past, int count = 3, SerfHost? joined = null)
     {
         int start = _world.Hosts.Count;
         for (int number = 0; number < count; number++)
         {
-            SerfHost host = _world.Add($"p{number}", _options, store: hasStores ? new MemoryFolder() : null);
+            SerfHost host = _world.Add($"p{number}", _options, store: hasStores ? new MemoryDirectory() : null);
             if (number > 0)
             {
                 host.Join([_world.Hosts[start]], ignoreOld: true);

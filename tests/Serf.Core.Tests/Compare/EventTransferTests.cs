@@ -21,9 +21,9 @@ public sealed class EventTransferTests
         EventCall.Write(request, Mark, number: 5);
 
         MsgpackReader reader = new(request);
-        Assert.Equal(ReadStatus.Ok, reader.TrySkip(depthMax: 4));
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(request, out RequestHeader header));
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(reader.Remaining, out EventRequest body));
+        Assert.Equal(ReadStatus.Ok, reader.Skip(depthMax: 4));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(request, out RequestHeader header));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(reader.Remaining, out EventRequest body));
         Assert.Equal("event", header.Command.ToString());
         Assert.Equal((ByteString.FromText("cmp"), false), (body.Name, body.Coalesce));
         Assert.Equal(5, Parcel.NumberIn(body.Payload, Mark));
@@ -37,7 +37,7 @@ public sealed class EventTransferTests
     {
         byte[] request = new byte[EventCall.Size];
         EventCall.Write(request, Mark, number: 5);
-        WireCodec.TryRead(request, out RequestHeader header);
+        WireCodec.Read(request, out RequestHeader header);
         byte[] text = Encoding.UTF8.GetBytes(error);
         byte[] reply =
         [

@@ -12,7 +12,7 @@ public sealed class MetricTests
         Assert.Equal(57, Metric.All.Count);
         Assert.Equal(Metric.All.Count, Metric.All.Select(metric => metric.Key).Distinct().Count());
         Assert.All(Metric.All, metric => Assert.Matches("^[a-z_]+(\\.[A-Za-z_-]+)+\\.?$", metric.Key));
-        Assert.All(Metric.All, metric => Assert.Same(metric, Metric.All[metric.Place]));
+        Assert.All(Metric.All, metric => Assert.Same(metric, Metric.All[metric.Index]));
         Assert.Equal(
             ["agent.invoke.", "serf.events.", "serf.queries."],
             Metric.All.Select(metric => metric.Key).Where(key => key.EndsWith('.')));
@@ -24,7 +24,7 @@ public sealed class MetricTests
         (Metric Metric, string Key, MetricKind Kind)[] expected =
         [
             (Metric.RuntimeThreads, "runtime.num_goroutines", MetricKind.Gauge),
-            (Metric.RuntimePause, "runtime.gc_pause_ns", MetricKind.Sample),
+            (Metric.RuntimeDelay, "runtime.gc_pause_ns", MetricKind.Sample),
             (Metric.RpcCommand, "agent.ipc.command", MetricKind.Counter),
             (Metric.MemberFlapped, "serf.member.flap", MetricKind.Counter),
             (Metric.Queries, "serf.queries", MetricKind.Counter),

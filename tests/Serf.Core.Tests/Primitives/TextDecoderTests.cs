@@ -49,9 +49,9 @@ public sealed class TextDecoderTests
     [Fact]
     public void The_first_byte_that_is_not_UTF8_is_found()
     {
-        Assert.Equal(-1, TextDecoder.FaultIn(Encoding.UTF8.GetBytes(Text)));
-        Assert.Equal(4, TextDecoder.FaultIn([.. "a\u00fc\n"u8, 0xE9, .. "b"u8, 0xFF]));
-        Assert.Equal(1, TextDecoder.FaultIn([.. "a"u8, 0xC3]));
+        Assert.Equal(-1, TextDecoder.ErrorIn(Encoding.UTF8.GetBytes(Text)));
+        Assert.Equal(4, TextDecoder.ErrorIn([.. "a\u00fc\n"u8, 0xE9, .. "b"u8, 0xFF]));
+        Assert.Equal(1, TextDecoder.ErrorIn([.. "a"u8, 0xC3]));
     }
 
     private static byte[] InPieces(byte[] bytes, int size, out TextDecoder decoder)

@@ -18,7 +18,7 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
     /// <summary>What a confirmation finds missing.</summary>
     public string? Missing { get; set; }
 
-    public RetryOrder LastRetry { get; private set; }
+    public RetryRequest LastRetry { get; private set; }
 
     public bool IsDraining { get; private set; }
 
@@ -45,11 +45,11 @@ internal sealed class CannedQueues(List<string> calls) : IJobQueues
 
     public JobInfo? Find(EventId id) => Open.Find(job => job.Id == id);
 
-    public ItemMark? FindEnd(EventId id) => null;
+    public JobCompletion? FindEnd(EventId id) => null;
 
     public bool MayBeOpen(EventId id) => false;
 
-    public string? Retry(EventId id, RetryOrder retry, Instant now)
+    public string? Retry(EventId id, RetryRequest retry, Instant now)
     {
         LastRetry = retry;
         return Refusals.GetValueOrDefault(id) ?? Note($"retry {id}");

@@ -47,7 +47,7 @@ public sealed class EventFilterTests
             User("deploy"), User("other"), Query("load"), Query("other"), new MemberEvent(SerfEventKind.MemberLeave, []),
         ];
 
-        Assert.Equal(expected, string.Concat(events.Select(happened => filter.Matches(happened) ? '1' : '0')));
+        Assert.Equal(expected, string.Concat(events.Select(serfEvent => filter.Matches(serfEvent) ? '1' : '0')));
     }
 
     private static UserEvent User(string name) => new(1, ByteString.FromText(name), null, true);

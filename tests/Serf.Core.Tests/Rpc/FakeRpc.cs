@@ -27,7 +27,7 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public string? Refusal { get; set; }
 
-    public string? Obstacle { get; set; }
+    public string? NotReadyReason { get; set; }
 
     public CannedQueues Queues => field ??= new(Calls);
 
@@ -40,7 +40,7 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public List<string> History { get; } = [];
 
-    public CallEnded? Waiting { get; private set; }
+    public CallCompleted? Waiting { get; private set; }
 
     /// <summary>The sink of the last query that was not refused.</summary>
     public IQuerySink? LastQuery { get; private set; }
@@ -76,25 +76,25 @@ internal sealed class FakeAgent : IClientAgent, ILog
         ended(Refusal);
     }
 
-    public void Join(CallEnded ended, IReadOnlyList<ByteString> addresses, bool replay)
+    public void Join(CallCompleted ended, IReadOnlyList<ByteString> addresses, bool replay)
     {
         Calls.Add($"join {string.Join(",", addresses)} {replay}");
         Run(ended);
     }
 
-    public void Leave(CallEnded ended)
+    public void Leave(CallCompleted ended)
     {
         Calls.Add("leave");
         Run(ended);
     }
 
-    public void ForceLeave(CallEnded ended, ReadOnlySpan<byte> node, bool prune)
+    public void ForceLeave(CallCompleted ended, ReadOnlySpan<byte> node, bool prune)
     {
         Calls.Add($"force-leave {Encoding.UTF8.GetString(node)} {prune}");
         Run(ended);
     }
 
-    public void SetTags(CallEnded ended, Tags set, IReadOnlyList<ByteString> delete)
+    public void SetTags(CallCompleted ended, Tags set, IReadOnlyList<ByteString> delete)
     {
         List<string> pairs = [];
         foreach ((ByteString key, ByteString value) in set.Entries)
@@ -114,19 +114,19 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public IReadOnlyList<KeyValuePair<string, Tags>> Stats() => Sections;
 
-    public IRunSink? LastRuns { get; private set; }
+    public IResultSink? LastRuns { get; private set; }
 
     public List<HistoryEntry> Entries { get; } = [];
 
-    public EventRefusalKind RefusalKind { get; set; }
+    public EventRejectionKind RefusalKind { get; set; }
 
-    public void Publish(EventRequest request, Action<EventId, EventRefusal?> sent)
+    public void Publish(EventRequest request, Action<EventId, EventRejection?> sent)
     {
         Calls.Add("publish " + request.Name);
         sent(new EventId(5, 6), Refused());
     }
 
-    public string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IRunSink sink)
+    public string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink)
     {
         Calls.Add($"runs {id} {request.Follow} {request.Retry} {request.OutputSize} {limit}");
         if (Refusal is null)
@@ -140,7 +140,7 @@ internal sealed class FakeAgent : IClientAgent, ILog
     public void ReadHistory(HistoryRequest request, IHistorySink sink)
     {
         Calls.Add($"history {request.Name} {request.Follow}");
-        Entries.ForEach(sink.Take);
+        Entries.ForEach(sink.Add);
         if (!request.Follow)
         {
             sink.Ended();
@@ -159,7 +159,7 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public HandlerList Handlers() => new(HandlerList, EventCount: 7);
 
-    public void SkipHandler(CallEnded ended, string command)
+    public void SkipHandler(CallCompleted ended, string command)
     {
         Calls.Add("skip-handler " + command);
         int index = HandlerList.FindIndex(one => one.Command == command);
@@ -170,7 +170,7 @@ internal sealed class FakeAgent : IClientAgent, ILog
     /// <summary>The answer to the next key command.</summary>
     public KeyReport KeyReport { get; set; } = new();
 
-    public void ChangeKeys(CallEnded ended, KeyOperation operation, ByteString key, KeyReport report)
+    public void ChangeKeys(CallCompleted ended, KeyOperation operation, ByteString key, KeyReport report)
     {
         Calls.Add($"{operation} {key}");
         foreach ((ByteString node, ByteString message) in KeyReport.Messages)
@@ -185,7 +185,7 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
         report.NodeCount = KeyReport.NodeCount;
         report.ErrorCount = KeyReport.ErrorCount;
-        report.AnswerCount = KeyReport.AnswerCount;
+        report.ResponseCount = KeyReport.ResponseCount;
         Run(ended);
     }
 
@@ -198,7 +198,7 @@ internal sealed class FakeAgent : IClientAgent, ILog
         return Coordinate;
     }
 
-    public EventRefusal? Query(QueryParameters parameters, IQuerySink sink)
+    public EventRejection? Query(QueryParameters parameters, IQuerySink sink)
     {
         List<string> tags = [];
         foreach ((ByteString key, ByteString value) in parameters.FilterTags.Entries)
@@ -211,12 +211,12 @@ internal sealed class FakeAgent : IClientAgent, ILog
             $"query {parameters.Name} {payload} [{string.Join(",", parameters.FilterNodes)}] "
             + $"[{string.Join(",", tags)}] {parameters.RequestAck} {parameters.RelayFactor} {parameters.Timeout}");
         LastQuery = Refusal is null ? sink : null;
-        LastEndPause = parameters.EndPause;
+        LastEndPause = parameters.EndDelay;
         Taking?.Invoke();
         return Refused();
     }
 
-    private EventRefusal? Refused() => Refusal is null ? null : new EventRefusal(RefusalKind, Refusal);
+    private EventRejection? Refused() => Refusal is null ? null : new EventRejection(RefusalKind, Refusal);
 
     public void AbandonQuery(IQuerySink sink) => Calls.Add("abandon query");
 
@@ -237,12 +237,12 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public void Complete()
     {
-        CallEnded ended = Waiting!;
+        CallCompleted ended = Waiting!;
         Waiting = null;
         ended(Refusal, JoinCount, default);
     }
 
-    private void Run(CallEnded ended)
+    private void Run(CallCompleted ended)
     {
         if (IsSlow)
         {
@@ -316,7 +316,7 @@ internal static class Values
     public static int SizeOfFirst(ReadOnlySpan<byte> bytes)
     {
         MsgpackReader reader = new(bytes);
-        Assert.Equal(ReadStatus.Ok, reader.TrySkip(32));
+        Assert.Equal(ReadStatus.Ok, reader.Skip(32));
         return reader.Consumed;
     }
 
@@ -330,13 +330,13 @@ internal static class Values
         byte code = reader.Remaining[0];
         if (code is 0xC2 or 0xC3)
         {
-            Assert.Equal(ReadStatus.Ok, reader.TryReadBool(out bool flag));
+            Assert.Equal(ReadStatus.Ok, reader.ReadBool(out bool flag));
             return flag ? "true" : "false";
         }
 
         if (code is (>= 0xA0 and <= 0xBF) or (>= 0xD9 and <= 0xDB) or (>= 0xC4 and <= 0xC6))
         {
-            Assert.Equal(ReadStatus.Ok, reader.TryReadRaw(1 << 20, out ReadOnlySpan<byte> raw));
+            Assert.Equal(ReadStatus.Ok, reader.ReadRaw(1 << 20, out ReadOnlySpan<byte> raw));
             return code is >= 0xC4 and <= 0xC6
                 ? "<" + Convert.ToHexString(raw) + ">"
                 : "'" + Encoding.Latin1.GetString(raw) + "'";
@@ -344,14 +344,14 @@ internal static class Values
 
         if (code is 0xCB)
         {
-            Assert.Equal(ReadStatus.Ok, reader.TryReadDouble(out double real));
+            Assert.Equal(ReadStatus.Ok, reader.ReadDouble(out double real));
             return real.ToString("R", System.Globalization.CultureInfo.InvariantCulture);
         }
 
         List<string> items = [];
         if (code is (>= 0x80 and <= 0x8F) or 0xDE or 0xDF)
         {
-            Assert.Equal(ReadStatus.Ok, reader.TryReadMapHeader(1 << 20, out int pairs));
+            Assert.Equal(ReadStatus.Ok, reader.ReadMapHeader(1 << 20, out int pairs));
             for (int index = 0; index < pairs; index++)
             {
                 items.Add(One(ref reader) + ":" + One(ref reader));
@@ -363,7 +363,7 @@ internal static class Values
 
         if (code is (>= 0x90 and <= 0x9F) or 0xDC or 0xDD)
         {
-            Assert.Equal(ReadStatus.Ok, reader.TryReadArrayHeader(1 << 20, out int count));
+            Assert.Equal(ReadStatus.Ok, reader.ReadArrayHeader(1 << 20, out int count));
             for (int index = 0; index < count; index++)
             {
                 items.Add(One(ref reader));
@@ -374,7 +374,7 @@ internal static class Values
             return "[" + string.Join(",", items) + "]";
         }
 
-        Assert.Equal(ReadStatus.Ok, reader.TryReadInt64(out long number));
+        Assert.Equal(ReadStatus.Ok, reader.ReadInt64(out long number));
         return ((ulong)number).ToString(System.Globalization.CultureInfo.InvariantCulture);
     }
 }

@@ -53,7 +53,7 @@ public sealed class ReadOnlyTokenTests
         }
         else
         {
-            Assert.Equal(Denied + (command.Answer == RpcAnswerForm.Body ? " | {}" : ""), answer);
+            Assert.Equal(Denied + (command.Response == RpcResponseForm.Body ? " | {}" : ""), answer);
             Assert.Empty(_agent.Calls);
             Assert.Equal(
                 $"Warn agent.ipc: Refused '{name}' from 127.0.0.1:5000: the token is read-only", Assert.Single(_agent.Lines));

@@ -24,7 +24,7 @@ public sealed class RpcCodecTests
         byte[] written = Write(new LogRecord(line));
 
         Assert.Equal([0x81, 0xA3, .. "Log"u8, 0xA4, (byte)'n', 0xFF, 0xC3, 0xA9], written);
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(written, out LogRecord read));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(written, out LogRecord read));
         Assert.Equal(line, read.Line);
     }
 
@@ -72,7 +72,7 @@ public sealed class RpcCodecTests
             0xC4, 0x01, 0x09, 0xC3, 0xC3,
         ];
 
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(list, out QueryRequest query));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(list, out QueryRequest query));
 
         Assert.Equal([Text("n1")], query.FilterNodes);
         Assert.Equal(Text("web"), query.FilterTags["role"u8]);
@@ -86,7 +86,7 @@ public sealed class RpcCodecTests
     {
         IReadOnlyList<ByteString> names = [.. new ByteString[Limits.RpcListCountMax + 1]];
 
-        Assert.Equal(ReadStatus.TooLarge, WireCodec.TryRead(Write(new JoinRequest(names, false)), out JoinRequest _));
+        Assert.Equal(ReadStatus.TooLarge, WireCodec.Read(Write(new JoinRequest(names, false)), out JoinRequest _));
     }
 
     private static ByteString Text(string text) => ByteString.FromText(text);
@@ -106,19 +106,19 @@ public sealed class RpcCodecTests
         byte[] written = Write(record);
         List<byte> reversed = [];
         MsgpackReader reader = new(written);
-        Assert.Equal(ReadStatus.Ok, reader.TryReadMapHeader(15, out int count));
+        Assert.Equal(ReadStatus.Ok, reader.ReadMapHeader(15, out int count));
         for (int field = 0; field < count; field++)
         {
             int start = reader.Consumed;
-            Assert.Equal(ReadStatus.Ok, reader.TrySkip(Limits.MsgpackDepthMax));
-            Assert.Equal(ReadStatus.Ok, reader.TrySkip(Limits.MsgpackDepthMax));
+            Assert.Equal(ReadStatus.Ok, reader.Skip(Limits.MsgpackDepthMax));
+            Assert.Equal(ReadStatus.Ok, reader.Skip(Limits.MsgpackDepthMax));
             reversed.InsertRange(0, written.AsSpan(start..reader.Consumed));
             reversed.InsertRange(0, [0xA1, (byte)'?', 0x90]);
         }
 
         reversed.InsertRange(0, [0xDE, 0, (byte)(2 * count)]);
 
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(reversed.ToArray(), out TRecord read));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(reversed.ToArray(), out TRecord read));
         if (read is RpcMember member)
         {
             member.IsDetailed = true;

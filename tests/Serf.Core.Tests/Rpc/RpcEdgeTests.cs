@@ -127,7 +127,7 @@ public sealed class RpcEdgeTests
         Assert.True(unit.AsSpan().IndexOf(map) > 0);
         Assert.Equal(
             ReadStatus.Ok,
-            WireCodec.TryRead(unit.AsSpan(Values.SizeOfFirst(unit)), out MembersReply reply));
+            WireCodec.Read(unit.AsSpan(Values.SizeOfFirst(unit)), out MembersReply reply));
         Assert.Equal(16, reply.Members.Count);
         Assert.Equal(16, reply.Members[0].Tags.Entries.Length);
     }
@@ -177,7 +177,7 @@ public sealed class RpcEdgeTests
         Assert.Contains("'Addr':<00000000000000000000FFFF7F000001>", Values.Text(unit), StringComparison.Ordinal);
         Assert.Equal(
             ReadStatus.Ok,
-            WireCodec.TryRead(unit.AsSpan(Values.SizeOfFirst(unit)), out MembersReply reply));
+            WireCodec.Read(unit.AsSpan(Values.SizeOfFirst(unit)), out MembersReply reply));
         Assert.Equal("127.0.0.1", reply.Members[1].Address.IpText());
     }
 

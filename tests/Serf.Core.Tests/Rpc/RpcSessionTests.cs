@@ -221,7 +221,7 @@ public sealed class RpcSessionTests
         Send("handlers", 2);
         byte[] unit = _output.Units[^1];
         Assert.Equal(
-            ReadStatus.Ok, WireCodec.TryRead(unit.AsSpan(Values.SizeOfFirst(unit)), out HandlerList read));
+            ReadStatus.Ok, WireCodec.Read(unit.AsSpan(Values.SizeOfFirst(unit)), out HandlerList read));
         Assert.Equal([handler], read!.Handlers);
         Assert.Equal(7, read.EventCount);
         _output.TakeAll();
@@ -540,7 +540,7 @@ public sealed class RpcSessionTests
             byte[] unit = Assert.Single(_output.Units);
             Assert.Equal(
                 ReadStatus.Ok,
-                WireCodec.TryRead(unit.AsSpan(Values.SizeOfFirst(unit)), out MembersReply reply));
+                WireCodec.Read(unit.AsSpan(Values.SizeOfFirst(unit)), out MembersReply reply));
             Assert.Equal(expected, string.Join(",", reply.Members.Select(member => member.Name.ToString())));
             _output.TakeAll();
         }
@@ -560,7 +560,7 @@ public sealed class RpcSessionTests
             new MembersFilteredRequest(tags, Name("alive"), Name($"({names}|node-a)"))));
 
         byte[] unit = Assert.Single(_output.Units);
-        WireCodec.TryRead(unit.AsSpan(Values.SizeOfFirst(unit)), out MembersReply reply);
+        WireCodec.Read(unit.AsSpan(Values.SizeOfFirst(unit)), out MembersReply reply);
         Assert.Equal("node-a", Assert.Single(reply.Members).Name.ToString());
     }
 

@@ -117,7 +117,7 @@ public sealed class RpcTranscriptTests
     public void A_client_writes_the_recorded_requests_and_reads_the_recorded_answers(string name, int requestsAtLeast)
     {
         (_, List<Message> messages) = Load(name);
-        using RpcCalls calls = new();
+        using RpcClientProtocol calls = new();
         int requests = 0;
         foreach (Message message in messages)
         {
@@ -131,7 +131,7 @@ public sealed class RpcTranscriptTests
                 continue;
             }
 
-            RpcAnswer? answer = null;
+            RpcResponse? answer = null;
             foreach (byte part in message.Bytes)
             {
                 Assert.Null(answer);
@@ -139,7 +139,7 @@ public sealed class RpcTranscriptTests
                 calls.TryTake(out answer);
             }
 
-            Assert.Null(calls.Fault);
+            Assert.Null(calls.Error);
             Assert.NotNull(answer);
             Assert.Equal(message.Sequence, answer.Sequence);
             Assert.Equal(message.Bytes.AsSpan(message.HeaderSize), answer.Body.AsSpan());
@@ -148,7 +148,7 @@ public sealed class RpcTranscriptTests
         Assert.True(requests >= requestsAtLeast, $"only {requests} requests");
     }
 
-    private static ulong Request(RpcCalls calls, Message message)
+    private static ulong Request(RpcClientProtocol calls, Message message)
     {
         return message.Command switch
         {
@@ -178,7 +178,7 @@ public sealed class RpcTranscriptTests
             where TRequest : struct, IRecord
         {
             ReadOnlySpan<byte> body = message.Bytes.AsSpan(message.HeaderSize);
-            Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(body, out TRequest request));
+            Assert.Equal(ReadStatus.Ok, WireCodec.Read(body, out TRequest request));
             return calls.Send(command, request);
         }
     }
@@ -196,24 +196,24 @@ public sealed class RpcTranscriptTests
             }
 
             ReadOnlySpan<byte> body = reply.Bytes.AsSpan(reply.HeaderSize);
-            Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(reply.Bytes, out ResponseHeader header));
+            Assert.Equal(ReadStatus.Ok, WireCodec.Read(reply.Bytes, out ResponseHeader header));
             agent.Refusal = header.Error.Length == 0 ? null : header.Error.Replace(RpcNames.RespondFailed, "");
             if (messages[index].Command == "join")
             {
-                Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(body, out JoinReply join));
+                Assert.Equal(ReadStatus.Ok, WireCodec.Read(body, out JoinReply join));
                 agent.JoinCount = join.Count;
             }
 
             if (messages[index].Command.EndsWith("-key", StringComparison.Ordinal)
                 || messages[index].Command == "list-keys")
             {
-                Assert.Equal(ReadStatus.Ok, RpcCodec.TryReadKeys(body, out KeyReport report));
+                Assert.Equal(ReadStatus.Ok, RpcCodec.ReadKeys(body, out KeyReport report));
                 agent.KeyReport = report;
             }
 
             if (messages[index].Command == "get-coordinate")
             {
-                Assert.Equal(ReadStatus.Ok, RpcCodec.TryReadCoordinate(body, out Coordinate? coordinate));
+                Assert.Equal(ReadStatus.Ok, RpcCodec.ReadCoordinate(body, out Coordinate? coordinate));
                 agent.Coordinate = coordinate;
                 agent.Refusal = null;
             }
@@ -229,7 +229,7 @@ public sealed class RpcTranscriptTests
             {
                 agent.Sections.Clear();
                 Assert.Equal(
-                    ReadStatus.Ok, RpcCodec.TryReadStats(body, out List<KeyValuePair<string, Tags>> sections));
+                    ReadStatus.Ok, RpcCodec.ReadStats(body, out List<KeyValuePair<string, Tags>> sections));
                 agent.Sections.AddRange(sections);
             }
 
@@ -241,7 +241,7 @@ public sealed class RpcTranscriptTests
     private static void Answer(IQuerySink query, Message message)
     {
         Assert.Equal(
-            ReadStatus.Ok, WireCodec.TryRead(message.Bytes.AsSpan(message.HeaderSize), out QueryRecord record));
+            ReadStatus.Ok, WireCodec.Read(message.Bytes.AsSpan(message.HeaderSize), out QueryRecord record));
         switch (record.Kind)
         {
             case "ack":
@@ -313,7 +313,7 @@ public sealed class RpcTranscriptTests
 
     private static List<MemberInfo> Members(ReadOnlySpan<byte> body)
     {
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(body, out MembersReply reply));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(body, out MembersReply reply));
         return [.. reply.Members.Select(static member => new MemberInfo(
             member.Name, member.Address, member.Tags, Status(member.Status), member.Versions))];
     }

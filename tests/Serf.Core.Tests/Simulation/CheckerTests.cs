@@ -82,13 +82,13 @@ public sealed class CheckerTests
     [InlineData(4, 5, 5, "member")]
     [InlineData(5, 4, 5, "event")]
     [InlineData(5, 5, 4, "query")]
-    public void A_clock_that_steps_back_is_found(ulong member, ulong happened, ulong query, string clock)
+    public void A_clock_that_steps_back_is_found(ulong member, ulong serfEvent, ulong query, string clock)
     {
         LamportChecker checker = new();
 
         Assert.Null(checker.Observe(5, 5, 5));
         Assert.Null(checker.Observe(5, 5, 5));
-        Assert.Contains(clock, checker.Observe(member, happened, query));
+        Assert.Contains(clock, checker.Observe(member, serfEvent, query));
     }
 
     [Fact]

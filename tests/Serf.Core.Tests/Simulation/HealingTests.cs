@@ -40,18 +40,18 @@ public sealed class HealingTests
     [MemberData(nameof(Seeds))]
     public void Parts_meet_within_the_bound_and_are_whole_again(ulong seed)
     {
-        Prng chance = new(seed);
-        int size = 1 + chance.Next(6);
-        int otherSize = 1 + chance.Next(6);
-        int dead = chance.Next(5);
-        double length = Lengths[chance.Next(Lengths.Length)];
+        Prng random = new(seed);
+        int size = 1 + random.Next(6);
+        int otherSize = 1 + random.Next(6);
+        int dead = random.Next(5);
+        double length = Lengths[random.Next(Lengths.Length)];
         ClusterWorld world = ClusterWorld.Joined(size + otherSize + dead, seed, Forgetful, Calm);
         foreach (SerfHost host in world.Hosts.TakeLast(dead).ToArray())
         {
             world.Kill(host);
         }
 
-        world.Run(chance.Next(2) * 1800);
+        world.Run(random.Next(2) * 1800);
         HashSet<SerfHost> part = [.. world.Hosts.Take(size)];
         world.Net.PacketPasses = (from, to) => part.Contains((SerfHost)from) == part.Contains((SerfHost)to);
         world.Net.StreamPasses = world.Net.PacketPasses;

@@ -88,7 +88,7 @@ public sealed class LateCheckerTests
             world, 0, Address(1), Tags.Empty, 1, new SimDisk(world, Encoding.UTF8.GetBytes(Place)));
 
         Assert.Equal(0.25, host.Serf.GetCoordinate()!.Vector[0]);
-        Assert.Equal(1, world.Report[Sight.PlaceRestored]);
+        Assert.Equal(1, world.Report[CoveragePoint.PlaceRestored]);
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public sealed class LateCheckerTests
             }
 
             Assert.Null(world.Run().Failure);
-            Assert.Equal(isEqual ? 0 : 1, world.Report[Sight.NameLost]);
+            Assert.Equal(isEqual ? 0 : 1, world.Report[CoveragePoint.NameLost]);
             decided += isEqual ? 0 : 1;
             equal += isEqual ? 1 : 0;
         }

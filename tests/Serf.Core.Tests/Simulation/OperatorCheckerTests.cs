@@ -125,14 +125,14 @@ public sealed class OperatorCheckerTests
     [Fact]
     public void A_report_on_keys_that_does_not_add_up_is_found()
     {
-        KeyReport report = new() { NodeCount = 3, AnswerCount = 3 };
+        KeyReport report = new() { NodeCount = 3, ResponseCount = 3 };
         Assert.Null(KeyReportChecker.Observe(KeyOperation.List, report, null));
         Assert.NotNull(KeyReportChecker.Observe(KeyOperation.List, report, "1/3 nodes reported failure"));
         report.Count("key", 4);
         Assert.Contains("4 of 3", KeyReportChecker.Observe(KeyOperation.List, report, null));
-        report = new() { NodeCount = 3, AnswerCount = 2 };
+        report = new() { NodeCount = 3, ResponseCount = 2 };
         Assert.NotNull(KeyReportChecker.Observe(KeyOperation.Use, report, null));
-        report = new() { NodeCount = 3, AnswerCount = 3, ErrorCount = 4 };
+        report = new() { NodeCount = 3, ResponseCount = 3, ErrorCount = 4 };
         Assert.NotNull(KeyReportChecker.Observe(KeyOperation.Use, report, "4/3 nodes reported failure"));
     }
 
@@ -234,7 +234,7 @@ public sealed class OperatorCheckerTests
         void CutAgain()
         {
             // One of those that run: the others have nobody to meet.
-            bool began = world.Report[Sight.LongPartition] > 0;
+            bool began = world.Report[CoveragePoint.LongPartition] > 0;
             int lone = began ? world.Hosts.First(host => host is not null)!.Slot : 0;
             for (int slot = 0; slot < world.Options.NodeCount && began; slot++)
             {
@@ -253,17 +253,17 @@ public sealed class OperatorCheckerTests
     [Fact]
     public void What_a_tag_filter_means_is_what_nodes_make_of_its_expression()
     {
-        SimChance chance = new(3);
+        SimRandom random = new(3);
         string[] values = ["", "web", "db", "1", "2", "10", "11", "20", "135"];
         int excluded = 0;
         for (int draw = 0; draw < 2000; draw++)
         {
-            SimFilter filter = SimFilter.Draw(chance, 4);
-            ByteString name = SimHost.NameOf(chance.Below(5));
+            SimFilter filter = SimFilter.Draw(random, 4);
+            ByteString name = SimHost.NameOf(random.Below(5));
             Tags tags = Tags.From(
             [
-                new(ByteString.FromText("role"), ByteString.FromText(values[chance.Below(3)])),
-                new(ByteString.FromText("version"), ByteString.FromText(values[3 + chance.Below(6)])),
+                new(ByteString.FromText("role"), ByteString.FromText(values[random.Below(3)])),
+                new(ByteString.FromText("version"), ByteString.FromText(values[3 + random.Below(6)])),
             ]);
             byte[] filters = QuerySelection.Encode(new QueryParameters
             {
@@ -272,7 +272,7 @@ public sealed class OperatorCheckerTests
 
             long credit = Limits.FilterWeightMax;
             bool passes = QueryFilter.Passes(
-                filters, name, tags, new ExpressionCache(), ref credit, out string? fault);
+                filters, name, tags, new RegexCache(), ref credit, out string? fault);
 
             Assert.Null(fault);
             Assert.Equal(passes, filter.Passes(name, tags));

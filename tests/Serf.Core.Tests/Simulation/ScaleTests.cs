@@ -147,7 +147,7 @@ public sealed class ScaleTests
         Assert.Same(members.Find(accused), first.Find(accused));
 
         Accuse(first, accused, "n00002"u8);
-        Member? own = first.Find(accused);
+        SwimMember? own = first.Find(accused);
         Accuse(first, accused, "n00004"u8);
 
         Assert.Same(own, first.Find(accused));
@@ -164,10 +164,10 @@ public sealed class ScaleTests
     {
         MemberTable table = new(knowsEager: true);
         Prng prng = new(1);
-        Member[] all = [.. Enumerable.Range(0, 3)
+        SwimMember[] all = [.. Enumerable.Range(0, 3)
             .Select(number => ScaleHost.MemberOf(number, SwimOptions.Lan, isShared: true))];
         table.TakeOver(new BaseMembers(all), ref prng);
-        Member gone = table.EnsureWritable(all[1]);
+        SwimMember gone = table.EnsureWritable(all[1]);
         table.SetState(gone, MemberState.Dead, ScaleWorld.Origin);
 
         Instant later = ScaleWorld.Origin + TimeSpan.FromSeconds(2);
@@ -177,7 +177,7 @@ public sealed class ScaleTests
         Assert.Equal(2, table.Count);
         Assert.Equal(2, table.AliveCount);
 
-        Member again = new(gone.Name);
+        SwimMember again = new(gone.Name);
         table.Add(again, ref prng);
 
         Assert.Same(again, table.Find(gone.Name.Span));

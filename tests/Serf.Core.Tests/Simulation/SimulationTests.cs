@@ -28,9 +28,9 @@ public sealed class SimulationTests
         // with a query, that an operator has to repeat a step for it, and that two parts were told to forget
         // each other. These worlds have no event stores.
         Assert.All(
-            Enum.GetValues<Sight>()
-                .Except([Sight.QueryMissed, Sight.RotationStepRepeated, Sight.JoinByHand])
-                .Where(sight => sight < Sight.StoredEventSent),
+            Enum.GetValues<CoveragePoint>()
+                .Except([CoveragePoint.QueryMissed, CoveragePoint.RotationStepRepeated, CoveragePoint.JoinByHand])
+                .Where(sight => sight < CoveragePoint.StoredEventSent),
             sight => Assert.True(campaign.Total[sight] > 0, sight.ToString()));
         Assert.InRange(campaign.Total.AgreementShareMax, 0.0, 1.0);
         Assert.InRange(campaign.Total.ExamShareMax, 0.0, 1.0);
@@ -50,12 +50,12 @@ public sealed class SimulationTests
         Assert.True(
             campaign.Failures.Count == 0,
             string.Join('\n', campaign.Failures.Select(failure => failure.FailureLine)));
-        Assert.True(campaign.Total[Sight.StoredEventDelivered] > 10_000);
-        Assert.True(campaign.Total[Sight.StoredEventRefused] > 0);
-        Assert.True(campaign.Total[Sight.StoreDiskFull] > 0);
-        Assert.True(campaign.Total[Sight.StoreTorn] > 0);
-        Assert.True(campaign.Total[Sight.StoreFileRemoved] > 0);
-        Assert.True(campaign.Total[Sight.StoreSyncFailed] > 0);
+        Assert.True(campaign.Total[CoveragePoint.StoredEventDelivered] > 10_000);
+        Assert.True(campaign.Total[CoveragePoint.StoredEventRefused] > 0);
+        Assert.True(campaign.Total[CoveragePoint.StoreDiskFull] > 0);
+        Assert.True(campaign.Total[CoveragePoint.StoreTorn] > 0);
+        Assert.True(campaign.Total[CoveragePoint.StoreFileRemoved] > 0);
+        Assert.True(campaign.Total[CoveragePoint.StoreSyncFailed] > 0);
     }
 
     [Theory]

@@ -30,7 +30,7 @@ public sealed class EagerAudienceTests
         host.Queue = queue;
         for (int number = 1; number <= 20; number++)
         {
-            queue.Add(new byte[60], ended: _ended.Add);
+            queue.Add(new byte[60], onCompleted: _ended.Add);
             world.Run(TimeSpan.FromSeconds(3));
             Assert.Equal(number, _ended.Count);
             Assert.True(_ended[^1]);
@@ -46,7 +46,7 @@ public sealed class EagerAudienceTests
         SwimHost host = EagerGossipTests.Recorder(Quiet, 3, 1, out SwimWorld world);
         host.Node.Receive(host.Node.Find("m2"u8)!.Address, SwimMessage.Dead("m4", 1, "m2"), world.Now);
         host.Queue = host.Node.CreateQueue(10, 1300);
-        host.Queue.Add(new byte[60], ended: _ended.Add);
+        host.Queue.Add(new byte[60], onCompleted: _ended.Add);
         world.Run(TimeSpan.FromMilliseconds(100));
         Assert.Equal([true], _ended);
 
@@ -68,7 +68,7 @@ public sealed class EagerAudienceTests
         Assert.Equal(0, host.Node.Broadcasts.Count);
         host.Queue = host.Node.CreateQueue(10, 1300);
         host.Sent.Clear();
-        host.Queue.Add(new byte[60], ended: _ended.Add);
+        host.Queue.Add(new byte[60], onCompleted: _ended.Add);
         world.Run(TimeSpan.FromSeconds(1));
         Assert.Equal([true], _ended);
         Assert.Equal(BroadcastQueue.RetransmitLimit(Quiet.RetransmitMultiplier, 71), host.Sent.Count);
@@ -79,7 +79,7 @@ public sealed class EagerAudienceTests
     {
         SwimHost host = EagerGossipTests.Recorder(Quiet, 3, 1, out SwimWorld world);
         host.Queue = host.Node.CreateQueue(10, 1300);
-        host.Queue.Add(new byte[60], ended: _ended.Add);
+        host.Queue.Add(new byte[60], onCompleted: _ended.Add);
         host.Node.Receive(host.Node.Find("m2"u8)!.Address, SwimMessage.Dead("m4", 1, "m4"), world.Now);
         world.Run(TimeSpan.FromSeconds(1));
         Assert.Equal([true], _ended);
@@ -145,7 +145,7 @@ public sealed class EagerAudienceTests
         {
             // For the first member only, which may be sent a packet each 100 ms.
             host.Node.Receive(
-                fast, SwimMessage.Alive("m2", fast, number + 1, EagerMark.AddTo([0xFF, 0x80])), world.Now);
+                fast, SwimMessage.Alive("m2", fast, number + 1, EagerFlag.AddTo([0xFF, 0x80])), world.Now);
             world.Run(TimeSpan.FromMilliseconds(3));
         }
 
@@ -207,15 +207,15 @@ public sealed class EagerAudienceTests
         MemberTable table = new(knowsEager: true);
         Prng prng = new(1);
         Instant now = new(1_000_000_000);
-        Member[] all = [.. Enumerable.Range(0, 200)
-            .Select(number => new Member(ByteString.FromText("m" + number)))];
-        foreach (Member member in all)
+        SwimMember[] all = [.. Enumerable.Range(0, 200)
+            .Select(number => new SwimMember(ByteString.FromText("m" + number)))];
+        foreach (SwimMember member in all)
         {
             table.Add(member, ref prng);
             table.SetState(member, MemberState.Alive, now);
         }
 
-        foreach (Member member in all.Where((_, index) => index % 4 != 0))
+        foreach (SwimMember member in all.Where((_, index) => index % 4 != 0))
         {
             table.SetState(member, MemberState.Dead, now);
         }

@@ -41,7 +41,7 @@ public sealed class EagerEchoTests
         Assert.All(messages, message => Assert.Equal(3, PacketsOf(message, echoCount: 2)));
 
         // The neighbour gets each new member once more.
-        byte[] meta = EagerMark.AddTo([0xFF, 0x80]);
+        byte[] meta = EagerFlag.AddTo([0xFF, 0x80]);
         byte[] alive = SwimMessage.Alive("new", NodeAddress.FromIPv4(0x0A000200, 7946), meta: meta);
         Assert.Equal(PacketsOf(alive, echoCount: 0) - 9, PacketsOf(alive, echoCount: 2));
     }
@@ -54,9 +54,9 @@ public sealed class EagerEchoTests
         for (int number = 1; number <= 100; number++)
         {
             NodeAddress address = NodeAddress.FromIPv4(0x0A000100 + (uint)number, 7946);
-            byte[] meta = EagerMark.AddTo([0xFF, 0x80]);
+            byte[] meta = EagerFlag.AddTo([0xFF, 0x80]);
             host.Serf.Swim.Receive(address, SwimMessage.Alive("m" + number, address, meta: meta), world.Now);
-            host.Serf.Swim.Find(Encoding.UTF8.GetBytes("m" + number))!.IsStranger = false;
+            host.Serf.Swim.Find(Encoding.UTF8.GetBytes("m" + number))!.IsUnverified = false;
         }
 
         world.Run(20);
@@ -117,7 +117,7 @@ public sealed class EagerEchoTests
             host.Node.Advance(now);
             for (int echo = 0; isFirst && echo < echoCount; echo++)
             {
-                host.Queue.NoteEcho(message);
+                host.Queue.RecordEcho(message);
             }
         }
 

@@ -63,7 +63,7 @@ public sealed class EagerGossipTests
         SwimHost host = Recorder(Quiet, memberCount: 7, otherCount: 0, out SwimWorld world);
         NodeAddress source = host.Node.Find("m3"u8)!.Address;
         NodeAddress subject = host.Node.Find("m1"u8)!.Address;
-        byte[] message = SwimMessage.Alive("m1", subject, incarnation: 2, EagerMark.AddTo([0xFF, 0x80]));
+        byte[] message = SwimMessage.Alive("m1", subject, incarnation: 2, EagerFlag.AddTo([0xFF, 0x80]));
         host.Node.Receive(source, message, world.Now);
         world.Run(TimeSpan.FromSeconds(2));
         Assert.Equal(4, host.Sent.Count);
@@ -205,11 +205,11 @@ public sealed class EagerGossipTests
     internal static void Add(SwimHost host, SwimWorld world, string name, bool isEager)
     {
         NodeAddress address = NodeAddress.FromIPv4(0x0A000100 + (uint)host.Node.Members.Count, 7946);
-        byte[] meta = isEager ? EagerMark.AddTo([0xFF, 0x80]) : [0xFF, 0x80];
+        byte[] meta = isEager ? EagerFlag.AddTo([0xFF, 0x80]) : [0xFF, 0x80];
         host.Node.Receive(address, SwimMessage.Alive(name, address, meta: meta), world.Now);
 
         // Nobody is there to answer.
-        host.Node.Find(Encoding.UTF8.GetBytes(name))!.IsStranger = false;
+        host.Node.Find(Encoding.UTF8.GetBytes(name))!.IsUnverified = false;
     }
 
     /// <summary>A node that knows this many members, and has no gossip about them left to send.</summary>

@@ -23,14 +23,14 @@ public sealed class EagerRingTests
         for (int first = 0; first < count; first++)
         {
             ulong told = 1UL << first;
-            Assert.Equal(firstCount, BitOperations.PopCount(rings[first].DutyAfter(0)));
-            foreach (int second in Places(rings[first].DutyAfter(0)))
+            Assert.Equal(firstCount, BitOperations.PopCount(rings[first].FirstHopAfter(0)));
+            foreach (int second in Places(rings[first].FirstHopAfter(0)))
             {
                 told = Tell(told, second);
-                foreach (int third in Places(rings[second].DutyAfter(1UL << first)))
+                foreach (int third in Places(rings[second].FirstHopAfter(1UL << first)))
                 {
                     told = Tell(told, third);
-                    Assert.Equal(0UL, rings[third].DutyAfter(1UL << second));
+                    Assert.Equal(0UL, rings[third].FirstHopAfter(1UL << second));
                 }
             }
 
@@ -41,9 +41,9 @@ public sealed class EagerRingTests
     [Fact]
     public void A_node_without_others_or_with_too_many_draws_its_receivers()
     {
-        Assert.Equal(EagerRing.Anyone, new EagerRing().DutyAfter(0));
-        Assert.All(RingsOf(1), ring => Assert.Equal(EagerRing.Anyone, ring.DutyAfter(0)));
-        Assert.All(RingsOf(65), ring => Assert.Equal(EagerRing.Anyone, ring.DutyAfter(1)));
+        Assert.Equal(EagerRing.Anyone, new EagerRing().FirstHopAfter(0));
+        Assert.All(RingsOf(1), ring => Assert.Equal(EagerRing.Anyone, ring.FirstHopAfter(0)));
+        Assert.All(RingsOf(65), ring => Assert.Equal(EagerRing.Anyone, ring.FirstHopAfter(1)));
     }
 
     private static ulong Tell(ulong told, int place)
@@ -65,19 +65,19 @@ public sealed class EagerRingTests
     {
         Prng prng = new(1);
         MemberTable table = new(knowsEager: true);
-        List<Member> members = [];
+        List<SwimMember> members = [];
         for (int number = 0; number < count; number++)
         {
-            Member member = new(ByteString.FromText($"n{number * 37 % 101}"))
+            SwimMember member = new(ByteString.FromText($"n{number * 37 % 101}"))
             {
-                Meta = EagerMark.AddTo([0xFF, 0x80]),
+                Meta = EagerFlag.AddTo([0xFF, 0x80]),
             };
             table.Add(member, ref prng);
             table.SetState(member, MemberState.Alive, default);
             members.Add(member);
         }
 
-        foreach (Member self in members)
+        foreach (SwimMember self in members)
         {
             EagerRing ring = new();
             ring.Update(table, self);

@@ -12,7 +12,7 @@ namespace Serf.Core.Tests.Swim;
 /// </summary>
 public sealed class EagerStrangerTests
 {
-    private static readonly byte[] _eagerMeta = EagerMark.AddTo([0xFF, 0x80]);
+    private static readonly byte[] _eagerMeta = EagerFlag.AddTo([0xFF, 0x80]);
 
     /// <summary>At the rate of a member that answers, it was four and six times what is forged.</summary>
     [Theory]
@@ -66,7 +66,7 @@ public sealed class EagerStrangerTests
         world.Run(TimeSpan.FromMilliseconds(12));
         Assert.InRange(host.Sent.Sum(packet => packet.Size), sizeMin, sizeMax);
         Assert.Equal(1, host.Sent.Count(packet => packet.Has(MessageType.Ping)));
-        Assert.Equal(!answers, host.Node.Find("n1"u8)!.IsStranger);
+        Assert.Equal(!answers, host.Node.Find("n1"u8)!.IsUnverified);
     }
 
     [Fact]
@@ -84,7 +84,7 @@ public sealed class EagerStrangerTests
         }
 
         world.Run(TimeSpan.FromSeconds(30));
-        Assert.InRange(host.Node.Members.Count(member => member.IsStranger), 100, 200);
+        Assert.InRange(host.Node.Members.Count(member => member.IsUnverified), 100, 200);
         host.Queue = host.Node.CreateQueue(10_000, 1300);
         host.Records = true;
         for (int number = 0; number < 4000; number++)
@@ -104,14 +104,14 @@ public sealed class EagerStrangerTests
     public void Who_comes_back_at_another_address_has_to_answer_from_there()
     {
         SwimHost host = EagerGossipTests.Recorder(EagerGossipTests.Quiet, 1, 0, out SwimWorld world);
-        Member member = host.Node.Find("m1"u8)!;
+        SwimMember member = host.Node.Find("m1"u8)!;
         NodeAddress other = NodeAddress.FromIPv4(0x0B000001, 7946);
-        Assert.False(member.IsStranger);
+        Assert.False(member.IsUnverified);
         member.WasAsked = true;
         host.Node.Receive(member.Address, SwimMessage.Dead("m1", 1, "m1"), world.Now);
         host.Node.Receive(other, SwimMessage.Alive("m1", other, incarnation: 2, _eagerMeta), world.Now);
         Assert.Equal(other, member.Address);
-        Assert.True(member.IsStranger);
+        Assert.True(member.IsUnverified);
         Assert.False(member.WasAsked);
     }
 }

@@ -65,13 +65,13 @@ internal sealed class PacketLog : ISwimEffects, ISwimObserver, ILog, IPacketSink
 
     public void Accept(MessageType type, ReadOnlySpan<byte> body)
     {
-        if (type == MessageType.Ping && WireCodec.TryRead(body, out Ping ping) == ReadStatus.Ok)
+        if (type == MessageType.Ping && WireCodec.Read(body, out Ping ping) == ReadStatus.Ok)
         {
             _pending = ping.SequenceNumber;
         }
     }
 
-    public void Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part) =>
+    public void Reject(PacketError fault, int detail, ReadOnlySpan<byte> part) =>
         throw new InvalidOperationException("own packet refused");
 
     public void OpenStream(StreamId stream, in NodeAddress target)
@@ -86,19 +86,19 @@ internal sealed class PacketLog : ISwimEffects, ISwimObserver, ILog, IPacketSink
     {
     }
 
-    public void MemberJoined(Member member, Instant now)
+    public void MemberJoined(SwimMember member, Instant now)
     {
     }
 
-    public void MemberGone(Member member, Instant now)
+    public void MemberGone(SwimMember member, Instant now)
     {
     }
 
-    public void MemberUpdated(Member member, Instant now)
+    public void MemberUpdated(SwimMember member, Instant now)
     {
     }
 
-    public void MemberConflict(Member existing, in NodeAddress claimed, Instant now)
+    public void MemberConflict(SwimMember existing, in NodeAddress claimed, Instant now)
     {
     }
 
@@ -126,7 +126,7 @@ internal sealed class PacketLog : ISwimEffects, ISwimObserver, ILog, IPacketSink
 
     public int WriteAckPayload(Span<byte> destination) => 0;
 
-    public void PingCompleted(Member member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now)
+    public void PingCompleted(SwimMember member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now)
     {
     }
 

@@ -36,6 +36,6 @@ internal sealed class SentPacket : IPacketSink
 
     public void Accept(MessageType type, ReadOnlySpan<byte> body) => _messages.Add((type, body.ToArray()));
 
-    public void Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part) =>
+    public void Reject(PacketError fault, int detail, ReadOnlySpan<byte> part) =>
         throw new InvalidOperationException($"own packet refused: {fault}");
 }

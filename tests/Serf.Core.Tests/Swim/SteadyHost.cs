@@ -113,7 +113,7 @@ internal sealed class SteadyHost : ISwimEffects, ISwimObserver, ISerfEffects, IL
 
     public void UserMessage(ReadOnlySpan<byte> message, Instant now) => DeliveredCount++;
 
-    public void PingCompleted(Member member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now) =>
+    public void PingCompleted(SwimMember member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now) =>
         PingCount++;
 
     public int WriteAckPayload(Span<byte> destination)
@@ -122,7 +122,7 @@ internal sealed class SteadyHost : ISwimEffects, ISwimObserver, ISerfEffects, IL
         return 28;
     }
 
-    public void Deliver(SerfEvent happened) => DeliveredCount++;
+    public void Deliver(SerfEvent serfEvent) => DeliveredCount++;
 
     public IEntropy Entropy { get; } = new CountingEntropy();
 
@@ -142,19 +142,19 @@ internal sealed class SteadyHost : ISwimEffects, ISwimObserver, ISerfEffects, IL
     {
     }
 
-    public void MemberJoined(Member member, Instant now)
+    public void MemberJoined(SwimMember member, Instant now)
     {
     }
 
-    public void MemberGone(Member member, Instant now)
+    public void MemberGone(SwimMember member, Instant now)
     {
     }
 
-    public void MemberUpdated(Member member, Instant now)
+    public void MemberUpdated(SwimMember member, Instant now)
     {
     }
 
-    public void MemberConflict(Member existing, in NodeAddress claimed, Instant now)
+    public void MemberConflict(SwimMember existing, in NodeAddress claimed, Instant now)
     {
     }
 

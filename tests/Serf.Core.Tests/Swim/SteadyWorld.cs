@@ -164,7 +164,7 @@ internal sealed class SteadyWorld : IPacketSink
         _hasFirst = true;
     }
 
-    void IPacketSink.Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part) =>
+    void IPacketSink.Reject(PacketError fault, int detail, ReadOnlySpan<byte> part) =>
         throw new InvalidOperationException(string.Create(CultureInfo.InvariantCulture, $"{fault} {detail}"));
 
     // Neighbours, in a ring: of three relays one at the most is not reached, and one reaches nobody.
@@ -278,13 +278,13 @@ internal sealed class SteadyWorld : IPacketSink
     private void Look(ReadOnlySpan<byte> packet)
     {
         PacketCount++;
-        if (Label.TryStrip(packet, out _, out ReadOnlySpan<byte> rest) != ReadStatus.Ok)
+        if (Label.Strip(packet, out _, out ReadOnlySpan<byte> rest) != ReadStatus.Ok)
         {
             throw new InvalidOperationException("a broken label");
         }
 
         using ByteBuffer opened = new();
-        if (_spy?.TryOpen(rest, _layers.Label.Span, opened) == SealFault.None)
+        if (_spy?.Decrypt(rest, _layers.Label.Span, opened) == DecryptError.None)
         {
             SealedCount++;
             rest = opened.Written;

@@ -24,7 +24,7 @@ public sealed class SwimAnnouncerTests
         (SwimWorld world, SwimHost host) = Joined(5);
         Ask(world, host, "m1");
         Assert.Equal([2, 3, 4, 5], Told(host));
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(host.Sent[^1].First(MessageType.Dead), out Dead claim));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(host.Sent[^1].First(MessageType.Dead), out Dead claim));
         Assert.False(claim.IsForAll);
         Assert.True(claim.IsToAll);
     }
@@ -44,7 +44,7 @@ public sealed class SwimAnnouncerTests
         world.Run(TimeSpan.FromSeconds(1));
 
         // Gossip must not carry the key, or each node on its way would delay it again.
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(host.Sent.Last(packet => packet.Has(MessageType.Dead)).First(MessageType.Dead), out Dead claim));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(host.Sent.Last(packet => packet.Has(MessageType.Dead)).First(MessageType.Dead), out Dead claim));
         Assert.False(claim.IsToAll);
     }
 
@@ -110,7 +110,7 @@ public sealed class SwimAnnouncerTests
             Incarnation = 1,
             Node = Encoding.UTF8.GetBytes(name),
             From = "m5"u8,
-            Refused = "m4"u8,
+            Rejected = "m4"u8,
             IsForAll = isForAll,
             IsToAll = isToAll,
         };
@@ -126,7 +126,7 @@ public sealed class SwimAnnouncerTests
         SwimHost host = world.Add("n0", options ?? Options);
         host.Records = true;
         host.KnowsSerfNodes = true;
-        byte[] meta = EagerMark.AddTo([0xFF, 0x80]);
+        byte[] meta = EagerFlag.AddTo([0xFF, 0x80]);
         for (int number = 1; number <= count; number++)
         {
             NodeAddress address = NodeAddress.FromIPv4(

@@ -106,7 +106,7 @@ public sealed class SwimDoubtTests
 
     private static int MetaOf(SentPacket packet)
     {
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(packet.First(MessageType.Alive), out Alive alive));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(packet.First(MessageType.Alive), out Alive alive));
         Assert.Equal(3u, alive.Incarnation);
         return alive.Meta[0];
     }

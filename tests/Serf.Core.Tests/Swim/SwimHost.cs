@@ -60,14 +60,14 @@ internal sealed class SwimHost : WorldHost, ISwimObserver
 
     public MemberState? StateOf(string name) => Node.Find(Encoding.UTF8.GetBytes(name))?.State;
 
-    public void MemberJoined(Member member, Instant now) => Events.Add("join " + member.Name);
+    public void MemberJoined(SwimMember member, Instant now) => Events.Add("join " + member.Name);
 
-    public void MemberGone(Member member, Instant now) =>
+    public void MemberGone(SwimMember member, Instant now) =>
         Events.Add((member.State == MemberState.Left ? "left " : "dead ") + member.Name);
 
-    public void MemberUpdated(Member member, Instant now) => Events.Add("update " + member.Name);
+    public void MemberUpdated(SwimMember member, Instant now) => Events.Add("update " + member.Name);
 
-    public void MemberConflict(Member existing, in NodeAddress claimed, Instant now) =>
+    public void MemberConflict(SwimMember existing, in NodeAddress claimed, Instant now) =>
         Events.Add(string.Create(CultureInfo.InvariantCulture, $"conflict {existing.Name} {claimed}"));
 
     public bool AcceptsAlive(
@@ -76,7 +76,7 @@ internal sealed class SwimHost : WorldHost, ISwimObserver
         return Unwanted is null || Encoding.UTF8.GetString(name) != Unwanted;
     }
 
-    public string? RefuseMerge(
+    public string? RejectMerge(
         ReadOnlySpan<byte> name, in NodeAddress address, ReadOnlySpan<byte> meta, MemberState state)
     {
         string text = Encoding.UTF8.GetString(name);
@@ -116,7 +116,7 @@ internal sealed class SwimHost : WorldHost, ISwimObserver
         return 1;
     }
 
-    public void PingCompleted(Member member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now)
+    public void PingCompleted(SwimMember member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now)
     {
         Assert.True(payload.Length == 1 || KnowsSerfNodes);
         PingCount++;

@@ -181,13 +181,13 @@ public sealed class SwimIncarnationTests
         switch (message.Type)
         {
             case MessageType.Alive:
-                Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(message.Body, out Alive alive));
+                Assert.Equal(ReadStatus.Ok, WireCodec.Read(message.Body, out Alive alive));
                 return alive.Incarnation;
             case MessageType.Suspect:
-                Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(message.Body, out Suspect suspect));
+                Assert.Equal(ReadStatus.Ok, WireCodec.Read(message.Body, out Suspect suspect));
                 return suspect.Incarnation;
             case MessageType.Dead:
-                Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(message.Body, out Dead dead));
+                Assert.Equal(ReadStatus.Ok, WireCodec.Read(message.Body, out Dead dead));
                 return dead.Incarnation;
             default:
                 return 0;

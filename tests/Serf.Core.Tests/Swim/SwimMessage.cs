@@ -116,7 +116,7 @@ internal static class SwimMessage
         int size = 1 + WireCodec.Write(header, bytes.AsSpan(1));
         foreach (byte[] message in aliveMessages)
         {
-            _ = WireCodec.TryRead(message.AsSpan(1), out Alive alive);
+            _ = WireCodec.Read(message.AsSpan(1), out Alive alive);
             NodeRecord record = new()
             {
                 Name = alive.Node,

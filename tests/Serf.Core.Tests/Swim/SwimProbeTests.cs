@@ -170,7 +170,7 @@ public sealed class SwimProbeTests
         while (host.StateOf("m1") == MemberState.Alive)
         {
             world.Run(step);
-            host.Node.NoteLag(step * lagPermille / 1000, world.Now);
+            host.Node.RecordLag(step * lagPermille / 1000, world.Now);
         }
 
         // The round begins within the first second.
@@ -204,7 +204,7 @@ public sealed class SwimProbeTests
 
     private static uint NumberOf(SentPacket packet)
     {
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(packet.First(MessageType.Ping), out Ping ping));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(packet.First(MessageType.Ping), out Ping ping));
         return ping.SequenceNumber;
     }
 }

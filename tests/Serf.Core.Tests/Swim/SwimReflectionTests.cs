@@ -72,7 +72,7 @@ public sealed class SwimReflectionTests
         SentPacket packet = Assert.Single(host.Sent);
         Assert.Equal(MessageType.Ping, packet.Types[0]);
         Assert.Equal(3, packet.Types.Length);
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(packet.First(MessageType.Ping), out Ping ping));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(packet.First(MessageType.Ping), out Ping ping));
 
         host.Sent.Clear();
         host.Node.Receive(Peer, SwimMessage.Ack(ping.SequenceNumber), world.Now);
@@ -108,7 +108,7 @@ public sealed class SwimReflectionTests
 
     private static int PayloadSize(SentPacket packet)
     {
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(packet.First(MessageType.Ack), out Ack ack));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(packet.First(MessageType.Ack), out Ack ack));
         Assert.Equal(7u, ack.SequenceNumber);
         return ack.Payload.Length;
     }

@@ -29,7 +29,7 @@ public sealed class SwimRefusalTests
         Assert.Equal(MemberState.Suspect, host.StateOf("m1"));
         world.Run(TimeSpan.FromMilliseconds(260));
         Assert.Equal(MemberState.Dead, host.StateOf("m1"));
-        Member relay = host.Node.Members.Single(member => member.Address == request.Target);
+        SwimMember relay = host.Node.Members.Single(member => member.Address == request.Target);
         Assert.Equal($"connection refused, confirmed by {relay.Name}", host.Node.Find("m1"u8)!.GoneReason);
     }
 
@@ -64,7 +64,7 @@ public sealed class SwimRefusalTests
         host.Sent.Clear();
         world.Run(TimeSpan.FromMilliseconds(260));
         SentPacket first = Assert.Single(host.Sent, packet => packet.Has(MessageType.Dead));
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(first.First(MessageType.Dead), out Dead claim));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(first.First(MessageType.Dead), out Dead claim));
         Assert.True(claim.IsForAll);
 
         host.Sent.Clear();
@@ -128,7 +128,7 @@ public sealed class SwimRefusalTests
     {
         (SwimWorld world, SwimHost host, NodeAddress gone) = Refused();
         SentPacket ping = host.Sent.Last(packet => packet.Has(MessageType.Ping) && packet.Target == gone);
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(ping.First(MessageType.Ping), out Ping sent));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(ping.First(MessageType.Ping), out Ping sent));
         host.Node.Receive(gone, SwimMessage.Ack(sent.SequenceNumber), world.Now);
         world.Run(TimeSpan.FromSeconds(5));
         Assert.Equal(MemberState.Alive, host.StateOf("m1"));
@@ -144,7 +144,7 @@ public sealed class SwimRefusalTests
         (SwimWorld world, SwimHost host, _) = Refused();
         Dead dead = new()
         {
-            Incarnation = 1, Node = "m1"u8, From = "a"u8, Refused = System.Text.Encoding.UTF8.GetBytes(witness),
+            Incarnation = 1, Node = "m1"u8, From = "a"u8, Rejected = System.Text.Encoding.UTF8.GetBytes(witness),
         };
         byte[] packet = new byte[WireCodec.SizeOf(dead)];
         WireCodec.Write(dead, packet);
@@ -186,7 +186,7 @@ public sealed class SwimRefusalTests
         SwimHost host = world.Add("n0", options ?? Options);
         host.Records = true;
         host.KnowsSerfNodes = true;
-        byte[] meta = EagerMark.AddTo([0xFF, 0x80]);
+        byte[] meta = EagerFlag.AddTo([0xFF, 0x80]);
         for (int number = 1; number <= count; number++)
         {
             NodeAddress address = AddressOf(number);
@@ -203,7 +203,7 @@ public sealed class SwimRefusalTests
         host.Sent.Clear();
         foreach (SentPacket ping in pings)
         {
-            Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(ping.First(MessageType.Ping), out Ping sent));
+            Assert.Equal(ReadStatus.Ok, WireCodec.Read(ping.First(MessageType.Ping), out Ping sent));
             host.Node.Receive(ping.Target, SwimMessage.Ack(sent.SequenceNumber), world.Now);
         }
     }
@@ -215,13 +215,13 @@ public sealed class SwimRefusalTests
 
     private static uint NumberOf(SentPacket request)
     {
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(request.First(MessageType.IndirectPing), out IndirectPing ping));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(request.First(MessageType.IndirectPing), out IndirectPing ping));
         return ping.SequenceNumber;
     }
 
     private static byte[] Nack(uint number, bool isRefused)
     {
-        Nack nack = new() { SequenceNumber = number, IsRefused = isRefused };
+        Nack nack = new() { SequenceNumber = number, IsRejected = isRefused };
         byte[] packet = new byte[WireCodec.SizeOf(nack)];
         WireCodec.Write(nack, packet);
         return packet;

@@ -46,7 +46,7 @@ public sealed class SwimReturnTests
     public void Each_is_told_once_in_a_second_and_no_more_than_a_fixed_number()
     {
         SwimHost host = Recorder(31, out SwimWorld world);
-        Member first = host.Node.Find("n0"u8)!;
+        SwimMember first = host.Node.Find("n0"u8)!;
         host.Node.SendMembersTo(first, world.Now);
         host.Node.SendMembersTo(first, world.Now);
         Assert.Single(host.Sent);
@@ -67,13 +67,13 @@ public sealed class SwimReturnTests
     public void In_a_large_cluster_about_as_many_tell_it_as_in_one_of_that_limit()
     {
         SwimHost host = Recorder(1000, out SwimWorld world);
-        Member member = host.Node.Find("n0"u8)!;
+        SwimMember member = host.Node.Find("n0"u8)!;
         for (int second = 0; second < 1000; second++)
         {
             host.Node.SendMembersTo(member, world.Now + TimeSpan.FromSeconds(second));
         }
 
-        Assert.InRange(host.Sent.Count, Limits.ReturnTellerCount / 2, Limits.ReturnTellerCount * 2);
+        Assert.InRange(host.Sent.Count, Limits.ReturnInformantCount / 2, Limits.ReturnInformantCount * 2);
     }
 
     private static SwimHost Recorder(int count, out SwimWorld world, int metaSize = 1)
@@ -96,7 +96,7 @@ public sealed class SwimReturnTests
         [.. packet.Messages.Select(message =>
         {
             Assert.Equal(MessageType.Alive, message.Type);
-            Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(message.Body, out Alive alive));
+            Assert.Equal(ReadStatus.Ok, WireCodec.Read(message.Body, out Alive alive));
             return Encoding.UTF8.GetString(alive.Node);
         })];
 }

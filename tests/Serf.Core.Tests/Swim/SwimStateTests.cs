@@ -115,7 +115,7 @@ public sealed class SwimStateTests
         host.Node.StreamReceived(host.Node.StreamAccepted(Peer, world.Now), state, world.Now);
         Assert.Equal(3, host.Node.Members.Count);
         MsgpackReader reader = new(Assert.Single(host.SentOnStreams).AsSpan(1));
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(ref reader, out PushPullHeader header));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(ref reader, out PushPullHeader header));
         Assert.Equal(2, header.NodeCount);
     }
 

@@ -50,7 +50,7 @@ public sealed class SwimSuspicionTests
     {
         SwimHost host = WithMembers(2, out SwimWorld world);
         host.Node.Receive(Peer, SwimMessage.Suspect("m1", 1, "first"), world.Now);
-        host.Node.NoteLag(TimeSpan.FromMilliseconds(lag), world.Now);
+        host.Node.RecordLag(TimeSpan.FromMilliseconds(lag), world.Now);
         world.Run(TimeSpan.FromMilliseconds(expected - 1));
         Assert.Equal(MemberState.Suspect, host.StateOf("m1"));
         world.Run(TimeSpan.FromMilliseconds(1));

@@ -30,7 +30,7 @@ public sealed class SwimTombstoneTests
         host.Node.Receive(Peer, SwimMessage.Alive("b", Other, 2), world.Now);
         SentPacket packet = Assert.Single(host.Sent);
         Assert.Equal(Other, packet.Target);
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(packet.First(MessageType.Suspect), out Suspect suspect));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(packet.First(MessageType.Suspect), out Suspect suspect));
         Assert.Equal(3u, suspect.Incarnation);
 
         // A newer claim is news.
@@ -65,7 +65,7 @@ public sealed class SwimTombstoneTests
     [Fact]
     public void The_oldest_of_too_many_gives_way()
     {
-        Tombstones stones = new(3);
+        MemberTombstones stones = new(3);
         TimeSpan age = TimeSpan.FromSeconds(10);
         Instant start = new(1);
         for (uint number = 1; number <= 5; number++)

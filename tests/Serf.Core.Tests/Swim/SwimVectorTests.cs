@@ -62,7 +62,7 @@ public sealed class SwimVectorTests
             }
 
             int max = name.StartsWith("awareness-max", StringComparison.Ordinal) ? name[^1] - '0' : 1;
-            Health health = new(max, NoMetrics.Instance);
+            LocalHealth health = new(max, NoMetrics.Instance);
             foreach (JsonElement row in vector.GetProperty("rows").EnumerateArray())
             {
                 CheckRow(name, [.. row.EnumerateArray().Select(cell => cell.GetInt64())], health);
@@ -101,7 +101,7 @@ public sealed class SwimVectorTests
         }
     }
 
-    private static void CheckRow(string name, long[] row, Health health)
+    private static void CheckRow(string name, long[] row, LocalHealth health)
     {
         switch (name)
         {
@@ -109,7 +109,7 @@ public sealed class SwimVectorTests
                 Assert.Equal(row[2], BroadcastQueue.RetransmitLimit((int)row[0], (int)row[1]));
                 break;
             case "pushPullScale":
-                Assert.Equal(row[2], row[0] * ExchangeTimer.ScaleOf((int)row[1]));
+                Assert.Equal(row[2], row[0] * PushPullScheduler.ScaleOf((int)row[1]));
                 break;
             case "suspicionTimeout":
                 Assert.Equal(Span(row[3]), Suspicion.MinTimeout((int)row[0], (int)row[1], Span(row[2])));
@@ -284,7 +284,7 @@ public sealed class SwimVectorTests
 
         private void CheckNode(JsonProperty node, string where)
         {
-            Member? member = _host.Node.Find(Encoding.UTF8.GetBytes(node.Name));
+            SwimMember? member = _host.Node.Find(Encoding.UTF8.GetBytes(node.Name));
             Assert.True(member is not null, where);
             JsonElement expected = node.Value;
             Assert.Equal(expected.GetProperty("state").GetInt32(), (int)member.State);

@@ -116,7 +116,7 @@ public sealed class SwimVersionTests
     private static bool AsksForNack(SentPacket packet)
     {
         Assert.Equal(
-            ReadStatus.Ok, WireCodec.TryRead(packet.First(MessageType.IndirectPing), out IndirectPing request));
+            ReadStatus.Ok, WireCodec.Read(packet.First(MessageType.IndirectPing), out IndirectPing request));
         return request.Nack;
     }
 }

@@ -121,7 +121,7 @@ public sealed class UpstreamDefectTests
         (SwimWorld world, SwimHost host) = Start(SwimOptions.Lan with { Encryption = encryption });
         using ByteBuffer block = new();
         block.Write(new byte[Encryption.HeaderSize]);
-        encryption.Seal(block, Encryption.HeaderSize, default);
+        encryption.Encrypt(block, Encryption.HeaderSize, default);
         host.Node.Receive(Stranger, block.Written, world.Now);
         Assert.Contains(host.Lines, line => line.Contains("missing message type byte"));
         using ByteBuffer stream = new();

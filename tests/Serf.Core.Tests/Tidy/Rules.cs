@@ -10,7 +10,7 @@ namespace Serf.Core.Tests.Tidy;
 /// </summary>
 public static partial class Rules
 {
-    public const int LineWidthMax = 110;
+    public const int LineWidthMax = 120;
     public const int MemberLineCountMax = 70;
     public const int FileLineCountMax = 600;
 

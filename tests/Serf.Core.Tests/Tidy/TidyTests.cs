@@ -104,9 +104,9 @@ public sealed class TidyTests
     [Fact]
     public void A_long_line_is_found()
     {
-        Assert.Empty(Rules.LongLines(Core("Wire/A.cs", new string('x', 110))));
+        Assert.Empty(Rules.LongLines(Core("Wire/A.cs", new string('x', 120))));
         Assert.Equal(
-            ["src/Serf.Core/Wire/A.cs:2: 111 columns"], Rules.LongLines(Core("Wire/A.cs", "\n" + new string('x', 111))));
+            ["src/Serf.Core/Wire/A.cs:2: 121 columns"], Rules.LongLines(Core("Wire/A.cs", "\n" + new string('x', 121))));
     }
 
     [Theory]

@@ -155,7 +155,7 @@ public sealed class CatalogueWireTests
     public void A_relay_header_is_read_without_a_zone_and_without_a_name(string hex, string name)
     {
         byte[] body = [.. Convert.FromHexString(hex.Replace(" ", "", StringComparison.Ordinal)), 5, 0x80];
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(body, out RelayHeader header, out ReadOnlySpan<byte> inner));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(body, out RelayHeader header, out ReadOnlySpan<byte> inner));
         Assert.Equal(name, Encoding.ASCII.GetString(header.DestinationName));
         Assert.Equal(1234, header.Port);
         Assert.Equal(_localhost, header.Ip.ToArray());

@@ -23,7 +23,7 @@ public sealed class CoordinateCodecTests
         byte[] body = Convert.FromHexString(hex);
 
         Assert.Equal(
-            ReadStatus.Ok, WireCodec.TryRead(body, out CoordinateMessage read, stackalloc double[8]));
+            ReadStatus.Ok, WireCodec.Read(body, out CoordinateMessage read, stackalloc double[8]));
         Assert.Equal(expected, $"({string.Join(' ', read.Vector.ToArray())})");
         Assert.Equal((0.0, 0.0, 0.0), (read.Error, read.Adjustment, read.Height));
     }
@@ -47,7 +47,7 @@ public sealed class CoordinateCodecTests
     {
         byte[] body = Convert.FromHexString(hex);
 
-        Assert.NotEqual(ReadStatus.Ok, WireCodec.TryRead(body, out CoordinateMessage _, stackalloc double[8]));
+        Assert.NotEqual(ReadStatus.Ok, WireCodec.Read(body, out CoordinateMessage _, stackalloc double[8]));
     }
 
     [Fact]
@@ -59,9 +59,9 @@ public sealed class CoordinateCodecTests
         Assert.Equal(written.Length, WireCodec.Write(message, written));
         for (int length = 0; length < written.Length; length++)
         {
-            Assert.NotEqual(ReadStatus.Ok, WireCodec.TryRead(written.AsSpan(0, length), out CoordinateMessage _, vector));
+            Assert.NotEqual(ReadStatus.Ok, WireCodec.Read(written.AsSpan(0, length), out CoordinateMessage _, vector));
         }
 
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(written, out CoordinateMessage _, vector));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(written, out CoordinateMessage _, vector));
     }
 }

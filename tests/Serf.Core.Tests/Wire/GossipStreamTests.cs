@@ -69,38 +69,38 @@ public sealed class GossipStreamTests
     }
 
     [Theory]
-    [InlineData("0a", StreamFault.Encrypted, "remote state is encrypted and encryption is not configured")]
-    [InlineData("09c1", StreamFault.CompressMalformed, "msgpack decode error")]
-    [InlineData("0982a4416c676f00a3427566a0", StreamFault.CompressMalformed, "unexpected EOF")]
-    [InlineData("0982a4416c676f00a3427566a3000302", StreamFault.CompressMalformed, "decompressed to nothing")]
-    [InlineData("0982a4416c676f00a3427566a400590604", StreamFault.CompressMalformed, "lzw: invalid code")]
-    [InlineData("07", StreamFault.UnknownType, null)]
-    [InlineData("f400", StreamFault.LabelMalformed, null)]
-    [InlineData("f4016108", StreamFault.LabelMismatch, null)]
-    [InlineData("08c1", StreamFault.BodyMalformed, null)]
-    [InlineData("0881aa557365724d73674c656eff", StreamFault.BodyMalformed, null)]
-    [InlineData("0881aa557365724d73674c656ece01400001", StreamFault.BodyMalformed, null)]
-    [InlineData("0683a44a6f696ec3a54e6f646573ce00100001ac5573657253746174654c656e00", StreamFault.BodyMalformed, null)]
-    [InlineData("0683a44a6f696ec3a54e6f64657301ac5573657253746174654c656e0005", StreamFault.BodyMalformed, null)]
-    public void Each_fault_is_told(string stream, StreamFault fault, string? errReply)
+    [InlineData("0a", StreamError.Encrypted, "remote state is encrypted and encryption is not configured")]
+    [InlineData("09c1", StreamError.CompressMalformed, "msgpack decode error")]
+    [InlineData("0982a4416c676f00a3427566a0", StreamError.CompressMalformed, "unexpected EOF")]
+    [InlineData("0982a4416c676f00a3427566a3000302", StreamError.CompressMalformed, "decompressed to nothing")]
+    [InlineData("0982a4416c676f00a3427566a400590604", StreamError.CompressMalformed, "lzw: invalid code")]
+    [InlineData("07", StreamError.UnknownType, null)]
+    [InlineData("f400", StreamError.LabelMalformed, null)]
+    [InlineData("f4016108", StreamError.LabelMismatch, null)]
+    [InlineData("08c1", StreamError.BodyMalformed, null)]
+    [InlineData("0881aa557365724d73674c656eff", StreamError.BodyMalformed, null)]
+    [InlineData("0881aa557365724d73674c656ece01400001", StreamError.BodyMalformed, null)]
+    [InlineData("0683a44a6f696ec3a54e6f646573ce00100001ac5573657253746174654c656e00", StreamError.BodyMalformed, null)]
+    [InlineData("0683a44a6f696ec3a54e6f64657301ac5573657253746174654c656e0005", StreamError.BodyMalformed, null)]
+    public void Each_fault_is_told(string stream, StreamError fault, string? errReply)
     {
         using GossipStreamReader reader = new(default, expectLabel: true);
         Assert.NotEqual(ReadStatus.NeedMore, reader.Receive(Convert.FromHexString(stream)));
-        Assert.Equal(fault, reader.Fault);
+        Assert.Equal(fault, reader.Error);
         Assert.Equal(errReply, reader.ErrReply);
     }
 
     [Theory]
-    [InlineData("", StreamFault.Truncated)]
-    [InlineData("f4", StreamFault.LabelMalformed)]
-    [InlineData("0982a441", StreamFault.Truncated)]
-    [InlineData("0881aa557365724d73674c656e0568656c6c", StreamFault.Truncated)]
-    public void A_stream_that_ends_early_is_refused_without_an_answer(string stream, StreamFault fault)
+    [InlineData("", StreamError.Truncated)]
+    [InlineData("f4", StreamError.LabelMalformed)]
+    [InlineData("0982a441", StreamError.Truncated)]
+    [InlineData("0881aa557365724d73674c656e0568656c6c", StreamError.Truncated)]
+    public void A_stream_that_ends_early_is_refused_without_an_answer(string stream, StreamError fault)
     {
         using GossipStreamReader reader = new(default, expectLabel: true);
         Assert.Equal(ReadStatus.NeedMore, reader.Receive(Convert.FromHexString(stream)));
         reader.ReceiveEnd();
-        Assert.Equal(fault, reader.Fault);
+        Assert.Equal(fault, reader.Error);
         Assert.Null(reader.ErrReply);
     }
 
@@ -136,7 +136,7 @@ public sealed class GossipStreamTests
 
         // A ping whose map is the byte 0 is refused for its body, after it was expanded.
         reader.Receive(stream.Written);
-        Assert.Equal(isExpanded ? StreamFault.BodyMalformed : StreamFault.CompressMalformed, reader.Fault);
+        Assert.Equal(isExpanded ? StreamError.BodyMalformed : StreamError.CompressMalformed, reader.Error);
     }
 
     [Fact]
@@ -153,7 +153,7 @@ public sealed class GossipStreamTests
             using GossipStreamReader pieces = new("prod-eu"u8, stream[0] == 0xf4);
             ReadStatus status = whole.Receive(stream);
             Assert.Equal(status, Feed(pieces, stream, 1 + random.Next(3)));
-            Assert.Equal(whole.Fault, pieces.Fault);
+            Assert.Equal(whole.Error, pieces.Error);
             Assert.True(whole.Body.SequenceEqual(pieces.Body));
         }
     }
@@ -192,7 +192,7 @@ public sealed class GossipStreamTests
         switch (reader.Type)
         {
             case MessageType.Ping:
-                Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(reader.Body, out Ping ping));
+                Assert.Equal(ReadStatus.Ok, WireCodec.Read(reader.Body, out Ping ping));
                 if (!ping.Node.IsEmpty && !ping.Node.SequenceEqual(VectorFile.Text(input.GetProperty("name"))))
                 {
                     return [];
@@ -203,11 +203,11 @@ public sealed class GossipStreamTests
                 WireCodec.Write(ack, reply);
                 return Pack(reply, vector, dials: false);
             case MessageType.User:
-                Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(ref body, out UserStreamHeader _));
+                Assert.Equal(ReadStatus.Ok, WireCodec.Read(ref body, out UserStreamHeader _));
                 user = body.Remaining.ToArray();
                 return [];
             default:
-                Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(ref body, out PushPullHeader header));
+                Assert.Equal(ReadStatus.Ok, WireCodec.Read(ref body, out PushPullHeader header));
                 return Pack(BuildPushPull(input, header.Join), vector, dials: false);
         }
     }

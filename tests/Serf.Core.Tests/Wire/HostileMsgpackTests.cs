@@ -20,15 +20,15 @@ public sealed class HostileMsgpackTests
         Assert.Equal(length, level.Length);
         byte[] allowed = Nest(level, Limits.MsgpackDepthMax);
         MsgpackReader reader = new(allowed);
-        Assert.Equal(ReadStatus.Ok, reader.TrySkip(Limits.MsgpackDepthMax));
+        Assert.Equal(ReadStatus.Ok, reader.Skip(Limits.MsgpackDepthMax));
         Assert.True(reader.Remaining.IsEmpty);
 
         MsgpackReader refused = new(Nest(level, Limits.MsgpackDepthMax + 1));
-        Assert.Equal(ReadStatus.TooLarge, refused.TrySkip(Limits.MsgpackDepthMax));
+        Assert.Equal(ReadStatus.TooLarge, refused.Skip(Limits.MsgpackDepthMax));
         Assert.Equal(0, refused.Consumed);
 
         MsgpackReader deep = new(Nest(level, 1_000_000 / length));
-        Assert.Equal(ReadStatus.TooLarge, deep.TrySkip(Limits.MsgpackDepthMax));
+        Assert.Equal(ReadStatus.TooLarge, deep.Skip(Limits.MsgpackDepthMax));
     }
 
     [Fact]
@@ -37,10 +37,10 @@ public sealed class HostileMsgpackTests
         byte[] head = [0x82, 0xa1, (byte)'x'];
         byte[] tail = [0xa5, .. "SeqNo"u8, 0x07];
         byte[] allowed = [.. head, .. Nest([0x91], Limits.MsgpackDepthMax), .. tail];
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(allowed, out Nack nack));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(allowed, out Nack nack));
         Assert.Equal(7u, nack.SequenceNumber);
         byte[] refused = [.. head, .. Nest([0x91], Limits.MsgpackDepthMax + 1), .. tail];
-        Assert.Equal(ReadStatus.TooLarge, WireCodec.TryRead(refused, out Nack _));
+        Assert.Equal(ReadStatus.TooLarge, WireCodec.Read(refused, out Nack _));
     }
 
     [Theory]
@@ -74,14 +74,14 @@ public sealed class HostileMsgpackTests
             "86a441646472a47f000001ab496e6361726e6174696f6e01a44d657461a3776562"
             + "a44e6f6465a26e31a4506f7274cd1f0aa356736ea6010502020504");
         byte[] query = Convert.FromHexString("82a45a6f6e65920102a746696c7465727392c4020102d90109");
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(body, out Alive _));
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(query, out QueryMessage _));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(body, out Alive _));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(query, out QueryMessage _));
         long allocated = Allocation.Least(() =>
         {
             for (int i = 0; i < 100; i++)
             {
-                WireCodec.TryRead(body, out Alive _);
-                WireCodec.TryRead(query, out QueryMessage _);
+                WireCodec.Read(body, out Alive _);
+                WireCodec.Read(query, out QueryMessage _);
             }
         });
 
@@ -149,7 +149,7 @@ public sealed class HostileMsgpackTests
     public void The_ping_of_the_specification_is_read_and_written(string hex)
     {
         byte[] bytes = Convert.FromHexString(hex);
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(bytes.AsSpan(1), out Ping ping));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(bytes.AsSpan(1), out Ping ping));
         Assert.Equal(42u, ping.SequenceNumber);
         Assert.True(ping.Node.SequenceEqual("n2"u8));
         Assert.True(ping.SourceAddress.SequenceEqual(new byte[] { 127, 0, 0, 1 }));
@@ -170,7 +170,7 @@ public sealed class HostileMsgpackTests
     public void The_counts_of_a_push_pull_are_read_in_the_old_and_the_new_forms(string hex, long nodes)
     {
         MsgpackReader reader = new(Convert.FromHexString(hex));
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(ref reader, out PushPullHeader header));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(ref reader, out PushPullHeader header));
         Assert.Equal(nodes, header.NodeCount);
         Assert.True(header.Join);
         Assert.True(reader.Remaining.IsEmpty);
@@ -180,9 +180,9 @@ public sealed class HostileMsgpackTests
     public void A_coordinate_with_more_dimensions_than_there_is_room_for_is_too_large()
     {
         byte[] body = Convert.FromHexString("81a3566563930102ff");
-        Assert.Equal(ReadStatus.TooLarge, WireCodec.TryRead(body, out CoordinateMessage _, stackalloc double[2]));
+        Assert.Equal(ReadStatus.TooLarge, WireCodec.Read(body, out CoordinateMessage _, stackalloc double[2]));
         Span<double> room = stackalloc double[3];
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(body, out CoordinateMessage read, room));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(body, out CoordinateMessage read, room));
         Assert.Equal([1.0, 2.0, -1.0], read.Vector);
     }
 

@@ -91,10 +91,10 @@ public sealed class KeyringTests
     {
         Keyring ring = new();
         Encryption encryption = new(ring, new CountingEntropy(), 1);
-        Assert.False(encryption.Seals);
+        Assert.False(encryption.Encrypts);
         Assert.Equal(0, encryption.Overhead);
         ring.Add(_first);
-        Assert.True(encryption.Seals);
+        Assert.True(encryption.Encrypts);
         Assert.Equal(29, encryption.Overhead);
     }
 

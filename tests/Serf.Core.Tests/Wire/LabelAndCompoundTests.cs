@@ -36,7 +36,7 @@ public sealed class LabelAndCompoundTests
     {
         foreach (JsonElement vector in LayerVectors.Load("memberlist-labels.json", "remove"))
         {
-            ReadStatus status = Label.TryStrip(
+            ReadStatus status = Label.Strip(
                 LayerVectors.Hex(vector),
                 out ReadOnlySpan<byte> label,
                 out ReadOnlySpan<byte> rest);
@@ -82,7 +82,7 @@ public sealed class LabelAndCompoundTests
         foreach (JsonElement vector in LayerVectors.Load("memberlist-compound.json", "decode"))
         {
             byte[] body = LayerVectors.Hex(vector);
-            bool isOpen = Compound.TryOpen(body, out _) == ReadStatus.Ok;
+            bool isOpen = Compound.Open(body, out _) == ReadStatus.Ok;
             Assert.Equal(vector.TryGetProperty("error", out _), !isOpen);
             if (isOpen)
             {
@@ -94,7 +94,7 @@ public sealed class LabelAndCompoundTests
 
     private static List<byte[]> ReadParts(ReadOnlySpan<byte> body, out int truncated)
     {
-        Assert.Equal(ReadStatus.Ok, Compound.TryOpen(body, out Compound compound));
+        Assert.Equal(ReadStatus.Ok, Compound.Open(body, out Compound compound));
         List<byte[]> parts = [];
         while (compound.TryNext(out ReadOnlySpan<byte> part))
         {

@@ -105,9 +105,9 @@ internal sealed class RecordingSink : IPacketSink
 {
     public List<(MessageType Type, byte[] Body)> Accepted { get; } = [];
 
-    public List<(PacketFault Fault, int Detail)> Refused { get; } = [];
+    public List<(PacketError Fault, int Detail)> Refused { get; } = [];
 
     public void Accept(MessageType type, ReadOnlySpan<byte> body) => Accepted.Add((type, body.ToArray()));
 
-    public void Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part) => Refused.Add((fault, detail));
+    public void Reject(PacketError fault, int detail, ReadOnlySpan<byte> part) => Refused.Add((fault, detail));
 }

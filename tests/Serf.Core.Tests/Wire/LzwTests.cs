@@ -41,7 +41,7 @@ public sealed class LzwTests
     {
         foreach (JsonElement vector in LayerVectors.Load("memberlist-compress.json", "decode"))
         {
-            ReadStatus status = WireCodec.TryRead(LayerVectors.Hex(vector), out Compressed compressed);
+            ReadStatus status = WireCodec.Read(LayerVectors.Hex(vector), out Compressed compressed);
             using ByteBuffer output = new();
             bool isRead = status == ReadStatus.Ok && compressed.Algorithm == 0
                 && _decoder.Decode(compressed.Content, 1 << 20, output, out _) == ReadStatus.Ok;

@@ -153,7 +153,7 @@ internal static class MessageRecoder
         where TRecord : IRecord, allows ref struct
     {
         MsgpackReader reader = new(body);
-        ReadStatus status = WireCodec.TryRead(ref reader, out TRecord message);
+        ReadStatus status = WireCodec.Read(ref reader, out TRecord message);
         Assert.Equal(status == ReadStatus.Ok, reader.Consumed > 0);
         encoded = status == ReadStatus.Ok ? Write(message, first) : [];
         return status;
@@ -165,19 +165,19 @@ internal static class MessageRecoder
         switch (message)
         {
             case "query":
-                status = WireCodec.TryRead(body, out QueryMessage query);
+                status = WireCodec.Read(body, out QueryMessage query);
                 encoded = Write(WithFiltersRewritten(query));
                 break;
             case "conflictResponse":
-                status = WireCodec.TryRead(body, out ConflictResponse conflict);
+                status = WireCodec.Read(body, out ConflictResponse conflict);
                 encoded = body is [0xc0, ..] ? [6, 0xc0] : Write(conflict);
                 break;
             case "relay" or "relayHeader":
-                status = WireCodec.TryRead(body, out RelayHeader header, out ReadOnlySpan<byte> inner);
+                status = WireCodec.Read(body, out RelayHeader header, out ReadOnlySpan<byte> inner);
                 encoded = [.. Write(header), .. inner];
                 break;
             case "pushPull":
-                status = WireCodec.TryRead(body, out SerfPushPullView view);
+                status = WireCodec.Read(body, out SerfPushPullView view);
                 encoded = status == ReadStatus.Ok ? Write(Unfold(view)) : [];
                 break;
             case "tags":
@@ -191,7 +191,7 @@ internal static class MessageRecoder
                 encoded = WireCodec.NodeFilter(body is [0xc0, ..] ? null : list.ToArray());
                 break;
             case "ackPayload" or "coordinate":
-                status = WireCodec.TryRead(body, out CoordinateMessage place, stackalloc double[8]);
+                status = WireCodec.Read(body, out CoordinateMessage place, stackalloc double[8]);
                 encoded = Write(place, 1);
                 break;
             default:

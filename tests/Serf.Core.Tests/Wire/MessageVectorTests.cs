@@ -249,13 +249,13 @@ public sealed class MessageVectorTests
         }
 
         MsgpackReader reader = new(body);
-        Assert.Equal(ReadStatus.Ok, reader.TrySkip(Limits.MsgpackDepthMax));
+        Assert.Equal(ReadStatus.Ok, reader.Skip(Limits.MsgpackDepthMax));
         return reader.Consumed;
     }
 
     private static int RelayInnerLength(ReadOnlySpan<byte> body)
     {
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(body, out RelayHeader _, out ReadOnlySpan<byte> inner));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(body, out RelayHeader _, out ReadOnlySpan<byte> inner));
         return inner.Length;
     }
 }

@@ -55,7 +55,7 @@ public sealed class MsgpackPrimitiveVectorTests
 
         ReadBack(bytes, type, value);
         MsgpackReader skipper = new(bytes);
-        Assert.Equal(ReadStatus.Ok, skipper.TrySkip(Limits.MsgpackDepthMax));
+        Assert.Equal(ReadStatus.Ok, skipper.Skip(Limits.MsgpackDepthMax));
         Assert.True(skipper.Remaining.IsEmpty);
     }
 
@@ -121,34 +121,34 @@ public sealed class MsgpackPrimitiveVectorTests
         switch (type)
         {
             case "uint64":
-                Assert.Equal(ReadStatus.Ok, reader.TryReadUInt64(out ulong unsigned));
+                Assert.Equal(ReadStatus.Ok, reader.ReadUInt64(out ulong unsigned));
                 Assert.Equal(value.GetUInt64(), unsigned);
                 break;
             case "int64":
-                Assert.Equal(ReadStatus.Ok, reader.TryReadInt64(out long signed));
+                Assert.Equal(ReadStatus.Ok, reader.ReadInt64(out long signed));
                 Assert.Equal(value.GetInt64(), signed);
                 break;
             case "float64":
                 ReadFloat(bytes, VectorFields.Double(value));
                 return;
             case "bool":
-                Assert.Equal(ReadStatus.Ok, reader.TryReadBool(out bool flag));
+                Assert.Equal(ReadStatus.Ok, reader.ReadBool(out bool flag));
                 Assert.Equal(value.GetBoolean(), flag);
                 break;
             case "string" or "bytes":
                 byte[]? content = Content(type, value);
-                Assert.Equal(ReadStatus.Ok, reader.TryReadRaw(65536, out ReadOnlySpan<byte> raw));
+                Assert.Equal(ReadStatus.Ok, reader.ReadRaw(65536, out ReadOnlySpan<byte> raw));
                 Assert.True(raw.SequenceEqual(content));
                 Assert.Equal(content is null, raw.IsNil());
                 break;
             case "array":
                 byte[] elements = Elements(value);
-                Assert.Equal(ReadStatus.Ok, reader.TryReadBytes(65536, out ReadOnlySpan<byte> numbers));
+                Assert.Equal(ReadStatus.Ok, reader.ReadBytes(65536, out ReadOnlySpan<byte> numbers));
                 Assert.True(numbers.SequenceEqual(elements));
                 break;
             default:
                 int expected = value.ValueKind == JsonValueKind.Null ? 0 : value.EnumerateObject().Count();
-                Assert.Equal(ReadStatus.Ok, reader.TryReadMapHeader(100, out int count));
+                Assert.Equal(ReadStatus.Ok, reader.ReadMapHeader(100, out int count));
                 Assert.Equal(expected, count);
                 return;
         }
@@ -159,7 +159,7 @@ public sealed class MsgpackPrimitiveVectorTests
     private static void ReadFloat(byte[] bytes, double expected)
     {
         MsgpackReader reader = new(bytes);
-        Assert.Equal(ReadStatus.Ok, reader.TryReadDouble(out double number));
+        Assert.Equal(ReadStatus.Ok, reader.ReadDouble(out double number));
         Assert.Equal(expected, number);
         Assert.True(reader.Remaining.IsEmpty);
     }

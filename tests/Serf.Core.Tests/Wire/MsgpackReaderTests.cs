@@ -23,7 +23,7 @@ public sealed class MsgpackReaderTests
     {
         byte[] bytes = Convert.FromHexString(hex);
         MsgpackReader reader = new(bytes);
-        Assert.Equal(ReadStatus.Ok, reader.TryReadUInt64(out ulong value));
+        Assert.Equal(ReadStatus.Ok, reader.ReadUInt64(out ulong value));
         Assert.Equal(expected, value);
         Assert.Equal(bytes.Length, reader.Consumed);
     }
@@ -41,7 +41,7 @@ public sealed class MsgpackReaderTests
     public void A_signed_integer_is_taken_in_any_width(string hex, long expected)
     {
         MsgpackReader reader = new(Convert.FromHexString(hex));
-        Assert.Equal(ReadStatus.Ok, reader.TryReadInt64(out long value));
+        Assert.Equal(ReadStatus.Ok, reader.ReadInt64(out long value));
         Assert.Equal(expected, value);
         Assert.True(reader.Remaining.IsEmpty);
     }
@@ -57,7 +57,7 @@ public sealed class MsgpackReaderTests
     public void What_is_no_unsigned_integer_is_a_mismatch_and_moves_nothing(string hex)
     {
         MsgpackReader reader = new(Convert.FromHexString(hex));
-        Assert.Equal(ReadStatus.Mismatch, reader.TryReadUInt64(out _));
+        Assert.Equal(ReadStatus.Mismatch, reader.ReadUInt64(out _));
         Assert.Equal(0, reader.Consumed);
     }
 
@@ -65,8 +65,8 @@ public sealed class MsgpackReaderTests
     public void A_number_above_the_maximum_given_is_a_mismatch()
     {
         MsgpackReader reader = new([0xcd, 0x01, 0x00]);
-        Assert.Equal(ReadStatus.Mismatch, reader.TryReadUnsigned(255, out _));
-        Assert.Equal(ReadStatus.Ok, reader.TryReadUnsigned(256, out ulong value));
+        Assert.Equal(ReadStatus.Mismatch, reader.ReadUnsigned(255, out _));
+        Assert.Equal(ReadStatus.Ok, reader.ReadUnsigned(256, out ulong value));
         Assert.Equal(256ul, value);
     }
 
@@ -82,13 +82,13 @@ public sealed class MsgpackReaderTests
     {
         byte[] bytes = Convert.FromHexString(hex);
         MsgpackReader reader = new(bytes);
-        Assert.Equal(ReadStatus.TooLarge, reader.TryReadRaw(2, out _));
-        Assert.Equal(ReadStatus.Ok, reader.TryReadRaw(3, out ReadOnlySpan<byte> value));
+        Assert.Equal(ReadStatus.TooLarge, reader.ReadRaw(2, out _));
+        Assert.Equal(ReadStatus.Ok, reader.ReadRaw(3, out ReadOnlySpan<byte> value));
         Assert.True(value.SequenceEqual("foo"u8));
         for (int length = 0; length < bytes.Length; length++)
         {
             MsgpackReader cut = new(bytes.AsSpan(0, length));
-            Assert.Equal(ReadStatus.NeedMore, cut.TryReadRaw(3, out _));
+            Assert.Equal(ReadStatus.NeedMore, cut.ReadRaw(3, out _));
             Assert.Equal(0, cut.Consumed);
         }
     }
@@ -97,8 +97,8 @@ public sealed class MsgpackReaderTests
     public void Nil_is_the_default_span_and_an_empty_text_is_not()
     {
         MsgpackReader reader = new([0xc0, 0xa0]);
-        Assert.Equal(ReadStatus.Ok, reader.TryReadRaw(10, out ReadOnlySpan<byte> nil));
-        Assert.Equal(ReadStatus.Ok, reader.TryReadRaw(10, out ReadOnlySpan<byte> empty));
+        Assert.Equal(ReadStatus.Ok, reader.ReadRaw(10, out ReadOnlySpan<byte> nil));
+        Assert.Equal(ReadStatus.Ok, reader.ReadRaw(10, out ReadOnlySpan<byte> empty));
         Assert.True(nil.IsNil());
         Assert.True(empty.IsEmpty && !empty.IsNil());
     }
@@ -113,7 +113,7 @@ public sealed class MsgpackReaderTests
     public void Bytes_are_also_taken_as_a_list_of_small_integers(string hex, string? expected)
     {
         MsgpackReader reader = new(Convert.FromHexString(hex));
-        ReadStatus status = reader.TryReadBytes(100, out ReadOnlySpan<byte> value);
+        ReadStatus status = reader.ReadBytes(100, out ReadOnlySpan<byte> value);
         Assert.Equal(expected is null ? ReadStatus.Mismatch : ReadStatus.Ok, status);
         Assert.Equal(expected ?? "", Convert.ToHexStringLower(value));
         Assert.Equal(expected is null, reader.Consumed == 0);
@@ -127,7 +127,7 @@ public sealed class MsgpackReaderTests
         long allocated = Allocation.Least(() =>
         {
             MsgpackReader reader = new(bytes);
-            status = reader.TryReadBytes(int.MaxValue, out _);
+            status = reader.ReadBytes(int.MaxValue, out _);
         });
 
         Assert.Equal(0, allocated);
@@ -143,7 +143,7 @@ public sealed class MsgpackReaderTests
     public void A_bool_is_also_taken_as_0_1_and_nil(string hex, bool expected)
     {
         MsgpackReader reader = new(Convert.FromHexString(hex));
-        Assert.Equal(ReadStatus.Ok, reader.TryReadBool(out bool value));
+        Assert.Equal(ReadStatus.Ok, reader.ReadBool(out bool value));
         Assert.Equal(expected, value);
     }
 
@@ -154,7 +154,7 @@ public sealed class MsgpackReaderTests
     public void No_other_value_is_a_bool(string hex)
     {
         MsgpackReader reader = new(Convert.FromHexString(hex));
-        Assert.Equal(ReadStatus.Mismatch, reader.TryReadBool(out _));
+        Assert.Equal(ReadStatus.Mismatch, reader.ReadBool(out _));
     }
 
     [Theory]
@@ -168,11 +168,11 @@ public sealed class MsgpackReaderTests
     {
         byte[] bytes = Convert.FromHexString(hex);
         MsgpackReader reader = new(bytes);
-        Assert.Equal(ReadStatus.Ok, reader.TryReadDouble(out double value));
+        Assert.Equal(ReadStatus.Ok, reader.ReadDouble(out double value));
         Assert.Equal(expected, value);
         Assert.Equal(bytes.Length, reader.Consumed);
         MsgpackReader cut = new(bytes.AsSpan(0, bytes.Length - 1));
-        Assert.Equal(ReadStatus.NeedMore, cut.TryReadDouble(out _));
+        Assert.Equal(ReadStatus.NeedMore, cut.ReadDouble(out _));
         Assert.Equal(0, cut.Consumed);
     }
 
@@ -184,7 +184,7 @@ public sealed class MsgpackReaderTests
     public void A_list_header_is_taken_in_any_width(string hex, int expected)
     {
         MsgpackReader reader = new(Convert.FromHexString(hex));
-        Assert.Equal(ReadStatus.Ok, reader.TryReadArrayHeader(2, out int count));
+        Assert.Equal(ReadStatus.Ok, reader.ReadArrayHeader(2, out int count));
         Assert.Equal(expected, count);
         Assert.True(reader.Remaining.IsEmpty);
     }
@@ -193,9 +193,9 @@ public sealed class MsgpackReaderTests
     public void A_list_is_no_map_and_a_map_no_list()
     {
         MsgpackReader list = new([0x92, 0x01, 0x02]);
-        Assert.Equal(ReadStatus.Mismatch, list.TryReadMapHeader(9, out _));
+        Assert.Equal(ReadStatus.Mismatch, list.ReadMapHeader(9, out _));
         MsgpackReader map = new([0x81, 0x01, 0x02]);
-        Assert.Equal(ReadStatus.Mismatch, map.TryReadArrayHeader(9, out _));
+        Assert.Equal(ReadStatus.Mismatch, map.ReadArrayHeader(9, out _));
         Assert.Equal(0, list.Consumed + map.Consumed);
     }
 
@@ -203,7 +203,7 @@ public sealed class MsgpackReaderTests
     public void A_container_above_the_limit_is_refused_before_it_is_believed()
     {
         MsgpackReader reader = new(Convert.FromHexString("dfffffffff"));
-        Assert.Equal(ReadStatus.TooLarge, reader.TryReadMapHeader(int.MaxValue, out int count));
+        Assert.Equal(ReadStatus.TooLarge, reader.ReadMapHeader(int.MaxValue, out int count));
         Assert.Equal(0, count);
         Assert.Equal(0, reader.Consumed);
     }
@@ -221,12 +221,12 @@ public sealed class MsgpackReaderTests
     {
         byte[] bytes = Convert.FromHexString(hex + "2a");
         MsgpackReader reader = new(bytes);
-        Assert.Equal(ReadStatus.Ok, reader.TrySkip(4));
+        Assert.Equal(ReadStatus.Ok, reader.Skip(4));
         Assert.Equal(1, reader.Remaining.Length);
         for (int length = 0; length < bytes.Length - 1; length++)
         {
             MsgpackReader cut = new(bytes.AsSpan(0, length));
-            Assert.Equal(ReadStatus.NeedMore, cut.TrySkip(4));
+            Assert.Equal(ReadStatus.NeedMore, cut.Skip(4));
             Assert.Equal(0, cut.Consumed);
         }
     }

@@ -81,17 +81,17 @@ public sealed class PacketTests
     }
 
     [Theory]
-    [InlineData("", PacketFault.Empty, 0)]
-    [InlineData("f4", PacketFault.LabelMalformed, 0)]
-    [InlineData("f40161086869", PacketFault.LabelMismatch, 0)]
-    [InlineData("0c0000000008", PacketFault.CrcMismatch, 0)]
-    [InlineData("0c000000", PacketFault.UnknownType, 12)]
-    [InlineData("06", PacketFault.UnknownType, 6)]
-    [InlineData("09c1", PacketFault.CompressMalformed, (int)ReadStatus.Mismatch)]
-    [InlineData("07", PacketFault.CompoundMalformed, 0)]
-    [InlineData("07020001000a08", PacketFault.CompoundTruncated, 1)]
-    [InlineData("070100020702", PacketFault.CompoundMalformed, 0)]
-    public void Each_fault_is_told(string packet, PacketFault fault, int detail)
+    [InlineData("", PacketError.Empty, 0)]
+    [InlineData("f4", PacketError.LabelMalformed, 0)]
+    [InlineData("f40161086869", PacketError.LabelMismatch, 0)]
+    [InlineData("0c0000000008", PacketError.CrcMismatch, 0)]
+    [InlineData("0c000000", PacketError.UnknownType, 12)]
+    [InlineData("06", PacketError.UnknownType, 6)]
+    [InlineData("09c1", PacketError.CompressMalformed, (int)ReadStatus.Mismatch)]
+    [InlineData("07", PacketError.CompoundMalformed, 0)]
+    [InlineData("07020001000a08", PacketError.CompoundTruncated, 1)]
+    [InlineData("070100020702", PacketError.CompoundMalformed, 0)]
+    public void Each_fault_is_told(string packet, PacketError fault, int detail)
     {
         RecordingSink sink = Read(Convert.FromHexString(packet), []);
         Assert.Contains((fault, detail), sink.Refused);
@@ -136,7 +136,7 @@ public sealed class PacketTests
 
         RecordingSink sink = Read(writer.Finish(checksum: false), []);
         Assert.InRange(sink.Accepted.Count, 1, Limits.PacketPartCountMax);
-        Assert.Contains((PacketFault.TooLarge, 0), sink.Refused);
+        Assert.Contains((PacketError.TooLarge, 0), sink.Refused);
     }
 
     [Fact]
@@ -152,7 +152,7 @@ public sealed class PacketTests
         packet = [7, 1, 0, (byte)packet.Length, .. packet];
         RecordingSink sink = Read(packet, []);
         Assert.Empty(sink.Accepted);
-        Assert.Equal((PacketFault.TooDeep, 7), Assert.Single(sink.Refused));
+        Assert.Equal((PacketError.TooDeep, 7), Assert.Single(sink.Refused));
     }
 
     [Theory]
@@ -172,7 +172,7 @@ public sealed class PacketTests
         writer.Add([8, 9]);
         RecordingSink sink = Read(writer.Finish(checksum: true), []);
         Assert.Equal(isAccepted ? 3 : 2, sink.Accepted.Count);
-        Assert.Equal(!isAccepted, sink.Refused.Contains((PacketFault.TooLarge, 0)));
+        Assert.Equal(!isAccepted, sink.Refused.Contains((PacketError.TooLarge, 0)));
     }
 
     [Fact]
@@ -278,7 +278,7 @@ public sealed class PacketTests
 
         public void Accept(MessageType type, ReadOnlySpan<byte> body) => Count++;
 
-        public void Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part)
+        public void Reject(PacketError fault, int detail, ReadOnlySpan<byte> part)
         {
         }
     }

@@ -30,7 +30,7 @@ public sealed class SealingTests
 
             Assert.Equal(Convert.ToHexString(expected), Convert.ToHexString(Seal(encryption, plain, associated)));
             using ByteBuffer opened = new();
-            Assert.Equal(SealFault.None, encryption.TryOpen(expected, associated, opened));
+            Assert.Equal(DecryptError.None, encryption.Decrypt(expected, associated, opened));
             Assert.Equal(plain, opened.Written.ToArray());
             count++;
         }
@@ -48,7 +48,7 @@ public sealed class SealingTests
             Encryption encryption = new(Ring([.. LayerVectors.HexList(input, "keys")]), new FixedEntropy([0]), 1);
             byte[] block = LayerVectors.Hex(vector);
             using ByteBuffer opened = new();
-            SealFault fault = encryption.TryOpen(block, LayerVectors.Hex(input, "aad"), opened);
+            DecryptError fault = encryption.Decrypt(block, LayerVectors.Hex(input, "aad"), opened);
             if (vector.TryGetProperty("error", out JsonElement error))
             {
                 Assert.Equal(error.GetString(), Encryption.Describe(fault, block));
@@ -56,7 +56,7 @@ public sealed class SealingTests
             }
             else
             {
-                Assert.Equal(SealFault.None, fault);
+                Assert.Equal(DecryptError.None, fault);
                 Assert.Equal(LayerVectors.Hex(vector, "plaintext"), opened.Written.ToArray());
             }
 
@@ -92,9 +92,9 @@ public sealed class SealingTests
             byte[] plain = Key(size, (byte)size);
             byte[] block = Seal(encryption, plain, "blah"u8);
             using ByteBuffer opened = new();
-            Assert.Equal(SealFault.None, encryption.TryOpen(block, "blah"u8, opened));
+            Assert.Equal(DecryptError.None, encryption.Decrypt(block, "blah"u8, opened));
             Assert.Equal(plain, opened.Written.ToArray());
-            Assert.Equal(SealFault.NoKeyFits, encryption.TryOpen(block, "blag"u8, opened));
+            Assert.Equal(DecryptError.NoKeyFits, encryption.Decrypt(block, "blag"u8, opened));
         }
     }
 
@@ -111,7 +111,7 @@ public sealed class SealingTests
         byte[] block = Seal(encryption, "hello"u8, default);
         block[index < 0 ? block.Length + index : index] ^= flip;
         using ByteBuffer opened = new();
-        Assert.NotEqual(SealFault.None, encryption.TryOpen(block, default, opened));
+        Assert.NotEqual(DecryptError.None, encryption.Decrypt(block, default, opened));
         Assert.Equal(0, opened.Length);
     }
 
@@ -129,7 +129,7 @@ public sealed class SealingTests
         byte[] sealedText = Seal(unpadded, text, default);
         sealedText[0] = 0;
         using ByteBuffer opened = new();
-        Assert.Equal(SealFault.PaddingInvalid, unpadded.TryOpen(sealedText, default, opened));
+        Assert.Equal(DecryptError.PaddingInvalid, unpadded.Decrypt(sealedText, default, opened));
         Assert.Equal(0, opened.Length);
     }
 
@@ -142,11 +142,11 @@ public sealed class SealingTests
         using ByteBuffer opened = new();
         for (int round = 0; round < 3; round++)
         {
-            Assert.Equal(SealFault.None, encryption.TryOpen(block, default, opened, sourceHash: 7));
+            Assert.Equal(DecryptError.None, encryption.Decrypt(block, default, opened, sourceHash: 7));
         }
 
         Assert.True(ring.Remove(_third));
-        Assert.Equal(SealFault.NoKeyFits, encryption.TryOpen(block, default, opened, sourceHash: 7));
+        Assert.Equal(DecryptError.NoKeyFits, encryption.Decrypt(block, default, opened, sourceHash: 7));
     }
 
     // A wrong try throws inside the cipher, and that can be heard.
@@ -163,9 +163,9 @@ public sealed class SealingTests
         AppDomain.CurrentDomain.FirstChanceException += Count;
         try
         {
-            Assert.Equal(SealFault.None, encryption.TryOpen(block, default, opened, sourceHash: 7));
+            Assert.Equal(DecryptError.None, encryption.Decrypt(block, default, opened, sourceHash: 7));
             Assert.Equal(2, wrongCount);
-            Assert.Equal(SealFault.None, encryption.TryOpen(block, default, opened, sourceHash: 7));
+            Assert.Equal(DecryptError.None, encryption.Decrypt(block, default, opened, sourceHash: 7));
             Assert.Equal(2, wrongCount);
         }
         finally
@@ -219,9 +219,9 @@ public sealed class SealingTests
                 buffer.GetSpan(Encryption.HeaderSize);
                 buffer.Advance(Encryption.HeaderSize);
                 buffer.Write(message);
-                int start = encryption.Seal(buffer, Encryption.HeaderSize, "blah"u8);
-                SealFault fault = encryption.TryOpen(buffer.Written[start..], "blah"u8, opened);
-                faultCount += fault == SealFault.None ? 0 : 1;
+                int start = encryption.Encrypt(buffer, Encryption.HeaderSize, "blah"u8);
+                DecryptError fault = encryption.Decrypt(buffer.Written[start..], "blah"u8, opened);
+                faultCount += fault == DecryptError.None ? 0 : 1;
             }
         }
     }
@@ -253,14 +253,14 @@ public sealed class SealingTests
         using ByteBuffer buffer = new();
         buffer.Write(new byte[20]);
         buffer.Write(plain);
-        int start = encryption.Seal(buffer, 20, associated);
+        int start = encryption.Encrypt(buffer, 20, associated);
         return buffer.Written[start..].ToArray();
     }
 
     private static bool OpensWith(byte[] key, byte[] block)
     {
         using ByteBuffer opened = new();
-        return new Encryption(Ring(key), new CountingEntropy(), 1).TryOpen(block, default, opened) == SealFault.None;
+        return new Encryption(Ring(key), new CountingEntropy(), 1).Decrypt(block, default, opened) == DecryptError.None;
     }
 }
 

@@ -35,7 +35,7 @@ public sealed class UpstreamDefectTests
         }
 
         reader.ReceiveEnd();
-        Assert.Equal(StreamFault.LabelMalformed, reader.Fault);
+        Assert.Equal(StreamError.LabelMalformed, reader.Error);
         Assert.Null(reader.ErrReply);
         Assert.Equal(0, reader.MemorySize);
     }
@@ -45,7 +45,7 @@ public sealed class UpstreamDefectTests
     {
         using GossipStreamReader reader = new("blah"u8, expectLabel: true);
         reader.ReceiveEnd();
-        Assert.Equal(StreamFault.Truncated, reader.Fault);
+        Assert.Equal(StreamError.Truncated, reader.Error);
         Assert.Equal(0, reader.MemorySize);
     }
 
@@ -67,7 +67,7 @@ public sealed class UpstreamDefectTests
         long allocated = GC.GetAllocatedBytesForCurrentThread() - before;
         Assert.InRange(allocated, 0, 8 * Limits.PacketExpansionMax);
         Assert.Equal(isAccepted ? 1 : 0, sink.Accepted.Count);
-        Assert.Equal(!isAccepted, sink.Refused.Contains((PacketFault.TooLarge, 0)));
+        Assert.Equal(!isAccepted, sink.Refused.Contains((PacketError.TooLarge, 0)));
     }
 
     [Theory]
@@ -81,7 +81,7 @@ public sealed class UpstreamDefectTests
         Assert.Equal(ReadStatus.Mismatch, reader.Receive(stream));
 
         // Expanded, it is a message of no known type.
-        Assert.Equal(isExpanded ? StreamFault.UnknownType : StreamFault.CompressMalformed, reader.Fault);
+        Assert.Equal(isExpanded ? StreamError.UnknownType : StreamError.CompressMalformed, reader.Error);
         Assert.Equal(isExpanded ? null : "decompressed size exceeds limit", reader.ErrReply);
         Assert.Equal(0, reader.MemorySize);
     }
@@ -95,7 +95,7 @@ public sealed class UpstreamDefectTests
     public void Header_declared_nodes_beyond_the_limit_are_refused_and_take_no_memory(long count)
     {
         PushPullHeader header = new() { NodeCount = count };
-        AssertRefusedCheaply(Message(header), StreamFault.BodyMalformed);
+        AssertRefusedCheaply(Message(header), StreamError.BodyMalformed);
     }
 
     [Theory]
@@ -106,7 +106,7 @@ public sealed class UpstreamDefectTests
     public void Header_declared_user_state_beyond_the_limit_is_refused_and_takes_no_memory(long size)
     {
         PushPullHeader header = new() { UserStateSize = size };
-        AssertRefusedCheaply(Message(header), StreamFault.BodyMalformed);
+        AssertRefusedCheaply(Message(header), StreamError.BodyMalformed);
     }
 
     [Theory]
@@ -117,7 +117,7 @@ public sealed class UpstreamDefectTests
     public void Header_declared_user_message_beyond_the_limit_is_refused_and_takes_no_memory(long size)
     {
         UserStreamHeader header = new() { MessageSize = size };
-        AssertRefusedCheaply(Message(header), StreamFault.BodyMalformed);
+        AssertRefusedCheaply(Message(header), StreamError.BodyMalformed);
     }
 
     // The largest that is allowed, announced and never sent: memory follows what has come.
@@ -145,7 +145,7 @@ public sealed class UpstreamDefectTests
     {
         byte[] frame = [(byte)MessageType.Encrypt, 0, 0, 0, 0];
         BinaryPrimitives.WriteUInt32BigEndian(frame.AsSpan(1), size);
-        AssertRefusedCheaply(frame, StreamFault.TooLarge, Keys());
+        AssertRefusedCheaply(frame, StreamError.TooLarge, Keys());
     }
 
     [Theory]
@@ -160,7 +160,7 @@ public sealed class UpstreamDefectTests
         long before = GC.GetAllocatedBytesForCurrentThread();
         reader.Read(bytes, sink);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, AllocationMax);
-        Assert.Equal(PacketFault.CompressMalformed, Assert.Single(sink.Refused).Fault);
+        Assert.Equal(PacketError.CompressMalformed, Assert.Single(sink.Refused).Fault);
     }
 
     [Fact]
@@ -169,12 +169,12 @@ public sealed class UpstreamDefectTests
         byte[] nothing = Bomb(MessageType.User, 0);
         RecordingSink sink = new();
         new PacketReader(default).Read(nothing, sink);
-        Assert.Equal([(PacketFault.Empty, 0)], sink.Refused);
+        Assert.Equal([(PacketError.Empty, 0)], sink.Refused);
         Assert.Empty(sink.Accepted);
 
         using GossipStreamReader reader = new(default, expectLabel: true);
         Assert.Equal(ReadStatus.Mismatch, reader.Receive(nothing));
-        Assert.Equal(StreamFault.CompressMalformed, reader.Fault);
+        Assert.Equal(StreamError.CompressMalformed, reader.Error);
         Assert.Equal("decompressed to nothing", reader.ErrReply);
     }
 
@@ -185,16 +185,16 @@ public sealed class UpstreamDefectTests
     {
         using ByteBuffer block = new();
         block.Write(new byte[Encryption.HeaderSize]);
-        Keys(version).Seal(block, Encryption.HeaderSize, default);
+        Keys(version).Encrypt(block, Encryption.HeaderSize, default);
         RecordingSink sink = new();
         new PacketReader(default, Keys()).Read(block.Written, sink);
-        Assert.Equal([(PacketFault.Empty, 0)], sink.Refused);
+        Assert.Equal([(PacketError.Empty, 0)], sink.Refused);
 
         using ByteBuffer stream = new();
         LayerVectors.WriteStream(default, default, compress: false, stream, Keys(version));
         using GossipStreamReader reader = new(default, expectLabel: true, Keys());
         Assert.Equal(ReadStatus.Mismatch, reader.Receive(stream.Written));
-        Assert.Equal(StreamFault.SealBroken, reader.Fault);
+        Assert.Equal(StreamError.EncryptionBroken, reader.Error);
         Assert.Equal("decrypted message is empty", reader.ErrReply);
     }
 
@@ -211,18 +211,18 @@ public sealed class UpstreamDefectTests
         using ByteBuffer block = new();
         block.Write(new byte[Encryption.HeaderSize]);
         block.Write(message);
-        Keys().Seal(block, Encryption.HeaderSize, default);
+        Keys().Encrypt(block, Encryption.HeaderSize, default);
         block.WrittenForUpdate[0] = 0;
         RecordingSink sink = new();
         new PacketReader(default, Keys()).Read(block.Written, sink);
-        Assert.Equal([(PacketFault.SealBroken, (int)SealFault.PaddingInvalid)], sink.Refused);
+        Assert.Equal([(PacketError.EncryptionBroken, (int)DecryptError.PaddingInvalid)], sink.Refused);
 
         using ByteBuffer stream = new();
         LayerVectors.WriteStream(message, default, compress: false, stream, Keys());
         stream.WrittenForUpdate[5] = 0;
         using GossipStreamReader reader = new(default, expectLabel: true, Keys());
         Assert.Equal(ReadStatus.Mismatch, reader.Receive(stream.Written));
-        Assert.Equal(StreamFault.SealBroken, reader.Fault);
+        Assert.Equal(StreamError.EncryptionBroken, reader.Error);
     }
 
     [Fact]
@@ -230,7 +230,7 @@ public sealed class UpstreamDefectTests
     {
         RecordingSink sink = new();
         new PacketReader(default).Read(Convert.FromHexString("0703000200000002" + "0861" + "0862"), sink);
-        Assert.Equal([(PacketFault.Empty, 0)], sink.Refused);
+        Assert.Equal([(PacketError.Empty, 0)], sink.Refused);
         Assert.Equal(["a"u8.ToArray(), "b"u8.ToArray()], sink.Accepted.Select(part => part.Body));
     }
 
@@ -251,7 +251,7 @@ public sealed class UpstreamDefectTests
 
         // One byte of the lengths is missing.
         reader.Read(packet.AsSpan(0, 1 + (2 * count)), sink);
-        Assert.Equal([(PacketFault.CompoundMalformed, 0)], sink.Refused);
+        Assert.Equal([(PacketError.CompoundMalformed, 0)], sink.Refused);
         Assert.Equal(count, sink.Accepted.Count);
     }
 
@@ -263,7 +263,7 @@ public sealed class UpstreamDefectTests
         Assert.False(ring.Use(_key));
         Encryption encryption = new(ring, new CountingEntropy(), 1);
         using ByteBuffer opened = new();
-        Assert.Equal(SealFault.NoKeyFits, encryption.TryOpen(new byte[64], default, opened));
+        Assert.Equal(DecryptError.NoKeyFits, encryption.Decrypt(new byte[64], default, opened));
         Assert.Equal(0, opened.Length);
     }
 
@@ -274,10 +274,10 @@ public sealed class UpstreamDefectTests
     public void Msgpack_deep_nesting_is_refused_in_packet_and_stream(string level)
     {
         byte[] deep = [0x81, 0xA1, (byte)'x', .. Repeat(Convert.FromHexString(level), 12_000)];
-        Assert.Equal(ReadStatus.TooLarge, WireCodec.TryRead(deep, out Alive _));
-        Assert.Equal(ReadStatus.TooLarge, WireCodec.TryRead(deep, out QueryMessage _));
-        AssertRefusedCheaply([(byte)MessageType.PushPull, .. deep], StreamFault.TooLarge);
-        AssertRefusedCheaply([(byte)MessageType.Ping, .. deep], StreamFault.TooLarge);
+        Assert.Equal(ReadStatus.TooLarge, WireCodec.Read(deep, out Alive _));
+        Assert.Equal(ReadStatus.TooLarge, WireCodec.Read(deep, out QueryMessage _));
+        AssertRefusedCheaply([(byte)MessageType.PushPull, .. deep], StreamError.TooLarge);
+        AssertRefusedCheaply([(byte)MessageType.Ping, .. deep], StreamError.TooLarge);
     }
 
     [Theory]
@@ -287,15 +287,15 @@ public sealed class UpstreamDefectTests
     {
         byte[] bytes = Convert.FromHexString(header);
         long before = GC.GetAllocatedBytesForCurrentThread();
-        Assert.NotEqual(ReadStatus.Ok, WireCodec.TryRead(bytes, out Alive _));
-        Assert.NotEqual(ReadStatus.Ok, WireCodec.TryRead(bytes, out SerfPushPullView _));
+        Assert.NotEqual(ReadStatus.Ok, WireCodec.Read(bytes, out Alive _));
+        Assert.NotEqual(ReadStatus.Ok, WireCodec.Read(bytes, out SerfPushPullView _));
         byte[] filters = [0x81, 0xA7, .. "Filters"u8, .. bytes];
-        Assert.NotEqual(ReadStatus.Ok, WireCodec.TryRead(filters, out QueryMessage _));
+        Assert.NotEqual(ReadStatus.Ok, WireCodec.Read(filters, out QueryMessage _));
         byte[] statuses = [0x81, 0xAC, .. "StatusLTimes"u8, .. bytes];
-        Assert.NotEqual(ReadStatus.Ok, WireCodec.TryRead(statuses, out SerfPushPullView _));
+        Assert.NotEqual(ReadStatus.Ok, WireCodec.Read(statuses, out SerfPushPullView _));
         byte[] vector = [0x81, 0xA3, .. "Vec"u8, .. bytes];
         double[] scratch = new double[8];
-        Assert.NotEqual(ReadStatus.Ok, WireCodec.TryRead(vector, out CoordinateMessage _, scratch));
+        Assert.NotEqual(ReadStatus.Ok, WireCodec.Read(vector, out CoordinateMessage _, scratch));
         TagsCodec.Read([0xFF, .. bytes], out Tags tags);
         Assert.Equal(0, tags.Count);
         Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, AllocationMax);
@@ -311,18 +311,18 @@ public sealed class UpstreamDefectTests
     {
         byte[] value = Convert.FromHexString(extension);
         byte[] unknown = [0x82, 0xA1, (byte)'x', .. value, 0xA5, .. "SeqNo"u8, 0x07];
-        Assert.Equal(ReadStatus.Ok, WireCodec.TryRead(unknown, out Nack nack));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(unknown, out Nack nack));
         Assert.Equal(7u, nack.SequenceNumber);
         byte[] known = [0x81, 0xA5, .. "SeqNo"u8, .. value];
-        Assert.Equal(ReadStatus.Mismatch, WireCodec.TryRead(known, out nack));
-        Assert.Equal(ReadStatus.Mismatch, WireCodec.TryRead(value, out nack));
+        Assert.Equal(ReadStatus.Mismatch, WireCodec.Read(known, out nack));
+        Assert.Equal(ReadStatus.Mismatch, WireCodec.Read(value, out nack));
     }
 
     [Fact]
     public void Msgpack_extension_of_four_gigabytes_takes_no_memory()
     {
         byte[] map = [0x81, 0xA1, (byte)'x', .. Convert.FromHexString("c9ffffffff00")];
-        Assert.Equal(ReadStatus.NeedMore, WireCodec.TryRead(map, out Alive _));
+        Assert.Equal(ReadStatus.NeedMore, WireCodec.Read(map, out Alive _));
         AssertWaitsCheaply([(byte)MessageType.PushPull, .. map], null);
     }
 
@@ -356,13 +356,13 @@ public sealed class UpstreamDefectTests
     private static byte[] Repeat(byte[] bytes, int count) =>
         [.. Enumerable.Repeat(bytes, count).SelectMany(piece => piece)];
 
-    private static void AssertRefusedCheaply(byte[] stream, StreamFault fault, Encryption? encryption = null)
+    private static void AssertRefusedCheaply(byte[] stream, StreamError fault, Encryption? encryption = null)
     {
         using GossipStreamReader reader = new(default, expectLabel: true, encryption);
         long before = GC.GetAllocatedBytesForCurrentThread();
         ReadStatus status = reader.Receive(stream);
         long allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-        Assert.Equal(fault, reader.Fault);
+        Assert.Equal(fault, reader.Error);
         Assert.NotEqual(ReadStatus.NeedMore, status);
         Assert.Equal(0, reader.MemorySize);
         Assert.InRange(allocated, 0, AllocationMax);

@@ -86,7 +86,7 @@ public sealed class AgreementChecker
         return null;
     }
 
-    private static string? Running(MemberInfo? info, Member? member, SimHost subject)
+    private static string? Running(MemberInfo? info, SwimMember? member, SimHost subject)
     {
         if (info is null || member is null)
         {

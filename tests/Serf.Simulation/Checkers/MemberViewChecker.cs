@@ -28,33 +28,33 @@ public sealed class MemberViewChecker(bool hearsAll = true)
     }
 
     /// <returns>The reason the event cannot be, or null.</returns>
-    public string? Observe(MemberEvent happened)
+    public string? Observe(MemberEvent memberEvent)
     {
-        if (!hearsAll && happened.Kind is SerfEventKind.MemberUpdate or SerfEventKind.MemberReap)
+        if (!hearsAll && memberEvent.Kind is SerfEventKind.MemberUpdate or SerfEventKind.MemberReap)
         {
             return null;
         }
 
         string? complaint = null;
-        foreach (MemberInfo member in happened.Members)
+        foreach (MemberInfo member in memberEvent.Members)
         {
             bool isUp = IsUp(member.Name);
-            if (happened.Kind == SerfEventKind.MemberReap)
+            if (memberEvent.Kind == SerfEventKind.MemberReap)
             {
                 _view.Remove(member.Name);
                 continue;
             }
 
-            MemberStatus status = happened.Kind switch
+            MemberStatus status = memberEvent.Kind switch
             {
                 SerfEventKind.MemberLeave => MemberStatus.Left,
                 SerfEventKind.MemberFailed => MemberStatus.Failed,
                 _ => MemberStatus.Alive,
             };
             _view[member.Name] = (status, member);
-            if (status == MemberStatus.Alive && isUp != (happened.Kind == SerfEventKind.MemberUpdate))
+            if (status == MemberStatus.Alive && isUp != (memberEvent.Kind == SerfEventKind.MemberUpdate))
             {
-                complaint ??= $"a {happened} of {member.Name}, which was {(isUp ? "there" : "away")}";
+                complaint ??= $"a {memberEvent} of {member.Name}, which was {(isUp ? "there" : "away")}";
             }
         }
 

@@ -45,7 +45,7 @@ public static class RestChecker
     public static ulong StateSum(SerfNode node)
     {
         ulong sum = 0;
-        for (int bucket = 0; bucket < HashSums.Count; bucket++)
+        for (int bucket = 0; bucket < BucketChecksums.Count; bucket++)
         {
             sum = (sum * 31) + node.Swim.StateSums[bucket];
             sum = (sum * 31) + node.StatusSums.Present[bucket];
@@ -73,7 +73,7 @@ public static class RestChecker
         using ByteBuffer wanted = new();
         ((ISwimObserver)asker.Serf).WriteDigest(state, digest);
         if (!((ISwimObserver)host.Serf).CompareState(state.Written, digest.Written, answer, wanted)
-            || WireCodec.TryRead(answer.Written[1..], out SerfPushPullView view) != ReadStatus.Ok)
+            || WireCodec.Read(answer.Written[1..], out SerfPushPullView view) != ReadStatus.Ok)
         {
             return "states that cannot be compared";
         }
@@ -103,7 +103,7 @@ public static class RestChecker
         host.Serf.Members().Where(member => member.Status == status).Select(member => member.Name);
 
     private static ulong Buckets(IEnumerable<ByteString> names) =>
-        names.Aggregate(0UL, (buckets, name) => buckets | (1UL << HashSums.BucketOf(name.Span)));
+        names.Aggregate(0UL, (buckets, name) => buckets | (1UL << BucketChecksums.BucketOf(name.Span)));
 
     /// <param name="allowed">A bit for each bucket whose intents may be requested although the nodes agree.</param>
     private static string? Wanted(ReadOnlySpan<byte> wanted, ulong allowed, ulong from)
@@ -115,7 +115,7 @@ public static class RestChecker
 
         List<ulong> times = [];
         return (BinaryPrimitives.ReadUInt64LittleEndian(wanted) & ~allowed) != 0 ? "different intents"
-            : !EventComparison.TryReadTimes(wanted[sizeof(ulong)..], times) ? "a damaged request"
+            : !EventDelta.TryReadTimes(wanted[sizeof(ulong)..], times) ? "a damaged request"
             : times.Exists(time => time >= from) ? "an event to ask for" : null;
     }
 

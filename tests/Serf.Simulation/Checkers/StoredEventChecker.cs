@@ -223,12 +223,12 @@ public sealed class StoredEventChecker(bool isOrdered)
         return null;
     }
 
-    private static ulong? SharedSince(IReadOnlyList<History> own, IReadOnlyList<History> other)
+    private static ulong? SharedSince(IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other)
     {
         ulong? shared = null;
-        foreach (History mine in own)
+        foreach (StoreLineage mine in own)
         {
-            foreach (History theirs in other)
+            foreach (StoreLineage theirs in other)
             {
                 ulong since = Math.Max(mine.Since, theirs.Since);
                 shared = mine.Id == theirs.Id && !(shared <= since) ? since : shared;

@@ -62,7 +62,7 @@ public sealed class FailureTrial
             Start(slot);
         }
 
-        _world.RunUntil(_world.Now + _settling + _world.Chance.Between(TimeSpan.Zero, TimeSpan.FromSeconds(2)));
+        _world.RunUntil(_world.Now + _settling + _world.Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(2)));
         _world.FoundDead = FoundDead;
         _begun = _world.Now;
         if (Log is not null)
@@ -89,7 +89,7 @@ public sealed class FailureTrial
     private void Start(int slot)
     {
         NodeAddress address = NodeAddress.FromIPv4(0x0A000001 + (uint)slot, 7946);
-        SimHost host = new(_world, slot, address, Tags.Empty, _world.Chance.Seed()) { HasJoined = slot == 0 };
+        SimHost host = new(_world, slot, address, Tags.Empty, _world.Random.Seed()) { HasJoined = slot == 0 };
         _world.Put(host);
         host.Start();
         if (slot != 0 || _world.Now > SimWorld.Origin)
@@ -116,7 +116,7 @@ public sealed class FailureTrial
     private void Kill(int count)
     {
         bool isSilent = _kind is FailureKind.Silent or FailureKind.MostSilent;
-        SimHost[] killed = _world.Chance.Shuffled([.. _world.Hosts])[..count]!;
+        SimHost[] killed = _world.Random.Shuffled([.. _world.Hosts])[..count]!;
         _awaited = (long)count * (_nodeCount - count);
         foreach (SimHost host in killed)
         {
@@ -176,10 +176,10 @@ public sealed class FailureTrial
     private void Starve(SimHost host)
     {
         host.Pause();
-        _world.Schedule(_world.Chance.Between(TimeSpan.Zero, TimeSpan.FromSeconds(2)), () =>
+        _world.Schedule(_world.Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(2)), () =>
         {
             host.Resume();
-            TimeSpan slice = _world.Chance.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(20));
+            TimeSpan slice = _world.Random.Between(TimeSpan.Zero, TimeSpan.FromMilliseconds(20));
             _world.Schedule(slice, () => Starve(host));
         });
     }
@@ -189,7 +189,7 @@ public sealed class FailureTrial
         SimHost host = _world.DrawRunning();
         host.Pause();
         _world.Schedule(_pause, host.Resume);
-        _world.Schedule(_world.Chance.Between(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(8)), Pause);
+        _world.Schedule(_world.Random.Between(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(8)), Pause);
     }
 
     // Applies a fault to all links of one host after another.
@@ -201,7 +201,7 @@ public sealed class FailureTrial
             fault(slot, other, _world.Now + _outage);
         }
 
-        TimeSpan calm = _world.Chance.Between(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(12));
+        TimeSpan calm = _world.Random.Between(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(12));
         _world.Schedule(_outage + calm, () => Interrupt(fault));
     }
 
@@ -222,10 +222,10 @@ public sealed class FailureTrial
     private void Restart(int slot)
     {
         _world.Remove(_world.Hosts[slot]!);
-        _world.Schedule(_world.Chance.Between(TimeSpan.FromSeconds(0.05), TimeSpan.FromSeconds(0.95)), () =>
+        _world.Schedule(_world.Random.Between(TimeSpan.FromSeconds(0.05), TimeSpan.FromSeconds(0.95)), () =>
         {
             Start(slot);
-            _world.Schedule(_world.Chance.Between(TimeSpan.Zero, TimeSpan.FromSeconds(4)), () => Restart((slot + 1) % _nodeCount));
+            _world.Schedule(_world.Random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(4)), () => Restart((slot + 1) % _nodeCount));
         });
     }
 
@@ -238,9 +238,9 @@ public sealed class FailureTrial
             slots[slot] = slot;
         }
 
-        int[] nodes = _world.Chance.Shuffled(slots);
-        bool isOneWay = _world.Chance.Below(2) == 0;
-        foreach (int other in nodes[1..(2 + _world.Chance.Below(_nodeCount - 2))])
+        int[] nodes = _world.Random.Shuffled(slots);
+        bool isOneWay = _world.Random.Below(2) == 0;
+        foreach (int other in nodes[1..(2 + _world.Random.Below(_nodeCount - 2))])
         {
             _world.Network.Reject(other, nodes[0], _begun + _trouble);
             if (!isOneWay)

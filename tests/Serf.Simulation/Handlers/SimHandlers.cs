@@ -23,9 +23,9 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
     private readonly SimWorld _world;
     private readonly SimHost _host;
     private readonly SimMachine _machine;
-    private readonly SimChance _chance;
+    private readonly SimRandom _random;
     private readonly Queue<Action> _inbox = [];
-    private readonly HandlerRuns _runs;
+    private readonly HandlerScheduler _runs;
     private readonly Instant _startedAt;
     private Instant _lastMessage;
     private Instant _wakeAt = Instant.Never;
@@ -36,13 +36,13 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
         _world = world;
         _host = host;
         _machine = machine;
-        _chance = machine.Chance;
+        _random = machine.Random;
         _end = end;
         _startedAt = world.Now;
-        _runs = new HandlerRuns(this, this, QueueDepthMax) { ProcessCountMax = ProcessCountMax };
+        _runs = new HandlerScheduler(this, this, QueueDepthMax) { ProcessCountMax = ProcessCountMax };
         _runs.Table.Checkpoints = machine.Checkpoints;
         _runs.StoredEnd = end;
-        _runs.Table.CutPause = TimeSpan.FromSeconds(2);
+        _runs.Table.InterruptedDelay = TimeSpan.FromSeconds(2);
         _runs.Retries = machine.Retries;
         Configure();
         PlanReload();
@@ -59,18 +59,18 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
     public ulong FirstNeeded => _runs.Table.FirstNeeded;
 
     /// <summary>The node delivers an event.</summary>
-    public void Accept(UserEvent happened)
+    public void Accept(UserEvent userEvent)
     {
-        _end = Math.Max(_end, happened.Position + 1);
-        _machine.Owe(happened);
-        Pass(() => _runs.Accept(Invocation(happened)));
+        _end = Math.Max(_end, userEvent.Position + 1);
+        _machine.Owe(userEvent);
+        Pass(() => _runs.Accept(Invocation(userEvent)));
     }
 
     /// <summary>The node holds an event back, to merge it with others.</summary>
-    public void Merge(UserEvent happened)
+    public void Merge(UserEvent userEvent)
     {
-        _end = Math.Max(_end, happened.Position + 1);
-        Pass(() => _runs.Merging(Invocation(happened)));
+        _end = Math.Max(_end, userEvent.Position + 1);
+        Pass(() => _runs.Merging(Invocation(userEvent)));
     }
 
     /// <summary>The agent ends in order.</summary>
@@ -91,14 +91,14 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
 
     void IHandlerHost.Post(Action work) => Pass(work);
 
-    IHandlerSurvivor? IHandlerHost.FindSurvivor(int process, ulong start, bool isWorker) =>
+    IOrphanedHandler? IHandlerHost.FindOrphan(int process, ulong start, bool isWorker) =>
         _machine.Processes.Find(process, start);
 
     void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation)
     {
-        if (_chance.Below(50) == 0)
+        if (_random.Below(50) == 0)
         {
-            _world.Report.See(Sight.HandlerNotStarted);
+            _world.Report.See(CoveragePoint.HandlerNotStarted);
             _runs.Complete(queue, invocation, new RunOutcome("fork/exec /bin/sh: resource temporarily unavailable", IsAttempt: false));
             return;
         }
@@ -108,22 +108,22 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
         string? complaint = _machine.Checker.Begin(
             handler, number, _machine.Retries.Count, queue.IsOnce, _world.Now - _startedAt);
         _host.Require(_world.Options.IsHostile ? null : complaint);
-        _world.Report.See(Sight.HandlerRun);
+        _world.Report.See(CoveragePoint.HandlerRun);
         Note($"{handler} runs for event {number}, attempt {invocation.Attempt}");
-        TimeSpan longest = !_world.Chaos.IsOn ? _short : _chance.Below(500) switch
+        TimeSpan longest = !_world.Chaos.IsOn ? _short : _random.Below(500) switch
         {
             0 => TimeSpan.FromSeconds(20),
             < 10 => TimeSpan.FromSeconds(1),
             _ => _short,
         };
-        SimProcess process = _machine.Processes.Start(_world.Now + _chance.Between(TimeSpan.Zero, longest));
+        SimProcess process = _machine.Processes.Start(_world.Now + _random.Between(TimeSpan.Zero, longest));
         if (invocation.Source is { } source)
         {
-            _runs.NoteProcess(source, process.Process, process.StartedAt);
+            _runs.RecordProcess(source, process.Process, process.StartedAt);
         }
 
-        bool isDone = _chance.Below(6) != 0;
-        if (_chance.Below(200) == 0)
+        bool isDone = _random.Below(6) != 0;
+        if (_random.Below(200) == 0)
         {
             _world.Schedule((process.EndAt - _world.Now) / 2, () => _world.Chaos.EndAgent(_host));
         }
@@ -156,7 +156,7 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
         return null;
     });
 
-    void IHandlerObserver.ReadStored(StoredQueue queue, ulong position) => ((IStoreRunner)_host.Store!).ReadFrom(
+    void IHandlerObserver.ReadStored(StoredEventQueue queue, ulong position) => ((IStoreRunner)_host.Store!).ReadFrom(
         position,
         (events, next, lostCount) => Pass(
             () => _runs.Fill(queue, [.. events.Select(Invocation)], next, lostCount)));
@@ -186,7 +186,7 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
 
     private void Note(string text) => _world.Log?.Invoke(_host, LogLevel.Debug, $"simulation: {text}");
 
-    private HandlerInvocation Invocation(UserEvent happened) => new(happened, _host.Name, _host.Serf.Tags);
+    private HandlerInvocation Invocation(UserEvent userEvent) => new(userEvent, _host.Name, _host.Serf.Tags);
 
     private void Configure()
     {
@@ -196,11 +196,11 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
         Pass(() => _runs.Configure(rules, end));
     }
 
-    private void PlanReload() => _world.Schedule(_chance.Between(TimeSpan.Zero, _reloadMax), () =>
+    private void PlanReload() => _world.Schedule(_random.Between(TimeSpan.Zero, _reloadMax), () =>
     {
         if (!_host.IsStopped && _world.Chaos.IsOn)
         {
-            _world.Report.See(Sight.HandlerReload);
+            _world.Report.See(CoveragePoint.HandlerReload);
             _host.Enter(Configure);
             PlanReload();
         }
@@ -215,7 +215,7 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
         }
 
         _inbox.Enqueue(work);
-        Instant at = _world.Now + _chance.Between(TimeSpan.Zero, _messageMax);
+        Instant at = _world.Now + _random.Between(TimeSpan.Zero, _messageMax);
         _lastMessage = at > _lastMessage ? at : _lastMessage;
         _world.ScheduleAt(_lastMessage, () => _host.Enter(() =>
         {
@@ -231,7 +231,7 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
     {
         foreach (HandlerQueue queue in _runs.Table.Queues)
         {
-            if (queue.Stored is { Survivor: SimProcess process } stored)
+            if (queue.Stored is { Orphan: SimProcess process } stored)
             {
                 if (_machine.Processes.IsThere(process))
                 {
@@ -239,7 +239,7 @@ internal sealed class SimHandlers : IHandlerHost, IHandlerObserver
                 }
                 else
                 {
-                    stored.EndSurvivor(failure: null);
+                    stored.EndOrphan(failure: null);
                 }
             }
         }

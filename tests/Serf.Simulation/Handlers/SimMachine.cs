@@ -19,14 +19,14 @@ internal sealed class SimMachine
 
     public SimMachine(SimWorld world, ulong seed, Func<string?> fault, Func<bool> syncFault)
     {
-        Chance = new SimChance(seed ^ Salt);
+        Random = new SimRandom(seed ^ Salt);
         Processes = new SimProcesses(world);
         Checkpoints = new SimCheckpoints(fault, () => Checker.HasSyncFault |= syncFault());
-        Retries = new HandlerRetries(Chance.Below(3), KeepsOrder: Chance.Below(2) == 0, TimeSpan.Zero);
+        Retries = new HandlerRetryPolicy(Random.Below(3), KeepsOrder: Random.Below(2) == 0, TimeSpan.Zero);
     }
 
     /// <summary>Apart from the world's, so that worlds without handlers stay as they were.</summary>
-    public SimChance Chance { get; }
+    public SimRandom Random { get; }
 
     public SimProcesses Processes { get; }
 
@@ -34,14 +34,14 @@ internal sealed class SimMachine
 
     public HandlerChecker Checker { get; } = new();
 
-    public HandlerRetries Retries { get; }
+    public HandlerRetryPolicy Retries { get; }
 
     public static string NameOf(string command) => command.Split(' ')[0];
 
     /// <summary>All handlers, one of them perhaps with an edited command.</summary>
     public IReadOnlyList<HandlerRule> DrawRules()
     {
-        _versions[Chance.Below(_names.Length)] += Chance.Below(2);
+        _versions[Random.Below(_names.Length)] += Random.Below(2);
         List<HandlerRule> rules = [];
         for (int index = 0; index < _names.Length; index++)
         {
@@ -52,13 +52,13 @@ internal sealed class SimMachine
         return rules;
     }
 
-    public void Owe(UserEvent happened)
+    public void Owe(UserEvent userEvent)
     {
         foreach (HandlerRule rule in _rules)
         {
-            if (rule.Filter.Matches(happened))
+            if (rule.Filter.Matches(userEvent))
             {
-                Checker.Owe(NameOf(rule.Command), SimEvents.NumberOf(happened));
+                Checker.Owe(NameOf(rule.Command), SimEvents.NumberOf(userEvent));
             }
         }
     }

@@ -28,4 +28,4 @@ internal sealed class SimProcesses(SimWorld world)
 }
 
 /// <param name="StartedAt">In the unit of this kernel.</param>
-internal sealed record SimProcess(int Process, ulong StartedAt, Instant EndAt) : IHandlerSurvivor;
+internal sealed record SimProcess(int Process, ulong StartedAt, Instant EndAt) : IOrphanedHandler;

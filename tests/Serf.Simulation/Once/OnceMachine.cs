@@ -80,7 +80,7 @@ public sealed class OnceMachine(OnceNetwork network, int number, OnceMachineKind
 
     public void Leave() => Process?.Enter(node => node.BeginLeave((_, _, _) => Kill(), network.Now));
 
-    public static OnceOrder OrderOf(string key, int of = 0) =>
+    public static OnceParameters OrderOf(string key, int of = 0) =>
         new(ByteString.FromText(key), of, TimeSpan.FromHours(1), TimeSpan.FromSeconds(15))
         {
             ReportsRun = true,
@@ -95,14 +95,14 @@ public sealed class OnceMachine(OnceNetwork network, int number, OnceMachineKind
         return errors;
     }
 
-    public void Report(string key, OnceResult won, RunNews news) =>
+    public void Report(string key, OnceResult won, OnceRunState news) =>
         Process?.Enter(node => node.ReportOnceRun(OrderOf(key), won.Ticket!.Value, news, "", () => true, network.Now));
 
     /// <returns>A list that gets the result, unless the process ends or refuses the call.</returns>
     public List<OnceResult> Call(string key, int of = 0, Action<OnceResult>? ended = null, Func<bool>? waits = null)
     {
         List<OnceResult> results = [];
-        OnceOrder order = OrderOf(key, of);
+        OnceParameters order = OrderOf(key, of);
         Process?.Enter(node => node.BeginOnce(order, new OnceClient(waits ?? (() => true), End), network.Now));
         return results;
 
@@ -130,9 +130,9 @@ public sealed class OnceProcess : ISerfEffects, ISwimEffects, ILog
     public OnceProcess(OnceNetwork network, OnceMachine machine)
     {
         (_network, _machine) = (network, machine);
-        Entropy = new SeededEntropy(network.Chance.Seed());
+        Entropy = new SeededEntropy(network.Random.Seed());
         Votes = machine.HasStore
-            ? new VoteBook(machine.File, Write, () => WallTime, () => network.Now.Nanoseconds / 1_000_000, this)
+            ? new VoteStore(machine.File, Write, () => WallTime, () => network.Now.Nanoseconds / 1_000_000, this)
             : null;
         byte minor = machine.Kind switch { OnceMachineKind.EarlierRelease => 10, OnceMachineKind.LegacyVoter => 12, _ => 15 };
         SerfOptions options = new()
@@ -146,14 +146,14 @@ public sealed class OnceProcess : ISerfEffects, ISwimEffects, ILog
             Name = ByteString.FromText(machine.Name),
             AdvertiseAddress = machine.Address,
         };
-        Node = new SerfNode(options, swim, this, this, network.Chance.Seed());
+        Node = new SerfNode(options, swim, this, this, network.Random.Seed());
     }
 
     public SerfNode Node { get; }
 
     public IEntropy Entropy { get; }
 
-    public VoteBook? Votes { get; }
+    public VoteStore? Votes { get; }
 
     public ILog Log => this;
 
@@ -205,7 +205,7 @@ public sealed class OnceProcess : ISerfEffects, ISwimEffects, ILog
 
     /// <summary>Any part of an append that was not synced stays in the file.</summary>
     public void TearWrite() =>
-        _machine.File = [.. _machine.File, .. _unsynced[.._network.Chance.Below(_unsynced.Length + 1)]];
+        _machine.File = [.. _machine.File, .. _unsynced[.._network.Random.Below(_unsynced.Length + 1)]];
 
     public bool SendPacket(in NodeAddress target, ReadOnlySpan<byte> packet)
     {
@@ -239,7 +239,7 @@ public sealed class OnceProcess : ISerfEffects, ISwimEffects, ILog
         _streams.Remove(stream);
     }
 
-    public void Deliver(SerfEvent happened)
+    public void Deliver(SerfEvent serfEvent)
     {
     }
 
@@ -268,7 +268,7 @@ public sealed class OnceProcess : ISerfEffects, ISwimEffects, ILog
     private void Write(byte[] bytes, bool replaces, Action<string?> ended)
     {
         _unsynced = replaces ? [] : bytes;
-        _network.After(_network.Chance.Between(0.0001, _machine.DiskSecondsMax), () => Enter(_ =>
+        _network.After(_network.Random.Between(0.0001, _machine.DiskSecondsMax), () => Enter(_ =>
         {
             string? fault = _machine.DiskFault;
             if (fault is not null)

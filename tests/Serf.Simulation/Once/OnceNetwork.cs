@@ -10,7 +10,7 @@ public sealed class OnceNetwork(ulong seed)
     private readonly PriorityQueue<Action, (long Time, long Sequence)> _heap = new();
     private long _sequence;
 
-    public SimChance Chance { get; } = new(seed);
+    public SimRandom Random { get; } = new(seed);
 
     public Instant Now { get; private set; } = SimWorld.Origin;
 
@@ -56,14 +56,14 @@ public sealed class OnceNetwork(ulong seed)
     public void Send(OnceMachine from, NodeAddress target, byte[] packet)
     {
         PacketCount++;
-        if (!Chance.Happens(Loss))
+        if (!Random.Happens(Loss))
         {
-            After(Chance.Between(0.0002, 0.005), Deliver);
+            After(Random.Between(0.0002, 0.005), Deliver);
         }
 
-        if (Chance.Happens(Echo))
+        if (Random.Happens(Echo))
         {
-            After(Chance.Between(0, 3), Deliver);
+            After(Random.Between(0, 3), Deliver);
         }
 
         void Deliver() => Reach(from, target)?.Enter(node => node.Swim.Receive(from.Address, packet, Now));

@@ -21,7 +21,7 @@ public sealed class OnceWorld
     private const int KeyCount = 12;
 
     private readonly OnceNetwork _network;
-    private readonly SimChance _chance;
+    private readonly SimRandom _random;
 
     // The node of each start, by key and lineage. The lineage of the earlier release is 0, and so is its successor.
     private readonly Dictionary<(string Key, ulong Lineage), string> _starts = [];
@@ -33,18 +33,18 @@ public sealed class OnceWorld
     public OnceWorld(ulong seed, bool disksLie = false)
     {
         _network = new OnceNetwork(seed);
-        _chance = _network.Chance;
-        int voterCount = 3 + _chance.Below(5);
-        _isUpgrade = _chance.Happens(0.25);
-        _of = _isUpgrade || _chance.Happens(0.25) ? voterCount : 0;
-        bool reapsSoon = _chance.Happens(0.3);
+        _random = _network.Random;
+        int voterCount = 3 + _random.Below(5);
+        _isUpgrade = _random.Happens(0.25);
+        _of = _isUpgrade || _random.Happens(0.25) ? voterCount : 0;
+        bool reapsSoon = _random.Happens(0.3);
         OnceMachineKind voter = _isUpgrade ? OnceMachineKind.LegacyVoter : OnceMachineKind.Voter;
-        double diskSecondsMax = _chance.Happens(0.5) ? 0.005 : 0.2;
-        for (int index = voterCount + _chance.Below(3); index > 0; index--)
+        double diskSecondsMax = _random.Happens(0.5) ? 0.005 : 0.2;
+        for (int index = voterCount + _random.Below(3); index > 0; index--)
         {
             OnceMachine machine = _network.Add(
-                _members.Count < voterCount ? voter : (OnceMachineKind)(1 + _chance.Below(2)));
-            machine.ClockOffsetSeconds = _chance.Between(-30, 30);
+                _members.Count < voterCount ? voter : (OnceMachineKind)(1 + _random.Below(2)));
+            machine.ClockOffsetSeconds = _random.Between(-30, 30);
             (machine.DiskSecondsMax, machine.DiskLies) = (diskSecondsMax, disksLie);
             machine.ReapTime = reapsSoon ? TimeSpan.FromSeconds(5) : machine.ReapTime;
             _members.Add(machine);
@@ -119,7 +119,7 @@ public sealed class OnceWorld
         }
     }
 
-    private OnceMachine Draw(List<OnceMachine> machines) => machines[_chance.Below(machines.Count)];
+    private OnceMachine Draw(List<OnceMachine> machines) => machines[_random.Below(machines.Count)];
 
     private List<OnceResult> Call(OnceMachine machine, string key) => machine.Call(key, _of, result =>
     {
@@ -138,7 +138,7 @@ public sealed class OnceWorld
         machine.Kill();
         machine.Kind = OnceMachineKind.Voter;
         Restart(machine);
-        _network.Run(_chance.Between(0, 5));
+        _network.Run(_random.Between(0, 5));
     }
 
     private void Calm()
@@ -155,30 +155,30 @@ public sealed class OnceWorld
 
     private void Disturb(int period)
     {
-        (_network.Loss, _network.Echo) = (_chance.Swarm(0.05, 0.4), _chance.Swarm(0.02, 0.2));
+        (_network.Loss, _network.Echo) = (_random.Swarm(0.05, 0.4), _random.Swarm(0.02, 0.2));
         for (int index = 0; index < KeyCount; index++)
         {
             // Most calls of a key come together, and faults come in the middle of them.
-            string key = $"key{_chance.Below(period + 1)}.{index}";
-            double time = _chance.Between(0, PeriodSeconds - 10);
-            double spread = _chance.Happens(0.5) ? 0.005 : 2;
-            for (int count = 1 + _chance.Below(8); count > 0; count--)
+            string key = $"key{_random.Below(period + 1)}.{index}";
+            double time = _random.Between(0, PeriodSeconds - 10);
+            double spread = _random.Happens(0.5) ? 0.005 : 2;
+            for (int count = 1 + _random.Below(8); count > 0; count--)
             {
-                double delay = _chance.Between(0, _chance.Happens(0.7) ? spread : 10);
+                double delay = _random.Between(0, _random.Happens(0.7) ? spread : 10);
                 _network.After(time + delay, () => Call(Draw(_network.Machines), key));
             }
 
-            _network.After(time + _chance.Between(0, _chance.Happens(0.5) ? 0.02 : 1), Fault);
-            _network.After(_chance.Between(0, PeriodSeconds - 10), Fault);
+            _network.After(time + _random.Between(0, _random.Happens(0.5) ? 0.02 : 1), Fault);
+            _network.After(_random.Between(0, PeriodSeconds - 10), Fault);
         }
 
-        for (int count = IsLegacy ? 0 : _chance.Below(4); count > 0; count--)
+        for (int count = IsLegacy ? 0 : _random.Below(4); count > 0; count--)
         {
-            _network.After(_chance.Between(0, PeriodSeconds - 10), ChangeMembers);
+            _network.After(_random.Between(0, PeriodSeconds - 10), ChangeMembers);
         }
 
         _network.Run(PeriodSeconds + 15);
-        if (!IsLegacy && _chance.Happens(0.3))
+        if (!IsLegacy && _random.Happens(0.3))
         {
             ReplaceAll(period);
         }
@@ -189,14 +189,14 @@ public sealed class OnceWorld
     {
         Calm();
         EnsureMajority();
-        double pause = _chance.Between(0.1, 3);
+        double pause = _random.Between(0.1, 3);
         foreach (OnceMachine old in Voters)
         {
             Add(old, 0);
             _network.Run(pause);
             _members.Remove(old);
             old.Leave();
-            Call(Draw(Voters), $"key{period}.{_chance.Below(KeyCount)}");
+            Call(Draw(Voters), $"key{period}.{_random.Below(KeyCount)}");
             _network.Run(pause);
             while (old.Process is not null)
             {
@@ -236,46 +236,46 @@ public sealed class OnceWorld
 
     private void ChangeMembers()
     {
-        if (Voters.Count > 3 && _chance.Happens(0.5))
+        if (Voters.Count > 3 && _random.Happens(0.5))
         {
             OnceMachine leaver = Draw(Voters);
             _members.Remove(leaver);
-            (_chance.Happens(0.5) ? leaver.Leave : (Action)leaver.Kill)();
+            (_random.Happens(0.5) ? leaver.Leave : (Action)leaver.Kill)();
             _network.After(10, leaver.Kill);
         }
-        else if (_chance.Happens(0.3))
+        else if (_random.Happens(0.3))
         {
             OnceMachine wiped = Draw(Voters);
             wiped.Kill();
             wiped.File = [];
-            _network.After(_chance.Between(0, 5), () => Restart(wiped));
+            _network.After(_random.Between(0, 5), () => Restart(wiped));
         }
         else
         {
-            Add(Draw(Voters), _chance.Between(0, 3));
+            Add(Draw(Voters), _random.Between(0, 3));
         }
     }
 
     private void Fault()
     {
         OnceMachine machine = Draw(_members);
-        switch (_chance.Below(8))
+        switch (_random.Below(8))
         {
             case 0 or 1:
-                _network.Machines.ForEach(one => one.Side = _chance.Below(2));
+                _network.Machines.ForEach(one => one.Side = _random.Below(2));
                 break;
             case 2:
                 _network.Machines.ForEach(one => one.Side = 0);
                 break;
             case 3:
-                machine.Process?.Freeze(_chance.Between(0, 20));
+                machine.Process?.Freeze(_random.Between(0, 20));
                 break;
             case 4:
                 machine.DiskFault = machine.DiskFault is null ? "no space left on device" : null;
                 break;
             case 5:
                 machine.Leave();
-                _network.After(_chance.Between(2, 15), () => Restart(machine));
+                _network.After(_random.Between(2, 15), () => Restart(machine));
                 break;
             case 6:
                 _members.ForEach(one => one.Kill());
@@ -283,7 +283,7 @@ public sealed class OnceWorld
                 break;
             default:
                 machine.Kill();
-                _network.After(_chance.Between(0, _chance.Happens(0.5) ? 0.1 : 15), () => Restart(machine));
+                _network.After(_random.Between(0, _random.Happens(0.5) ? 0.1 : 15), () => Restart(machine));
                 break;
         }
     }
@@ -292,10 +292,10 @@ public sealed class OnceWorld
     {
         if (_members.Contains(machine))
         {
-            bool upgrades = machine is { Kind: OnceMachineKind.LegacyVoter, Process: null } && _chance.Happens(0.2);
+            bool upgrades = machine is { Kind: OnceMachineKind.LegacyVoter, Process: null } && _random.Happens(0.2);
             machine.Kind = upgrades ? OnceMachineKind.Voter : machine.Kind;
             machine.Start();
-            _network.After(_chance.Between(0, _chance.Happens(0.7) ? 0.05 : 5), () => machine.Join(_members));
+            _network.After(_random.Between(0, _random.Happens(0.7) ? 0.05 : 5), () => machine.Join(_members));
         }
     }
 
@@ -303,22 +303,22 @@ public sealed class OnceWorld
     {
         _network.Run(15);
         EnsureMajority();
-        OnceMachine[] voters = _chance.Shuffled([.. Voters]);
+        OnceMachine[] voters = _random.Shuffled([.. Voters]);
         OnceMachine[] agreed = [.. voters.Where(machine => IsLegacy || machine.Set?.Has(ByteString.FromText(machine.Name)) == true)];
         if (!IsLegacy && (agreed.Length != Math.Min(voters.Length, Limits.VoterCountMax) || agreed[0].Set!.Voters.Length != agreed.Length))
         {
             throw new SimFailureException($"the voters are {voters[0].Set} among {string.Join(", ", voters.Select(one => one.Name))}");
         }
 
-        _network.Loss = _chance.Swarm(0.05, 0.2);
+        _network.Loss = _random.Swarm(0.05, 0.2);
         OnceMachine[] minority = agreed[..((agreed.Length - 1) / 2)];
-        bool isCut = _chance.Happens(0.5);
+        bool isCut = _random.Happens(0.5);
         Array.ForEach(minority, machine => (isCut ? () => machine.Side = 1 : (Action)machine.Kill)());
-        _network.Run(_chance.Happens(0.5) ? 0 : 20);
+        _network.Run(_random.Happens(0.5) ? 0 : 20);
 
         // Some nodes call twice.
         List<(OnceMachine Machine, List<OnceResult> Results)> calls =
-            [.. voters.Concat(voters[^_chance.Below(3)..]).Select(machine => (machine, Call(machine, key)))];
+            [.. voters.Concat(voters[^_random.Below(3)..]).Select(machine => (machine, Call(machine, key)))];
         _network.Run(16);
         foreach ((OnceMachine machine, List<OnceResult> results) in calls)
         {

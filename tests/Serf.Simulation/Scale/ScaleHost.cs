@@ -14,7 +14,7 @@ namespace Serf.Simulation.Scale;
 internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, ILog
 {
     // The metadata of a node without tags.
-    private static readonly byte[] _meta = EagerMark.AddTo([0xFF, 0x80]);
+    private static readonly byte[] _meta = EagerFlag.AddTo([0xFF, 0x80]);
 
     // The one line that every suspicion begins with.
     private const string SuspectStart = "memberlist: Suspect n";
@@ -60,7 +60,7 @@ internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, IL
 
     public static NodeAddress AddressOf(int number) => NodeAddress.FromIPv4(0x0A000000 + (uint)number, 7946);
 
-    public static Member MemberOf(int number, SwimOptions options, bool isShared) => new(NameOf(number))
+    public static SwimMember MemberOf(int number, SwimOptions options, bool isShared) => new(NameOf(number))
     {
         Address = AddressOf(number),
         Meta = _meta,
@@ -131,16 +131,16 @@ internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, IL
         }
     }
 
-    void ISwimObserver.MemberJoined(Member member, Instant now) => _world.Measure.Joined(now);
+    void ISwimObserver.MemberJoined(SwimMember member, Instant now) => _world.Measure.Joined(now);
 
-    void ISwimObserver.MemberGone(Member member, Instant now) =>
+    void ISwimObserver.MemberGone(SwimMember member, Instant now) =>
         _world.Measure.Left(NumberOf(member.Address), now);
 
-    void ISwimObserver.MemberUpdated(Member member, Instant now)
+    void ISwimObserver.MemberUpdated(SwimMember member, Instant now)
     {
     }
 
-    void ISwimObserver.MemberConflict(Member existing, in NodeAddress claimed, Instant now) =>
+    void ISwimObserver.MemberConflict(SwimMember existing, in NodeAddress claimed, Instant now) =>
         throw new SimFailureException($"{existing.Name} is said to be at {claimed}");
 
     void ISwimObserver.UserMessage(ReadOnlySpan<byte> message, Instant now) => Inform(message);
@@ -161,7 +161,7 @@ internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, IL
     {
     }
 
-    bool ISwimObserver.ComparesStates(Member member) => true;
+    bool ISwimObserver.ComparesStates(SwimMember member) => true;
 
     bool ISwimObserver.CompareState(
         ReadOnlySpan<byte> peerState, ReadOnlySpan<byte> digest, ByteBuffer state, ByteBuffer wanted) => true;
@@ -170,7 +170,7 @@ internal sealed class ScaleHost : DeadlineEntry, ISwimEffects, ISwimObserver, IL
 
     int ISwimObserver.WriteAckPayload(Span<byte> destination) => 0;
 
-    void ISwimObserver.PingCompleted(Member member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now)
+    void ISwimObserver.PingCompleted(SwimMember member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now)
     {
     }
 

@@ -26,14 +26,14 @@ internal sealed class ScaleWorld
     private readonly ScaleHost[] _hosts;
     private readonly TraceHash _trace = new();
     private readonly BaseMembers? _base;
-    private readonly SimChance _chance;
+    private readonly SimRandom _random;
     private long _sequence;
     private Instant _freeAt;
 
     public ScaleWorld(ScaleOptions options)
     {
         Options = options;
-        _chance = new SimChance(options.Seed);
+        _random = new SimRandom(options.Seed);
         _hosts = new ScaleHost[options.NodeCount];
         Measure = new ScaleMeasure(options.NodeCount);
 
@@ -42,7 +42,7 @@ internal sealed class ScaleWorld
         PacketWriter writer = new(options.Swim.Label.Span, options.Swim.Compression);
         for (int number = 0; number < _hosts.Length; number++)
         {
-            _hosts[number] = new ScaleHost(this, number, options.Swim, reader, writer, _chance.Seed());
+            _hosts[number] = new ScaleHost(this, number, options.Swim, reader, writer, _random.Seed());
         }
 
         _base = options.IsConverged && options.IsShared ? NewBase() : null;
@@ -115,7 +115,7 @@ internal sealed class ScaleWorld
 
     public void Broadcast(ReadOnlySpan<byte> message)
     {
-        ScaleHost host = _hosts[_chance.Below(_hosts.Length)];
+        ScaleHost host = _hosts[_random.Below(_hosts.Length)];
         host.Inform(message);
         Watch(host);
     }
@@ -125,7 +125,7 @@ internal sealed class ScaleWorld
     {
         while (count > 0)
         {
-            ScaleHost host = _hosts[_chance.Below(_hosts.Length)];
+            ScaleHost host = _hosts[_random.Below(_hosts.Length)];
             if (!host.IsDown)
             {
                 host.IsDown = true;
@@ -140,7 +140,7 @@ internal sealed class ScaleWorld
     {
         Measure.PacketCount++;
         Measure.PacketSize += packet.Length;
-        if (_chance.Happens(Options.Loss))
+        if (_random.Happens(Options.Loss))
         {
             return;
         }
@@ -183,14 +183,14 @@ internal sealed class ScaleWorld
     {
         if (lateness > _lagMin)
         {
-            host.Node.NoteLag(lateness, Now);
+            host.Node.RecordLag(lateness, Now);
         }
 
         host.Node.Advance(Now);
         Watch(host);
     }
 
-    private TimeSpan Latency() => _chance.Between(Options.LatencyMin, Options.LatencyMax);
+    private TimeSpan Latency() => _random.Between(Options.LatencyMin, Options.LatencyMax);
 
     private void Post(Instant at, in ScaleEvent what) =>
         _underway.Enqueue(what, new ScaleDue(at.Nanoseconds, _sequence++));
@@ -278,14 +278,14 @@ internal sealed class ScaleWorld
 
         if (host.Number > 0)
         {
-            int other = _chance.Below(host.Number);
+            int other = _random.Below(host.Number);
             host.Node.PushPull(ScaleHost.AddressOf(other), join: true, Now, outcome => Joined(host, outcome));
         }
     }
 
     private BaseMembers NewBase()
     {
-        Member[] members = new Member[_hosts.Length];
+        SwimMember[] members = new SwimMember[_hosts.Length];
         for (int number = 0; number < members.Length; number++)
         {
             members[number] = ScaleHost.MemberOf(number, Options.Swim, Options.IsShared);

@@ -52,7 +52,7 @@ public sealed class AgentBannerTests
 
     private static NodeAddress Parse(string text)
     {
-        Assert.Null(Serf.Net.BindAddress.TryParse(text, out NodeAddress address));
+        Assert.Null(Serf.Net.BindAddress.Parse(text, out NodeAddress address));
         return address;
     }
 }

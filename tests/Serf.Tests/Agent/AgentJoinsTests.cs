@@ -22,7 +22,7 @@ public sealed class AgentJoinsTests : IDisposable
     public AgentJoinsTests()
     {
         SerfNode node = _node.Node;
-        _loop = new NodeLoop(node, new Inbox());
+        _loop = new NodeLoop(node, new NodeMailbox());
         AgentLog log = new(Stream.Null, LogLevel.Err);
         _joins = new AgentJoins(Options("-retry-join=127.0.0.8"), node, _loop, log, new AgentNotices(), 7946);
         node.Start(MonotonicClock.Now);
@@ -67,7 +67,7 @@ public sealed class AgentJoinsTests : IDisposable
     {
         OnLoop(now =>
         {
-            _joins.NoteUnanswered(error);
+            _joins.RecordUnanswered(error);
             _node.Node.Swim.StreamFailed(_node.Dialled[join - 1], error, now);
             _node.Node.Advance(now);
         });
@@ -77,7 +77,7 @@ public sealed class AgentJoinsTests : IDisposable
     private string? Obstacle()
     {
         string? obstacle = null;
-        OnLoop(_ => obstacle = _joins.Obstacle);
+        OnLoop(_ => obstacle = _joins.NotReadyReason);
         return obstacle;
     }
 

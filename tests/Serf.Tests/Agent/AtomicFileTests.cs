@@ -20,7 +20,7 @@ public sealed class AtomicFileTests : IDisposable
     public void What_is_no_file_stays_what_it_is_and_a_pipe_that_nobody_reads_is_not_waited_for()
     {
         Assert.Equal("", Output("mkfifo keys"));
-        Assert.Equal($"open {Target}: no such device or address", AtomicFile.Fault(Target, AtomicFile.TryWrite(Target, "x"u8)));
+        Assert.Equal($"open {Target}: no such device or address", AtomicFile.Error(Target, AtomicFile.WriteOrErrno(Target, "x"u8)));
         Assert.Equal("keys\n", Output("test -p keys && ls"));
     }
 
@@ -31,7 +31,7 @@ public sealed class AtomicFileTests : IDisposable
         string before = Environment.IsPrivilegedProcess
             ? Output("chown 12345:54321 keys; stat -c %u:%g keys")
             : Output("stat -c %u:%g keys");
-        Assert.Equal(0, AtomicFile.TryWrite(Target, "new"u8));
+        Assert.Equal(0, AtomicFile.WriteOrErrno(Target, "new"u8));
         Assert.Equal(before + "new", Output("stat -c %u:%g keys; cat keys"));
     }
 
@@ -39,7 +39,7 @@ public sealed class AtomicFileTests : IDisposable
     public void A_link_to_nothing_is_replaced_by_a_file()
     {
         File.CreateSymbolicLink(Target, Path.Combine(_folder, "nowhere"));
-        Assert.Equal(0, AtomicFile.TryWrite(Target, "new"u8));
+        Assert.Equal(0, AtomicFile.WriteOrErrno(Target, "new"u8));
         Assert.Equal("keys\nnew", Output("ls; cat keys"));
     }
 
@@ -47,7 +47,7 @@ public sealed class AtomicFileTests : IDisposable
     public void A_path_keeps_the_bytes_that_it_came_with()
     {
         byte[] name = [.. Encoding.UTF8.GetBytes(Target), 0xE4];
-        Assert.Equal(0, AtomicFile.TryWrite(ByteText.FromBytes(name), "new"u8));
+        Assert.Equal(0, AtomicFile.WriteOrErrno(ByteText.FromBytes(name), "new"u8));
         Assert.Equal("new", Output("cat keys$(printf '\\344'); rm keys*"));
     }
 

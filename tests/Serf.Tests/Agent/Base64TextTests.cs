@@ -22,7 +22,7 @@ public sealed class Base64TextTests
     [InlineData("AQJ=", "0102")]
     public void A_sound_text_gives_its_bytes(string text, string expected)
     {
-        Assert.Null(Base64Text.TryDecode(text, out byte[] bytes));
+        Assert.Null(Base64Text.Decode(text, out byte[] bytes));
         Assert.Equal(expected, Convert.ToHexString(bytes));
     }
 
@@ -76,7 +76,7 @@ public sealed class Base64TextTests
     [InlineData("AAAAAAAAA===", 9)]
     public void A_fault_is_placed_where_the_original_places_it(string text, int offset)
     {
-        Assert.Equal($"illegal base64 data at input byte {offset}", Base64Text.TryDecode(text, out byte[] bytes));
+        Assert.Equal($"illegal base64 data at input byte {offset}", Base64Text.Decode(text, out byte[] bytes));
         Assert.Empty(bytes);
     }
 }

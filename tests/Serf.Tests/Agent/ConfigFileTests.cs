@@ -303,10 +303,10 @@ public sealed partial class ConfigFileTests : IDisposable
     public void A_file_whose_name_is_not_text_is_loaded_and_told_by_it()
     {
         string name = ByteText.FromBytes([.. "a"u8, 0xFF, .. ".json"u8]);
-        Assert.Equal(0, AtomicFile.TryWrite(_folder + "/" + name, "{\"node_name\":\"x\"}"u8));
+        Assert.Equal(0, AtomicFile.WriteOrErrno(_folder + "/" + name, "{\"node_name\":\"x\"}"u8));
         Assert.Equal("x", Assert.Single(Load(_folder)).Get(Settings.NodeName));
 
-        Assert.Equal(0, AtomicFile.TryWrite(_folder + "/" + name, "{"u8));
+        Assert.Equal(0, AtomicFile.WriteOrErrno(_folder + "/" + name, "{"u8));
         SerfException refusal = Assert.Throws<SerfException>(() => Load(_folder));
 
         Assert.StartsWith(

@@ -27,7 +27,7 @@ internal sealed class LonelyNode : ISerfEffects, ISwimEffects, ILog
 
     public IEntropy Entropy { get; } = new SystemEntropy();
 
-    public void Deliver(SerfEvent happened)
+    public void Deliver(SerfEvent serfEvent)
     {
     }
 

@@ -15,7 +15,7 @@ public sealed class MdnsJoinerTests
     private readonly MdnsJoiner _joiner;
     private Instant _now = new(1);
 
-    public MdnsJoinerTests() => _joiner = new MdnsJoiner(_host, MdnsBed.Address("10.0.0.1:7946"));
+    public MdnsJoinerTests() => _joiner = new MdnsJoiner(_host, MdnsFixture.Address("10.0.0.1:7946"));
 
     [Fact]
     public void What_comes_within_a_tenth_of_a_second_is_joined_at_once_and_only_then()
@@ -48,7 +48,7 @@ public sealed class MdnsJoinerTests
     [Fact]
     public void The_node_itself_and_members_are_not_joined()
     {
-        _host.Members.Add(MdnsBed.Address("10.0.0.9:7946"));
+        _host.Members.Add(MdnsFixture.Address("10.0.0.9:7946"));
         PollAndFind("10.0.0.1:7946", "10.0.0.9:7946");
         _host.Members.Clear();
         PollAndFind("10.0.0.9:7946");
@@ -80,7 +80,7 @@ public sealed class MdnsJoinerTests
     public void Of_a_batch_that_half_succeeded_only_those_are_tried_again_that_are_no_members_now()
     {
         PollAndFind("10.0.0.2:7946", "10.0.0.3:7946");
-        _host.Members.Add(MdnsBed.Address("10.0.0.2:7946"));
+        _host.Members.Add(MdnsFixture.Address("10.0.0.2:7946"));
         _host.Ended(null, 1);
         _host.Members.Clear();
         PollAndFind("10.0.0.2:7946", "10.0.0.3:7946");
@@ -142,7 +142,7 @@ public sealed class MdnsJoinerTests
     {
         foreach (string address in addresses)
         {
-            _joiner.Found(MdnsBed.Address(address), _now);
+            _joiner.Found(MdnsFixture.Address(address), _now);
         }
     }
 
@@ -168,7 +168,7 @@ public sealed class MdnsJoinerTests
 
         List<NodeAddress> MdnsJoiner.IHost.Members() => [.. Members];
 
-        public void BeginJoin(IReadOnlyList<string> addresses, CallEnded ended)
+        public void BeginJoin(IReadOnlyList<string> addresses, CallCompleted ended)
         {
             Joins.Add(string.Join(' ', addresses));
             Ended = (error, count) => ended(error, count, default);

@@ -81,7 +81,7 @@ public sealed class QueryHistoryTests : ILog
 
     private void Ask(string name, int second, string payload = "")
     {
-        QueryEvent query = (QueryEvent)HandlerBed.Query(name, payload).Event;
+        QueryEvent query = (QueryEvent)HandlerFixture.Query(name, payload).Event;
         _history.Begin(query, runCount: 1, wallTime: 5, new Instant(0) + TimeSpan.FromSeconds(second));
         _history.Ended(query, _failure);
     }

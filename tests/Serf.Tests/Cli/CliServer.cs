@@ -22,7 +22,7 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
     private readonly Thread _thread;
     private volatile bool _isStopped;
     private IQuerySink? _query;
-    private IRunSink? _runs;
+    private IResultSink? _runs;
 
     public CliServer()
     {
@@ -61,7 +61,7 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
     public bool DropsMemberRequests { get; set; }
 
     /// <summary>Why the agent has not joined its cluster yet.</summary>
-    public string? Obstacle { get; set; }
+    public string? NotReadyReason { get; set; }
 
     public int JoinCount { get; set; } = 1;
 
@@ -105,25 +105,25 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
         ended(Refusal);
     }
 
-    public void Join(CallEnded ended, IReadOnlyList<ByteString> addresses, bool replay)
+    public void Join(CallCompleted ended, IReadOnlyList<ByteString> addresses, bool replay)
     {
         Calls.Add($"join {string.Join(",", addresses)} {replay}");
         ended(Refusal, JoinCount, default);
     }
 
-    public void Leave(CallEnded ended)
+    public void Leave(CallCompleted ended)
     {
         Calls.Add("leave");
         ended(Refusal, 0, default);
     }
 
-    public void ForceLeave(CallEnded ended, ReadOnlySpan<byte> node, bool prune)
+    public void ForceLeave(CallCompleted ended, ReadOnlySpan<byte> node, bool prune)
     {
         Calls.Add($"force-leave {ByteString.Copy(node)} {prune}");
         ended(Refusal, 0, default);
     }
 
-    public void SetTags(CallEnded ended, Tags set, IReadOnlyList<ByteString> delete)
+    public void SetTags(CallCompleted ended, Tags set, IReadOnlyList<ByteString> delete)
     {
         List<string> pairs = [];
         foreach ((ByteString key, ByteString value) in set.Entries)
@@ -140,7 +140,7 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
     /// <summary>The result of every key command.</summary>
     public KeyReport KeyReport { get; } = new();
 
-    public void ChangeKeys(CallEnded ended, KeyOperation operation, ByteString key, KeyReport report)
+    public void ChangeKeys(CallCompleted ended, KeyOperation operation, ByteString key, KeyReport report)
     {
         Calls.Add($"{operation} {key}");
         report.NodeCount = KeyReport.NodeCount;
@@ -162,7 +162,7 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
     public Coordinate? GetCoordinate(ReadOnlySpan<byte> node) =>
         Coordinates.GetValueOrDefault(ByteString.Copy(node).ToString());
 
-    public EventRefusal? Query(QueryParameters parameters, IQuerySink sink)
+    public EventRejection? Query(QueryParameters parameters, IQuerySink sink)
     {
         List<string> tags = [];
         foreach ((ByteString key, ByteString value) in parameters.FilterTags.Entries)
@@ -175,7 +175,7 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
             $"query {parameters.Name} {bytes} [{string.Join(",", parameters.FilterNodes)}] "
             + $"[{string.Join(",", tags)}] {parameters.RequestAck} {parameters.RelayFactor} {parameters.Timeout}");
         _query = Refusal is null ? sink : null;
-        return EventRefusal.Invalid(Refusal);
+        return EventRejection.Invalid(Refusal);
     }
 
     public void AbandonQuery(IQuerySink sink)
@@ -189,13 +189,13 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
 
     public List<HistoryEntry> Entries { get; } = [];
 
-    public void Publish(EventRequest request, Action<EventId, EventRefusal?> sent)
+    public void Publish(EventRequest request, Action<EventId, EventRejection?> sent)
     {
         Calls.Add("publish " + request.Name);
-        sent(new EventId(5, 6), EventRefusal.Invalid(Refusal));
+        sent(new EventId(5, 6), EventRejection.Invalid(Refusal));
     }
 
-    public string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IRunSink sink)
+    public string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink)
     {
         Calls.Add($"runs {id} {request.Follow} {request.Retry} {request.OutputSize} {limit}");
         _runs = Refusal is null ? sink : null;
@@ -205,7 +205,7 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
     public void ReadHistory(HistoryRequest request, IHistorySink sink)
     {
         Calls.Add($"history {request.Name} {request.Follow}");
-        Entries.ForEach(sink.Take);
+        Entries.ForEach(sink.Add);
         sink.Ended();
     }
 
@@ -225,7 +225,7 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
 
     public HandlerList Handlers() => new(HandlerList, EventCount);
 
-    public void SkipHandler(CallEnded ended, string command)
+    public void SkipHandler(CallCompleted ended, string command)
     {
         Calls.Add("skip-handler " + command);
         int index = HandlerList.FindIndex(one => one.Command == command);
@@ -248,9 +248,9 @@ internal sealed class CliServer : IClientAgent, ILog, IDisposable
             session.DeliverLog(LogLevel.Info, line);
         }
 
-        foreach (SerfEvent happened in Events)
+        foreach (SerfEvent serfEvent in Events)
         {
-            session.Deliver(happened, default);
+            session.Deliver(serfEvent, default);
         }
     }
 

@@ -185,7 +185,7 @@ public sealed class FlagSetTests
         StringWriter errors = new();
         CliContext context = new() { Output = output, Error = errors, Environment = _ => null };
 
-        Assert.Equal(1, FlagSet.Refuse(error, "Usage: serf x", context));
+        Assert.Equal(1, FlagSet.Reject(error, "Usage: serf x", context));
 
         Assert.Equal(onError, errors.ToString());
         Assert.Equal("", output.ToString());

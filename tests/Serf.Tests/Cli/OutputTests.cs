@@ -15,7 +15,7 @@ public sealed class OutputTests
     [InlineData(new byte[] { 0xEF, 0xBF, 0xBD }, "\uFFFD")]
     public void JSON_shows_a_byte_that_is_not_UTF8_as_the_replacement_character(byte[] bytes, string expected)
     {
-        JsonBytes json = new(isIndented: true);
+        JsonWriter json = new(isIndented: true);
 
         json.BeginObject().Text(bytes, ByteText.FromBytes(bytes)).EndObject();
 
@@ -27,7 +27,7 @@ public sealed class OutputTests
     {
         Assert.Equal(
             "a|b\\tc        x\n\\x1b[31m\\x9b  y\\nz",
-            Output.Columns([["a|b\tc", "x"], ["\u001b[31m\u009b", " y\nz\n"]]));
+            OutputFormat.Columns([["a|b\tc", "x"], ["\u001b[31m\u009b", " y\nz\n"]]));
     }
 
     [Fact]
@@ -35,6 +35,6 @@ public sealed class OutputTests
     {
         string name = ByteText.FromBytes([(byte)'n', 0xFF]);
 
-        Assert.Equal("n\\xff  x\nabc    y", Output.Columns([[name, "x"], ["abc", "y"]]));
+        Assert.Equal("n\\xff  x\nabc    y", OutputFormat.Columns([[name, "x"], ["abc", "y"]]));
     }
 }

@@ -111,7 +111,7 @@ public sealed class QueueCommandTests : IDisposable
     [InlineData("queue -create job")]
     public void A_node_that_has_not_joined_says_so(string line)
     {
-        _server.Obstacle = "wrong key";
+        _server.NotReadyReason = "wrong key";
         CliRun run = Run(line);
 
         Assert.Equal(1, run.Status);
@@ -165,7 +165,7 @@ public sealed class QueueCommandTests : IDisposable
         Assert.Equal(["mail 30", "deploy 1"], Look(9000));
 
         IEnumerable<string> Look(double rate) => events
-            .Look(_server.Entries.Count, rate, 1, Queues.Queues)
+            .Poll(_server.Entries.Count, rate, 1, Queues.Queues)
             .Select(one => $"{one.Entry.Name} {one.Entry.Id.Time}");
     }
 

@@ -165,7 +165,7 @@ public sealed class SigningKeyTests : IDisposable
         CliRun made = Keygen(flag, "-sign", KeyPath);
 
         Assert.Matches("^[A-Za-z0-9+/]{43}=\n$", made.Output);
-        Assert.True(Libc.TryGetFacts(KeyPath, out FileFacts facts));
+        Assert.True(Libc.TryStat(KeyPath, out FileStat facts));
         Assert.Equal(0b110_000_000u, facts.Permissions);
         Assert.Equal(kind, File.ReadAllText(KeyPath).Split(' ')[2]);
         Assert.Equal((1, $"Error creating signing key '{KeyPath}': file exists\n"), Keygen("--sign=" + KeyPath).Result);

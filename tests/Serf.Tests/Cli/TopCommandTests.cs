@@ -42,7 +42,7 @@ public sealed class TopCommandTests
             ALIVE  ADDRESS         TAGS
             web1   127.0.0.1:7946  role=web
             """,
-            string.Join('\n', TopPicture.Draw(state, Now).Select(row => row.Text)));
+            string.Join('\n', TopLayout.Draw(state, Now).Select(row => row.Text)));
     }
 
     [Theory]
@@ -94,13 +94,13 @@ public sealed class TopCommandTests
         using RpcClient client = RpcClient.Connect(server.Address, "");
         TopEvents events = new(client);
 
-        List<TopEvent> last = events.Look(7, 0, memberCount: 1000, []);
+        List<TopEvent> last = events.Poll(7, 0, memberCount: 1000, []);
 
         Assert.Equal(["e7", "e6", "e5", "e4", "e3"], last.Select(one => one.Entry.Name));
         Assert.Equal(("1 failed, 1 ok, 1 down; b: exit status 3: no space", Colour.Bad), (last[0].Result, last[0].Colour));
         Assert.Single(server.Calls, call => call.StartsWith("runs ", StringComparison.Ordinal));
         server.Calls.Clear();
-        Assert.Empty(events.Look(9007, 9000, memberCount: 1000, []));
+        Assert.Empty(events.Poll(9007, 9000, memberCount: 1000, []));
         Assert.Empty(server.Calls);
     }
 
@@ -119,10 +119,10 @@ public sealed class TopCommandTests
     public void An_event_is_green_only_if_waiting_for_it_succeeds(RunState other, bool isItem, string text, bool isGreen)
     {
         HistoryEntry entry = new(Now, HistoryEntry.Event, "job", new EventId(1, 6));
-        EventReport ended = new(RunState.Ended, []) { IsItem = isItem };
+        EventReport ended = new(RunState.Ended, []) { IsJob = isItem };
 
         TopEvent shown = TopEvents.Judge(
-            entry, new() { ["a"] = new(other, []) { IsItem = other == RunState.Queued }, ["b"] = ended });
+            entry, new() { ["a"] = new(other, []) { IsJob = other == RunState.Queued }, ["b"] = ended });
 
         Assert.Equal((text, isGreen ? Colour.Good : Colour.Warning), (shown.Result, shown.Colour));
     }
@@ -174,9 +174,9 @@ public sealed class TopCommandTests
     [InlineData("leaving", "web1: leaving the cluster, 1 alive", "ALIVE  ADDRESS         TAGS|web1")]
     public void A_node_that_is_not_ready_says_so_first(string obstacle, string summary, string table)
     {
-        TopState state = new("web1", [Member("web1", "alive")], null, null) { Obstacle = obstacle };
+        TopState state = new("web1", [Member("web1", "alive")], null, null) { NotReadyReason = obstacle };
 
-        List<ScreenRow> rows = TopPicture.Draw(state, Now);
+        List<ScreenRow> rows = TopLayout.Draw(state, Now);
 
         Assert.Equal((summary, Colour.Bad), (rows[0].Text, rows[0].Colour));
         Assert.StartsWith(table, $"{rows[2].Text}|{rows[3].Text}", StringComparison.Ordinal);

@@ -62,11 +62,11 @@ public sealed class WaitCommandTests : IDisposable
     [Fact]
     public void Readiness_needs_no_token_and_its_failure_has_the_reason()
     {
-        using CliServer guarded = new() { AuthKey = ByteString.FromText("token"), Obstacle = "no route" };
+        using CliServer guarded = new() { AuthKey = ByteString.FromText("token"), NotReadyReason = "no route" };
         CliRun run = CliRun.Of(guarded, "wait", "-ready", "-timeout=1ms");
         Assert.Equal((1, "", "Error: after 1ms, the agent is not ready: no route\n"), (run.Status, run.Output, run.Error));
 
-        guarded.Obstacle = null;
+        guarded.NotReadyReason = null;
         Assert.Equal((0, ""), CliRun.Of(guarded, "wait", "-ready").Result);
     }
 
@@ -78,7 +78,7 @@ public sealed class WaitCommandTests : IDisposable
     [InlineData("-tag=role=cache", null, 1)]
     public void Readiness_and_members_are_both_required(string flag, string? obstacle, int status)
     {
-        _server.Obstacle = obstacle;
+        _server.NotReadyReason = obstacle;
         Assert.Equal(status, CliRun.Of(_server, "wait", "-ready", flag, "-timeout=1ms").Status);
     }
 }

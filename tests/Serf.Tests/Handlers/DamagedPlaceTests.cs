@@ -6,7 +6,7 @@ using Xunit;
 namespace Serf.Tests.Handlers;
 
 /// <summary>Damage to the files with the progress of handlers.</summary>
-public sealed class DamagedPlaceTests : StoredHandlerBed
+public sealed class DamagedPlaceTests : StoredHandlerFixture
 {
     [Theory]
     [InlineData(0)]

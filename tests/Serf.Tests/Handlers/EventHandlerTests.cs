@@ -15,10 +15,10 @@ public sealed class EventHandlerTests
         ("member-failed", new MemberEvent(SerfEventKind.MemberFailed, [])),
         ("member-update", new MemberEvent(SerfEventKind.MemberUpdate, [])),
         ("member-reap", new MemberEvent(SerfEventKind.MemberReap, [])),
-        ("user:deploy", HandlerBed.User("deploy").Event),
-        ("user:other", HandlerBed.User("other").Event),
-        ("query:load", HandlerBed.Query("load").Event),
-        ("query:deploy", HandlerBed.Query("deploy").Event),
+        ("user:deploy", HandlerFixture.User("deploy").Event),
+        ("user:other", HandlerFixture.User("other").Event),
+        ("query:load", HandlerFixture.Query("load").Event),
+        ("query:deploy", HandlerFixture.Query("deploy").Event),
     ];
 
     private const string All = "member-join member-leave member-failed member-update member-reap user:deploy "

@@ -26,7 +26,7 @@ internal static class HandlerAnswers
         return runner.DroppedCount;
     }
 
-    private static T Ask<T>(this HandlerRunner runner, Func<HandlerRuns, T> ask)
+    private static T Ask<T>(this HandlerRunner runner, Func<HandlerScheduler, T> ask)
     {
         T answer = default!;
         using ManualResetEventSlim done = new(false);

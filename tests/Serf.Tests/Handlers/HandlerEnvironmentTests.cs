@@ -20,7 +20,7 @@ public sealed class HandlerEnvironmentTests
             "PATH=/bin", "SERF_EVENT=old", "SERF_SELF_ROLE=old", "SERF_TAG_ROLE=old", "SERF_TAG_OTHER=kept",
             "SERF_RPC_ADDR=127.0.0.1:1", "ODD", "PATH=/second");
 
-        Assert.True(environment.TryBuild(HandlerBed.Invocation(
+        Assert.True(environment.TryBuild(HandlerFixture.Invocation(
             new MemberEvent(SerfEventKind.MemberJoin, []), TagsOf(("role"u8.ToArray(), "web"u8.ToArray())))));
 
         Assert.Equal(
@@ -37,7 +37,7 @@ public sealed class HandlerEnvironmentTests
         HandlerEnvironment environment = Inherit(
             "SERF_USER_EVENT=a", "SERF_USER_LTIME=b", "SERF_QUERY_NAME=c", "SERF_QUERY_LTIME=d", "SERF_EVENT_ID=e");
 
-        Assert.True(environment.TryBuild(HandlerBed.User("deploy")));
+        Assert.True(environment.TryBuild(HandlerFixture.User("deploy")));
         Assert.Equal(
             [
                 "SERF_EVENT=user", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE=", "SERF_USER_EVENT=deploy",
@@ -45,7 +45,7 @@ public sealed class HandlerEnvironmentTests
             ],
             Entries(environment));
 
-        Assert.True(environment.TryBuild(HandlerBed.Query("load")));
+        Assert.True(environment.TryBuild(HandlerFixture.Query("load")));
         Assert.Equal(
             [
                 "SERF_EVENT=query", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE=", "SERF_QUERY_NAME=load",
@@ -54,7 +54,7 @@ public sealed class HandlerEnvironmentTests
             Entries(environment));
 
         Assert.True(environment.TryBuild(
-            HandlerBed.Invocation(new MemberEvent(SerfEventKind.MemberReap, []))));
+            HandlerFixture.Invocation(new MemberEvent(SerfEventKind.MemberReap, []))));
         Assert.Equal(
             ["SERF_EVENT=member-reap", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE="], Entries(environment));
     }
@@ -65,7 +65,7 @@ public sealed class HandlerEnvironmentTests
     [InlineData(long.MinValue, "1970-01-01T00:00:00.000Z")]
     public void A_time_without_a_date_becomes_the_nearest_one(long sentAt, string expected)
     {
-        HandlerInvocation run = HandlerBed.Invocation(new UserEvent(5, ByteString.FromText("deploy"), null, coalesce: false)
+        HandlerInvocation run = HandlerFixture.Invocation(new UserEvent(5, ByteString.FromText("deploy"), null, coalesce: false)
         {
             Origin = new EventOrigin(7, sentAt, 0, 0),
         });
@@ -99,7 +99,7 @@ public sealed class HandlerEnvironmentTests
             ("a-b"u8.ToArray(), "1"u8.ToArray()), ("a.b"u8.ToArray(), "2"u8.ToArray()),
             ("a.bc"u8.ToArray(), "3"u8.ToArray()));
 
-        Assert.True(environment.TryBuild(HandlerBed.Invocation(HandlerBed.User("x").Event, tags)));
+        Assert.True(environment.TryBuild(HandlerFixture.Invocation(HandlerFixture.User("x").Event, tags)));
 
         Assert.Equal(
             ["SERF_TAG_A_B=2", "SERF_TAG_A_BC=3"],
@@ -112,8 +112,8 @@ public sealed class HandlerEnvironmentTests
         HandlerEnvironment environment = Inherit();
         byte[] value = [(byte)'\t', (byte)'\n', 0xff, (byte)'\\', 0x80];
 
-        Assert.True(environment.TryBuild(HandlerBed.Invocation(
-            HandlerBed.User("x").Event, TagsOf(("role"u8.ToArray(), value)))));
+        Assert.True(environment.TryBuild(HandlerFixture.Invocation(
+            HandlerFixture.User("x").Event, TagsOf(("role"u8.ToArray(), value)))));
 
         byte[] expected = [.. "SERF_SELF_ROLE="u8, .. value];
         Assert.Contains(
@@ -126,11 +126,11 @@ public sealed class HandlerEnvironmentTests
     {
         HandlerEnvironment environment = Inherit();
 
-        Assert.False(environment.TryBuild(HandlerBed.User("a\0b")));
-        Assert.False(environment.TryBuild(HandlerBed.Query("a\0b")));
-        Assert.False(environment.TryBuild(HandlerBed.Invocation(
-            HandlerBed.User("x").Event, TagsOf(("t"u8.ToArray(), [0])))));
-        Assert.True(environment.TryBuild(HandlerBed.User("ab")));
+        Assert.False(environment.TryBuild(HandlerFixture.User("a\0b")));
+        Assert.False(environment.TryBuild(HandlerFixture.Query("a\0b")));
+        Assert.False(environment.TryBuild(HandlerFixture.Invocation(
+            HandlerFixture.User("x").Event, TagsOf(("t"u8.ToArray(), [0])))));
+        Assert.True(environment.TryBuild(HandlerFixture.User("ab")));
     }
 
     [Fact]
@@ -139,7 +139,7 @@ public sealed class HandlerEnvironmentTests
         HandlerEnvironment environment = Inherit(
             "NOTIFY_SOCKET=/run/systemd/notify", "WATCHDOG_USEC=30000000", "WATCHDOG_PID=1", "INVOCATION_ID=kept");
 
-        Assert.True(environment.TryBuild(HandlerBed.Invocation(new MemberEvent(SerfEventKind.MemberJoin, []))));
+        Assert.True(environment.TryBuild(HandlerFixture.Invocation(new MemberEvent(SerfEventKind.MemberJoin, []))));
 
         Assert.Equal(
             ["INVOCATION_ID=kept", "SERF_EVENT=member-join", "SERF_SELF_NAME=n1", "SERF_SELF_ROLE="],
@@ -151,7 +151,7 @@ public sealed class HandlerEnvironmentTests
     {
         HandlerEnvironment environment = HandlerEnvironment.OfThisProcess();
 
-        Assert.True(environment.TryBuild(HandlerBed.User("x")));
+        Assert.True(environment.TryBuild(HandlerFixture.User("x")));
 
         Assert.Contains("PATH=" + Environment.GetEnvironmentVariable("PATH"), Entries(environment));
     }
@@ -162,7 +162,7 @@ public sealed class HandlerEnvironmentTests
         HandlerEnvironment environment = Inherit(
             "SERF_ENCRYPT_KEY=k", "SERF_AGENT_RPC_AUTH=t", "SERF_RPC_AUTH=c", "SERF_ENCRYPT_KEY=again", "A=b");
 
-        Assert.True(environment.TryBuild(HandlerBed.User("x")));
+        Assert.True(environment.TryBuild(HandlerFixture.User("x")));
 
         Assert.Equal(["SERF_RPC_AUTH=c", "A=b"], Entries(environment).Take(2));
         Assert.DoesNotContain(Entries(environment), entry =>
@@ -177,10 +177,10 @@ public sealed class HandlerEnvironmentTests
     public void The_sender_is_that_of_the_event_or_unset(string sender, string? expected)
     {
         HandlerEnvironment environment = Inherit("SERF_SENDER=stale");
-        Assert.True(environment.TryBuild(HandlerBed.Query("before")));
-        UserEvent happened = new(1, ByteString.FromText("a"), null, false) { Sender = ByteString.FromText(sender) };
+        Assert.True(environment.TryBuild(HandlerFixture.Query("before")));
+        UserEvent userEvent = new(1, ByteString.FromText("a"), null, false) { Sender = ByteString.FromText(sender) };
 
-        Assert.True(environment.TryBuild(HandlerBed.Invocation(happened)));
+        Assert.True(environment.TryBuild(HandlerFixture.Invocation(userEvent)));
 
         Assert.Equal(expected, Entries(environment).SingleOrDefault(entry => entry.StartsWith("SERF_SENDER", StringComparison.Ordinal)));
     }
@@ -193,7 +193,7 @@ public sealed class HandlerEnvironmentTests
     {
         HandlerEnvironment environment = new([Encoding.UTF8.GetBytes(inherited)], "127.0.0.1:9");
 
-        Assert.True(environment.TryBuild(HandlerBed.User("a"), withEvent: false));
+        Assert.True(environment.TryBuild(HandlerFixture.User("a"), withEvent: false));
 
         Assert.Equal(
             "SERF_RPC_ADDR=" + expected,
@@ -205,7 +205,7 @@ public sealed class HandlerEnvironmentTests
     {
         HandlerEnvironment environment = HandlerEnvironment.OfThisProcess();
         Tags tags = TagsOf(("role"u8.ToArray(), "web"u8.ToArray()), ("dc"u8.ToArray(), "east"u8.ToArray()));
-        HandlerInvocation invocation = HandlerBed.Invocation(HandlerBed.Query("load").Event, tags);
+        HandlerInvocation invocation = HandlerFixture.Invocation(HandlerFixture.Query("load").Event, tags);
         bool built = environment.TryBuild(invocation);
         Assert.True(built);
 
@@ -224,8 +224,8 @@ public sealed class HandlerEnvironmentTests
     private static string BuildTag(byte[] name)
     {
         HandlerEnvironment environment = Inherit();
-        Assert.True(environment.TryBuild(HandlerBed.Invocation(
-            HandlerBed.User("x").Event, TagsOf((name, "v"u8.ToArray())))));
+        Assert.True(environment.TryBuild(HandlerFixture.Invocation(
+            HandlerFixture.User("x").Event, TagsOf((name, "v"u8.ToArray())))));
         return Entries(environment)[^1];
     }
 

@@ -22,8 +22,8 @@ public sealed class HandlerInputTests
     [InlineData("nul\0", "nul\0\n")]
     public void A_payload_ends_with_a_line_feed_unless_it_is_empty(string payload, string expected)
     {
-        Assert.Equal(expected, Text(HandlerBed.User("e", payload).Event));
-        Assert.Equal(expected, Text(HandlerBed.Query("q", payload).Event));
+        Assert.Equal(expected, Text(HandlerFixture.User("e", payload).Event));
+        Assert.Equal(expected, Text(HandlerFixture.Query("q", payload).Event));
     }
 
     [Fact]
@@ -35,31 +35,31 @@ public sealed class HandlerInputTests
     {
         byte[] payload = [0, 0xff, 0x80, (byte)'\t', 0];
 
-        Assert.Equal([.. payload, (byte)'\n'], Bytes(HandlerBed.User("e", payload).Event));
+        Assert.Equal([.. payload, (byte)'\n'], Bytes(HandlerFixture.User("e", payload).Event));
     }
 
     [Fact]
     public void Each_member_is_a_line_of_four_fields()
     {
-        MemberEvent happened = new(SerfEventKind.MemberJoin,
+        MemberEvent memberEvent = new(SerfEventKind.MemberJoin,
         [
             Member("mitchellh.local", 0x7f000001, ("role", "web"), ("datacenter", "east")),
             Member("n1", 0x0a000001),
         ]);
 
         Assert.Equal(
-            "mitchellh.local\t127.0.0.1\tweb\tdatacenter=east,role=web\nn1\t10.0.0.1\t\t\n", Text(happened));
+            "mitchellh.local\t127.0.0.1\tweb\tdatacenter=east,role=web\nn1\t10.0.0.1\t\t\n", Text(memberEvent));
     }
 
     [Fact]
     public void Tabs_and_line_feeds_are_escaped_in_names_roles_and_tags_and_nothing_else_is()
     {
-        MemberEvent happened = new(
+        MemberEvent memberEvent = new(
             SerfEventKind.MemberUpdate,
             [Member("a\tb\nc\\d", 0x7f000001, ("k\te\ny", "1,2=3\\"), ("role", "r\t\n"))]);
 
         Assert.Equal(
-            "a\\tb\\nc\\d\t127.0.0.1\tr\\t\\n\tk\\te\\ny=1,2=3\\,role=r\\t\\n\n", Text(happened));
+            "a\\tb\\nc\\d\t127.0.0.1\tr\\t\\n\tk\\te\\ny=1,2=3\\,role=r\\t\\n\n", Text(memberEvent));
     }
 
     [Fact]
@@ -82,12 +82,12 @@ public sealed class HandlerInputTests
         MemberStatus.Alive,
         default);
 
-    private static string Text(SerfEvent happened) => Encoding.UTF8.GetString(Bytes(happened));
+    private static string Text(SerfEvent serfEvent) => Encoding.UTF8.GetString(Bytes(serfEvent));
 
-    private static byte[] Bytes(SerfEvent happened)
+    private static byte[] Bytes(SerfEvent serfEvent)
     {
         using ByteBuffer buffer = new();
-        HandlerInput.Write(happened, buffer);
+        HandlerInput.Write(serfEvent, buffer);
         return buffer.Written.ToArray();
     }
 }

@@ -28,11 +28,11 @@ public sealed class HandlerLimitTests
         (string limit, IReadOnlyList<string> lines) = WithEnoughTime(
             time =>
             {
-                using HandlerBed bed = new(watchesByDescriptor: watchesByDescriptor);
+                using HandlerFixture bed = new(watchesByDescriptor: watchesByDescriptor);
                 bed.Runner.SetLimits(time);
                 bed.Configure("user=" + Command);
-                bed.Runner.Invoke(HandlerBed.User("e", "stay"));
-                bed.Runner.Invoke(HandlerBed.User("e", "go"));
+                bed.Runner.Invoke(HandlerFixture.User("e", "stay"));
+                bed.Runner.Invoke(HandlerFixture.User("e", "go"));
                 bed.Observer.WaitForEnds(2);
                 return bed.Drain();
             },
@@ -58,7 +58,7 @@ public sealed class HandlerLimitTests
         (string limit, IReadOnlyList<string> lines) = WithEnoughTime(
             time =>
             {
-                using HandlerBed bed = new(watchesByDescriptor: watchesByDescriptor, graceMilliseconds: 300);
+                using HandlerFixture bed = new(watchesByDescriptor: watchesByDescriptor, graceMilliseconds: 300);
                 return RunOne(bed, time, Command);
             },
             "held\n");
@@ -76,10 +76,10 @@ public sealed class HandlerLimitTests
     [Fact]
     public void A_stopped_run_is_ended_too()
     {
-        using HandlerBed bed = new(graceMilliseconds: 3_600_000);
+        using HandlerFixture bed = new(graceMilliseconds: 3_600_000);
         bed.Runner.SetLimits(_short);
 
-        IReadOnlyList<string> lines = bed.RunOne("user=kill -STOP $$", HandlerBed.User("e"));
+        IReadOnlyList<string> lines = bed.RunOne("user=kill -STOP $$", HandlerFixture.User("e"));
 
         Assert.Equal("Err agent: Error invoking script 'kill -STOP $$': not finished within 300ms", lines[^1]);
     }
@@ -93,7 +93,7 @@ public sealed class HandlerLimitTests
         (string limit, IReadOnlyList<string> lines) = WithEnoughTime(
             time =>
             {
-                using HandlerBed bed = new(watchesByDescriptor: watchesByDescriptor);
+                using HandlerFixture bed = new(watchesByDescriptor: watchesByDescriptor);
                 return RunOne(bed, time, "sleep 1000 & echo done");
             },
             "done\n");
@@ -113,7 +113,7 @@ public sealed class HandlerLimitTests
         (string limit, IReadOnlyList<string> lines) = WithEnoughTime(
             time =>
             {
-                using HandlerBed bed = new(graceMilliseconds: 300);
+                using HandlerFixture bed = new(graceMilliseconds: 300);
                 bed.MakeFifo("let-go");
 
                 // It ends when the test reads from it.
@@ -135,12 +135,12 @@ public sealed class HandlerLimitTests
     [Fact]
     public void Detached_work_of_a_handler_that_ended_in_time_goes_on()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.Runner.SetLimits(TimeSpan.FromSeconds(10));
         bed.MakeFifo("detached");
 
         IReadOnlyList<string> lines = bed.RunOne(
-            "user=(echo lives > @/detached) >/dev/null 2>&1 & echo done", HandlerBed.User("e"));
+            "user=(echo lives > @/detached) >/dev/null 2>&1 & echo done", HandlerFixture.User("e"));
 
         Assert.Equal([Output + "done\n"], lines);
         Assert.Equal("lives\n", bed.ReadFifo("detached"));
@@ -149,10 +149,10 @@ public sealed class HandlerLimitTests
     [Fact]
     public void A_query_is_not_answered_by_a_run_that_was_ended()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.Runner.SetLimits(_short);
 
-        bed.RunOne("query=trap 'echo late; exit 0' TERM; sleep 1000 & wait", HandlerBed.Query("q"));
+        bed.RunOne("query=trap 'echo late; exit 0' TERM; sleep 1000 & wait", HandlerFixture.Query("q"));
 
         Assert.Empty(bed.Observer.Responses);
     }
@@ -162,11 +162,11 @@ public sealed class HandlerLimitTests
     [InlineData(10, true)]
     public void Only_with_a_limit_a_handler_has_a_group_of_its_own(int limitSeconds, bool isOwn)
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.Runner.SetLimits(TimeSpan.FromSeconds(limitSeconds));
 
         IReadOnlyList<string> lines = bed.RunOne(
-            "user=read -r _ _ _ _ group _ < /proc/$$/stat; echo $group $$", HandlerBed.User("e"));
+            "user=read -r _ _ _ _ group _ < /proc/$$/stat; echo $group $$", HandlerFixture.User("e"));
 
         string[] numbers = lines[0][Output.Length..].TrimEnd('\n').Split(' ');
         string ours = File.ReadAllText("/proc/self/stat").Split(") ")[^1].Split(' ')[2];
@@ -176,7 +176,7 @@ public sealed class HandlerLimitTests
     [Fact]
     public void No_more_run_at_once_than_configured_and_more_when_that_is_raised()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.Runner.SetLimits(TimeSpan.Zero, 2);
         string[] names = ["a", "b", "c"];
         foreach (string name in names)
@@ -185,8 +185,8 @@ public sealed class HandlerLimitTests
         }
 
         bed.Configure([.. names.Select(name => $"user:e=echo {name} runs > @/{name}"), "user:probe=touch @/probed"]);
-        bed.Runner.Invoke(HandlerBed.User("e"));
-        bed.Runner.Invoke(HandlerBed.User("probe"));
+        bed.Runner.Invoke(HandlerFixture.User("e"));
+        bed.Runner.Invoke(HandlerFixture.User("probe"));
 
         // Two wait for a reader; the third and the probe wait for their turn.
         Assert.False(File.Exists(bed.PathOf("probed")));
@@ -202,15 +202,15 @@ public sealed class HandlerLimitTests
     [Fact]
     public void One_at_a_time_handlers_take_turns()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.Runner.SetLimits(TimeSpan.Zero, 1);
         bed.MakeFifo("start");
         bed.Configure("user:hold=cat @/start", "user:e=echo a >> @/log", "user:e=echo b >> @/log");
 
-        bed.Runner.Invoke(HandlerBed.User("hold"));
+        bed.Runner.Invoke(HandlerFixture.User("hold"));
         for (int count = 0; count < 3; count++)
         {
-            bed.Runner.Invoke(HandlerBed.User("e"));
+            bed.Runner.Invoke(HandlerFixture.User("e"));
         }
 
         bed.WriteFifo("start", "go");
@@ -221,11 +221,11 @@ public sealed class HandlerLimitTests
     [Fact]
     public void Draining_is_told_of_when_the_last_event_has_been_given_to_its_handler()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.MakeFifo("hold");
         bed.Configure("user=cat @/hold");
-        bed.Runner.Invoke(HandlerBed.User("e"));
-        bed.Runner.Invoke(HandlerBed.User("e"));
+        bed.Runner.Invoke(HandlerFixture.User("e"));
+        bed.Runner.Invoke(HandlerFixture.User("e"));
 
         Assert.True(bed.Runner.BeginDrain(toTheEnd: false));
         bed.WriteFifo("hold", "first");
@@ -241,18 +241,18 @@ public sealed class HandlerLimitTests
     [Fact]
     public void One_that_was_asked_to_end_is_waited_for_by_a_drain_and_others_are_not()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.MakeFifo("hold");
         bed.MakeFifo("other");
         bed.Configure("user:other=cat @/other");
-        bed.Runner.Invoke(HandlerBed.User("other"));
+        bed.Runner.Invoke(HandlerFixture.User("other"));
         bed.Runner.BeginDrain(toTheEnd: false);
         bed.Observer.WaitForLine("Info drained");
 
         bed.Runner.SetLimits(TimeSpan.FromSeconds(2));
         string command = "trap 'cat @/hold; exit' TERM; sleep 1000 & wait".Replace("@", bed.Folder);
         bed.Configure("user:e=" + command);
-        bed.Runner.Invoke(HandlerBed.User("e"));
+        bed.Runner.Invoke(HandlerFixture.User("e"));
         bed.Observer.WaitForLine($"Warn agent: Script '{command}' exceeded its timeout of 2s, terminating it");
         Assert.True(bed.Runner.BeginDrain(toTheEnd: false));
         bed.WriteFifo("hold", "cleaned");
@@ -266,7 +266,7 @@ public sealed class HandlerLimitTests
     public void What_the_end_leaves_unhandled_is_counted()
     {
         RecordingObserver observer;
-        using (HandlerBed bed = new())
+        using (HandlerFixture bed = new())
         {
             observer = bed.Observer;
             bed.MakeFifo("begin");
@@ -274,7 +274,7 @@ public sealed class HandlerLimitTests
             bed.Configure("user=echo > @/begin; cat @/hold");
             for (int count = 0; count < 4; count++)
             {
-                bed.Runner.Invoke(HandlerBed.User("e"));
+                bed.Runner.Invoke(HandlerFixture.User("e"));
             }
 
             bed.ReadFifo("begin");
@@ -304,9 +304,9 @@ public sealed class HandlerLimitTests
         return last;
     }
 
-    private static IReadOnlyList<string> RunOne(HandlerBed bed, TimeSpan limit, string command)
+    private static IReadOnlyList<string> RunOne(HandlerFixture bed, TimeSpan limit, string command)
     {
         bed.Runner.SetLimits(limit);
-        return bed.RunOne("user=" + command, HandlerBed.User("e"));
+        return bed.RunOne("user=" + command, HandlerFixture.User("e"));
     }
 }

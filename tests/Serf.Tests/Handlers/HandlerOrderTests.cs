@@ -19,12 +19,12 @@ public sealed class HandlerOrderTests
     [Fact]
     public void Events_of_one_handler_keep_their_order_and_never_overlap()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.Configure("user:a,user:b=" + Exclusive);
 
         for (int index = 0; index < 100; index++)
         {
-            bed.Runner.Invoke(HandlerBed.User(index % 3 == 0 ? "a" : "b", index.ToString()));
+            bed.Runner.Invoke(HandlerFixture.User(index % 3 == 0 ? "a" : "b", index.ToString()));
         }
 
         bed.Observer.WaitForEnds(100);
@@ -34,12 +34,12 @@ public sealed class HandlerOrderTests
     [Fact]
     public void Two_filters_that_match_run_the_command_twice_in_sequence()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.Configure("user,user:deploy=" + Exclusive);
 
-        bed.Runner.Invoke(HandlerBed.User("deploy", "1"));
-        bed.Runner.Invoke(HandlerBed.User("other", "2"));
-        bed.Runner.Invoke(HandlerBed.User("deploy", "3"));
+        bed.Runner.Invoke(HandlerFixture.User("deploy", "1"));
+        bed.Runner.Invoke(HandlerFixture.User("other", "2"));
+        bed.Runner.Invoke(HandlerFixture.User("deploy", "3"));
 
         bed.Observer.WaitForEnds(5);
         Assert.Equal(["1", "1", "2", "3", "3"], File.ReadAllLines(bed.PathOf("log")));
@@ -48,12 +48,12 @@ public sealed class HandlerOrderTests
     [Fact]
     public void One_command_in_two_specifications_never_overlaps_with_itself()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.Configure("user:a=" + Exclusive, "user:b=" + Exclusive);
 
         for (int index = 0; index < 20; index++)
         {
-            bed.Runner.Invoke(HandlerBed.User(index % 2 == 0 ? "a" : "b", index.ToString()));
+            bed.Runner.Invoke(HandlerFixture.User(index % 2 == 0 ? "a" : "b", index.ToString()));
         }
 
         bed.Observer.WaitForEnds(20);
@@ -63,13 +63,13 @@ public sealed class HandlerOrderTests
     [Fact]
     public void Different_handlers_overlap()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.MakeFifo("there");
         bed.MakeFifo("back");
         bed.Configure("echo ping > @/there; cat @/back", "cat @/there; echo pong > @/back");
 
         // Each end of a fifo waits for the other: one after the other, these would never finish.
-        bed.Runner.Invoke(HandlerBed.User("e"));
+        bed.Runner.Invoke(HandlerFixture.User("e"));
 
         bed.Observer.WaitForLine(Output + "ping\n");
         bed.Observer.WaitForLine(Output + "pong\n");
@@ -78,13 +78,13 @@ public sealed class HandlerOrderTests
     [Fact]
     public void No_more_handlers_run_than_allowed()
     {
-        using HandlerBed bed = new(processCountMax: 2);
+        using HandlerFixture bed = new(processCountMax: 2);
         bed.Configure(
             [.. Enumerable.Range(0, 6).Select(
                 index => $"*=mkdir @/run.{index}; sleep 0.1; ls @ | grep -c ^run; rmdir @/run.{index}")]);
 
-        bed.Runner.Invoke(HandlerBed.User("e"));
-        bed.Runner.Invoke(HandlerBed.User("e"));
+        bed.Runner.Invoke(HandlerFixture.User("e"));
+        bed.Runner.Invoke(HandlerFixture.User("e"));
 
         bed.Observer.WaitForEnds(12);
         List<int> counts = [.. bed.Drain().Select(line => int.Parse(line[Output.Length..]))];
@@ -95,16 +95,16 @@ public sealed class HandlerOrderTests
     [Fact]
     public void A_full_queue_drops_counts_and_reports()
     {
-        using HandlerBed bed = new(queueDepthMax: 3);
+        using HandlerFixture bed = new(queueDepthMax: 3);
         bed.MakeFifo("started");
         bed.MakeFifo("release");
         bed.Configure("*=cat; test -e @/released || { echo > @/started; cat @/release; }");
-        bed.Runner.Invoke(HandlerBed.User("e", "0"));
+        bed.Runner.Invoke(HandlerFixture.User("e", "0"));
         bed.ReadFifo("started");
 
         for (int index = 1; index <= 8; index++)
         {
-            bed.Runner.Invoke(HandlerBed.User("e", index.ToString()));
+            bed.Runner.Invoke(HandlerFixture.User("e", index.ToString()));
         }
 
         Assert.Equal(5, bed.Runner.CountDropped());
@@ -122,19 +122,19 @@ public sealed class HandlerOrderTests
     [Fact]
     public void Events_that_wait_are_bounded_in_size_too()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.MakeFifo("started");
         bed.MakeFifo("release");
         bed.Configure(
             "user:first=echo > @/started; cat @/release", "user:big=echo > @/started; cat @/release");
-        bed.Runner.Invoke(HandlerBed.User("first"));
+        bed.Runner.Invoke(HandlerFixture.User("first"));
         bed.ReadFifo("started");
 
         // The same command, so these wait behind it; four of sixteen megabytes are just too many.
         byte[] payload = new byte[16 * 1024 * 1024];
         for (int index = 0; index < 4; index++)
         {
-            bed.Runner.Invoke(HandlerBed.User("big", payload));
+            bed.Runner.Invoke(HandlerFixture.User("big", payload));
         }
 
         Assert.Equal(1, bed.Runner.CountDropped());
@@ -152,16 +152,16 @@ public sealed class HandlerOrderTests
     [Fact]
     public void Handlers_are_replaced_while_one_is_running()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.MakeFifo("started");
         bed.MakeFifo("release");
         bed.Configure("*=echo > @/started; cat @/release; cat");
-        bed.Runner.Invoke(HandlerBed.User("e", "running"));
+        bed.Runner.Invoke(HandlerFixture.User("e", "running"));
         bed.ReadFifo("started");
-        bed.Runner.Invoke(HandlerBed.User("e", "waiting"));
+        bed.Runner.Invoke(HandlerFixture.User("e", "waiting"));
 
         bed.Configure("*=sed s/^/new:/");
-        bed.Runner.Invoke(HandlerBed.User("e", "later"));
+        bed.Runner.Invoke(HandlerFixture.User("e", "later"));
         bed.Observer.WaitForLine(Output + "new:later\n");
         bed.WriteFifo("release", "");
         bed.ReadFifo("started");
@@ -174,19 +174,19 @@ public sealed class HandlerOrderTests
     [Fact]
     public void A_handler_that_is_removed_and_comes_back_keeps_its_order()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.MakeFifo("started");
         bed.MakeFifo("release");
         string handler = "*=cat; test -e @/released || { echo > @/started; cat @/release; }";
         bed.Configure(handler);
-        bed.Runner.Invoke(HandlerBed.User("e", "1"));
+        bed.Runner.Invoke(HandlerFixture.User("e", "1"));
         bed.ReadFifo("started");
-        bed.Runner.Invoke(HandlerBed.User("e", "2"));
+        bed.Runner.Invoke(HandlerFixture.User("e", "2"));
 
         bed.Configure();
-        bed.Runner.Invoke(HandlerBed.User("e", "for nobody"));
+        bed.Runner.Invoke(HandlerFixture.User("e", "for nobody"));
         bed.Configure(handler);
-        bed.Runner.Invoke(HandlerBed.User("e", "3"));
+        bed.Runner.Invoke(HandlerFixture.User("e", "3"));
         File.WriteAllText(bed.PathOf("released"), "");
         bed.WriteFifo("release", "");
 
@@ -197,17 +197,17 @@ public sealed class HandlerOrderTests
     [Fact]
     public void Disposing_ends_the_thread_at_once_and_leaves_a_running_handler_alone()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.MakeFifo("started");
         bed.MakeFifo("release");
         bed.MakeFifo("result");
         bed.Configure("echo > @/started; cat @/release; echo alive > @/result");
-        bed.Runner.Invoke(HandlerBed.User("e"));
+        bed.Runner.Invoke(HandlerFixture.User("e"));
         bed.ReadFifo("started");
 
         long started = Stopwatch.GetTimestamp();
         bed.Runner.Dispose();
-        bed.Runner.Invoke(HandlerBed.User("ignored"));
+        bed.Runner.Invoke(HandlerFixture.User("ignored"));
         bed.Runner.Dispose();
 
         Assert.True(Stopwatch.GetElapsedTime(started) < TimeSpan.FromSeconds(10));
@@ -219,9 +219,9 @@ public sealed class HandlerOrderTests
     [Fact]
     public void A_runner_without_handlers_ignores_events_and_can_be_disposed()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
 
-        bed.Runner.Invoke(HandlerBed.User("e"));
+        bed.Runner.Invoke(HandlerFixture.User("e"));
 
         Assert.Equal(0, bed.Runner.CountDropped());
         Assert.Empty(bed.Observer.Lines);

@@ -18,13 +18,13 @@ public sealed class HandlerOverflowTests
     [Fact]
     public void A_handler_that_sleeps_holds_up_nobody_and_its_loss_is_counted()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.MakeFifo("started");
         bed.MakeFifo("held");
         bed.Configure("*=echo > @/started; cat @/held");
-        bed.Runner.Invoke(HandlerBed.User("first"));
+        bed.Runner.Invoke(HandlerFixture.User("first"));
         bed.ReadFifo("started");
-        HandlerInvocation invocation = HandlerBed.User("e", "payload");
+        HandlerInvocation invocation = HandlerFixture.User("e", "payload");
         for (int index = 0; index < 100_000; index++)
         {
             bed.Runner.Invoke(invocation);
@@ -43,11 +43,11 @@ public sealed class HandlerOverflowTests
     [Fact]
     public void Events_that_never_reach_a_busy_thread_are_counted_and_logged()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         using ManualResetEventSlim released = new(false);
         bed.Configure("user=true");
         bed.Runner.Do(_ => released.Wait());
-        HandlerInvocation invocation = HandlerBed.User("e", new string('x', 1024 * 1024));
+        HandlerInvocation invocation = HandlerFixture.User("e", new string('x', 1024 * 1024));
         for (int index = 0; index < 100; index++)
         {
             Assert.Equal(1, bed.Runner.Invoke(invocation));
@@ -70,7 +70,7 @@ public sealed class HandlerOverflowTests
         Assert.Equal(0, Accept(SerfEventKind.MemberJoin, "c"));
         Assert.Equal(1, Accept(SerfEventKind.MemberFailed, "b"));
         Assert.Equal(1, Accept(SerfEventKind.MemberUpdate, "c"));
-        Assert.Equal(1, _queue.Accept(HandlerBed.User("lost")).Lost);
+        Assert.Equal(1, _queue.Accept(HandlerFixture.User("lost")).Lost);
         Assert.Equal(3, _queue.LostCount);
 
         Assert.Equal(["user"], Take(1));
@@ -125,16 +125,16 @@ public sealed class HandlerOverflowTests
     {
         for (int index = 0; index < 4; index++)
         {
-            Assert.Equal(0, _queue.Accept(HandlerBed.User("e")).Lost);
+            Assert.Equal(0, _queue.Accept(HandlerFixture.User("e")).Lost);
         }
     }
 
-    private int Accept(SerfEventKind kind, params string[] names) => _queue.Accept(HandlerBed.Invocation(
+    private int Accept(SerfEventKind kind, params string[] names) => _queue.Accept(HandlerFixture.Invocation(
         new MemberEvent(kind, [.. names.Select(name => new MemberInfo(
             ByteString.FromText(name), default, Tags.Empty, MemberStatus.Alive, default))]))).Lost;
 
     private List<string> Take(int count) => [.. Enumerable.Range(0, count).Select(_ => _queue.Take().Event)
-        .Select(happened => happened is MemberEvent changed
+        .Select(serfEvent => serfEvent is MemberEvent changed
             ? changed + " " + string.Join(' ', changed.Members.Select(member => member.Name))
-            : happened.Kind.Label())];
+            : serfEvent.Kind.Label())];
 }

@@ -30,9 +30,9 @@ public sealed class HandlerRunnerTests
     [InlineData("printf 'no line feed'", "no line feed")]
     public void Any_command_of_the_shell_runs_and_both_outputs_are_captured(string command, string expected)
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
 
-        Assert.Equal([Output + expected], bed.RunOne("*=" + command, HandlerBed.User("e", "bar food baz")));
+        Assert.Equal([Output + expected], bed.RunOne("*=" + command, HandlerFixture.User("e", "bar food baz")));
     }
 
     [Theory]
@@ -44,9 +44,9 @@ public sealed class HandlerRunnerTests
     [InlineData("kill -1 $$", "signal: hangup")]
     public void A_failure_is_told_after_the_output(string command, string reason)
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
 
-        IReadOnlyList<string> lines = bed.RunOne("echo some;" + command, HandlerBed.User("e"));
+        IReadOnlyList<string> lines = bed.RunOne("echo some;" + command, HandlerFixture.User("e"));
 
         Assert.Equal(
             [Output + "some\n", $"Err agent: Error invoking script 'echo some;{command}': {reason}"], lines);
@@ -55,9 +55,9 @@ public sealed class HandlerRunnerTests
     [Fact]
     public void A_command_that_does_not_exist_is_the_shells_failure()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
 
-        IReadOnlyList<string> lines = bed.RunOne("serf-no-such-command", HandlerBed.User("e"));
+        IReadOnlyList<string> lines = bed.RunOne("serf-no-such-command", HandlerFixture.User("e"));
 
         Assert.Contains("not found", lines[0]);
         Assert.Equal("Err agent: Error invoking script 'serf-no-such-command': exit status 127", lines[1]);
@@ -69,11 +69,11 @@ public sealed class HandlerRunnerTests
     [Fact]
     public void A_command_that_cannot_be_started_is_reported_without_output_and_without_harm()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         string tooLong = ": " + new string('x', 200_000);
         bed.Configure("*=echo a\0b", "*=" + tooLong, "*=echo fine");
 
-        bed.Runner.Invoke(HandlerBed.User("e"));
+        bed.Runner.Invoke(HandlerFixture.User("e"));
         bed.Observer.WaitForEnds(1);
 
         string start = "Err agent: Error invoking script '";
@@ -88,11 +88,11 @@ public sealed class HandlerRunnerTests
     [Fact]
     public void A_zero_byte_in_an_event_name_fails_the_invocation()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.Configure("echo ran");
 
-        bed.Runner.Invoke(HandlerBed.User("a\0b"));
-        bed.Runner.Invoke(HandlerBed.User("next"));
+        bed.Runner.Invoke(HandlerFixture.User("a\0b"));
+        bed.Runner.Invoke(HandlerFixture.User("next"));
         bed.Observer.WaitForEnds(1);
 
         Assert.Equal(
@@ -109,12 +109,12 @@ public sealed class HandlerRunnerTests
     [InlineData(20000)]
     public void The_last_8192_bytes_of_output_are_kept(int size)
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         string output = string.Concat(Enumerable.Range(0, size).Select(index => (char)('a' + (index % 23))));
         File.WriteAllText(bed.PathOf("output"), output);
         string command = $"cat {bed.PathOf("output")}";
 
-        IReadOnlyList<string> lines = bed.RunOne(command, HandlerBed.User("e"));
+        IReadOnlyList<string> lines = bed.RunOne(command, HandlerFixture.User("e"));
 
         List<string> expected = [Output + output[^8192..]];
         if (size > 8192)
@@ -129,17 +129,17 @@ public sealed class HandlerRunnerTests
     [Fact]
     public void A_handler_that_does_not_read_a_small_payload_is_fine()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
 
-        Assert.Equal([Output], bed.RunOne(":", HandlerBed.User("e", new string('x', 300))));
+        Assert.Equal([Output], bed.RunOne(":", HandlerFixture.User("e", new string('x', 300))));
     }
 
     [Fact]
     public void A_handler_that_does_not_read_a_large_payload_is_told_of_and_succeeds()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
 
-        IReadOnlyList<string> lines = bed.RunOne(":", HandlerBed.User("e", new byte[1 << 20]));
+        IReadOnlyList<string> lines = bed.RunOne(":", HandlerFixture.User("e", new byte[1 << 20]));
 
         // A process that another test is starting can hold the pipe open until the handler has ended.
         Assert.Matches(@"^Err Error writing payload: (write \|1: broken pipe|file already closed)$", lines[0]);
@@ -149,19 +149,19 @@ public sealed class HandlerRunnerTests
     [Fact]
     public void A_payload_larger_than_a_pipe_arrives_whole()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
 
-        Assert.Equal([Output + "1048577\n"], bed.RunOne("wc -c", HandlerBed.User("e", new byte[1 << 20])));
+        Assert.Equal([Output + "1048577\n"], bed.RunOne("wc -c", HandlerFixture.User("e", new byte[1 << 20])));
     }
 
     [Fact]
     public void A_large_payload_can_be_echoed_while_it_is_written()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         byte[] payload = new byte[1 << 20];
         payload.AsSpan().Fill((byte)'y');
 
-        IReadOnlyList<string> lines = bed.RunOne("cat", HandlerBed.User("e", payload));
+        IReadOnlyList<string> lines = bed.RunOne("cat", HandlerFixture.User("e", payload));
 
         Assert.Equal(
             "Warn agent: Script 'cat' generated 1048577 bytes of output, truncated to 8192", lines[0]);
@@ -171,10 +171,10 @@ public sealed class HandlerRunnerTests
     [Fact]
     public void A_child_starts_with_default_signals_and_none_blocked()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
 
         IReadOnlyList<string> lines = bed.RunOne(
-            "grep -E '^Sig(Blk|Ign)' /proc/self/status", HandlerBed.User("e"));
+            "grep -E '^Sig(Blk|Ign)' /proc/self/status", HandlerFixture.User("e"));
 
         Assert.Equal(Output + "SigBlk:\t0000000000000000\nSigIgn:\t0000000000000000\n", Assert.Single(lines));
     }
@@ -182,15 +182,15 @@ public sealed class HandlerRunnerTests
     [Fact]
     public void A_child_inherits_neither_sockets_nor_files_nor_pipes()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         using Socket socket = new(AddressFamily.InterNetwork, SocketType.Dgram, ProtocolType.Udp);
         using FileStream file = File.Create(bed.PathOf("held"));
         bed.MakeFifo("held-open");
         bed.Configure("user:hold=cat @/held-open", "user:list=ls -l /proc/self/fd");
 
         // The other handler's pipes are open in this process while the list is made.
-        bed.Runner.Invoke(HandlerBed.User("hold", new string('x', 300)));
-        bed.Runner.Invoke(HandlerBed.User("list"));
+        bed.Runner.Invoke(HandlerFixture.User("hold", new string('x', 300)));
+        bed.Runner.Invoke(HandlerFixture.User("list"));
         bed.Observer.WaitForEnds(1);
         string listing = bed.Observer.Lines.Single();
         string[] held = [.. Directory.GetFiles("/proc/self/fd")
@@ -213,9 +213,9 @@ public sealed class HandlerRunnerTests
     [Fact]
     public void A_slow_handler_is_told_of_once()
     {
-        using HandlerBed bed = new(slowMilliseconds: 1000);
+        using HandlerFixture bed = new(slowMilliseconds: 1000);
 
-        IReadOnlyList<string> lines = bed.RunOne("sleep 2.2; echo late", HandlerBed.User("e"));
+        IReadOnlyList<string> lines = bed.RunOne("sleep 2.2; echo late", HandlerFixture.User("e"));
 
         Assert.Equal(
             ["Warn agent: Script 'sleep 2.2; echo late' slow, execution exceeding 1s", Output + "late\n"],
@@ -225,10 +225,10 @@ public sealed class HandlerRunnerTests
     [Fact]
     public void A_background_child_that_holds_the_output_delays_its_handler_only()
     {
-        using HandlerBed bed = new(slowMilliseconds: 1000);
+        using HandlerFixture bed = new(slowMilliseconds: 1000);
         bed.Configure("*=(sleep 1.2; echo end) & echo begin", "*=echo quick");
 
-        bed.Runner.Invoke(HandlerBed.User("e"));
+        bed.Runner.Invoke(HandlerFixture.User("e"));
         bed.Observer.WaitForEnds(2);
 
         Assert.Equal(
@@ -243,12 +243,12 @@ public sealed class HandlerRunnerTests
     [Fact]
     public void A_detached_background_child_delays_nobody()
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.MakeFifo("held");
 
         // Would never end by itself: it waits for a writer that comes after the handler's end.
         IReadOnlyList<string> lines = bed.RunOne(
-            "(cat @/held >/dev/null 2>&1 &); echo done", HandlerBed.User("e"));
+            "(cat @/held >/dev/null 2>&1 &); echo done", HandlerFixture.User("e"));
 
         bed.WriteFifo("held", "");
         Assert.Equal(Output + "done\n", lines[^1]);
@@ -261,8 +261,8 @@ public sealed class HandlerRunnerTests
     [InlineData("cat", "since when\n")]
     public void The_output_of_a_successful_query_handler_is_the_response(string command, string expected)
     {
-        using HandlerBed bed = new();
-        HandlerInvocation query = HandlerBed.Query("load", "since when");
+        using HandlerFixture bed = new();
+        HandlerInvocation query = HandlerFixture.Query("load", "since when");
 
         bed.RunOne("query:load=" + command, query);
 
@@ -279,9 +279,9 @@ public sealed class HandlerRunnerTests
     [InlineData("user=echo x", false)]
     public void A_failure_or_silence_or_another_event_is_no_response(string specification, bool asks)
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
 
-        bed.RunOne(specification, asks ? HandlerBed.Query("load") : HandlerBed.User("load"));
+        bed.RunOne(specification, asks ? HandlerFixture.Query("load") : HandlerFixture.User("load"));
 
         Assert.Empty(bed.Observer.Responses);
     }
@@ -307,12 +307,12 @@ public sealed class HandlerRunnerTests
     [Fact]
     public void Without_process_descriptors_ends_are_found_by_asking()
     {
-        using HandlerBed bed = new(watchesByDescriptor: false);
+        using HandlerFixture bed = new(watchesByDescriptor: false);
         bed.Configure("*=echo \"$SERF_USER_EVENT\"; exit 4");
 
         for (int index = 0; index < 20; index++)
         {
-            bed.Runner.Invoke(HandlerBed.User("e" + index));
+            bed.Runner.Invoke(HandlerFixture.User("e" + index));
         }
 
         bed.Observer.WaitForEnds(20);

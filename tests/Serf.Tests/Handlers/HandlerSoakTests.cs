@@ -26,17 +26,17 @@ public sealed class HandlerSoakTests(ITestOutputHelper output)
         GC.WaitForPendingFinalizers();
         List<string> descriptorsBefore = Descriptors();
         HashSet<string> childrenBefore = [.. Children().Select(child => child.Id)];
-        using (HandlerBed bed = new())
+        using (HandlerFixture bed = new())
         {
             bed.Configure([.. Enumerable.Range(0, HandlerCount).Select(index => $"*=: {index}")]);
-            bed.Runner.Invoke(HandlerBed.User("warm", "payload"));
+            bed.Runner.Invoke(HandlerFixture.User("warm", "payload"));
             bed.Observer.WaitForEnds(HandlerCount);
             long allocatedBefore = bed.Observer.AllocatedBytes;
             long started = Stopwatch.GetTimestamp();
 
             for (int index = 1; index < RunCount / HandlerCount; index++)
             {
-                bed.Runner.Invoke(HandlerBed.User("e", "payload"));
+                bed.Runner.Invoke(HandlerFixture.User("e", "payload"));
             }
 
             bed.Observer.WaitForEnds(RunCount);

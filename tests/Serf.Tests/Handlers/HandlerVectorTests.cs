@@ -49,7 +49,7 @@ public sealed class HandlerVectorTests
         HandlerInvocation invocation = new(
             EventOf(expected, expectedInput), ByteString.FromText(expected["SERF_SELF_NAME"]), HubTags);
 
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.RunOne("env -0 > @/environment; cat > @/input", invocation);
 
         Dictionary<string, string> given = File.ReadAllText(bed.PathOf("environment"))

@@ -44,9 +44,9 @@ internal sealed class RecordingObserver : IHandlerObserver, ILog
     }
 
     /// <summary>Reads events for a handler, from a position on.</summary>
-    public Action<StoredQueue, ulong>? Reading { get; set; }
+    public Action<StoredEventQueue, ulong>? Reading { get; set; }
 
-    public void ReadStored(StoredQueue queue, ulong position) => Reading?.Invoke(queue, position);
+    public void ReadStored(StoredEventQueue queue, ulong position) => Reading?.Invoke(queue, position);
 
     public void Write(LogLevel level, string text) => Report(level, text);
 

@@ -9,7 +9,7 @@ using Xunit;
 namespace Serf.Tests.Handlers;
 
 /// <summary>Handlers whose events come from an event store.</summary>
-public sealed class StoredHandlerTests : StoredHandlerBed
+public sealed class StoredHandlerTests : StoredHandlerFixture
 {
     [Fact]
     public void A_busy_handler_that_is_edited_runs_once_for_each_event()
@@ -205,7 +205,7 @@ public sealed class StoredHandlerTests : StoredHandlerBed
     public void A_backlog_can_be_passed_over_while_a_handler_runs()
     {
         string handler = Record("a") + "; sleep 0.3; exit 3";
-        Runner.SetRetries(new HandlerRetries(5, KeepsOrder: true, TimeSpan.Zero));
+        Runner.SetRetries(new HandlerRetryPolicy(5, KeepsOrder: true, TimeSpan.Zero));
         Configure("user=" + handler);
         Send(10);
         Await(1);

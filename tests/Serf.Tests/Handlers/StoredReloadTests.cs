@@ -7,7 +7,7 @@ using Xunit;
 namespace Serf.Tests.Handlers;
 
 /// <summary>Reloads while events from an event store flow.</summary>
-public sealed class StoredReloadTests : StoredHandlerBed
+public sealed class StoredReloadTests : StoredHandlerFixture
 {
     [Fact]
     public void Reloads_with_edited_commands_do_not_stop_handlers_that_save_their_progress()

@@ -11,9 +11,9 @@ using Xunit;
 namespace Serf.Tests.Handlers;
 
 /// <summary>Runs that end with their agent, and processes that outlive it.</summary>
-public sealed class StoredRepeatTests : StoredHandlerBed
+public sealed class StoredRepeatTests : StoredHandlerFixture
 {
-    private const string Cut = "the agent ended during the run";
+    private const string Interrupted = "the agent ended during the run";
 
     [Theory]
     [InlineData("user", 0, 2)]
@@ -24,7 +24,7 @@ public sealed class StoredRepeatTests : StoredHandlerBed
         string filters, int retries, int expected)
     {
         string handler = $"{filters}={Hang("0")}";
-        Runner.SetRetries(new HandlerRetries(retries, KeepsOrder: true, TimeSpan.Zero));
+        Runner.SetRetries(new HandlerRetryPolicy(retries, KeepsOrder: true, TimeSpan.Zero));
         Configure(handler);
         Send(2);
         for (int run = 1; run <= expected; run++)
@@ -36,7 +36,7 @@ public sealed class StoredRepeatTests : StoredHandlerBed
         Await(expected + 1);
         Until(() => Runner.Ask() is [{ LastStatus: "ok", Waiting: 0 }], "the next event is handled");
         Assert.Equal([.. Enumerable.Range(1, expected).Select(run => $"0 {run}"), "1 1"], Lines());
-        Assert.Contains(Observer.Lines, line => line.Contains($"{Cut} for event item ", StringComparison.Ordinal)
+        Assert.Contains(Observer.Lines, line => line.Contains($"{Interrupted} for event item ", StringComparison.Ordinal)
             && line.EndsWith("not retrying", StringComparison.Ordinal));
     }
 
@@ -72,9 +72,9 @@ public sealed class StoredRepeatTests : StoredHandlerBed
         Configure("user=" + hanging);
         Send(1);
         Await(1);
-        CutPause = TimeSpan.FromHours(1);
+        InterruptedPause = TimeSpan.FromHours(1);
         Restart(0, "user=" + hanging, "user=" + Record("other"));
-        Until(() => Runner.Ask()[0].LastStatus == Cut, "the end of the run is known");
+        Until(() => Runner.Ask()[0].LastStatus == Interrupted, "the end of the run is known");
         HandlerState state = Runner.Ask()[0];
         Assert.Equal((1, false), (state.Waiting, state.IsRunning));
         DateTimeOffset end = DateTimeOffset.Parse(state.Pause["until ".Length..], CultureInfo.InvariantCulture);
@@ -105,7 +105,7 @@ public sealed class StoredRepeatTests : StoredHandlerBed
         AwaitFile(worker + ".taken");
         File.WriteAllText(worker + ".go", "");
 
-        CutPause = TimeSpan.FromSeconds(2);
+        InterruptedPause = TimeSpan.FromSeconds(2);
         Restart([], "user=sh " + worker);
 
         // On a busy machine the pause may be over already.
@@ -113,7 +113,7 @@ public sealed class StoredRepeatTests : StoredHandlerBed
             () => Runner.Ask() is [{ Pause.Length: > 0 } or { LastStatus: "ok" }], "the event waits for its repeat");
 
         // The next agent starts during the pause. Its worker waits already when the event comes from a slow disk.
-        Action<StoredQueue, ulong> read = Observer.Reading!;
+        Action<StoredEventQueue, ulong> read = Observer.Reading!;
         Observer.Reading = (queue, position) => ThreadPool.QueueUserWorkItem(_ =>
         {
             Thread.Sleep(200);
@@ -128,7 +128,7 @@ public sealed class StoredRepeatTests : StoredHandlerBed
     public void Each_restart_during_the_pause_halves_it()
     {
         string handler = "user=" + Hang("0");
-        CutPause = TimeSpan.FromMinutes(8);
+        InterruptedPause = TimeSpan.FromMinutes(8);
         Configure(handler);
         Send(1);
         Await(1);
@@ -137,7 +137,7 @@ public sealed class StoredRepeatTests : StoredHandlerBed
             Restart(0, handler);
             Until(() => Runner.Ask() is [{ Pause.Length: > 0 }], "the event waits for its repeat");
             DateTimeOffset end = DateTimeOffset.Parse(Runner.Ask()[0].Pause[6..], CultureInfo.InvariantCulture);
-            TimeSpan most = CutPause / (1 << start);
+            TimeSpan most = InterruptedPause / (1 << start);
             Assert.InRange(end - DateTimeOffset.UtcNow, -most, most);
         }
     }
@@ -222,7 +222,7 @@ public sealed class StoredRepeatTests : StoredHandlerBed
             End(HangingProcess());
         }
 
-        Runner.SetRetries(new HandlerRetries(retries, KeepsOrder: true, TimeSpan.Zero));
+        Runner.SetRetries(new HandlerRetryPolicy(retries, KeepsOrder: true, TimeSpan.Zero));
         Configure(handlers);
     }
 }

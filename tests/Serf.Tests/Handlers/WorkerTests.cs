@@ -27,10 +27,10 @@ public sealed class WorkerTests
     /// <returns>The outcome of the run.</returns>
     private static string Run(string command, TimeSpan timeout)
     {
-        using HandlerBed bed = new();
+        using HandlerFixture bed = new();
         bed.Runner.SetLimits(timeout);
         bed.Runner.Configure(HandlerRule.Parse("user=" + command, isWorker: true));
-        bed.Runner.Invoke(HandlerBed.User("e", new string('x', EventSize)));
+        bed.Runner.Invoke(HandlerFixture.User("e", new string('x', EventSize)));
         HandlerState state;
         do
         {

@@ -102,7 +102,7 @@ public sealed class AcceptLoopTests
         {
             Socket listener = GossipSockets.Listen(NodeAddress.FromIPv4(0x7F000053, 0));
             Reason = $"accept tcp {listener.LocalEndPoint}: accept: too many open files";
-            Loop = new AcceptLoop(listener, new Inbox(), this);
+            Loop = new AcceptLoop(listener, new NodeMailbox(), this);
         }
 
         public string Reason { get; }
@@ -119,7 +119,7 @@ public sealed class AcceptLoopTests
         {
             Socket socket = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
             _sockets.Add(socket);
-            Loop.Take(socket, now);
+            Loop.HandleAccepted(socket, now);
         }
 
         public void Accepted(Socket socket, Instant now) => AcceptedCount++;

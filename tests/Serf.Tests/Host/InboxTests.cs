@@ -14,7 +14,7 @@ public sealed class InboxTests
     [Fact]
     public void Items_come_out_in_the_order_they_went_in()
     {
-        Inbox inbox = new(8);
+        NodeMailbox inbox = new(8);
         for (int round = 0; round < 5; round++)
         {
             for (int number = 0; number < 8; number++)
@@ -35,7 +35,7 @@ public sealed class InboxTests
     [Fact]
     public void A_wait_ends_with_its_time()
     {
-        Inbox inbox = new(8);
+        NodeMailbox inbox = new(8);
         long start = Stopwatch.GetTimestamp();
 
         inbox.Wait(TimeSpan.FromMilliseconds(20));
@@ -46,7 +46,7 @@ public sealed class InboxTests
     [Fact]
     public void A_wait_may_be_a_fraction_of_a_millisecond()
     {
-        Inbox inbox = new(8);
+        NodeMailbox inbox = new(8);
         double[] milliseconds = new double[100];
         for (int count = 0; count < milliseconds.Length; count++)
         {
@@ -63,7 +63,7 @@ public sealed class InboxTests
     [Fact]
     public void A_wait_ends_at_once_when_an_item_is_there()
     {
-        Inbox inbox = new(8);
+        NodeMailbox inbox = new(8);
         inbox.Post(NewItem(0));
         long start = Stopwatch.GetTimestamp();
 
@@ -79,7 +79,7 @@ public sealed class InboxTests
     public void Several_producers_that_wait_for_room_lose_nothing_and_keep_their_order(int capacity, int producerCount)
     {
         const int Each = 100_000;
-        Inbox inbox = new(capacity);
+        NodeMailbox inbox = new(capacity);
         Thread[] producers = new Thread[producerCount];
         for (int producer = 0; producer < producerCount; producer++)
         {
@@ -123,8 +123,8 @@ public sealed class InboxTests
     [Fact]
     public void A_sleeping_consumer_is_woken_by_every_single_item()
     {
-        Inbox there = new(4);
-        Inbox back = new(4);
+        NodeMailbox there = new(4);
+        NodeMailbox back = new(4);
         Thread echo = new(() =>
         {
             for (int number = 0; number < 20_000; number++)
@@ -148,7 +148,7 @@ public sealed class InboxTests
     public void Many_patient_items_wake_a_sleeping_consumer(int capacity)
     {
         const int Count = 1000;
-        Inbox inbox = new(capacity);
+        NodeMailbox inbox = new(capacity);
         Thread producer = new(() =>
         {
             for (int number = 0; number < Count; number++)
@@ -170,7 +170,7 @@ public sealed class InboxTests
     [Fact]
     public void Closing_lets_a_waiting_producer_go()
     {
-        Inbox inbox = new(2);
+        NodeMailbox inbox = new(2);
         inbox.Post(NewItem(0));
         inbox.Post(NewItem(1));
         Thread producer = new(() => inbox.Post(NewItem(2)));
@@ -181,7 +181,7 @@ public sealed class InboxTests
         Assert.True(producer.Join(Patience));
     }
 
-    private static int TakeOne(Inbox inbox)
+    private static int TakeOne(NodeMailbox inbox)
     {
         long start = Stopwatch.GetTimestamp();
         Action<Instant>? item;

@@ -126,7 +126,7 @@ public sealed class NodeEffectsTests
         Assert.Equal("accepted", far.Next());
         Assert.Equal("ended 1001", far.Next());
         farNode.Loop.Post(_ => farNode.Effects.CloseStream(RecordingPeer.NewId(1001)));
-        Assert.Empty(near.Happened);
+        Assert.Empty(near.SerfEvent);
     }
 
     [Fact]
@@ -226,7 +226,7 @@ public sealed class NodeEffectsTests
         // Before the timer is created, because its deadline counts from then.
         long start = Stopwatch.GetTimestamp();
         OneShot timer = new(done);
-        NodeLoop loop = new(timer, new Inbox());
+        NodeLoop loop = new(timer, new NodeMailbox());
         loop.Start();
 
         Assert.True(done.WaitOne(TestNode.Patience));

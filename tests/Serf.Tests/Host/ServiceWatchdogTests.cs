@@ -41,7 +41,7 @@ public sealed class ServiceWatchdogTests
         using AutoResetEvent pinged = new(false);
         using ManualResetEventSlim hangs = new(false);
         using ManualResetEventSlim release = new(false);
-        Inbox inbox = new();
+        NodeMailbox inbox = new();
         NodeLoop loop = new(new ServiceWatchdog(() => pinged.Set(), TimeSpan.FromMilliseconds(40)), inbox);
         loop.Start();
         Assert.True(pinged.WaitOne(_patience));

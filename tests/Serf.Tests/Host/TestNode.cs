@@ -19,7 +19,7 @@ internal sealed class TestNode : IDisposable, ILoopTimer, ILog
         Assert.True(NodeAddress.TryParseIp(ip, 0, out NodeAddress bind));
         GossipSockets sockets = GossipSockets.Open(bind);
         Address = sockets.Address;
-        Inbox inbox = new();
+        NodeMailbox inbox = new();
         Effects = new NodeEffects(sockets, inbox, this);
         Loop = new NodeLoop(this, inbox);
         Loop.Add(Effects);
@@ -43,7 +43,7 @@ internal sealed class TestNode : IDisposable, ILoopTimer, ILog
     {
     }
 
-    public void Write(LogLevel level, string text) => Peer.Happened.Add("log " + text);
+    public void Write(LogLevel level, string text) => Peer.SerfEvent.Add("log " + text);
 
     public void Dispose()
     {
@@ -57,42 +57,42 @@ internal class RecordingPeer : IGossipNode
 {
     private ulong _acceptedCount;
 
-    public BlockingCollection<string> Happened { get; } = [];
+    public BlockingCollection<string> SerfEvent { get; } = [];
 
     public TestNode Node { get; set; } = null!;
 
     /// <summary>Waits for the next call.</summary>
     public string Next()
     {
-        Assert.True(Happened.TryTake(out string? happened, TestNode.Patience), "nothing happened");
-        return happened!;
+        Assert.True(SerfEvent.TryTake(out string? serfEvent, TestNode.Patience), "nothing happened");
+        return serfEvent!;
     }
 
     public virtual void Receive(in NodeAddress source, ReadOnlySpan<byte> packet, Instant now) =>
-        Happened.Add($"packet {source} {packet.Length}");
+        SerfEvent.Add($"packet {source} {packet.Length}");
 
     /// <summary>The remote address of the last accepted connection.</summary>
     public NodeAddress StreamSource { get; private set; }
 
-    public virtual void Refused(in NodeAddress address, Instant now) => Happened.Add($"refused {address}");
+    public virtual void Refused(in NodeAddress address, Instant now) => SerfEvent.Add($"refused {address}");
 
     public virtual StreamId StreamAccepted(in NodeAddress source, Instant now)
     {
         StreamSource = source;
-        Happened.Add("accepted");
+        SerfEvent.Add("accepted");
         return NewId(1000 + Interlocked.Increment(ref _acceptedCount));
     }
 
     public virtual void StreamConnected(StreamId stream, Instant now, in NodeAddress local) =>
-        Happened.Add($"connected {Number(stream)}");
+        SerfEvent.Add($"connected {Number(stream)}");
 
     public virtual void StreamReceived(StreamId stream, ReadOnlySpan<byte> bytes, Instant now) =>
-        Happened.Add($"received {Number(stream)} {bytes.Length}");
+        SerfEvent.Add($"received {Number(stream)} {bytes.Length}");
 
-    public virtual void StreamEnded(StreamId stream, Instant now) => Happened.Add($"ended {Number(stream)}");
+    public virtual void StreamEnded(StreamId stream, Instant now) => SerfEvent.Add($"ended {Number(stream)}");
 
     public virtual void StreamFailed(StreamId stream, string reason, Instant now, bool isRefused) =>
-        Happened.Add($"{(isRefused ? "refused" : "failed")} {Number(stream)} {reason}");
+        SerfEvent.Add($"{(isRefused ? "refused" : "failed")} {Number(stream)} {reason}");
 
     public static StreamId NewId(ulong number) => new((long)number);
 

@@ -14,44 +14,44 @@ public sealed class EventFeedTests
     [Fact]
     public void Events_changes_and_runs_come_as_they_are_wanted()
     {
-        HttpBed all = new();
+        HttpFixture all = new();
         all.Get("/v1/events?type=*,run");
-        UserEvent deploy = Happened(1, "deploy", "v1");
+        UserEvent deploy = SerfEvent(1, "deploy", "v1");
         all.Deliver(deploy);
-        all.Feeds.Take(SerfEventKind.MemberFailed, Member("db1"));
-        all.Feeds.Take(new HistoryEntry(5, HistoryEntry.Run, "", deploy.Id, Command: "./deploy.sh"));
+        all.Feeds.Publish(SerfEventKind.MemberFailed, Member("db1"));
+        all.Feeds.Publish(new HistoryEntry(5, HistoryEntry.Run, "", deploy.Id, Command: "./deploy.sh"));
         Assert.Equal(["user deploy", "member-failed db1", "run ./deploy.sh"], Read(all));
 
-        HttpBed some = new();
+        HttpFixture some = new();
         some.Get("/v1/events?type=user:deploy,member-join");
-        some.Deliver(Happened(1, "deploy"));
-        some.Deliver(Happened(2, "other"));
-        some.Feeds.Take(SerfEventKind.MemberFailed, Member("db1"));
-        some.Feeds.Take(SerfEventKind.MemberJoin, Member("db1"));
-        some.Feeds.Take(new HistoryEntry(5, HistoryEntry.Run, "", deploy.Id, Command: "./deploy.sh"));
+        some.Deliver(SerfEvent(1, "deploy"));
+        some.Deliver(SerfEvent(2, "other"));
+        some.Feeds.Publish(SerfEventKind.MemberFailed, Member("db1"));
+        some.Feeds.Publish(SerfEventKind.MemberJoin, Member("db1"));
+        some.Feeds.Publish(new HistoryEntry(5, HistoryEntry.Run, "", deploy.Id, Command: "./deploy.sh"));
         Assert.Equal(["user deploy", "member-join db1"], Read(some));
     }
 
     [Fact]
     public void A_client_that_was_away_goes_on_behind_its_last_event()
     {
-        HttpBed bed = new();
-        UserEvent[] events = [.. Enumerable.Range(1, 4).Select(time => Happened((ulong)time, $"e{time}"))];
+        HttpFixture bed = new();
+        UserEvent[] events = [.. Enumerable.Range(1, 4).Select(time => SerfEvent((ulong)time, $"e{time}"))];
         Array.ForEach(events, bed.Deliver);
         string begun = bed.Get("/v1/events", $"Last-Event-ID: {events[1].Id}\n").Body;
-        bed.Deliver(Happened(5, "e5"));
+        bed.Deliver(SerfEvent(5, "e5"));
         Assert.Equal(["members", "user e3", "user e4", "user e5"], Read(bed, begun));
     }
 
     [Fact]
     public void A_new_client_may_begin_with_the_last_events()
     {
-        HttpBed bed = new();
-        Array.ForEach([1, 2, 3], time => bed.Deliver(Happened((ulong)time, $"e{time}")));
+        HttpFixture bed = new();
+        Array.ForEach([1, 2, 3], time => bed.Deliver(SerfEvent((ulong)time, $"e{time}")));
         string begun = bed.Get("/v1/events?members=true&recent=2").Body;
-        bed.Deliver(Happened(4, "e4"));
+        bed.Deliver(SerfEvent(4, "e4"));
         Assert.Equal(["members", "user e2", "user e3", "user e4"], Read(bed, begun));
-        Assert.Equal(400, new HttpBed().Get("/v1/events?recent=1001").Status);
+        Assert.Equal(400, new HttpFixture().Get("/v1/events?recent=1001").Status);
     }
 
     [Theory]
@@ -61,10 +61,10 @@ public sealed class EventFeedTests
     [InlineData("restart", 1, "")]
     public void Recent_counts_only_the_events_that_pass_the_filter(string name, int count, string expected)
     {
-        HttpBed bed = new();
-        Array.ForEach([1, 2, 3, 4, 5, 6], time => bed.Deliver(Happened((ulong)time, time % 2 == 1 ? "deploy" : "other")));
+        HttpFixture bed = new();
+        Array.ForEach([1, 2, 3, 4, 5, 6], time => bed.Deliver(SerfEvent((ulong)time, time % 2 == 1 ? "deploy" : "other")));
         string begun = bed.Get($"/v1/events?type=user:{name}&recent={count}").Body;
-        bed.Deliver(Happened(7, name));
+        bed.Deliver(SerfEvent(7, name));
         Assert.Equal([.. expected.Split(',', StringSplitOptions.RemoveEmptyEntries), $"user {name}"], Read(bed, begun));
     }
 
@@ -74,26 +74,26 @@ public sealed class EventFeedTests
     [InlineData("per_name=10&type=user:deploy", "deploy,deploy,deploy")]
     public void Other_names_do_not_hide_the_last_events_of_a_name(string query, string expected)
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         for (ulong time = 1; time <= 3 * Limits.HistoryCountMax; time++)
         {
-            bed.Deliver(Happened(time, time <= 3 ? "deploy" : "job"));
+            bed.Deliver(SerfEvent(time, time <= 3 ? "deploy" : "job"));
         }
 
         string begun = bed.Get("/v1/events?" + query).Body;
-        bed.Deliver(Happened(9000, "deploy"));
+        bed.Deliver(SerfEvent(9000, "deploy"));
         Assert.Equal([.. expected.Split(',').Select(name => "user " + name), "user deploy"], Read(bed, begun));
     }
 
     [Fact]
     public void The_name_that_was_used_least_recently_is_forgotten()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         string[] others = [.. Enumerable.Range(1, Limits.HttpEventNameCountMax).Select(number => $"e{number}")];
         string[] names = ["deploy", .. others[..^1], "deploy", others[^1]];
         for (int index = 0; index < names.Length; index++)
         {
-            bed.Deliver(Happened((ulong)index + 1, names[index]));
+            bed.Deliver(SerfEvent((ulong)index + 1, names[index]));
         }
 
         Assert.Equal(names[2..].Select(name => "user " + name), Read(bed, bed.Get("/v1/events?per_name=1").Body));
@@ -102,8 +102,8 @@ public sealed class EventFeedTests
     [Fact]
     public void A_past_event_has_the_time_at_which_it_came()
     {
-        HttpBed bed = new();
-        bed.Deliver(Happened(1, "deploy"));
+        HttpFixture bed = new();
+        bed.Deliver(SerfEvent(1, "deploy"));
         string begun = bed.Get("/v1/events?recent=1").Body;
         Assert.Contains("\"time\":\"1970-01-01T00:00:00.005Z\"", begun, StringComparison.Ordinal);
     }
@@ -113,23 +113,23 @@ public sealed class EventFeedTests
     [InlineData(2)]
     public void A_client_that_has_got_no_event_goes_on_where_it_was(int earlierCount)
     {
-        HttpBed bed = new();
-        Array.ForEach([.. Enumerable.Range(1, earlierCount)], time => bed.Deliver(Happened((ulong)time, "old")));
+        HttpFixture bed = new();
+        Array.ForEach([.. Enumerable.Range(1, earlierCount)], time => bed.Deliver(SerfEvent((ulong)time, "old")));
         string begun = bed.Get("/v1/events?type=user&members=true").Body;
         string id = begun.Split("id: ")[1].Split('\n')[0];
         bed.Session.Closed();
 
-        HttpBed again = new(bed);
-        again.Deliver(Happened(7, "missed"));
+        HttpFixture again = new(bed);
+        again.Deliver(SerfEvent(7, "missed"));
         Assert.Equal(["user missed"], Read(again, again.Get("/v1/events?type=user", $"Last-Event-ID: {id}\n").Body));
     }
 
     [Fact]
     public void A_client_learns_how_far_it_is_from_events_that_it_does_not_want()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         bed.Get("/v1/events?type=user:deploy");
-        UserEvent other = Happened(3, "other");
+        UserEvent other = SerfEvent(3, "other");
         bed.Deliver(other);
         bed.Pass(TimeSpan.FromSeconds(1));
         Assert.Contains($"\r\nid: {other.Id}\n\n\r\n", bed.Take(), StringComparison.Ordinal);
@@ -138,13 +138,13 @@ public sealed class EventFeedTests
     [Fact]
     public void A_gap_is_an_event_of_its_own()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         for (ulong time = 10; time < 10 + Limits.HistoryCountMax; time++)
         {
-            bed.Deliver(Happened(time, $"e{time}"));
+            bed.Deliver(SerfEvent(time, $"e{time}"));
         }
 
-        string begun = bed.Get("/v1/events?type=user", $"Last-Event-ID: {Happened(5, "old").Id}\n").Body;
+        string begun = bed.Get("/v1/events?type=user", $"Last-Event-ID: {SerfEvent(5, "old").Id}\n").Body;
         List<string> found = Read(bed, begun);
         Assert.Equal(["gap", "user e10"], found[..2]);
         Assert.Equal(Limits.HistoryCountMax + 1, found.Count);
@@ -156,13 +156,13 @@ public sealed class EventFeedTests
     public void A_client_that_catches_up_too_slowly_learns_of_the_gap(bool isLastKnown)
     {
         const int Count = Limits.HistoryCountMax + 3;
-        HttpBed bed = new();
-        UserEvent last = Happened(5, "old");
+        HttpFixture bed = new();
+        UserEvent last = SerfEvent(5, "old");
         for (ulong time = 10; time < 10 + Count; time++)
         {
-            UserEvent happened = Happened(time, "before");
-            bed.Deliver(happened);
-            last = isLastKnown ? happened : last;
+            UserEvent userEvent = SerfEvent(time, "before");
+            bed.Deliver(userEvent);
+            last = isLastKnown ? userEvent : last;
         }
 
         bed.Output.PendingSize = Limits.RpcStreamSizeKept;
@@ -170,7 +170,7 @@ public sealed class EventFeedTests
         Assert.Equal(isLastKnown ? 0 : 1, begun.Count(record => record == "gap"));
         for (ulong time = 2000; time < 2000 + Count; time++)
         {
-            bed.Deliver(Happened(time, "after"));
+            bed.Deliver(SerfEvent(time, "after"));
         }
 
         bed.Output.PendingSize = 0;
@@ -183,14 +183,14 @@ public sealed class EventFeedTests
     [Fact]
     public void A_sender_is_named_as_soon_as_it_is_a_member()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         EventOrigin origin = new(EventOrigin.HashOf("db1"u8), 0, 0, 0);
         bed.Get("/v1/events?type=user");
         bed.Deliver(new UserEvent(1, ByteString.FromText("a"), null, coalesce: false) { Origin = origin });
         Assert.DoesNotContain("sender", bed.Take(), StringComparison.Ordinal);
 
         bed.Agent.MemberList.Add(Member("db1"));
-        bed.Feeds.Take(SerfEventKind.MemberJoin, Member("db1"));
+        bed.Feeds.Publish(SerfEventKind.MemberJoin, Member("db1"));
         bed.Deliver(new UserEvent(2, ByteString.FromText("b"), null, coalesce: false) { Origin = origin });
         Assert.Contains("\"sender\":\"db1\"", bed.Take(), StringComparison.Ordinal);
     }
@@ -198,10 +198,10 @@ public sealed class EventFeedTests
     [Fact]
     public void An_event_that_came_in_another_order_elsewhere_is_sent_again()
     {
-        HttpBed bed = new();
-        UserEvent last = Happened(7, "last");
-        bed.Deliver(Happened(6, "before"));
-        bed.Deliver(Happened(7, "beside"));
+        HttpFixture bed = new();
+        UserEvent last = SerfEvent(7, "last");
+        bed.Deliver(SerfEvent(6, "before"));
+        bed.Deliver(SerfEvent(7, "beside"));
         bed.Deliver(last);
         string begun = bed.Get("/v1/events?type=user", $"Last-Event-ID: {last.Id}\n").Body;
         Assert.Equal(["user beside"], Read(bed, begun));
@@ -210,26 +210,26 @@ public sealed class EventFeedTests
     [Fact]
     public void A_slow_client_gets_everything_later_and_the_members_as_they_are()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         bed.Get("/v1/events");
         bed.Output.PendingSize = Limits.RpcStreamSizeKept;
-        bed.Deliver(Happened(1, "a"));
-        bed.Feeds.Take(SerfEventKind.MemberJoin, Member("db1"));
-        bed.Feeds.Take(SerfEventKind.MemberFailed, Member("db1"));
-        bed.Deliver(Happened(2, "b"));
+        bed.Deliver(SerfEvent(1, "a"));
+        bed.Feeds.Publish(SerfEventKind.MemberJoin, Member("db1"));
+        bed.Feeds.Publish(SerfEventKind.MemberFailed, Member("db1"));
+        bed.Deliver(SerfEvent(2, "b"));
         Assert.False(bed.Session.SendLate(bed.Now));
         Assert.Equal("", bed.Take());
 
         bed.Output.PendingSize = 0;
         Assert.True(bed.Session.SendLate(bed.Now));
-        bed.Deliver(Happened(3, "c"));
+        bed.Deliver(SerfEvent(3, "c"));
         Assert.Equal(["members", "user a", "user b", "user c"], Read(bed));
     }
 
     [Fact]
     public void A_silent_stream_shows_that_it_lives()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         bed.Get("/v1/events");
         bed.Pass(TimeSpan.FromSeconds(1));
         bed.Take();
@@ -246,25 +246,25 @@ public sealed class EventFeedTests
     [InlineData(false)]
     public void A_slow_client_learns_how_many_results_it_has_lost(bool isIdle)
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         bed.Get("/v1/events?type=run,done");
         bed.Output.PendingSize = Limits.RpcStreamSizeKept;
-        bed.Feeds.Take(new HistoryEntry(5, HistoryEntry.Run, "", Command: "lost"));
-        bed.Feeds.Take(new HistoryEntry(5, HistoryEntry.Done, ""));
+        bed.Feeds.Publish(new HistoryEntry(5, HistoryEntry.Run, "", Command: "lost"));
+        bed.Feeds.Publish(new HistoryEntry(5, HistoryEntry.Done, ""));
         Assert.False(bed.Session.SendLate(bed.Now));
 
         bed.Output.PendingSize = 0;
         Assert.True(!isIdle || bed.Session.SendLate(bed.Now));
         string early = bed.Take();
         Assert.Equal(isIdle, early.Length > 0);
-        bed.Feeds.Take(new HistoryEntry(5, HistoryEntry.Run, "", Command: "next"));
+        bed.Feeds.Publish(new HistoryEntry(5, HistoryEntry.Run, "", Command: "next"));
         string text = early + bed.Take();
         Assert.Contains("""{"event":"gap","lost_results":2}""", text, StringComparison.Ordinal);
         Assert.Equal(["gap", "run next"], Read(bed, text));
     }
 
     // The kind of each record, with its name.
-    private static List<string> Read(HttpBed bed, string begun = "")
+    private static List<string> Read(HttpFixture bed, string begun = "")
     {
         List<string> found = [];
         foreach (string line in (begun + bed.Take()).Split('\n').Where(line => line.StartsWith("data: ", StringComparison.Ordinal)))
@@ -283,7 +283,7 @@ public sealed class EventFeedTests
         return found;
     }
 
-    private static UserEvent Happened(ulong time, string name, string payload = "") =>
+    private static UserEvent SerfEvent(ulong time, string name, string payload = "") =>
         new(time, ByteString.FromText(name), payload.Length == 0 ? null : ByteText.ToBytes(payload), coalesce: false);
 
     private static MemberInfo Member(string name) => new(

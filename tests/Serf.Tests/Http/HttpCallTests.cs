@@ -47,7 +47,7 @@ public sealed class HttpCallTests
 
         (string Status, string Calls) Try(string headers, bool allowsControl)
         {
-            HttpBed bed = new("secret", allowsControl: allowsControl);
+            HttpFixture bed = new("secret", allowsControl: allowsControl);
             bed.Put("web1");
             bed.Put("db/1", MemberStatus.Failed);
             string answer = bed.Send($"{line} HTTP/1.1\n{headers}Content-Length: {body.Length}\n\n{body}");
@@ -66,7 +66,7 @@ public sealed class HttpCallTests
     [InlineData("/v1/keys/install", "AAAA")]
     public void A_call_with_a_mistake_does_nothing(string path, string body)
     {
-        HttpBed bed = new(allowsControl: true);
+        HttpFixture bed = new(allowsControl: true);
         string answer = bed.Send($"POST {path} HTTP/1.1\nHost: web1\nContent-Length: {body.Length}\n\n{body}");
         Assert.StartsWith("HTTP/1.1 400 ", answer, StringComparison.Ordinal);
         Assert.Empty(bed.Agent.Calls);
@@ -75,7 +75,7 @@ public sealed class HttpCallTests
     [Fact]
     public void A_call_that_fails_has_the_reason()
     {
-        HttpBed bed = new(allowsControl: true);
+        HttpFixture bed = new(allowsControl: true);
         Assert.Equal(
             (409, "{\"error\":\"the agent has reached only itself\"}\n"), bed.Get("/v1/join?address=a", method: "POST"));
         bed.Agent.JoinCount = 2;
@@ -96,7 +96,7 @@ public sealed class HttpCallTests
 
         static string Results(string parameters)
         {
-            HttpBed bed = new();
+            HttpFixture bed = new();
             bed.Send($"GET /v1/events/{Id}{parameters} HTTP/1.0\n\n");
             Report(bed, "idle", RunState.NoHandler);
             Report(bed, "good", RunState.Waiting);
@@ -116,7 +116,7 @@ public sealed class HttpCallTests
     [InlineData(RunState.Waiting, "true")]
     public void A_node_without_results_counts_unless_the_event_is_an_item(RunState other, string counted)
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         bed.Send($"GET /v1/events/{Id} HTTP/1.0\n\n");
         Report(bed, "idle", RunState.Waiting);
         Report(bed, "old", RunState.Foreign);
@@ -131,7 +131,7 @@ public sealed class HttpCallTests
     [Fact]
     public void An_event_that_no_node_knows_is_an_error_long_before_the_wait_is_over()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         bed.Put("a");
         bed.Put("b");
         bed.Put("c", MemberStatus.Failed);
@@ -150,7 +150,7 @@ public sealed class HttpCallTests
     [Fact]
     public void Results_that_come_after_a_head_do_not_get_into_the_next_answer()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         bed.Send($"HEAD /v1/events/{Id}?wait=5m HTTP/1.1\nHost: web1\n\n");
         Report(bed, "a", RunState.Waiting);
         Assert.StartsWith("HTTP/1.1 200 ", bed.Take(), StringComparison.Ordinal);
@@ -168,7 +168,7 @@ public sealed class HttpCallTests
     [InlineData("quiet", "")]
     public void The_history_of_a_node_has_what_concerns_it(string node, string kinds)
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         Array.ForEach(["web1", "db1", "quiet"], name => bed.Put(name));
         bed.Agent.Entries.AddRange(
         [
@@ -191,7 +191,7 @@ public sealed class HttpCallTests
     public void A_wait_ends_when_its_own_list_changes()
     {
         const string Web = "/v1/members?tag=role=web&status=alive&wait=20s&version=";
-        HttpBed bed = new();
+        HttpFixture bed = new();
         bed.Put("web1", tags: "role=web");
         string version = JsonNode.Parse(bed.Get(Web + "0").Body)!["version"]!.GetValue<string>();
 
@@ -215,22 +215,22 @@ public sealed class HttpCallTests
     [InlineData("/v1/history?follow=true")]
     public void Clients_that_wait_share_the_limit_of_those_that_follow_events(string path)
     {
-        HttpBed first = new();
+        HttpFixture first = new();
         first.Get(path);
         for (int number = 1; number < Limits.HttpFeedCountMax; number++)
         {
-            Assert.Equal(200, new HttpBed(first).Get("/v1/events").Status);
+            Assert.Equal(200, new HttpFixture(first).Get("/v1/events").Status);
         }
 
-        Assert.Equal(503, new HttpBed(first).Get(path).Status);
+        Assert.Equal(503, new HttpFixture(first).Get(path).Status);
         first.Session.Closed();
-        Assert.Equal(200, new HttpBed(first).Get(path).Status);
+        Assert.Equal(200, new HttpFixture(first).Get(path).Status);
     }
 
     [Fact]
     public void Targets_have_valid_labels_and_keep_failed_members()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         bed.Put("a", MemberStatus.Failed, "d-c=eu", "d.c=us");
         bed.Put("b", MemberStatus.Left);
         Assert.Equal(
@@ -238,7 +238,7 @@ public sealed class HttpCallTests
             + "\"__meta_serf_status\":\"failed\",\"__meta_serf_tag_d_c\":\"eu\"}}]\n",
             bed.Get("/v1/targets?port=9100").Body);
         Assert.Equal("[]\n", bed.Get("/v1/targets?port=9100&status=alive").Body);
-        bed.Agent.Obstacle = "joining";
+        bed.Agent.NotReadyReason = "joining";
         Assert.Equal(503, bed.Get("/v1/targets?port=9100").Status);
     }
 
@@ -249,7 +249,7 @@ public sealed class HttpCallTests
     [InlineData("OPTIONS *", 200, "GET, HEAD, POST, OPTIONS")]
     public void The_methods_of_a_path_are_named(string line, int status, string methods)
     {
-        HttpBed bed = new(allowsControl: true);
+        HttpFixture bed = new(allowsControl: true);
         string answer = bed.Send(line + " HTTP/1.1\nHost: web1\n\n");
         Assert.StartsWith($"HTTP/1.1 {status} ", answer, StringComparison.Ordinal);
         Assert.Contains($"\r\nAllow: {methods}\r\n", answer, StringComparison.Ordinal);
@@ -263,12 +263,12 @@ public sealed class HttpCallTests
     [InlineData("http://web1/healthz", "Host: evil.example\nOrigin: http://evil.example\n", 403)]
     public void The_host_of_a_whole_address_takes_the_place_of_the_header(string target, string headers, int status) =>
         Assert.StartsWith(
-            $"HTTP/1.1 {status} ", new HttpBed().Send($"GET {target} HTTP/1.1\n{headers}\n"), StringComparison.Ordinal);
+            $"HTTP/1.1 {status} ", new HttpFixture().Send($"GET {target} HTTP/1.1\n{headers}\n"), StringComparison.Ordinal);
 
     [Fact]
     public void An_old_client_gets_no_word_before_its_body()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         Assert.Equal("", bed.Send("POST /v1/event/a HTTP/1.0\nExpect: 100-continue\nContent-Length: 1\n\n"));
         Assert.StartsWith("HTTP/1.1 200 ", bed.Send("1"), StringComparison.Ordinal);
     }
@@ -276,20 +276,20 @@ public sealed class HttpCallTests
     [Fact]
     public void A_client_that_has_closed_its_side_gets_its_answer()
     {
-        HttpBed bed = new(allowsControl: true) { Agent = { IsSlow = true } };
+        HttpFixture bed = new(allowsControl: true) { Agent = { IsSlow = true } };
         Assert.Equal("", bed.Send("POST /v1/leave HTTP/1.1\nHost: web1\n\n"));
         Assert.True(bed.Session.EndInput());
         bed.Pass(TimeSpan.FromSeconds(1));
         bed.Agent.Complete();
         Assert.Matches("(?s)^HTTP/1.1 200 .*Connection: close.*\r\n\r\n{}\n$", bed.Take());
         Assert.True(bed.Output.IsClosed);
-        Assert.False(new HttpBed().Session.EndInput());
+        Assert.False(new HttpFixture().Session.EndInput());
     }
 
     [Fact]
     public void A_silent_answer_gets_a_space_before_a_proxy_ends_it()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         bed.Send("POST /v1/event/a?wait=5m HTTP/1.0\n\n");
         string sent = "";
         for (int second = 0; second < 70; second++)
@@ -302,7 +302,7 @@ public sealed class HttpCallTests
         Assert.Equal("  ", sent);
     }
 
-    private static void Report(HttpBed bed, string node, RunState state, string failure = "") =>
+    private static void Report(HttpFixture bed, string node, RunState state, string failure = "") =>
         bed.Agent.LastRuns!.Reported(
             ByteString.FromText(node),
             new EventReport(state, state == RunState.Ended ? [new("./a", 1, failure, default, 1, [], true)] : []));

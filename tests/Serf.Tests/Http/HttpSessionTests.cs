@@ -15,7 +15,7 @@ public sealed class HttpSessionTests
     [Fact]
     public void Requests_that_come_together_or_in_pieces_are_answered_in_their_order()
     {
-        HttpBed bed = new() { Agent = { Obstacle = "joining 10.0.0.1" } };
+        HttpFixture bed = new() { Agent = { NotReadyReason = "joining 10.0.0.1" } };
 
         string both = bed.Send(Health + "GET /readyz HTTP/1.1\nHost: web1\n\n");
         Assert.Matches("(?s)^HTTP/1.1 200 OK\r\n.*\r\n\r\nok\nHTTP/1.1 503 .*\r\n\r\njoining 10.0.0.1\n$", both);
@@ -28,7 +28,7 @@ public sealed class HttpSessionTests
     [Fact]
     public void Empty_lines_before_each_request_are_ignored()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         for (int number = 0; number < 3; number++)
         {
             Assert.StartsWith("HTTP/1.1 200 ", bed.Send("\n\n\n\n" + Health), StringComparison.Ordinal);
@@ -66,7 +66,7 @@ public sealed class HttpSessionTests
     [InlineData("\u0081\u00a7Command", 400)]
     public void A_malformed_request_is_refused_and_ends_the_connection(string request, int status)
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
 
         string answer = bed.Send(request);
 
@@ -79,7 +79,7 @@ public sealed class HttpSessionTests
     [Fact]
     public void A_head_has_a_limit_also_before_its_end()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         Assert.StartsWith(
             "HTTP/1.1 431 ", bed.Send("GET /" + new string('a', Limits.HttpHeadSizeMax)), StringComparison.Ordinal);
     }
@@ -119,7 +119,7 @@ public sealed class HttpSessionTests
     [InlineData("/v1/targets?port=1&status=dead", "GET", 400)]
     public void A_wrong_request_is_refused_and_the_next_one_is_served(string path, string method, int status)
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         (int found, string body) = bed.Get(path, method: method);
         Assert.Equal(status, found);
         Assert.NotEmpty(JsonDocument.Parse(body).RootElement.GetProperty("error").GetString()!);
@@ -137,9 +137,9 @@ public sealed class HttpSessionTests
     [InlineData("", 421)]
     public void The_header_host_must_name_this_node(string host, int status)
     {
-        string answer = new HttpBed().Send($"GET /healthz HTTP/1.1\nHost: {host}\n\n");
+        string answer = new HttpFixture().Send($"GET /healthz HTTP/1.1\nHost: {host}\n\n");
         Assert.StartsWith($"HTTP/1.1 {status} ", answer, StringComparison.Ordinal);
-        string byFile = new HttpBed(isFile: true).Send($"GET /healthz HTTP/1.1\nHost: {host}\n\n");
+        string byFile = new HttpFixture(isFile: true).Send($"GET /healthz HTTP/1.1\nHost: {host}\n\n");
         Assert.StartsWith("HTTP/1.1 200 ", byFile, StringComparison.Ordinal);
     }
 
@@ -150,7 +150,7 @@ public sealed class HttpSessionTests
     [InlineData("http://evil.example", 403)]
     [InlineData("null", 403)]
     public void A_page_of_another_site_is_refused(string origin, int status) =>
-        Assert.Equal(status, new HttpBed().Get("/v1/members", $"Origin: {origin}\n").Status);
+        Assert.Equal(status, new HttpFixture().Get("/v1/members", $"Origin: {origin}\n").Status);
 
     [Theory]
     [InlineData("http://10.0.0.5:8080", 200)]
@@ -158,12 +158,12 @@ public sealed class HttpSessionTests
     [InlineData("http://rebound.example", 403)]
     [InlineData("null", 403)]
     public void The_page_works_behind_a_proxy_under_the_names_that_Host_may_have(string origin, int status) =>
-        Assert.Equal(status, new HttpBed().Get("/v1/members", $"Origin: {origin}\nSerf-Page: 1\n").Status);
+        Assert.Equal(status, new HttpFixture().Get("/v1/members", $"Origin: {origin}\nSerf-Page: 1\n").Status);
 
     [Fact]
     public void The_token_guards_everything_but_health_and_the_page()
     {
-        HttpBed bed = new("secret");
+        HttpFixture bed = new("secret");
         foreach (string path in (string[])["/", "/healthz", "/readyz"])
         {
             Assert.Equal(200, bed.Get(path).Status);
@@ -184,7 +184,7 @@ public sealed class HttpSessionTests
     [Fact]
     public void A_token_waits_after_many_wrong_ones()
     {
-        HttpBed bed = new("secret");
+        HttpFixture bed = new("secret");
         for (int number = 0; number < Limits.RpcTokenMissCountMax; number++)
         {
             Assert.Equal(401, bed.Get("/v1/members", $"Authorization: Bearer no{number}\n").Status);
@@ -201,7 +201,7 @@ public sealed class HttpSessionTests
     [Fact]
     public void An_event_is_sent_with_its_body()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         string answer = bed.Send(
             "POST /v1/event/de%20ploy?coalesce=false HTTP/1.1\nHost: web1\nContent-Length: 2\n\nv1" + Health);
 
@@ -216,7 +216,7 @@ public sealed class HttpSessionTests
     [Fact]
     public void A_client_that_waits_for_a_word_before_its_body_gets_one()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         const string Head = "POST /v1/event/a HTTP/1.1\nHost: web1\nExpect: 100-continue\nContent-Length: 2\n\n";
         Assert.Equal("HTTP/1.1 100 Continue\r\n\r\n", bed.Send(Head));
         Assert.Equal("", bed.Send("v"));
@@ -224,15 +224,15 @@ public sealed class HttpSessionTests
     }
 
     [Theory]
-    [InlineData("event", EventRefusalKind.Invalid, 400)]
-    [InlineData("event", EventRefusalKind.Overload, 503)]
-    [InlineData("event", EventRefusalKind.Unwritten, 507)]
-    [InlineData("query", EventRefusalKind.Invalid, 400)]
-    [InlineData("query", EventRefusalKind.Overload, 503)]
+    [InlineData("event", EventRejectionKind.Invalid, 400)]
+    [InlineData("event", EventRejectionKind.Overload, 503)]
+    [InlineData("event", EventRejectionKind.Unwritten, 507)]
+    [InlineData("query", EventRejectionKind.Invalid, 400)]
+    [InlineData("query", EventRejectionKind.Overload, 503)]
     public void The_status_shows_who_can_help_a_request_that_was_refused(
-        string place, EventRefusalKind kind, int status)
+        string place, EventRejectionKind kind, int status)
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         bed.Agent.Refusal = "no room";
         bed.Agent.RefusalKind = kind;
         Assert.Equal(
@@ -242,8 +242,8 @@ public sealed class HttpSessionTests
     [Fact]
     public void An_event_whose_results_cannot_be_awaited_is_not_sent()
     {
-        HttpBed bed = new();
-        bed.Agent.Obstacle = "no route to host";
+        HttpFixture bed = new();
+        bed.Agent.NotReadyReason = "no route to host";
         Assert.Equal(
             (503, "{\"error\":\"the agent has not joined its cluster yet: no route to host\"}\n"),
             bed.Get("/v1/event/a?wait=3s", "Content-Length: 0\n", "POST"));
@@ -260,17 +260,17 @@ public sealed class HttpSessionTests
     public void A_proxy_is_told_to_pass_on_each_piece(string request)
     {
         Assert.Contains(
-            "\r\nX-Accel-Buffering: no\r\n", new HttpBed().Send(request + " HTTP/1.1\nHost: web1\n\n"),
+            "\r\nX-Accel-Buffering: no\r\n", new HttpFixture().Send(request + " HTTP/1.1\nHost: web1\n\n"),
             StringComparison.Ordinal);
         Assert.Contains(
-            "\r\nX-Accel-Buffering: no\r\n", new HttpBed().Send(request + " HTTP/1.0\n\n"),
+            "\r\nX-Accel-Buffering: no\r\n", new HttpFixture().Send(request + " HTTP/1.0\n\n"),
             StringComparison.Ordinal);
     }
 
     [Fact]
     public void Answers_to_a_query_come_one_by_one()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         bed.Put("a");
         string head = bed.Send("POST /v1/query/load?timeout=3s&node=a&tag=role=web&ack=true HTTP/1.1\nHost: web1\n\n");
         Assert.EndsWith("\r\nTransfer-Encoding: chunked\r\n\r\n", head, StringComparison.Ordinal);
@@ -293,7 +293,7 @@ public sealed class HttpSessionTests
     [Fact]
     public void A_client_that_goes_ends_its_query()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         bed.Get("/v1/query/load", method: "POST");
         bed.Session.Closed();
         Assert.Equal("abandon query", bed.Agent.Calls[^1]);
@@ -304,17 +304,17 @@ public sealed class HttpSessionTests
     [Fact]
     public void An_old_client_gets_no_pieces_and_the_end_of_the_connection()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         string answer = bed.Send("GET /v1/events?members=true HTTP/1.0\n\n");
         Assert.DoesNotContain("chunked", answer, StringComparison.Ordinal);
         Assert.Matches("\r\n\r\nid: .*\ndata: {\"event\":\"members\"", answer);
-        Assert.True(new HttpBed() is { } other && other.Send("GET /healthz HTTP/1.0\n\n").Length > 0 && other.Output.IsClosed);
+        Assert.True(new HttpFixture() is { } other && other.Send("GET /healthz HTTP/1.0\n\n").Length > 0 && other.Output.IsClosed);
     }
 
     [Fact]
     public void A_request_of_the_head_gets_no_body()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         Assert.Equal((200, ""), bed.Get("/healthz", method: "HEAD"));
         Assert.Equal((200, ""), bed.Get("/v1/events", method: "HEAD"));
         Assert.Equal((200, "ok\n"), bed.Get("/healthz"));
@@ -323,7 +323,7 @@ public sealed class HttpSessionTests
     [Fact]
     public void Slow_and_idle_connections_end()
     {
-        HttpBed slow = new();
+        HttpFixture slow = new();
         slow.Send("GET /heal");
         slow.Pass(TimeSpan.FromSeconds(9));
         Assert.Equal("", slow.Take());
@@ -331,7 +331,7 @@ public sealed class HttpSessionTests
         Assert.StartsWith("HTTP/1.1 408 ", slow.Take(), StringComparison.Ordinal);
         Assert.True(slow.Output.IsClosed);
 
-        HttpBed idle = new();
+        HttpFixture idle = new();
         idle.Get("/healthz");
         idle.Pass(TimeSpan.FromSeconds(119));
         Assert.False(idle.Output.IsClosed);
@@ -343,7 +343,7 @@ public sealed class HttpSessionTests
     [Fact]
     public void Many_requests_at_once_leave_the_node_time_in_between()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         string first = bed.Send(string.Concat(Enumerable.Repeat(Health, 3 * Limits.HttpTurnCountMax)));
         Assert.Equal(Limits.HttpTurnCountMax, Count(first));
         Assert.False(bed.Session.WantsInput);
@@ -360,23 +360,23 @@ public sealed class HttpSessionTests
     [Fact]
     public void Some_connections_are_left_for_health()
     {
-        HttpBed first = new();
+        HttpFixture first = new();
         first.Get("/v1/events");
         for (int number = 1; number < Limits.HttpFeedCountMax; number++)
         {
-            new HttpBed(first).Get("/v1/events");
+            new HttpFixture(first).Get("/v1/events");
         }
 
-        Assert.Equal(503, new HttpBed(first).Get("/v1/events").Status);
+        Assert.Equal(503, new HttpFixture(first).Get("/v1/events").Status);
         Assert.True(Limits.HttpFeedCountMax < Limits.HttpConnectionCountMax);
         first.Session.Closed();
-        Assert.Equal(200, new HttpBed(first).Get("/v1/events").Status);
+        Assert.Equal(200, new HttpFixture(first).Get("/v1/events").Status);
     }
 
     [Fact]
     public void Hostile_names_stay_text()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         byte[] name = [.. "</script>\"\n"u8, 0xFF, 0xC2, 0x9B];
         bed.Agent.MemberList.Add(new MemberInfo(
             new ByteString(name),
@@ -407,7 +407,7 @@ public sealed class HttpSessionTests
     [Fact]
     public void The_page_allows_only_its_own_script()
     {
-        HttpBed bed = new();
+        HttpFixture bed = new();
         string first = bed.Send("GET / HTTP/1.1\nHost: web1\n\n");
         string nonce = first.Split("script-src 'nonce-")[1].Split('\'')[0];
         Assert.Contains($"<script nonce=\"{nonce}\">", first, StringComparison.Ordinal);

@@ -11,7 +11,7 @@ namespace Serf.Tests.Http;
 
 public sealed class MetricsPageTests
 {
-    private readonly HttpBed _bed = new();
+    private readonly HttpFixture _bed = new();
 
     [Fact]
     public void A_handler_has_its_series_before_the_first_run()

@@ -22,11 +22,11 @@ public sealed class QueueCallTests
     [InlineData("/v1/resume", 403, "draining False")]
     public void A_change_needs_its_right_and_a_confirmation(string path, int statusWithoutControl, string call)
     {
-        HttpBed limited = NewBed(allowsControl: false);
+        HttpFixture limited = NewBed(allowsControl: false);
         Assert.Equal(statusWithoutControl, limited.Get(path, method: "POST").Status);
         Assert.Equal(statusWithoutControl == 200, limited.Agent.Calls.Count > 0);
 
-        HttpBed bed = NewBed();
+        HttpFixture bed = NewBed();
         Assert.Equal(400, bed.Get(path + "?bogus=1", method: "POST").Status);
         Assert.Empty(bed.Agent.Calls);
         Assert.Equal(200, bed.Get(path, method: "POST").Status);
@@ -52,7 +52,7 @@ public sealed class QueueCallTests
     [Fact]
     public void A_retry_of_all_jobs_is_no_success_if_one_is_refused()
     {
-        HttpBed bed = NewBed();
+        HttpFixture bed = NewBed();
         bed.Agent.Queues.Refusals[new EventId(1, 0xff)] = "it is not signed";
 
         Assert.Equal(
@@ -64,7 +64,7 @@ public sealed class QueueCallTests
     [Fact]
     public void A_retry_passes_its_signature_on()
     {
-        HttpBed bed = NewBed();
+        HttpFixture bed = NewBed();
         string signature = new('0', 2 * Signature.Size);
 
         Assert.Equal(200, bed.Get($"/v1/jobs/{Failed}/retry?signature={signature}", method: "POST").Status);
@@ -72,9 +72,9 @@ public sealed class QueueCallTests
         Assert.NotEqual(0UL, bed.Agent.Queues.LastRetry.Number);
     }
 
-    private static HttpBed NewBed(bool allowsControl = true)
+    private static HttpFixture NewBed(bool allowsControl = true)
     {
-        HttpBed bed = new(allowsControl: allowsControl);
+        HttpFixture bed = new(allowsControl: allowsControl);
         CannedQueues queues = bed.Agent.Queues;
         ByteString name = ByteString.FromText("mail");
         queues.Queues.Add(new(name, true, 1, 0, 2, 0, 0, 0, []));

@@ -9,7 +9,7 @@ namespace Serf.Tests.Http;
 /// <summary>The read-only token on the HTTP port (<c>docs/security.md#read-only-token</c>).</summary>
 public sealed class ReadOnlyRouteTests
 {
-    private const string Reader = $"Authorization: Bearer {HttpBed.ReadToken}\n";
+    private const string Reader = $"Authorization: Bearer {HttpFixture.ReadToken}\n";
     private const string Writer = "Authorization: Bearer secret\n";
 
     // Every other route must be refused, including those that are added later.
@@ -20,7 +20,7 @@ public sealed class ReadOnlyRouteTests
         "GET /v1/handlers", "GET /v1/queues", "GET /v1/queues/*/jobs", "GET /v1/jobs/*",
     ];
 
-    public static TheoryData<string> Routes => [.. new HttpBed().Site.Routes.Select(route => route.Line)];
+    public static TheoryData<string> Routes => [.. new HttpFixture().Site.Routes.Select(route => route.Line)];
 
     [Theory]
     [MemberData(nameof(Routes))]
@@ -50,14 +50,14 @@ public sealed class ReadOnlyRouteTests
 
     private static (string Answer, int CallCount) Ask(string line, string token)
     {
-        HttpBed bed = new("secret", allowsControl: true);
+        HttpFixture bed = new("secret", allowsControl: true);
         bed.Put("web1");
-        UserEvent happened = new(1, ByteString.FromText("deploy"), null, coalesce: false);
-        bed.Deliver(happened);
+        UserEvent userEvent = new(1, ByteString.FromText("deploy"), null, coalesce: false);
+        bed.Deliver(userEvent);
         bed.Agent.Queues.Queues.Add(new(ByteString.FromText("web1"), true, 0, 0, 1, 0, 0, 0, []));
-        bed.Agent.Queues.Open.Add(new(happened.Id, happened, 5, JobPhase.Failed, "", JobState.New));
+        bed.Agent.Queues.Open.Add(new(userEvent.Id, userEvent, 5, JobPhase.Failed, "", JobState.New));
         bool hasId = line.Contains("/events/", StringComparison.Ordinal) || line.Contains("/jobs/", StringComparison.Ordinal);
-        string name = hasId ? happened.Id.ToString() : "web1";
+        string name = hasId ? userEvent.Id.ToString() : "web1";
         line += line == "GET /v1/targets" ? "?port=80" : "";
         string answer = bed.Send($"{line.Replace("*", name, StringComparison.Ordinal)} HTTP/1.1\nHost: web1\n{token}\n");
         return (answer, bed.Agent.Calls.Count);

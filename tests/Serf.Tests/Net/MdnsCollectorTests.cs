@@ -11,14 +11,14 @@ namespace Serf.Tests.Net;
 public sealed class MdnsCollectorTests
 {
     private const ushort Flags = 0x8400;
-    private readonly MdnsCollector _collector = new(MdnsBed.New());
+    private readonly MdnsCollector _collector = new(MdnsFixture.New());
     private readonly List<NodeAddress> _found = [];
 
     [Fact]
     public void The_example_question_is_that_of_the_specification()
     {
         byte[] query = new byte[DnsMessage.QuerySizeMax];
-        int size = DnsMessage.WriteQuery(query, 0xEED8, 0, MdnsBed.New().Service, DnsMessage.TypePtr);
+        int size = DnsMessage.WriteQuery(query, 0xEED8, 0, MdnsFixture.New().Service, DnsMessage.TypePtr);
 
         Assert.Equal(
             "eed800000001000000000000095f736572665f747374045f746370056c6f63616c00000c0001",
@@ -31,14 +31,14 @@ public sealed class MdnsCollectorTests
     [InlineData("unicast bit PTR", "10.9.0.2:7946")]
     public void A_recorded_answer_tells_the_node_at_once(string name, string expected)
     {
-        foreach (string answer in MdnsBed.Vectors
+        foreach (string answer in MdnsFixture.Vectors
             .Single(vector => vector.GetProperty("name").GetString() == name)
             .GetProperty("answers").EnumerateArray().Select(answer => answer.GetString()!))
         {
             Hear(Convert.FromHexString(answer));
         }
 
-        Assert.Equal([MdnsBed.Address(expected)], _found);
+        Assert.Equal([MdnsFixture.Address(expected)], _found);
         Assert.False(_collector.TryTakeQuestion(out _));
     }
 
@@ -60,50 +60,50 @@ public sealed class MdnsCollectorTests
     [Fact]
     public void Two_nodes_of_one_name_and_one_host_are_two_nodes()
     {
-        Hear(Answer(MdnsBed.Service, MdnsBed.Instance, "10.0.0.1"));
-        Hear(Answer(MdnsBed.Service, MdnsBed.Instance, "10.0.0.2"));
+        Hear(Answer(MdnsFixture.Service, MdnsFixture.Instance, "10.0.0.1"));
+        Hear(Answer(MdnsFixture.Service, MdnsFixture.Instance, "10.0.0.2"));
 
-        Assert.Equal([MdnsBed.Address("10.0.0.1:7946"), MdnsBed.Address("10.0.0.2:7946")], _found);
+        Assert.Equal([MdnsFixture.Address("10.0.0.1:7946"), MdnsFixture.Address("10.0.0.2:7946")], _found);
     }
 
     [Fact]
     public void Missing_records_are_asked_for_once_and_may_come_in_other_messages()
     {
         Hear(new DnsBytes(0, Flags, answers: 1)
-            .Record(DnsBytes.Name(MdnsBed.Service), 12, DnsBytes.Name(MdnsBed.Instance)).ToArray());
+            .Record(DnsBytes.Name(MdnsFixture.Service), 12, DnsBytes.Name(MdnsFixture.Instance)).ToArray());
 
         Assert.True(_collector.TryTakeQuestion(out ReadOnlySpan<byte> name));
-        Assert.Equal(DnsBytes.Name(MdnsBed.Instance), name.ToArray());
+        Assert.Equal(DnsBytes.Name(MdnsFixture.Instance), name.ToArray());
         Assert.False(_collector.TryTakeQuestion(out _));
 
-        Hear(new DnsBytes(0, Flags, answers: 1).Record(DnsBytes.Name(MdnsBed.Instance), 16, [0]).ToArray());
+        Hear(new DnsBytes(0, Flags, answers: 1).Record(DnsBytes.Name(MdnsFixture.Instance), 16, [0]).ToArray());
         Hear(new DnsBytes(0, Flags, answers: 1)
-            .Record(DnsBytes.Name(MdnsBed.Instance), 33, Service("h.local.", 99)).ToArray());
+            .Record(DnsBytes.Name(MdnsFixture.Instance), 33, Service("h.local.", 99)).ToArray());
         Assert.Empty(_found);
         Hear(new DnsBytes(0, Flags, answers: 1).A("10.0.0.9", DnsBytes.Name("h.local.")).ToArray());
 
-        Assert.Equal([MdnsBed.Address("10.0.0.9:99")], _found);
+        Assert.Equal([MdnsFixture.Address("10.0.0.9:99")], _found);
         Assert.False(_collector.TryTakeQuestion(out _));
     }
 
     [Fact]
     public void Additional_records_count_and_those_of_the_authority_do_not()
     {
-        byte[] answer = Answer(MdnsBed.Service, MdnsBed.Instance, "10.0.0.1");
+        byte[] answer = Answer(MdnsFixture.Service, MdnsFixture.Instance, "10.0.0.1");
         (answer[7], answer[11]) = (1, 3);
         Hear(answer);
         (answer[7], answer[9], answer[11]) = (1, 3, 0);
         Hear(answer);
 
-        Assert.Equal([MdnsBed.Address("10.0.0.1:7946")], _found);
+        Assert.Equal([MdnsFixture.Address("10.0.0.1:7946")], _found);
     }
 
     [Fact]
     public void A_node_that_says_goodbye_is_forgotten()
     {
-        MdnsResponder responder = new(MdnsBed.New());
+        MdnsResponder responder = new(MdnsFixture.New());
         Hear(new DnsBytes(0, Flags, answers: 1)
-            .Record(DnsBytes.Name(MdnsBed.Service), 12, DnsBytes.Name(MdnsBed.Instance)).ToArray());
+            .Record(DnsBytes.Name(MdnsFixture.Service), 12, DnsBytes.Name(MdnsFixture.Instance)).ToArray());
         Hear(responder.Goodbye());
 
         Assert.False(_collector.TryTakeQuestion(out _));
@@ -116,7 +116,7 @@ public sealed class MdnsCollectorTests
     [InlineData("255.255.255.255")]
     public void Addresses_that_cannot_reach_a_host_are_ignored(string ip)
     {
-        Hear(Answer(MdnsBed.Service, MdnsBed.Instance, ip));
+        Hear(Answer(MdnsFixture.Service, MdnsFixture.Instance, ip));
 
         Assert.Empty(_found);
     }
@@ -124,7 +124,7 @@ public sealed class MdnsCollectorTests
     [Fact]
     public void Questions_and_refusals_tell_nothing()
     {
-        byte[] answer = Answer(MdnsBed.Service, MdnsBed.Instance, "10.0.0.1");
+        byte[] answer = Answer(MdnsFixture.Service, MdnsFixture.Instance, "10.0.0.1");
         foreach (byte flags in new byte[] { 0x04, 0x8C })
         {
             answer[2] = flags;
@@ -144,7 +144,7 @@ public sealed class MdnsCollectorTests
         for (int index = 0; index < 5000; index++)
         {
             Hear(new DnsBytes(0, Flags, answers: 1)
-                .Record(DnsBytes.Name($"n{index}.{MdnsBed.Service}"), 16, [0]).ToArray());
+                .Record(DnsBytes.Name($"n{index}.{MdnsFixture.Service}"), 16, [0]).ToArray());
         }
 
         int questionCount = 0;
@@ -155,7 +155,7 @@ public sealed class MdnsCollectorTests
 
         Assert.Equal(Limits.MdnsFollowUpCountMax, questionCount);
         _collector.Clear();
-        Hear(Answer(MdnsBed.Service, MdnsBed.Instance, "10.0.0.1"));
+        Hear(Answer(MdnsFixture.Service, MdnsFixture.Instance, "10.0.0.1"));
         Assert.Single(_found);
     }
 

@@ -12,12 +12,12 @@ namespace Serf.Tests.Net;
 /// <summary>Answers to multicast DNS questions.</summary>
 public sealed class MdnsResponderTests
 {
-    private readonly MdnsResponder _responder = new(MdnsBed.New());
+    private readonly MdnsResponder _responder = new(MdnsFixture.New());
 
     [Fact]
     public void Every_recorded_question_has_the_recorded_answers_byte_for_byte()
     {
-        foreach (JsonElement vector in MdnsBed.Vectors)
+        foreach (JsonElement vector in MdnsFixture.Vectors)
         {
             string name = vector.GetProperty("name").GetString()!;
 
@@ -25,8 +25,8 @@ public sealed class MdnsResponderTests
             IEnumerable<string> expected = name == "response flag"
                 ? []
                 : vector.GetProperty("answers").EnumerateArray().Select(answer => answer.GetString()!);
-            List<byte[]> answers = MdnsBed.Answers(
-                new MdnsResponder(MdnsBed.Of(vector)), MdnsBed.Bytes(vector.GetProperty("question")));
+            List<byte[]> answers = MdnsFixture.Answers(
+                new MdnsResponder(MdnsFixture.Of(vector)), MdnsFixture.Bytes(vector.GetProperty("question")));
 
             Assert.Equal(
                 expected.Prepend(name), answers.Select(Convert.ToHexStringLower).Prepend(name));
@@ -46,16 +46,16 @@ public sealed class MdnsResponderTests
     public void A_message_of_many_questions_is_answered_in_one_packet_of_bounded_size()
     {
         DnsBytes message = new(1, 0, questions: 1000);
-        message.Question(MdnsBed.Service, 255);
+        message.Question(MdnsFixture.Service, 255);
         for (int index = 1; index < 1000; index++)
         {
             message.Number(0xC00C).Number(255).Number(1);
         }
 
-        byte[] answer = Assert.Single(MdnsBed.Answers(_responder, message.ToArray()));
+        byte[] answer = Assert.Single(MdnsFixture.Answers(_responder, message.ToArray()));
 
         int recordCount = BinaryPrimitives.ReadUInt16BigEndian(answer.AsSpan(6));
-        Assert.InRange(answer.Length, 500, Limits.MdnsAnswerSizeMax);
+        Assert.InRange(answer.Length, 500, Limits.MdnsResponseSizeMax);
         Assert.InRange(recordCount, 16, 4 * Limits.MdnsQuestionCountMax);
         Assert.True(DnsReader.TryOpen(answer, out DnsReader reader));
         for (int index = 0; index < recordCount; index++)
@@ -70,12 +70,12 @@ public sealed class MdnsResponderTests
     public void A_message_that_breaks_off_is_answered_to_no_part()
     {
         byte[] whole = new DnsBytes(1, 0, questions: 2)
-            .Question(MdnsBed.Service, 12).Question(MdnsBed.Instance, 16).ToArray();
+            .Question(MdnsFixture.Service, 12).Question(MdnsFixture.Instance, 16).ToArray();
 
-        Assert.Single(MdnsBed.Answers(_responder, whole));
+        Assert.Single(MdnsFixture.Answers(_responder, whole));
         for (int size = 0; size < whole.Length; size++)
         {
-            Assert.Empty(MdnsBed.Answers(_responder, whole.AsSpan(0, size)));
+            Assert.Empty(MdnsFixture.Answers(_responder, whole.AsSpan(0, size)));
         }
     }
 
@@ -86,21 +86,21 @@ public sealed class MdnsResponderTests
         byte[] pair = new DnsBytes(1, 0, questions: 1)
             .Number(0xC00E).Number(0xC00C).Number(12).Number(1).ToArray();
 
-        Assert.Empty(MdnsBed.Answers(_responder, loop));
-        Assert.Empty(MdnsBed.Answers(_responder, pair));
+        Assert.Empty(MdnsFixture.Answers(_responder, loop));
+        Assert.Empty(MdnsFixture.Answers(_responder, pair));
     }
 
     [Fact]
     public void A_node_of_a_long_name_answers_too_and_under_another_name_than_its_like()
     {
         string alike = new('n', 80);
-        MdnsService one = MdnsBed.ServiceOf("tst", alike + "1", new string('h', 64), "10.0.0.1:7946");
-        MdnsService two = MdnsBed.ServiceOf("tst", alike + "2", "h", "10.0.0.2:7946");
+        MdnsService one = MdnsFixture.ServiceOf("tst", alike + "1", new string('h', 64), "10.0.0.1:7946");
+        MdnsService two = MdnsFixture.ServiceOf("tst", alike + "2", "h", "10.0.0.2:7946");
 
         Assert.NotEqual(one.Instance, two.Instance);
         Assert.Equal(63, one.Instance[0]);
         Assert.Equal(63, one.Host[0]);
-        Assert.Single(MdnsBed.Answers(new MdnsResponder(one), MdnsBed.Question(MdnsBed.Service, 12)));
+        Assert.Single(MdnsFixture.Answers(new MdnsResponder(one), MdnsFixture.Question(MdnsFixture.Service, 12)));
     }
 
     [Theory]
@@ -109,13 +109,13 @@ public sealed class MdnsResponderTests
     [InlineData("0123456789012345678901234567890123456789012345678901234567")]
     public void A_cluster_whose_name_fits_no_DNS_name_has_no_service(string cluster)
     {
-        Assert.Null(MdnsService.TryCreate(cluster, "n", "h", MdnsBed.Address("10.0.0.1:7946")));
+        Assert.Null(MdnsService.CreateOrNull(cluster, "n", "h", MdnsFixture.Address("10.0.0.1:7946")));
     }
 
     [Fact]
     public void A_cluster_whose_name_just_fits_has_one()
     {
-        Assert.NotNull(MdnsService.TryCreate(new string('c', 57), "n", "", MdnsBed.Address("10.0.0.1:7946")));
+        Assert.NotNull(MdnsService.CreateOrNull(new string('c', 57), "n", "", MdnsFixture.Address("10.0.0.1:7946")));
     }
 
     [Fact]
@@ -123,14 +123,14 @@ public sealed class MdnsResponderTests
     {
         MdnsReplyLimit limit = new();
         Instant now = new(7);
-        NodeAddress victim = MdnsBed.Address("10.0.0.1:1000");
+        NodeAddress victim = MdnsFixture.Address("10.0.0.1:1000");
         int toVictim = Enumerable.Range(0, 500)
             .Count(port => limit.Allows(victim.WithPort((ushort)(port + 1)), now));
         int toOthers = Enumerable.Range(0, 5000)
             .Count(number => limit.Allows(NodeAddress.FromIPv4(0x0B000000 + (uint)number, 1), now));
 
-        Assert.Equal(Limits.MdnsAnswersToOneCountMax, toVictim);
-        Assert.Equal(Limits.MdnsAnswerCountMax - Limits.MdnsAnswersToOneCountMax, toOthers);
+        Assert.Equal(Limits.MdnsResponsesToOneCountMax, toVictim);
+        Assert.Equal(Limits.MdnsResponseCountMax - Limits.MdnsResponsesToOneCountMax, toOthers);
         Assert.True(limit.Allows(victim, now + TimeSpan.FromSeconds(1)));
     }
 }

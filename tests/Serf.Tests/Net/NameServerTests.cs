@@ -136,9 +136,9 @@ public sealed class NameServerTests
         NameServers client = new(FilesOf(server.Path), _short, [], CancellationToken.None);
         long start = Stopwatch.GetTimestamp();
 
-        Assert.Equal($"read tcp {server.EndPoint}: i/o timeout", client.TryLookUp("a.example", 7, out _));
+        Assert.Equal($"read tcp {server.EndPoint}: i/o timeout", client.LookUp("a.example", 7, out _));
         TimeSpan first = Stopwatch.GetElapsedTime(start);
-        Assert.Equal("the name server failed earlier", client.TryLookUp("b.example", 7, out List<NodeAddress> found));
+        Assert.Equal("the name server failed earlier", client.LookUp("b.example", 7, out List<NodeAddress> found));
 
         Assert.Empty(found);
         Assert.InRange(first, _short, _limit);
@@ -168,7 +168,7 @@ public sealed class NameServerTests
         foreach (TimeSpan limit in (TimeSpan[])[_short, 10 * _short, _limit])
         {
             string? fault = new NameServers(FilesOf(server.Path), limit, [], CancellationToken.None)
-                .TryLookUp("a.example", 7, out found);
+                .LookUp("a.example", 7, out found);
             if (found.Count > 0)
             {
                 Assert.Null(fault);
@@ -199,7 +199,7 @@ public sealed class NameServerTests
             string path = WriteFile($"nameserver {listener.LocalEndPoint}\n");
             Assert.Equal(
                 $"dial tcp {listener.LocalEndPoint}: i/o timeout",
-                new NameServers(FilesOf(path), _short, [], CancellationToken.None).TryLookUp("a.example", 7, out _));
+                new NameServers(FilesOf(path), _short, [], CancellationToken.None).LookUp("a.example", 7, out _));
             File.Delete(path);
         }
         finally
@@ -216,12 +216,12 @@ public sealed class NameServerTests
 
         Assert.Equal(
             "dial tcp 127.0.52.2:1: connect: connection refused",
-            new NameServers(FilesOf(refusing), _limit, [], CancellationToken.None).TryLookUp("a.example", 7, out _));
+            new NameServers(FilesOf(refusing), _limit, [], CancellationToken.None).LookUp("a.example", 7, out _));
         Assert.Equal(
-            $"no name server in {none}", new NameServers(FilesOf(none), _limit, [], CancellationToken.None).TryLookUp("a.example", 7, out _));
+            $"no name server in {none}", new NameServers(FilesOf(none), _limit, [], CancellationToken.None).LookUp("a.example", 7, out _));
         File.Delete(none);
         Assert.Equal(
-            $"no name server in {none}", new NameServers(FilesOf(none), _limit, [], CancellationToken.None).TryLookUp("a.example", 7, out _));
+            $"no name server in {none}", new NameServers(FilesOf(none), _limit, [], CancellationToken.None).LookUp("a.example", 7, out _));
         File.Delete(refusing);
     }
 
@@ -298,7 +298,7 @@ public sealed class NameServerTests
         File.AppendAllText(server.Path, "search cluster corp.example\noptions ndots:5\n");
         NameServers client = new(FilesOf(server.Path), _limit, [], CancellationToken.None);
 
-        Assert.NotNull(client.TryLookUp(name, 1, out _));
+        Assert.NotNull(client.LookUp(name, 1, out _));
         Assert.Equal(isDenied, client.IsDenied);
         if (isDenied)
         {
@@ -317,7 +317,7 @@ public sealed class NameServerTests
         NameServers client = new(FilesOf(server.Path), _limit, [], CancellationToken.None);
         long start = Stopwatch.GetTimestamp();
 
-        Assert.NotNull(client.TryLookUp("serf.example.", 7, out _));
+        Assert.NotNull(client.LookUp("serf.example.", 7, out _));
         Assert.True(client.IsDenied);
         Assert.True(Stopwatch.GetElapsedTime(start) < _limit);
     }
@@ -338,7 +338,7 @@ public sealed class NameServerTests
         foreach (TimeSpan limit in (TimeSpan[])[_short, 10 * _short, _limit])
         {
             NameServers first = new(FilesOf(server.Path), limit, silent, CancellationToken.None);
-            if (first.TryLookUp("serf.prod", 7, out _) is null)
+            if (first.LookUp("serf.prod", 7, out _) is null)
             {
                 break;
             }
@@ -347,7 +347,7 @@ public sealed class NameServerTests
         Assert.Contains("corp.example.", silent);
         long start = Stopwatch.GetTimestamp();
         NameServers second = new(FilesOf(server.Path), _limit, silent, CancellationToken.None);
-        Assert.Null(second.TryLookUp("serf.prod", 7, out List<NodeAddress> found));
+        Assert.Null(second.LookUp("serf.prod", 7, out List<NodeAddress> found));
         Assert.Equal("10.0.0.1:7", Assert.Single(found).ToString());
         Assert.True(Stopwatch.GetElapsedTime(start) < _limit);
     }
@@ -363,9 +363,9 @@ public sealed class NameServerTests
             $"search .\nnameserver 127.0.52.2:1\nnameserver {failing.EndPoint}\nnameserver {server.EndPoint}\n");
         NameServers client = new(FilesOf(path), _limit, [], CancellationToken.None);
 
-        Assert.Null(client.TryLookUp("node.example", 7, out List<NodeAddress> found));
+        Assert.Null(client.LookUp("node.example", 7, out List<NodeAddress> found));
         Assert.Equal("10.0.0.1:7", Assert.Single(found).ToString());
-        Assert.NotNull(client.TryLookUp("nosuch.example", 7, out _));
+        Assert.NotNull(client.LookUp("nosuch.example", 7, out _));
         Assert.True(client.IsDenied);
         File.Delete(path);
     }
@@ -380,7 +380,7 @@ public sealed class NameServerTests
         for (int join = 0; join < 8; join++)
         {
             Assert.Null(new NameServers(FilesOf(path), _limit, [], CancellationToken.None)
-                .TryLookUp("node.example", 7, out _));
+                .LookUp("node.example", 7, out _));
         }
 
         // Each join asks two questions.
@@ -410,8 +410,8 @@ public sealed class NameServerTests
         using TestNameServer server = new(question => TestReply.Of(DnsBytes.Answer(question, "10.0.0.1")));
         NameServers client = new(FilesOf(server.Path), _limit, [], CancellationToken.None);
 
-        Assert.Equal("it is not a valid DNS name", client.TryLookUp(name, 7, out _));
-        Assert.Null(client.TryLookUp("node.example", 7, out _));
+        Assert.Equal("it is not a valid DNS name", client.LookUp(name, 7, out _));
+        Assert.Null(client.LookUp("node.example", 7, out _));
     }
 
     [Fact]
@@ -422,7 +422,7 @@ public sealed class NameServerTests
 
         JoinTarget target = Assert.Single(new Resolver(reports.Add, FilesOf(server.Path), _limit).Resolve(["nosuch.invalid"], 1));
 
-        Assert.StartsWith("failed to resolve nosuch.invalid: lookup nosuch.invalid: ", target.Fault, StringComparison.Ordinal);
+        Assert.StartsWith("failed to resolve nosuch.invalid: lookup nosuch.invalid: ", target.Error, StringComparison.Ordinal);
         Assert.Equal(
             "memberlist: no address of nosuch.invalid over TCP, asking the C library: "
             + $"the name server {server.EndPoint} has no address: A error 2, AAAA error 2",
@@ -446,7 +446,7 @@ public sealed class NameServerTests
         resolver.Dispose();
 
         IReadOnlyList<JoinTarget> targets = await waiting.WaitAsync(_limit);
-        Assert.Equal("failed to resolve b.example: lookup b.example: operation was canceled", Assert.Single(targets).Fault);
+        Assert.Equal("failed to resolve b.example: lookup b.example: operation was canceled", Assert.Single(targets).Error);
         Assert.False(resolver.TryBegin(["c.example"], 1, _ => Assert.Fail("told after the end")));
     }
 
@@ -478,14 +478,14 @@ public sealed class NameServerTests
     private static string Found(TestNameServer server, string name = "node.example")
     {
         Assert.Null(new NameServers(FilesOf(server.Path), _limit, [], CancellationToken.None)
-            .TryLookUp(name, 7, out List<NodeAddress> found));
+            .LookUp(name, 7, out List<NodeAddress> found));
         return string.Join(' ', found);
     }
 
     private static string FaultOf(TestNameServer server, TimeSpan limit, string name = "node.example")
     {
         string? fault = new NameServers(FilesOf(server.Path), limit, [], CancellationToken.None)
-            .TryLookUp(name, 7, out List<NodeAddress> found);
+            .LookUp(name, 7, out List<NodeAddress> found);
         Assert.Empty(found);
         return Assert.IsType<string>(fault);
     }

@@ -34,7 +34,7 @@ public sealed class ResolverTests : IDisposable
         {
             JoinTarget target = Assert.Single(_resolver.Resolve([form], 8301));
 
-            Assert.Null(target.Fault);
+            Assert.Null(target.Error);
             Assert.Equal(expected, target.Text);
             Assert.Equal(expected, target.Address.ToString());
         }
@@ -54,7 +54,7 @@ public sealed class ResolverTests : IDisposable
         {
             JoinTarget target = Assert.Single(_resolver.Resolve([form], 8301));
 
-            Assert.Equal($"failed to resolve {form}: {reason}", target.Fault);
+            Assert.Equal($"failed to resolve {form}: {reason}", target.Error);
         }
     }
 
@@ -69,7 +69,7 @@ public sealed class ResolverTests : IDisposable
     [InlineData("[1.2.3.4]", "1.2.3.4", 8301)]
     public void An_address_is_taken_apart(string text, string host, int port)
     {
-        Assert.Null(JoinAddress.TrySplit(text, 8301, out string foundHost, out ushort foundPort));
+        Assert.Null(JoinAddress.Split(text, 8301, out string foundHost, out ushort foundPort));
         Assert.Equal((host, port), (foundHost, foundPort));
     }
 
@@ -93,7 +93,7 @@ public sealed class ResolverTests : IDisposable
     {
         JoinTarget target = Assert.Single(_resolver.Resolve([text], 8301));
 
-        Assert.Equal($"failed to resolve {text}: {reason}", target.Fault);
+        Assert.Equal($"failed to resolve {text}: {reason}", target.Error);
         Assert.True(target.Address.IsNone);
     }
 
@@ -162,7 +162,7 @@ public sealed class ResolverTests : IDisposable
     [InlineData("localhost:http", "127.0.0.1:80")]
     public void A_bind_address_is_read(string text, string expected)
     {
-        Assert.Null(BindAddress.TryParse(text, out NodeAddress address));
+        Assert.Null(BindAddress.Parse(text, out NodeAddress address));
         Assert.Equal(expected, address.ToString());
     }
 
@@ -176,12 +176,12 @@ public sealed class ResolverTests : IDisposable
     [InlineData("1.2.3", "lookup 1.2.3: no such host")]
     [InlineData("a b", "lookup a b: no such host")]
     public void A_bad_bind_address_is_told_in_the_original_words(string text, string expected) =>
-        Assert.Equal(expected, BindAddress.TryParse(text, out _));
+        Assert.Equal(expected, BindAddress.Parse(text, out _));
 
     [Theory]
     [InlineData("foo", "address foo: missing port in address")]
     [InlineData("::1", "address ::1: too many colons in address")]
     [InlineData("127.0.0.1:99999", "address 99999: invalid port")]
     public void A_bad_RPC_address_is_told_in_the_original_words(string text, string expected) =>
-        Assert.Equal(expected, BindAddress.TryParseWithPort(text, out _));
+        Assert.Equal(expected, BindAddress.ParseWithPort(text, out _));
 }

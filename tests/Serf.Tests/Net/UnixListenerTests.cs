@@ -40,7 +40,7 @@ public sealed class UnixListenerTests : IDisposable
         UnixListener listener = UnixListener.Open(EndPoint(path), OwnerAndGroup);
         using Socket socket = listener.Socket;
 
-        Assert.True(Libc.TryGetFacts(path, out FileFacts facts));
+        Assert.True(Libc.TryStat(path, out FileStat facts));
         Assert.Equal(OwnerAndGroup, facts.Permissions);
         listener.RemoveFile();
     }
@@ -172,7 +172,7 @@ public sealed class UnixListenerTests : IDisposable
         UnixListener.Open(EndPoint(longest)).Socket.Dispose();
         Assert.Equal(
             $"unix {longest}y: path too long: 108 bytes, the limit is 107",
-            UnixEndPoint.TryParse($"unix://{longest}y", out _));
+            UnixEndPoint.Parse($"unix://{longest}y", out _));
     }
 
     [Theory]
@@ -183,12 +183,12 @@ public sealed class UnixListenerTests : IDisposable
     public void Only_a_file_is_taken(string address, string? refusal)
     {
         Assert.True(UnixEndPoint.HasScheme(address));
-        Assert.Equal(refusal, UnixEndPoint.TryParse(address, out _));
+        Assert.Equal(refusal, UnixEndPoint.Parse(address, out _));
     }
 
     private static UnixEndPoint EndPoint(string path)
     {
-        Assert.Null(UnixEndPoint.TryParse("unix://" + path, out UnixEndPoint endPoint));
+        Assert.Null(UnixEndPoint.Parse("unix://" + path, out UnixEndPoint endPoint));
         return endPoint;
     }
 

@@ -31,7 +31,7 @@ public sealed class RpcServerTests : IDisposable
 
     public RpcServerTests()
     {
-        Inbox inbox = new();
+        NodeMailbox inbox = new();
         _server = new RpcServer(ClientListener.Open("127.0.0.1:0"), _agent, inbox);
         _loop = new NodeLoop(_server, inbox);
         _server.Start();
@@ -64,7 +64,7 @@ public sealed class RpcServerTests : IDisposable
         ulong members = client.Calls.Send(RpcCommands.Members);
         client.Flush();
         Assert.Equal("", client.Next().Error);
-        Assert.True(_agent.Calls.TryTake(out CallEnded? ended, Patience));
+        Assert.True(_agent.Calls.TryTake(out CallCompleted? ended, Patience));
 
         _loop.Post(now => ended!(null, 0, now));
 
@@ -177,7 +177,7 @@ public sealed class RpcServerTests : IDisposable
             _agent.LogSession!.Deliver(new MemberEvent(SerfEventKind.MemberFailed, [member]), default);
         });
 
-        RpcAnswer record = client.Next();
+        RpcResponse record = client.Next();
         int lineCount = 0;
         for (; record.Sequence != stream; record = client.Next())
         {
@@ -209,7 +209,7 @@ public sealed class RpcServerTests : IDisposable
 
         for (int number = 0; number < Count; number++)
         {
-            RpcAnswer record = client.Next();
+            RpcResponse record = client.Next();
             Assert.Equal(monitor, record.Sequence);
             Assert.EndsWith($"line {number}", Encoding.UTF8.GetString(record.Body), StringComparison.Ordinal);
         }
@@ -224,7 +224,7 @@ public sealed class RpcServerTests : IDisposable
         Assert.Equal("", client.Next().Error);
         client.Calls.Send(RpcCommands.Leave);
         client.Flush();
-        Assert.True(_agent.Calls.TryTake(out CallEnded? ended, Patience));
+        Assert.True(_agent.Calls.TryTake(out CallCompleted? ended, Patience));
         OnNode(now =>
         {
             ended!(null, 0, now);
@@ -341,7 +341,7 @@ public sealed class RpcServerTests : IDisposable
     [Fact]
     public void Who_says_nothing_makes_room_and_who_was_greeted_does_not()
     {
-        RpcServer small = new(ClientListener.Open("127.0.0.1:0"), _agent, _server.Inbox)
+        RpcServer small = new(ClientListener.Open("127.0.0.1:0"), _agent, _server.Mailbox)
         {
             ConnectionCountMax = 3,
             GreetingTime = TimeSpan.Zero,
@@ -404,7 +404,7 @@ public sealed class RpcServerTests : IDisposable
     public void A_socket_that_is_a_file_serves_and_goes_when_the_server_stops()
     {
         string path = Path.Combine(Path.GetTempPath(), "serf-" + Guid.NewGuid().ToString("N"));
-        RpcServer server = new(ClientListener.Open("unix://" + path), _agent, _server.Inbox);
+        RpcServer server = new(ClientListener.Open("unix://" + path), _agent, _server.Mailbox);
         OnNode(_ =>
         {
             _loop.Add(server);
@@ -494,7 +494,7 @@ public sealed class RpcServerTests : IDisposable
 
         public Socket Socket { get; }
 
-        public RpcCalls Calls { get; } = new();
+        public RpcClientProtocol Calls { get; } = new();
 
         public void Flush()
         {
@@ -502,9 +502,9 @@ public sealed class RpcServerTests : IDisposable
             Calls.Sent();
         }
 
-        public RpcAnswer Next()
+        public RpcResponse Next()
         {
-            RpcAnswer? answer;
+            RpcResponse? answer;
             byte[] buffer = new byte[4096];
             while (!Calls.TryTake(out answer))
             {
@@ -539,7 +539,7 @@ public sealed class RpcServerTests : IDisposable
     {
         private readonly BlockingCollection<string> _lines = [];
 
-        public BlockingCollection<CallEnded> Calls { get; } = [];
+        public BlockingCollection<CallCompleted> Calls { get; } = [];
 
         public AutoResetEvent Attached { get; } = new(false);
 
@@ -569,22 +569,22 @@ public sealed class RpcServerTests : IDisposable
 
         public void UserEvent(EventRequest request, Action<string?> ended) => ended(null);
 
-        public void Join(CallEnded ended, IReadOnlyList<ByteString> addresses, bool replay) => Calls.Add(ended);
+        public void Join(CallCompleted ended, IReadOnlyList<ByteString> addresses, bool replay) => Calls.Add(ended);
 
-        public void Leave(CallEnded ended) => Calls.Add(ended);
+        public void Leave(CallCompleted ended) => Calls.Add(ended);
 
-        public void ForceLeave(CallEnded ended, ReadOnlySpan<byte> node, bool prune) => Calls.Add(ended);
+        public void ForceLeave(CallCompleted ended, ReadOnlySpan<byte> node, bool prune) => Calls.Add(ended);
 
-        public void SetTags(CallEnded ended, Tags set, IReadOnlyList<ByteString> delete) => Calls.Add(ended);
+        public void SetTags(CallCompleted ended, Tags set, IReadOnlyList<ByteString> delete) => Calls.Add(ended);
 
         public string? Respond(QueryEvent query, ReadOnlySpan<byte> payload) => null;
 
-        public void ChangeKeys(CallEnded ended, KeyOperation operation, ByteString key, KeyReport report) =>
+        public void ChangeKeys(CallCompleted ended, KeyOperation operation, ByteString key, KeyReport report) =>
             ended(null, 0, default);
 
         public Coordinate? GetCoordinate(ReadOnlySpan<byte> node) => null;
 
-        public EventRefusal? Query(QueryParameters parameters, IQuerySink sink) => null;
+        public EventRejection? Query(QueryParameters parameters, IQuerySink sink) => null;
 
         public void AbandonQuery(IQuerySink sink)
         {
@@ -592,9 +592,9 @@ public sealed class RpcServerTests : IDisposable
 
         public IReadOnlyList<KeyValuePair<string, Tags>> Stats() => [];
 
-        public void Publish(EventRequest request, Action<EventId, EventRefusal?> sent) => sent(default, null);
+        public void Publish(EventRequest request, Action<EventId, EventRejection?> sent) => sent(default, null);
 
-        public string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IRunSink sink) => "no";
+        public string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink) => "no";
 
         public void ReadHistory(HistoryRequest request, IHistorySink sink) => sink.Ended();
 
@@ -606,7 +606,7 @@ public sealed class RpcServerTests : IDisposable
 
         public HandlerList Handlers() => new([], 0);
 
-        public void SkipHandler(CallEnded ended, string command) => ended(RpcNames.NoSuchHandler, 0, default);
+        public void SkipHandler(CallCompleted ended, string command) => ended(RpcNames.NoSuchHandler, 0, default);
 
         public void AttachEvents(RpcSession session) => Attached.Set();
 

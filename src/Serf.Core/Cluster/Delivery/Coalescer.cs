@@ -69,26 +69,26 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
     /// <returns>
     /// False if a later event with this name is pending. The given event is then never delivered.
     /// </returns>
-    public bool Absorb(UserEvent happened, Instant now)
+    public bool Absorb(UserEvent userEvent, Instant now)
     {
-        if (!_byName.TryGetValue(happened.MergeName, out List<UserEvent>? events))
+        if (!_byName.TryGetValue(userEvent.MergeName, out List<UserEvent>? events))
         {
             events = [];
-            _byName.Add(happened.MergeName, events);
+            _byName.Add(userEvent.MergeName, events);
             _held.Add(events);
-            _byPlainName.TryAdd(happened.Name, []);
-            _byPlainName[happened.Name].Add(events);
+            _byPlainName.TryAdd(userEvent.Name, []);
+            _byPlainName[userEvent.Name].Add(events);
         }
 
-        if (events.Count > 0 && happened.LamportTime > events[0].LamportTime)
+        if (events.Count > 0 && userEvent.LamportTime > events[0].LamportTime)
         {
             events.Clear();
         }
 
-        bool isNewest = events.Count == 0 || happened.LamportTime == events[0].LamportTime;
+        bool isNewest = events.Count == 0 || userEvent.LamportTime == events[0].LamportTime;
         if (isNewest)
         {
-            events.Add(happened);
+            events.Add(userEvent);
         }
 
         Absorbed(now);
@@ -117,9 +117,9 @@ internal sealed class UserCoalescer(TimeSpan coalescePeriod, TimeSpan quiescentP
     {
         foreach (List<UserEvent> events in _held)
         {
-            foreach (UserEvent happened in events)
+            foreach (UserEvent userEvent in events)
             {
-                Effects.Deliver(happened);
+                Effects.Deliver(userEvent);
             }
         }
 

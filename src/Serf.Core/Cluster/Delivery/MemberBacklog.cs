@@ -20,14 +20,14 @@ public sealed class MemberBacklog
     private const int KeptCapacityMax = 256;
 
     private readonly int _countMax;
-    private readonly List<MemberNews> _news = [];
+    private readonly List<PendingMemberEvents> _update = [];
     private readonly Dictionary<ByteString, int> _places = new(ByteString.Comparer);
 
     /// <param name="countMax">Members whose changes are kept.</param>
     public MemberBacklog(int countMax) => _countMax = countMax;
 
     /// <summary>Members with a waiting event.</summary>
-    public int Count => _news.Count;
+    public int Count => _update.Count;
 
     /// <summary>Members whose newest change is a join.</summary>
     internal int JoinCount { get; private set; }
@@ -47,16 +47,16 @@ public sealed class MemberBacklog
     /// <summary>
     /// Removes and returns all events. One event carries several members where the order allows it.
     /// </summary>
-    public List<MemberEvent> Take() => ToEvents(TakeNews(joinsOnly: false));
+    public List<MemberEvent> Take() => ToEvents(TakeUpdates(joinsOnly: false));
 
     /// <summary>
     /// Creates one event of each kind, plus extra events only for members that changed in a different order.
     /// </summary>
-    internal static List<MemberEvent> ToEvents(List<MemberNews> news)
+    internal static List<MemberEvent> ToEvents(List<PendingMemberEvents> update)
     {
         List<MemberEvent> events = [];
-        int[] told = new int[news.Count];
-        int unfinished = news.Count;
+        int[] told = new int[update.Count];
+        int unfinished = update.Count;
         while (unfinished > 0)
         {
             foreach (SerfEventKind kind in _kinds)
@@ -64,7 +64,7 @@ public sealed class MemberBacklog
                 List<MemberInfo> members = [];
                 for (int index = 0; index < told.Length; index++)
                 {
-                    MemberNews one = news[index];
+                    PendingMemberEvents one = update[index];
                     if (told[index] < one.Count && one[told[index]].Kind == kind)
                     {
                         members.Add(one[told[index]].Member);
@@ -83,29 +83,29 @@ public sealed class MemberBacklog
     }
 
     /// <param name="joinsOnly">Takes only the events of members whose newest change is a join.</param>
-    internal List<MemberNews> TakeNews(bool joinsOnly)
+    internal List<PendingMemberEvents> TakeUpdates(bool joinsOnly)
     {
-        List<MemberNews> taken = [];
+        List<PendingMemberEvents> taken = [];
         int kept = 0;
         _places.Clear();
-        for (int index = 0; index < _news.Count; index++)
+        for (int index = 0; index < _update.Count; index++)
         {
-            MemberNews news = _news[index];
-            if (joinsOnly && news.Kind != SerfEventKind.MemberJoin)
+            PendingMemberEvents update = _update[index];
+            if (joinsOnly && update.Kind != SerfEventKind.MemberJoin)
             {
-                _places.Add(news.Member.Name, kept);
-                _news[kept++] = news;
+                _places.Add(update.Member.Name, kept);
+                _update[kept++] = update;
             }
             else
             {
-                taken.Add(news);
+                taken.Add(update);
             }
         }
 
-        _news.RemoveRange(kept, _news.Count - kept);
-        if (kept == 0 && _news.Capacity > KeptCapacityMax)
+        _update.RemoveRange(kept, _update.Count - kept);
+        if (kept == 0 && _update.Capacity > KeptCapacityMax)
         {
-            _news.Capacity = 0;
+            _update.Capacity = 0;
             _places.TrimExcess();
         }
 
@@ -114,33 +114,33 @@ public sealed class MemberBacklog
     }
 
     /// <summary>A client has read the list of members.</summary>
-    internal void NoteListed()
+    internal void OnMembersListed()
     {
-        for (int index = 0; index < _news.Count; index++)
+        for (int index = 0; index < _update.Count; index++)
         {
-            _news[index] = _news[index] with { IsListed = true };
+            _update[index] = _update[index] with { IsListed = true };
         }
     }
 
     private bool Add(SerfEventKind kind, MemberInfo member)
     {
-        bool isKnown = _places.TryGetValue(member.Name, out int place);
-        if (!isKnown && _news.Count == _countMax)
+        bool isKnown = _places.TryGetValue(member.Name, out int index);
+        if (!isKnown && _update.Count == _countMax)
         {
             return false;
         }
 
-        MemberNews before = isKnown ? _news[place] : default;
-        MemberNews after = isKnown ? before.Then(kind, member) : new MemberNews(kind, member);
+        PendingMemberEvents before = isKnown ? _update[index] : default;
+        PendingMemberEvents after = isKnown ? before.Then(kind, member) : new PendingMemberEvents(kind, member);
         JoinCount += after.Kind == SerfEventKind.MemberJoin ? 1 : 0;
         if (!isKnown)
         {
-            _places.Add(member.Name, _news.Count);
-            _news.Add(after);
+            _places.Add(member.Name, _update.Count);
+            _update.Add(after);
             return true;
         }
 
-        _news[place] = after;
+        _update[index] = after;
         JoinCount -= before.Kind == SerfEventKind.MemberJoin ? 1 : 0;
         return after.Count > before.Count;
     }
@@ -150,7 +150,7 @@ public sealed class MemberBacklog
 /// The events of one member that still have to be delivered, oldest first: its departures, and then its
 /// current state. A join or an update is left out if the member failed or left after it.
 /// </summary>
-internal readonly struct MemberNews
+internal readonly struct PendingMemberEvents
 {
     // The maximum number of departures to keep. A member that moves often departs from another address each
     // time. The first departure always stays, because the application knows that address.
@@ -158,12 +158,12 @@ internal readonly struct MemberNews
 
     private readonly (SerfEventKind Kind, MemberInfo Member)[] _earlier;
 
-    public MemberNews(SerfEventKind kind, MemberInfo member)
+    public PendingMemberEvents(SerfEventKind kind, MemberInfo member)
         : this(kind, member, member, [])
     {
     }
 
-    private MemberNews(
+    private PendingMemberEvents(
         SerfEventKind kind, MemberInfo member, MemberInfo changed, (SerfEventKind, MemberInfo)[] earlier)
     {
         Kind = kind;
@@ -208,7 +208,7 @@ internal readonly struct MemberNews
         index < _earlier.Length ? _earlier[index] : (Kind, Member);
 
     /// <summary>Adds one more change.</summary>
-    public MemberNews Then(SerfEventKind kind, MemberInfo member)
+    public PendingMemberEvents Then(SerfEventKind kind, MemberInfo member)
     {
         bool wasGone = IsDeparture(Kind);
         if (!wasGone && !IsDeparture(kind))
@@ -217,7 +217,7 @@ internal readonly struct MemberNews
             bool joins = Kind == SerfEventKind.MemberJoin || kind == SerfEventKind.MemberJoin;
             SerfEventKind told = joins ? SerfEventKind.MemberJoin : kind;
             MemberInfo changed = kind == SerfEventKind.MemberJoin ? member : Changed;
-            return new MemberNews(told, member, changed, _earlier) { IsListed = IsListed };
+            return new PendingMemberEvents(told, member, changed, _earlier) { IsListed = IsListed };
         }
 
         List<(SerfEventKind Kind, MemberInfo Member)> earlier = [.. _earlier];
@@ -236,7 +236,7 @@ internal readonly struct MemberNews
             earlier.RemoveAt(1);
         }
 
-        return new MemberNews(kind, member, member, [.. earlier]) { IsListed = IsListed };
+        return new PendingMemberEvents(kind, member, member, [.. earlier]) { IsListed = IsListed };
     }
 
     private static bool IsDeparture(SerfEventKind kind) =>

@@ -20,9 +20,9 @@ internal sealed class MemberCoalescer(TimeSpan coalescePeriod, TimeSpan quiescen
     /// <summary>The number of remembered names. Only members are remembered.</summary>
     internal int KnownCount => _told.Count;
 
-    public void Absorb(MemberEvent happened, Instant now)
+    public void Absorb(MemberEvent memberEvent, Instant now)
     {
-        _ = _held.Add(happened);
+        _ = _held.Add(memberEvent);
         Absorbed(now);
     }
 
@@ -37,82 +37,82 @@ internal sealed class MemberCoalescer(TimeSpan coalescePeriod, TimeSpan quiescen
             return;
         }
 
-        List<MemberNews> joined = _held.TakeNews(joinsOnly: true);
+        List<PendingMemberEvents> joined = _held.TakeUpdates(joinsOnly: true);
         if (_held.Count == 0)
         {
             Cancel();
         }
 
-        Tell(joined);
+        Deliver(joined);
     }
 
     /// <summary>
     /// A client has read the list of members and follows the events from here on. Each held change is
     /// therefore delivered, even if it is undone by then.
     /// </summary>
-    public void NoteListed() => _held.NoteListed();
+    public void OnMembersListed() => _held.OnMembersListed();
 
-    protected override void Release() => Tell(_held.TakeNews(joinsOnly: false));
+    protected override void Release() => Deliver(_held.TakeUpdates(joinsOnly: false));
 
-    private void Tell(List<MemberNews> held)
+    private void Deliver(List<PendingMemberEvents> held)
     {
-        List<MemberNews> told = [];
-        foreach (MemberNews news in held)
+        List<PendingMemberEvents> told = [];
+        foreach (PendingMemberEvents update in held)
         {
-            ByteString name = news.Member.Name;
-            if (Reduce(news, _told.GetValueOrDefault(name)) is not { } reduced)
+            ByteString name = update.Member.Name;
+            if (Reduce(update, _told.GetValueOrDefault(name)) is not { } reduced)
             {
                 continue;
             }
 
             told.Add(reduced);
-            if (news.Kind == SerfEventKind.MemberReap)
+            if (update.Kind == SerfEventKind.MemberReap)
             {
                 _told.Remove(name);
             }
             else
             {
-                _told[name] = news.Member;
+                _told[name] = update.Member;
             }
         }
 
-        foreach (MemberEvent happened in MemberBacklog.ToEvents(told))
+        foreach (MemberEvent memberEvent in MemberBacklog.ToEvents(told))
         {
-            Effects.Deliver(happened);
+            Effects.Deliver(memberEvent);
         }
     }
 
     /// <summary>
     /// Drops a failure that the member has recovered from, and changes that the application already knows.
     /// </summary>
-    /// <param name="news">The held events of a member.</param>
+    /// <param name="update">The held events of a member.</param>
     /// <param name="before">The member as the application last heard of it. Null for never.</param>
     /// <returns>Null when nothing is left.</returns>
-    private static MemberNews? Reduce(in MemberNews news, MemberInfo? before)
+    private static PendingMemberEvents? Reduce(in PendingMemberEvents update, MemberInfo? before)
     {
-        if (news.IsListed)
+        if (update.IsListed)
         {
-            return news;
+            return update;
         }
 
-        bool isSame = before?.IsDescribedLike(news.Member) ?? false;
+        bool isSame = before?.IsDescribedLike(update.Member) ?? false;
         bool wasUp = before is { Status: MemberStatus.Alive or MemberStatus.Leaving };
-        if (news.IsBackAsBefore && !wasUp)
+        if (update.IsBackAsBefore && !wasUp)
         {
-            return new MemberNews(SerfEventKind.MemberJoin, news.Member);
+            return new PendingMemberEvents(SerfEventKind.MemberJoin, update.Member);
         }
 
-        if (news.IsBackAsBefore && before!.IsDescribedLike(news.Changed))
+        if (update.IsBackAsBefore && before!.IsDescribedLike(update.Changed))
         {
-            return isSame ? null : new MemberNews(SerfEventKind.MemberUpdate, news.Member);
+            return isSame ? null : new PendingMemberEvents(SerfEventKind.MemberUpdate, update.Member);
         }
 
-        bool isTold = isSame && news.Count == 1 && news.Kind switch
+        bool isTold = isSame && update.Count == 1 && update.Kind switch
         {
             SerfEventKind.MemberFailed => before!.Status == MemberStatus.Failed,
             SerfEventKind.MemberLeave => before!.Status == MemberStatus.Left,
             _ => false,
         };
-        return isTold ? null : news;
+        return isTold ? null : update;
     }
 }

@@ -10,7 +10,8 @@ namespace Serf.Cluster;
 /// side joins the other.
 /// </summary>
 /// <param name="unsent">Sends them from the event store; null without one.</param>
-internal sealed class EarlyEvents(NodeContext node, EventHistory history, Outbox outbox, UnsentEvents? unsent)
+internal sealed class EarlyEvents(
+    NodeContext node, UserEventState eventState, BroadcastQueues broadcasts, UnsentEvents? unsent)
 {
     private readonly Queue<UserEvent> _held = new();
     private bool _isDropLogged;
@@ -22,7 +23,7 @@ internal sealed class EarlyEvents(NodeContext node, EventHistory history, Outbox
     /// as old.
     /// </summary>
     public ulong ClockWithout => unsent is not null ? unsent.ClockWithout
-        : _held.TryPeek(out UserEvent? first) ? first.LamportTime : history.Clock.Time;
+        : _held.TryPeek(out UserEvent? first) ? first.LamportTime : eventState.Clock.Time;
 
     public void Hold(UserEvent sent)
     {
@@ -31,7 +32,7 @@ internal sealed class EarlyEvents(NodeContext node, EventHistory history, Outbox
             UserEvent oldest = _held.Dequeue();
             if (unsent is null)
             {
-                history.Offer(oldest);
+                eventState.Offer(oldest);
             }
 
             if (unsent is null && !_isDropLogged)
@@ -60,7 +61,7 @@ internal sealed class EarlyEvents(NodeContext node, EventHistory history, Outbox
 
         while (_held.TryDequeue(out UserEvent? early))
         {
-            history.Offer(early);
+            eventState.Offer(early);
         }
     }
 
@@ -77,15 +78,15 @@ internal sealed class EarlyEvents(NodeContext node, EventHistory history, Outbox
         while (_held.TryDequeue(out UserEvent? early))
         {
             UserEvent sent = isBehind
-                ? new UserEvent(history.Clock.Take(), early.WireName, early.Payload, early.Coalesce)
+                ? new UserEvent(eventState.Clock.Increment(), early.WireName, early.Payload, early.Coalesce)
                 {
                     Sender = early.Sender,
                 }
                 : early;
 
             // The buffer gets the event under its new time, so that its echo is not delivered here again.
-            history.Offer(sent);
-            outbox.AddEvent(sent);
+            eventState.Offer(sent);
+            broadcasts.AddEvent(sent);
         }
     }
 }

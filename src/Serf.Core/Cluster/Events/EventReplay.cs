@@ -11,7 +11,7 @@ namespace Serf.Cluster;
 /// the peer, and the peer's events for this node.
 /// </summary>
 internal sealed class EventReplay(
-    NodeContext node, EventHistory history, EventIntake log, EarlyEvents early, EventGaps gaps,
+    NodeContext node, UserEventState eventState, UserEventProcessor processor, EarlyEvents early, EventGapDetector gaps,
     IMemberView members, LostPeers lost, StoredDelivery? stored)
 {
     public bool HasStore => stored is not null;
@@ -21,7 +21,7 @@ internal sealed class EventReplay(
     /// that lists this node knows it from an earlier life, and has waited for it.
     /// </summary>
     private bool IsPeerNew => WireCodec.TryReadState(node.Swim.AnsweredState, out SerfPushPullView view)
-        && LamportClock.Believed(view.EventTime) <= history.Clock.Time
+        && LamportClock.Believed(view.EventTime) <= eventState.Clock.Time
         && CountOthers(view.Statuses) is { } others && (others <= 1 || view.EventTime <= 1);
 
     /// <summary>Adds only the events of these times.</summary>
@@ -30,7 +30,7 @@ internal sealed class EventReplay(
         List<EventBucket?> sent = [];
         foreach (ulong time in times)
         {
-            history.Buffer.CopyTo(sent, time);
+            eventState.Buffer.CopyTo(sent, time);
         }
 
         Add(sent, ref state);
@@ -39,7 +39,7 @@ internal sealed class EventReplay(
     /// <param name="isJoin">One side joins the other.</param>
     public void AddTo(ref SerfPushPull state, bool isJoin)
     {
-        if (!history.IsContacted)
+        if (!eventState.IsContacted)
         {
             early.Meet(isJoined: IsPeerNew);
         }
@@ -49,7 +49,7 @@ internal sealed class EventReplay(
         // as peers accept, or the times that the peer asks for.
         List<EventBucket?> sent = [];
         bool isReunion = isJoin && (members.Failed.Count > 0 || lost.Count > 0);
-        ulong from = history.PeerFloor;
+        ulong from = eventState.PeerFloor;
         if (node.Swim.IsAnswering)
         {
             from = Math.Min(from, gaps.ReadRequest(node.Swim.AnsweredState));
@@ -63,7 +63,7 @@ internal sealed class EventReplay(
             gaps.AddRequest(sent, from);
         }
 
-        history.Buffer.CopyTo(sent, isReunion ? 0 : from, history.Clock.Time);
+        eventState.Buffer.CopyTo(sent, isReunion ? 0 : from, eventState.Clock.Time);
         Add(sent, ref state);
     }
 
@@ -74,21 +74,21 @@ internal sealed class EventReplay(
     /// <param name="isInside">The join targets the cluster that this node is already in.</param>
     public void Merge(in SerfPushPullView view, bool? ignoresOld, bool isInside, Instant now)
     {
-        ulong before = history.Clock.Time;
-        history.Clock.WitnessClock(view.EventTime);
+        ulong before = eventState.Clock.Time;
+        eventState.Clock.WitnessClock(view.EventTime);
         ulong clusterTime = LamportClock.Believed(view.EventTime);
         StoreDigest? digest = ReadDigest(view, now);
-        bool isFirst = !history.IsContacted;
-        history.IsContacted = true;
-        history.ContactedAt = isFirst ? history.Clock.Time : history.ContactedAt;
-        history.MissedFrom ??= FindReturn(isFirst, before, clusterTime, digest);
-        bool isNewcomer = isFirst && history.MissedFrom is null && !HasPast;
+        bool isFirst = !eventState.IsContacted;
+        eventState.IsContacted = true;
+        eventState.ContactedAt = isFirst ? eventState.Clock.Time : eventState.ContactedAt;
+        eventState.MissedFrom ??= FindReturn(isFirst, before, clusterTime, digest);
+        bool isNewcomer = isFirst && eventState.MissedFrom is null && !HasPast;
         if (isNewcomer)
         {
             bool replays = !(ignoresOld ?? !node.Options.ReplaysOnJoin);
-            history.TimeMin = Math.Max(history.TimeMin, EventHistory.ArrivalTime(clusterTime, replays));
-            history.NewSince = ListsThisNode(view) ? 0 : history.TimeMin;
-            node.Snapshot?.RecordArrival(Math.Max(history.TimeMin, 1) - 1, now);
+            eventState.TimeMin = Math.Max(eventState.TimeMin, UserEventState.ArrivalTime(clusterTime, replays));
+            eventState.NewSince = ListsThisNode(view) ? 0 : eventState.TimeMin;
+            node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
         }
 
         if (isFirst && stored is not null)
@@ -97,36 +97,36 @@ internal sealed class EventReplay(
             early.Forget();
         }
 
-        if (stored is not null && TakeFromStore(view, digest, (before, clusterTime), isFirst, now))
+        if (stored is not null && MergeFromStore(view, digest, (before, clusterTime), isFirst, now))
         {
             gaps.Check(now);
             return;
         }
 
-        ulong? missedFrom = history.MissedFrom;
+        ulong? missedFrom = eventState.MissedFrom;
         bool leavesOut =
             ignoresOld == true && !isInside && !isNewcomer && stored is not { Writer.HasPast: true };
         if (leavesOut)
         {
-            history.TimeMin = Math.Max(history.TimeMin, missedFrom ?? clusterTime);
+            eventState.TimeMin = Math.Max(eventState.TimeMin, missedFrom ?? clusterTime);
         }
 
         if (leavesOut || clusterTime <= 1)
         {
-            node.Snapshot?.RecordArrival(Math.Max(history.TimeMin, 1) - 1, now);
+            node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
         }
 
         Replay(view.Events, ulong.MaxValue, now);
         stored?.CatchUp.EndReplay(isCaughtUp: true, now);
-        history.MissedFrom = null;
+        eventState.MissedFrom = null;
         early.Send(clusterTime);
 
-        if (isNewcomer || missedFrom is not null || (isFirst && history.TimeMin <= 1))
+        if (isNewcomer || missedFrom is not null || (isFirst && eventState.TimeMin <= 1))
         {
             gaps.Reset(missedFrom);
         }
 
-        gaps.NoteReplay(EarliestIn(view.Events), before, now);
+        gaps.RecordReplay(EarliestIn(view.Events), before, now);
     }
 
     // The node replaces a machine of the same name, which may have failed earlier events.
@@ -155,7 +155,7 @@ internal sealed class EventReplay(
     /// The node has a past that matters here. A snapshot without an event store matters even if its members
     /// are gone: as in the original, only events up to the snapshot's time are old.
     /// </summary>
-    private bool HasPast => stored is null ? history.HasPast : stored.Writer.HasPast;
+    private bool HasPast => stored is null ? eventState.HasPast : stored.Writer.HasPast;
 
     /// <returns>Null if one of the two nodes has no store.</returns>
     private StoreDigest? ReadDigest(in SerfPushPullView view, Instant now) =>
@@ -167,7 +167,7 @@ internal sealed class EventReplay(
     private ulong? WantedFrom(bool isJoin)
     {
         bool mayHaveMissed = isJoin && stored is not { Writer.HasPast: true };
-        return history.MissedFrom ?? (mayHaveMissed ? history.LastStay?.EventTime + 1 : null);
+        return eventState.MissedFrom ?? (mayHaveMissed ? eventState.LastStay?.EventTime + 1 : null);
     }
 
     /// <summary>Finds out whether the node was a member of this cluster before its start.</summary>
@@ -175,22 +175,22 @@ internal sealed class EventReplay(
     /// <returns>The time of the first event that it has missed; null in another cluster.</returns>
     private ulong? FindReturn(bool isFirst, ulong before, ulong clusterTime, StoreDigest? digest)
     {
-        if (history.LastStay is not { } stay || clusterTime <= stay.EventTime + 1)
+        if (eventState.LastStay is not { } stay || clusterTime <= stay.EventTime + 1)
         {
             return null;
         }
 
-        history.LastStay = null;
+        eventState.LastStay = null;
 
         // If the clock passed the old time among the current members, it was restarted with them.
         bool isAnew = !isFirst && before > stay.EventTime + 1;
-        bool isStranger = !stay.HasPeers && digest is not null && !stored!.CatchUp.SharesPastWith(digest);
-        return !isAnew && !isStranger && stay.Shares(members, node.Name) ? stay.EventTime + 1 : null;
+        bool isUnverified = !stay.HasPeers && digest is not null && !stored!.CatchUp.SharesPastWith(digest);
+        return !isAnew && !isUnverified && stay.Shares(members, node.Name) ? stay.EventTime + 1 : null;
     }
 
     /// <returns>True if the recent events in the state are not needed: the store gets them and older ones in
     /// order.</returns>
-    private bool TakeFromStore(
+    private bool MergeFromStore(
         in SerfPushPullView view,
         StoreDigest? digest,
         (ulong Before, ulong Cluster) times,
@@ -198,14 +198,14 @@ internal sealed class EventReplay(
         Instant now)
     {
         CatchUp catchUp = stored!.CatchUp;
-        bool isWhole = history.MissedFrom is not { } missed || EarliestIn(view.Events) <= missed;
+        bool isWhole = eventState.MissedFrom is not { } missed || EarliestIn(view.Events) <= missed;
         if (digest is null)
         {
             return !catchUp.BeginReplay(isWhole, now);
         }
 
         ulong storedFrom = Math.Min(digest.WholeFrom, times.Cluster);
-        if (history.MissedFrom < storedFrom)
+        if (eventState.MissedFrom < storedFrom)
         {
             // The peer acquired its store while this node was away.
             if (!catchUp.BeginReplay(isWhole, now))
@@ -215,11 +215,11 @@ internal sealed class EventReplay(
 
             Replay(view.Events, storedFrom, now);
             catchUp.EndReplay(isCaughtUp: false, now);
-            history.MissedFrom = isWhole ? storedFrom : history.MissedFrom;
+            eventState.MissedFrom = isWhole ? storedFrom : eventState.MissedFrom;
         }
 
         bool isArrival = isFirst && !HasPast && !stored.Unsent.ArePast;
-        catchUp.Hear(digest, times.Before, times.Cluster, isArrival, now);
+        catchUp.HandleDigest(digest, times.Before, times.Cluster, isArrival, now);
         return true;
     }
 
@@ -259,7 +259,7 @@ internal sealed class EventReplay(
     /// <param name="end">The first time whose events are left out.</param>
     private void Replay(ReadOnlySpan<byte> events, ulong end, Instant now)
     {
-        ulong floor = Math.Max(history.Floor, history.TimeMin);
+        ulong floor = Math.Max(eventState.Floor, eventState.TimeMin);
         List<Arrival> received = [];
         ListReader<EventBucketElement> buckets = new(events);
         while (buckets.TryNext(out EventBucketElement bucket))
@@ -289,13 +289,13 @@ internal sealed class EventReplay(
             while (entries.TryNext(out EventEntryElement entry))
             {
                 // The event is not gossiped again: the peer's cluster has done that already.
-                UserEventMessage happened = new()
+                UserEventMessage serfEvent = new()
                 {
                     LamportTime = bucket.Time,
                     Name = entry.Name,
                     Payload = entry.Payload,
                 };
-                _ = log.Accept(happened, now);
+                _ = processor.Accept(serfEvent, now);
             }
         }
 

@@ -24,13 +24,13 @@ public sealed class EventTarget
     {
         (_nodes, _tags) = ([.. nodes], tags);
         QueryParameters filters = new() { Name = default, FilterNodes = nodes, FilterTags = tags };
-        Fault = tags.Count > Limits.TargetTagCountMax
+        Error = tags.Count > Limits.TargetTagCountMax
             ? $"an event takes at most {Limits.TargetTagCountMax} tag filters"
-            : QuerySelection.TryCreate(filters, out _selection, out string? fault) ? null : fault;
+            : QuerySelection.TryCreate(filters, out _selection, out string? error) ? null : error;
     }
 
     /// <summary>Null, or the reason why the target cannot be used.</summary>
-    public string? Fault { get; }
+    public string? Error { get; }
 
     public IReadOnlyList<ByteString> Nodes => _nodes;
 
@@ -109,7 +109,7 @@ public sealed class EventTarget
         List<MemberInfo> others = known.FindAll(static member =>
             !member.Release.SharesWork && member.Versions != default && member.Status != MemberStatus.Left);
         string more = others.Count > 1 ? $" and {others.Count - 1} more do" : " does";
-        return Fault ?? (others.Count > 0
+        return Error ?? (others.Count > 0
             ? "an event for some nodes only needs Serf.Native 1.11 or later on all members, and "
                 + $"'{others[0].Name}'{more} not show that version. A query has no such limit"
             : known.Exists(member => Selects(member.Name, member.Tags)

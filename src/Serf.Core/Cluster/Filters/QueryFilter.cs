@@ -14,28 +14,28 @@ internal static class QueryFilter
     private const int StepsPerUnit = 64;
 
     /// <param name="credit">The work that expressions may still cause. Each one is subtracted.</param>
-    /// <param name="fault">The reason why a filter could not be used, for the log, or null.</param>
+    /// <param name="error">The reason why a filter could not be used, for the log, or null.</param>
     /// <returns>Whether all filters pass. A filter that cannot be used does not pass.</returns>
     public static bool Passes(
         ReadOnlySpan<byte> filters,
         ByteString name,
         Tags tags,
-        ExpressionCache expressions,
+        RegexCache expressions,
         ref long credit,
-        out string? fault)
+        out string? error)
     {
-        fault = null;
+        error = null;
         ListReader<QueryFilterElement> reader = new(filters);
         while (reader.TryNext(out QueryFilterElement element))
         {
             ReadOnlySpan<byte> filter = element.Value;
             bool passes = filter switch
             {
-                [] => Refuse("serf: query has an empty filter", out fault),
-                [WireCodec.NodeFilterKind, ..] => PassesNode(filter[1..], name, out fault),
+                [] => Reject("serf: query has an empty filter", out error),
+                [WireCodec.NodeFilterKind, ..] => PassesNode(filter[1..], name, out error),
                 [WireCodec.TagFilterKind, ..] =>
-                    PassesTag(filter[1..], tags, expressions, ref credit, out fault),
-                _ => Refuse("serf: query has unrecognized filter type: " + filter[0], out fault),
+                    PassesTag(filter[1..], tags, expressions, ref credit, out error),
+                _ => Reject("serf: query has unrecognized filter type: " + filter[0], out error),
             };
             if (!passes)
             {
@@ -55,7 +55,7 @@ internal static class QueryFilter
         while (reader.TryNext(out QueryFilterElement element))
         {
             if (element.Value is not [WireCodec.NodeFilterKind, ..]
-                && WireCodec.TryRead(element.Value[1..], out TagFilter filter) == ReadStatus.Ok)
+                && WireCodec.Read(element.Value[1..], out TagFilter filter) == ReadStatus.Ok)
             {
                 tags.Add(new(ByteString.Copy(filter.Tag), ByteString.Copy(filter.Expression)));
             }
@@ -84,9 +84,9 @@ internal static class QueryFilter
         return nodes;
     }
 
-    private static bool PassesNode(ReadOnlySpan<byte> body, ByteString name, out string? fault)
+    private static bool PassesNode(ReadOnlySpan<byte> body, ByteString name, out string? error)
     {
-        fault = null;
+        error = null;
         bool found = false;
         ListReader<TextElement> names = new(body);
         while (names.TryNext(out TextElement candidate))
@@ -96,37 +96,37 @@ internal static class QueryFilter
 
         return names.Status == ReadStatus.Ok
             ? found
-            : Refuse("serf: failed to decode a node filter", out fault);
+            : Reject("serf: failed to decode a node filter", out error);
     }
 
     private static bool PassesTag(
-        ReadOnlySpan<byte> body, Tags tags, ExpressionCache expressions, ref long credit, out string? fault)
+        ReadOnlySpan<byte> body, Tags tags, RegexCache expressions, ref long credit, out string? failure)
     {
-        fault = null;
-        if (WireCodec.TryRead(body, out TagFilter filter) != ReadStatus.Ok)
+        failure = null;
+        if (WireCodec.Read(body, out TagFilter filter) != ReadStatus.Ok)
         {
-            return Refuse("serf: failed to decode a tag filter", out fault);
+            return Reject("serf: failed to decode a tag filter", out failure);
         }
 
-        if (!expressions.TryGet(filter.Expression, out Expression? expression, out string? error))
+        if (!expressions.TryGet(filter.Expression, out Re2Regex? expression, out string? error))
         {
-            return Refuse("serf: failed to compile a filter expression: " + error, out fault);
+            return Reject("serf: failed to compile a filter expression: " + error, out failure);
         }
 
         ByteString value = tags[filter.Tag];
         long weight = 1 + (expression.Size * (value.Length + 1L) / StepsPerUnit);
         if (weight > credit)
         {
-            return Refuse("serf: filter expressions take too much time", out fault);
+            return Reject("serf: filter expressions take too much time", out failure);
         }
 
         credit -= weight;
         return expression.Matches(value.Span);
     }
 
-    private static bool Refuse(string text, out string? fault)
+    private static bool Reject(string text, out string? error)
     {
-        fault = text;
+        error = text;
         return false;
     }
 }

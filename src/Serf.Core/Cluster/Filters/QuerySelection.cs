@@ -12,9 +12,9 @@ namespace Serf.Cluster;
 internal sealed class QuerySelection
 {
     private readonly HashSet<ByteString> _names;
-    private readonly List<KeyValuePair<ByteString, Expression>> _tags;
+    private readonly List<KeyValuePair<ByteString, Re2Regex>> _tags;
 
-    private QuerySelection(HashSet<ByteString> names, List<KeyValuePair<ByteString, Expression>> tags)
+    private QuerySelection(HashSet<ByteString> names, List<KeyValuePair<ByteString, Re2Regex>> tags)
     {
         _names = names;
         _tags = tags;
@@ -61,13 +61,13 @@ internal sealed class QuerySelection
             return false;
         }
 
-        List<KeyValuePair<ByteString, Expression>> tags = [];
+        List<KeyValuePair<ByteString, Re2Regex>> tags = [];
         foreach ((ByteString tag, ByteString pattern) in parameters.FilterTags.Entries)
         {
-            if (!Expression.TryCreate(
-                pattern.Span, anchored: false, out Expression? expression, out string? fault))
+            if (!Re2Regex.TryCreate(
+                pattern.Span, anchored: false, out Re2Regex? expression, out string? failure))
             {
-                error = $"failed to compile the filter of tag '{tag}': {fault}";
+                error = $"failed to compile the filter of tag '{tag}': {failure}";
                 return false;
             }
 
@@ -85,7 +85,7 @@ internal sealed class QuerySelection
             return false;
         }
 
-        foreach ((ByteString tag, Expression expression) in _tags)
+        foreach ((ByteString tag, Re2Regex expression) in _tags)
         {
             if (!expression.Matches(tags[tag.Span].Span))
             {

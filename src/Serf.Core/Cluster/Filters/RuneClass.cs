@@ -29,7 +29,7 @@ internal sealed class RuneClass(bool ignoresCase)
         ignoresCase && low == high ? rune => Fold(rune) == Fold(low) : rune => rune >= low && rune <= high);
 
     /// <summary>Reads what follows an opening bracket.</summary>
-    public void ReadBrackets(ExpressionText text)
+    public void ReadBrackets(RegexCursor text)
     {
         int start = text.Position - 1;
         _isNegated = text.TrySkip("^");
@@ -54,7 +54,7 @@ internal sealed class RuneClass(bool ignoresCase)
     /// <summary>
     /// Reads \d, \s, \w, \pL, \p{Lu} or \p{^Lu}, or one with a capital letter for all other characters.
     /// </summary>
-    public bool TryReadSet(ExpressionText text)
+    public bool TryReadSet(RegexCursor text)
     {
         if (text.Rest is not ['\\', char kind, ..])
         {
@@ -98,7 +98,7 @@ internal sealed class RuneClass(bool ignoresCase)
     private void AddAscii(Predicate<char> item, bool isNegated) =>
         Add(rune => rune < 0x80 && item((char)rune), isNegated);
 
-    private void ReadRange(ExpressionText text, int classStart)
+    private void ReadRange(RegexCursor text, int classStart)
     {
         int start = text.Position;
         int low = TakeRune(text);
@@ -117,11 +117,11 @@ internal sealed class RuneClass(bool ignoresCase)
         Add(low, high);
     }
 
-    private static int TakeRune(ExpressionText text) =>
+    private static int TakeRune(RegexCursor text) =>
         text.IsAtEnd ? 0 : text.TrySkip("\\") ? text.TakeEscapedRune() : text.TakeRune();
 
     // [:name:] or [:^name:]
-    private bool TryReadNamed(ExpressionText text)
+    private bool TryReadNamed(RegexCursor text)
     {
         int end = text.Rest.StartsWith("[:") ? text.Rest.IndexOf(":]") : -1;
         if (end < 2)
@@ -159,7 +159,7 @@ internal sealed class RuneClass(bool ignoresCase)
         return true;
     }
 
-    private void ReadCategory(ExpressionText text, bool isNegated)
+    private void ReadCategory(RegexCursor text, bool isNegated)
     {
         ReadOnlySpan<char> rest = text.Rest;
         bool hasBraces = rest is [_, _, '{', ..];

@@ -22,7 +22,7 @@ public sealed record EventFilter(string Type, ByteString Name)
         or "member-join" or "member-leave" or "member-failed" or "member-update" or "member-reap";
 
     /// <summary>The word is <c>one:NAME</c>, which only handlers have: one node runs each event.</summary>
-    public bool IsForItems => Type == One && !Name.IsEmpty;
+    public bool IsForJobs => Type == One && !Name.IsEmpty;
 
     /// <summary><c>TYPE</c>, or <c>TYPE:NAME</c>.</summary>
     public override string ToString() => Name.IsEmpty ? Type : Type + ":" + Name;
@@ -53,16 +53,16 @@ public sealed record EventFilter(string Type, ByteString Name)
     }
 
     /// <summary>The filter matches the event, and the event is for this node.</summary>
-    public bool Matches(SerfEvent happened) =>
-        happened is not UserEvent { IsForThisNode: false } && Names(happened);
+    public bool Matches(SerfEvent serfEvent) =>
+        serfEvent is not UserEvent { IsForThisNode: false } && Names(serfEvent);
 
     /// <summary>The filter matches the event, regardless of the event's target nodes.</summary>
-    public bool Names(SerfEvent happened) => happened switch
+    public bool Names(SerfEvent serfEvent) => serfEvent switch
     {
         _ when Type == Everything => true,
         UserEvent user => (Type == User || Type == One) && (Name.IsEmpty || Name == user.Name),
         QueryEvent query => Type == Query && (Name.IsEmpty || Name == query.Name),
-        _ => Type == happened.Kind.Label(),
+        _ => Type == serfEvent.Kind.Label(),
     };
 
     // Only user events and queries have a name. Any other word with a colon is unknown.

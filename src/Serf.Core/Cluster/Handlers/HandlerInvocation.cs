@@ -10,7 +10,7 @@ public sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, Tag
     public int Attempt { get; init; } = 1;
 
     /// <summary>This run began before the agent's start. Its end is to be reported.</summary>
-    public bool IsCut { get; init; }
+    public bool IsInterrupted { get; init; }
 
     /// <summary>A user has requested the run. It does not move the position of a handler.</summary>
     public bool IsRepeat { get; init; }

@@ -9,7 +9,7 @@ public sealed record HandlerKey(string Filters, string Command)
 {
     public ulong Hash => EventId.Of(0, ByteText.ToBytes(Filters), ByteText.ToBytes(Command)).Hash;
 
-    private bool TakesItems => Filters.StartsWith("one:", StringComparison.Ordinal)
+    private bool TakesJobs => Filters.StartsWith("one:", StringComparison.Ordinal)
         || Filters.StartsWith("worker one:", StringComparison.Ordinal);
 
     /// <summary>Reads the form that <see cref="ToString"/> writes.</summary>
@@ -21,7 +21,7 @@ public sealed record HandlerKey(string Filters, string Command)
 
     /// <summary>Whether either the filters or the command have changed, but not both.</summary>
     public bool IsEditOf(HandlerKey earlier) =>
-        (Filters == earlier.Filters) != (Command == earlier.Command) && TakesItems == earlier.TakesItems;
+        (Filters == earlier.Filters) != (Command == earlier.Command) && TakesJobs == earlier.TakesJobs;
 
     public override string ToString() => $"{Filters}\n{Command}";
 }

@@ -38,7 +38,7 @@ public readonly record struct HandlerOptions(
             TimeoutWord when GoDuration.TryParse(value, out TimeSpan timeout, out _)
                 && timeout >= TimeSpan.Zero =>
                 this with { Timeout = timeout },
-            TimeoutWord => throw Refuse(word, "a duration, such as timeout:10m"),
+            TimeoutWord => throw Reject(word, "a duration, such as timeout:10m"),
             RetriesWord => this with { Retries = Count(word, value, 0, RetryCountMax) },
             _ => this with { Concurrency = Count(word, value, 1, Limits.HandlerCountMax) },
         };
@@ -54,8 +54,8 @@ public readonly record struct HandlerOptions(
         int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out int count)
         && count >= least && count <= most
             ? count
-            : throw Refuse(word, $"a number from {least} to {most}, such as {word.Split(':')[0]}:2");
+            : throw Reject(word, $"a number from {least} to {most}, such as {word.Split(':')[0]}:2");
 
-    private static SerfException Refuse(string word, string expected) =>
+    private static SerfException Reject(string word, string expected) =>
         new($"Invalid event script: option '{word}' needs {expected}");
 }

@@ -9,10 +9,10 @@ namespace Serf.Cluster;
 /// <summary>An event that a handler has taken and not finished.</summary>
 /// <param name="RunCount">The runs that have begun.</param>
 /// <param name="IsRunning">The last run has not ended, or the agent exited before it did.</param>
-/// <param name="CutAge">
+/// <param name="InterruptedAge">
 /// 0 if the last run ended by itself; 1 if it ended with its agent, plus 1 for each agent start since then.
 /// </param>
-public readonly record struct OpenEvent(ushort RunCount, bool IsRunning = false, byte CutAge = 0);
+public readonly record struct OpenEvent(ushort RunCount, bool IsRunning = false, byte InterruptedAge = 0);
 
 /// <summary>
 /// The progress of one event handler in the event store. Runs end out of order where events are merged or
@@ -152,26 +152,26 @@ public sealed class HandlerProgress
     }
 
     /// <summary>The run that began did not take place.</summary>
-    /// <param name="cutAge">As before that run.</param>
-    public void Unbegin(ulong position, byte cutAge)
+    /// <param name="interruptedAge">As before that run.</param>
+    public void Unbegin(ulong position, byte interruptedAge)
     {
         int count = _open.GetValueOrDefault(position).RunCount - 1;
-        _open[position] = new OpenEvent((ushort)Math.Max(count, 0), CutAge: cutAge);
+        _open[position] = new OpenEvent((ushort)Math.Max(count, 0), InterruptedAge: interruptedAge);
     }
 
     /// <summary>The run has ended, and the event waits for another one.</summary>
-    /// <param name="cutAge">As in <see cref="OpenEvent"/>.</param>
-    public void Wait(ulong position, byte cutAge = 0) =>
-        _open[position] = new OpenEvent(_open.GetValueOrDefault(position).RunCount, CutAge: cutAge);
+    /// <param name="interruptedAge">As in <see cref="OpenEvent"/>.</param>
+    public void Wait(ulong position, byte interruptedAge = 0) =>
+        _open[position] = new OpenEvent(_open.GetValueOrDefault(position).RunCount, InterruptedAge: interruptedAge);
 
     /// <summary>The agent has started. Runs that ended with an earlier agent age by one start.</summary>
-    public void NoteStart()
+    public void RecordStart()
     {
         foreach ((ulong position, OpenEvent found) in new List<KeyValuePair<ulong, OpenEvent>>(_open))
         {
-            if (found.CutAge is > 0 and < LeftMark - 1)
+            if (found.InterruptedAge is > 0 and < LeftMark - 1)
             {
-                _open[position] = found with { CutAge = (byte)(found.CutAge + 1) };
+                _open[position] = found with { InterruptedAge = (byte)(found.InterruptedAge + 1) };
             }
         }
     }
@@ -181,7 +181,7 @@ public sealed class HandlerProgress
     {
         if (_open.TryGetValue(position, out OpenEvent found) && found.IsRunning)
         {
-            _open[position] = found with { CutAge = 1 };
+            _open[position] = found with { InterruptedAge = 1 };
         }
     }
 
@@ -190,7 +190,7 @@ public sealed class HandlerProgress
 
     /// <summary>The last run has a process.</summary>
     /// <param name="start">When the process started, in the kernel's unit.</param>
-    public void NoteProcess(int process, ulong start) => (Process, ProcessStart) = (process, start);
+    public void RecordProcess(int process, ulong start) => (Process, ProcessStart) = (process, start);
 
     /// <summary>The event is no longer being merged and waits for its run.</summary>
     /// <returns>False if it did not wait to be merged.</returns>
@@ -228,8 +228,8 @@ public sealed class HandlerProgress
             Span<byte> entry = destination.Slice(EntriesStart + (count * EntrySize), EntrySize);
             BinaryPrimitives.WriteUInt64LittleEndian(entry, position);
             BinaryPrimitives.WriteUInt16LittleEndian(entry[sizeof(ulong)..], found.RunCount);
-            destination[MarksStart + count] = !found.IsRunning ? found.CutAge
-                : found.CutAge > 0 ? LeftMark
+            destination[MarksStart + count] = !found.IsRunning ? found.InterruptedAge
+                : found.InterruptedAge > 0 ? LeftMark
                 : RunningMark;
             count++;
         }
@@ -276,7 +276,7 @@ public sealed class HandlerProgress
                     : (byte)0;
                 _open[position] = mark is RunningMark or LeftMark
                     ? new OpenEvent(runs, IsRunning: true, mark == LeftMark ? (byte)1 : (byte)0)
-                    : new OpenEvent(runs, CutAge: mark);
+                    : new OpenEvent(runs, InterruptedAge: mark);
             }
         }
 

@@ -9,7 +9,7 @@ namespace Serf.Cluster;
 /// </summary>
 /// <remarks>
 /// A full queue drops user events and queries. With an event store, user events wait there instead. The
-/// handler then loses only those that the store has dropped meanwhile (<see cref="HandlerRuns.Fill"/>), and
+/// handler then loses only those that the store has dropped meanwhile (<see cref="HandlerScheduler.Fill"/>), and
 /// those that are too old when their turn comes. The queue merges member events, and passes them on when it
 /// has room again: the handler learns the state of the cluster late, but correctly.
 /// </remarks>
@@ -59,7 +59,7 @@ public sealed class HandlerQueue
     /// <summary>
     /// All filters are <c>one:NAME</c>. A command that also has other filters is split into two handlers.
     /// </summary>
-    public bool TakesItems { get; init; }
+    public bool TakesJobs { get; init; }
 
     /// <summary>
     /// The program of a worker, as <see cref="IHandlerHost"/> keeps it; null until it has received an event.
@@ -80,18 +80,18 @@ public sealed class HandlerQueue
     /// <summary>The user events of the handler if there is an event store.</summary>
     public HandlerSource? Source { get; set; }
 
-    public StoredQueue? Stored => Source as StoredQueue;
+    public StoredEventQueue? Stored => Source as StoredEventQueue;
 
     public JobSlot? Slot => Source as JobSlot;
 
     /// <summary>The options of the filters that match an event. Earlier filters come first.</summary>
-    /// <param name="happened">Null for all filters.</param>
-    public HandlerOptions OptionsFor(SerfEvent? happened)
+    /// <param name="serfEvent">Null for all filters.</param>
+    public HandlerOptions OptionsFor(SerfEvent? serfEvent)
     {
         HandlerOptions found = default;
         foreach (EventFilter filter in Filters)
         {
-            found = happened is null || filter.Names(happened)
+            found = serfEvent is null || filter.Names(serfEvent)
                 ? found.Or(Options.GetValueOrDefault(filter))
                 : found;
         }
@@ -129,7 +129,7 @@ public sealed class HandlerQueue
     public (int Runs, int Lost) Accept(HandlerInvocation invocation)
     {
         // Jobs come from the work queue.
-        if (TakesItems)
+        if (TakesJobs)
         {
             return (0, 0);
         }
@@ -221,7 +221,7 @@ public sealed class HandlerQueue
         _mergedLast = null;
         _weight = 0;
         Stored?.Skip(end);
-        Slot?.EndSurvivor(failure: null);
+        Slot?.EndOrphan(failure: null);
         return count;
     }
 
@@ -244,7 +244,7 @@ public sealed class HandlerQueue
     }
 
     /// <summary>The memory that an event uses while it waits, in bytes.</summary>
-    public static int Weigh(SerfEvent happened) => happened switch
+    public static int Weigh(SerfEvent serfEvent) => serfEvent switch
     {
         MemberEvent members => EventWeight + (members.Members.Count * MemberWeight),
         UserEvent user => EventWeight + (user.Payload?.Length ?? 0),

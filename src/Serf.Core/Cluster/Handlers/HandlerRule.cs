@@ -22,7 +22,7 @@ public sealed record HandlerRule(
     public HandlerOptions Options { get; init; }
 
     /// <summary>Rules with the same value make one handler.</summary>
-    public (string Command, bool IsWorker, bool TakesItems) Group => (Command, IsWorker, Filter.IsForItems);
+    public (string Command, bool IsWorker, bool TakesJobs) Group => (Command, IsWorker, Filter.IsForJobs);
 
     /// <summary>Parses <c>[FILTERS=]COMMAND</c>. Each filter yields one handler.</summary>
     /// <exception cref="SerfException">
@@ -43,12 +43,12 @@ public sealed record HandlerRule(
         List<HandlerRule> handlers = [];
         foreach (EventFilter filter in EventFilter.ParseList(ByteText.ToBytes(filters)))
         {
-            if (!filter.IsValid && !filter.IsForItems)
+            if (!filter.IsValid && !filter.IsForJobs)
             {
                 throw new SerfException($"{UnknownEvent}'{filter}' invoking '{command}'");
             }
 
-            if (isOnce && filter.IsForItems)
+            if (isOnce && filter.IsForJobs)
             {
                 throw new SerfException(
                     $"Invalid event script: '{filter}' cannot have {OnceWord}: "
@@ -58,7 +58,7 @@ public sealed record HandlerRule(
                 };
             }
 
-            if ((options.Concurrency is not null && !filter.IsForItems) || (isOnce && options.Retries > 0))
+            if ((options.Concurrency is not null && !filter.IsForJobs) || (isOnce && options.Retries > 0))
             {
                 throw new SerfException(isOnce && options.Retries > 0
                     ? $"Invalid event script: '{filter}' cannot have both {OnceWord} and retries"

@@ -9,7 +9,7 @@ namespace Serf.Cluster;
 /// </summary>
 public abstract class HandlerSource(IHandlerHost host, HandlerCheckpoint checkpoint)
 {
-    private static readonly TimeSpan _retryPauseMax = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _retryDelayMax = TimeSpan.FromMinutes(1);
 
     public HandlerCheckpoint Checkpoint { get; } = checkpoint;
 
@@ -20,10 +20,10 @@ public abstract class HandlerSource(IHandlerHost host, HandlerCheckpoint checkpo
     public bool IsOpening { get; protected set; } = true;
 
     /// <summary>A process from before the agent's restart. No run begins before it has ended.</summary>
-    public IHandlerSurvivor? Survivor { get; protected set; }
+    public IOrphanedHandler? Orphan { get; protected set; }
 
     /// <summary>The outcome of the run that was in progress when an earlier agent exited.</summary>
-    public RunOutcome CutOutcome { get; private set; } = RunOutcome.Cut;
+    public RunOutcome InterruptedOutcome { get; private set; } = RunOutcome.Interrupted;
 
     /// <summary>When the next run may begin, in the milliseconds of <see cref="IHandlerHost.Now"/>.</summary>
     public abstract long ReadyAt { get; }
@@ -32,7 +32,7 @@ public abstract class HandlerSource(IHandlerHost host, HandlerCheckpoint checkpo
     /// Why the next run waits: <c>until TIME</c>, or <c>for process 123 of an earlier agent</c>. Empty
     /// otherwise.
     /// </summary>
-    public string Pause => Survivor is not null ? $"for process {Survivor.Process} of an earlier agent"
+    public string Pause => Orphan is not null ? $"for process {Orphan.Process} of an earlier agent"
         : ReadyAt > Host.Now && ReadyAt != long.MaxValue ? "until " + Host.TimeText(ReadyAt)
         : "";
 
@@ -53,24 +53,24 @@ public abstract class HandlerSource(IHandlerHost host, HandlerCheckpoint checkpo
 
     /// <summary>A run has ended.</summary>
     /// <returns>False if the event is retried.</returns>
-    public abstract bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries);
+    public abstract bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetryPolicy retries);
 
     /// <summary>The next run may begin.</summary>
     public bool IsReady(long now) => ReadyAt <= now;
 
     /// <summary>The run of the event has a process.</summary>
     /// <param name="start">When it started, in the kernel's unit.</param>
-    public void NoteProcess(int process, ulong start) => Progress.NoteProcess(process, start);
+    public void RecordProcess(int process, ulong start) => Progress.RecordProcess(process, start);
 
     /// <summary>The process from before the agent's restart has ended, or is no longer waited for.</summary>
     /// <param name="failure">Null, or the reason why the agent has ended it.</param>
-    public void EndSurvivor(string? failure)
+    public void EndOrphan(string? failure)
     {
-        Survivor = null;
-        CutOutcome = failure is null ? RunOutcome.Cut : new RunOutcome(failure);
+        Orphan = null;
+        InterruptedOutcome = failure is null ? RunOutcome.Interrupted : new RunOutcome(failure);
     }
 
     /// <summary>Exponential backoff in milliseconds: one second, then twice as long each time.</summary>
-    protected static long PauseAfter(int count) =>
-        (long)(Math.Min(Math.Pow(2, count), _retryPauseMax.TotalSeconds) * 1000);
+    protected static long DelayAfter(int count) =>
+        (long)(Math.Min(Math.Pow(2, count), _retryDelayMax.TotalSeconds) * 1000);
 }

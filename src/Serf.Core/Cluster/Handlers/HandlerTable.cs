@@ -27,7 +27,7 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
     /// The delay between the agent's start and the first retry of a run that an earlier agent left
     /// unfinished.
     /// </summary>
-    public TimeSpan CutPause { get; set; } = TimeSpan.FromSeconds(30);
+    public TimeSpan InterruptedDelay { get; set; } = TimeSpan.FromSeconds(30);
 
     /// <summary>The position of the first stored event that some handler still needs.</summary>
     public ulong FirstNeeded
@@ -57,7 +57,7 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
         foreach (HandlerQueue queue in previous)
         {
             queue.BeginChange();
-            known.TryAdd(((queue.Command, queue.IsWorker, queue.TakesItems), queue.SlotNumber), queue);
+            known.TryAdd(((queue.Command, queue.IsWorker, queue.TakesJobs), queue.SlotNumber), queue);
         }
 
         foreach (HandlerRule handler in handlers)
@@ -105,32 +105,32 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
     }
 
     /// <summary>The progress of the handlers on an event, according to the event store.</summary>
-    public EventHandling Describe(UserEvent happened)
+    public EventHandling Describe(UserEvent userEvent)
     {
         EventHandling handling = default;
         foreach (HandlerQueue queue in _queues)
         {
-            if (!queue.Filters.Exists(filter => filter.Matches(happened)))
+            if (!queue.Filters.Exists(filter => filter.Matches(userEvent)))
             {
                 continue;
             }
 
             // An event is pending until the result of its run has been reported.
-            bool isPending = happened.Position != EventStore.NoPosition
-                && (queue.Stored?.IsOpen(happened.Position) == true
-                    || (queue.Running is UserEvent running && running.Position == happened.Position));
+            bool isPending = userEvent.Position != EventStore.NoPosition
+                && (queue.Stored?.IsOpen(userEvent.Position) == true
+                    || (queue.Running is UserEvent running && running.Position == userEvent.Position));
             handling = new EventHandling(
                 handling.Count + 1,
-                handling.ItemCount + (queue.TakesItems ? 1 : 0),
+                handling.JobCount + (queue.TakesJobs ? 1 : 0),
                 handling.IsPending || isPending)
             {
-                ItemCommands = queue.TakesItems
-                    ? [.. handling.ItemCommands ?? [], queue.Command]
-                    : handling.ItemCommands,
+                JobCommands = queue.TakesJobs
+                    ? [.. handling.JobCommands ?? [], queue.Command]
+                    : handling.JobCommands,
             };
         }
 
-        return handling.Count > 0 ? handling : handling with { Nearest = NearestTo(happened.Name) };
+        return handling.Count > 0 ? handling : handling with { Nearest = NearestTo(userEvent.Name) };
     }
 
     /// <param name="probe">See <see cref="HandlerProbe"/>.</param>
@@ -151,12 +151,12 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
     }
 
     /// <param name="isWanted">Returns whether the handler with this command is meant.</param>
-    /// <param name="happened">
+    /// <param name="serfEvent">
     /// The handler must match this event's name. Permission to run one name does not allow running the
     /// handler of another name.
     /// </param>
-    public HandlerQueue? Find(Func<string, bool> isWanted, SerfEvent happened) =>
-        _queues.Find(one => one.Filters.Exists(filter => filter.Names(happened)) && isWanted(one.Command));
+    public HandlerQueue? Find(Func<string, bool> isWanted, SerfEvent serfEvent) =>
+        _queues.Find(one => one.Filters.Exists(filter => filter.Names(serfEvent)) && isWanted(one.Command));
 
     /// <summary>Writes the checkpoints of all handlers, and has another thread sync them.</summary>
     public void SaveCheckpoints()
@@ -207,7 +207,7 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
     private static int FirstSlotOf(HandlerRule handler, IReadOnlyList<HandlerRule> handlers)
     {
         (int first, HashSet<int> seen) = (0, []);
-        foreach (HandlerRule other in handler.Filter.IsForItems ? handlers : [])
+        foreach (HandlerRule other in handler.Filter.IsForJobs ? handlers : [])
         {
             int count = other.Options.Concurrency ?? 1;
             if (other.Group == handler.Group && count == (handler.Options.Concurrency ?? 1))
@@ -224,7 +224,7 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
     private HandlerQueue NewQueue(HandlerRule handler, int slot) => new(handler.Command, queueDepthMax)
     {
         IsWorker = handler.IsWorker,
-        TakesItems = handler.Filter.IsForItems,
+        TakesJobs = handler.Filter.IsForJobs,
         SlotNumber = slot,
     };
 
@@ -242,11 +242,11 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
         return checkpoints;
     }
 
-    private void Report(string? fault)
+    private void Report(string? error)
     {
-        if (fault is not null)
+        if (error is not null)
         {
-            observer.Report(LogLevel.Err, $"agent: {fault}");
+            observer.Report(LogLevel.Err, $"agent: {error}");
         }
     }
 
@@ -265,9 +265,9 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
                     && queue.Key.IsEditOf(source.Checkpoint.Key));
             HandlerSource? taken = edited?.Source;
             edited?.Source = null;
-            queue.Source = taken ?? (queue.TakesItems
-                ? new JobSlot(host, Checkpoints.Create(queue.Key), end, observer.RunAtDesk)
-                : new StoredQueue(host, Checkpoints.Create(queue.Key), end, CutPause));
+            queue.Source = taken ?? (queue.TakesJobs
+                ? new JobSlot(host, Checkpoints.Create(queue.Key), end, observer.RunOnWorkQueue)
+                : new StoredEventQueue(host, Checkpoints.Create(queue.Key), end, InterruptedDelay));
             queue.Source.Filters = queue.Filters;
             queue.Stored?.IsOnce = queue.IsOnce;
             queue.Slot?.StartsProcesses = !queue.IsWorker;
@@ -321,7 +321,7 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
                 if (queue.Stored is { FirstNeeded: ulong first })
                 {
                     List<EventFilter> filters = queue.Filters;
-                    observer.RunAtDesk((desk, now) => desk.NoteResumed(filters, first, now));
+                    observer.RunOnWorkQueue((workQueue, now) => workQueue.OnHandlerResumed(filters, first, now));
                 }
             }
         }
@@ -332,13 +332,13 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
 
 /// <summary>The handlers of a node for one event.</summary>
 /// <param name="Count">Handlers whose filters match.</param>
-/// <param name="ItemCount">The matching handlers for which the event is an item.</param>
+/// <param name="JobCount">The matching handlers for which the event is an item.</param>
 /// <param name="IsPending">
 /// A handler has not finished the event. The work queue knows the rest about jobs.
 /// </param>
 /// <param name="Nearest">If no handler matches: a similar name that has a handler, or null.</param>
-public readonly record struct EventHandling(int Count, int ItemCount, bool IsPending, string? Nearest = null)
+public readonly record struct EventHandling(int Count, int JobCount, bool IsPending, string? Nearest = null)
 {
     /// <summary>The commands of the matching <c>one:</c> handlers; null for none.</summary>
-    public List<string>? ItemCommands { get; init; }
+    public List<string>? JobCommands { get; init; }
 }

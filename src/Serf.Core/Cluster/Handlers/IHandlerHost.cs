@@ -2,7 +2,7 @@ using System;
 
 namespace Serf.Cluster;
 
-/// <summary>The program around <see cref="HandlerRuns"/>: its clocks, processes and thread.</summary>
+/// <summary>The program around <see cref="HandlerScheduler"/>: its clocks, processes and thread.</summary>
 public interface IHandlerHost
 {
     /// <summary>Milliseconds on a monotonic clock.</summary>
@@ -18,7 +18,7 @@ public interface IHandlerHost
     string TimeText(long moment);
 
     /// <summary>
-    /// Starts a program for an event, or passes the event to a worker. <see cref="HandlerRuns.Complete"/>
+    /// Starts a program for an event, or passes the event to a worker. <see cref="HandlerScheduler.Complete"/>
     /// reports the end, possibly within this call.
     /// </summary>
     void Start(HandlerQueue queue, HandlerInvocation invocation);
@@ -26,16 +26,16 @@ public interface IHandlerHost
     /// <summary>Finds a process that has outlived the agent which started it.</summary>
     /// <param name="start">When it started, in the kernel's unit.</param>
     /// <param name="isWorker">The process is older than its run.</param>
-    /// <returns>Null if it has ended. Otherwise <see cref="HandlerSource.EndSurvivor"/> reports its
+    /// <returns>Null if it has ended. Otherwise <see cref="HandlerSource.EndOrphan"/> reports its
     /// end.</returns>
-    IHandlerSurvivor? FindSurvivor(int process, ulong start, bool isWorker);
+    IOrphanedHandler? FindOrphan(int process, ulong start, bool isWorker);
 
     /// <summary>Schedules work on the thread that owns the handlers. May be called from any thread.</summary>
     void Post(Action work);
 }
 
 /// <summary>A process of a handler that has outlived the agent which started it.</summary>
-public interface IHandlerSurvivor
+public interface IOrphanedHandler
 {
     int Process { get; }
 }

@@ -27,9 +27,9 @@ public interface IHandlerObserver
     void Report(LogLevel level, string text);
 
     /// <summary>
-    /// Requests events from the store for a handler. Pass them to <see cref="HandlerRuns.Fill"/>.
+    /// Requests events from the store for a handler. Pass them to <see cref="HandlerScheduler.Fill"/>.
     /// </summary>
-    void ReadStored(StoredQueue queue, ulong position)
+    void ReadStored(StoredEventQueue queue, ulong position)
     {
     }
 
@@ -41,7 +41,7 @@ public interface IHandlerObserver
     void RunOnDisk(Action work) => work();
 
     /// <summary>Schedules work on the work queue on the node's thread, in the order of the calls.</summary>
-    void RunAtDesk(Action<IItemDesk, Instant> work)
+    void RunOnWorkQueue(Action<IWorkQueue, Instant> work)
     {
     }
 

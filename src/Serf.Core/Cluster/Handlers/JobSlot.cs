@@ -8,7 +8,7 @@ namespace Serf.Cluster;
 /// Asks the work queue for jobs while a <c>one:</c> handler is free, and runs them one at a time. A handler
 /// has as many slots as it may run jobs at once.
 /// </summary>
-public sealed class JobSlot : HandlerSource, IItemHandler
+public sealed class JobSlot : HandlerSource, IJobHandler
 {
     // A slot asks for as many jobs at once as it can finish in this time, to save round trips.
     private const int BatchMilliseconds = 20;
@@ -17,7 +17,7 @@ public sealed class JobSlot : HandlerSource, IItemHandler
     // Jobs that have not begun after this time go back to the other nodes.
     private const int HoldMilliseconds = 1000;
 
-    private readonly Action<Action<IItemDesk, Instant>> _desk;
+    private readonly Action<Action<IWorkQueue, Instant>> _onWorkQueue;
     private readonly Queue<HandlerInvocation> _given = [];
 
     // The filters for which jobs are wanted; null if none are.
@@ -27,17 +27,17 @@ public sealed class JobSlot : HandlerSource, IItemHandler
     private int _batchCount = 1;
 
     // The number of consecutive failures to start a program.
-    private int _startFaultCount;
+    private int _startErrorCount;
     private bool _isRunning;
     private bool _isGone;
 
     /// <param name="next">The end of the event store. After a rollback, a new handler begins there.</param>
-    /// <param name="desk">Schedules work on the work queue on the node's thread.</param>
+    /// <param name="onWorkQueue">Schedules work on the work queue on the node's thread.</param>
     public JobSlot(
-        IHandlerHost host, HandlerCheckpoint checkpoint, ulong next, Action<Action<IItemDesk, Instant>> desk)
+        IHandlerHost host, HandlerCheckpoint checkpoint, ulong next, Action<Action<IWorkQueue, Instant>> onWorkQueue)
         : base(host, checkpoint)
     {
-        _desk = desk;
+        _onWorkQueue = onWorkQueue;
         Progress.Reset(next);
     }
 
@@ -53,10 +53,11 @@ public sealed class JobSlot : HandlerSource, IItemHandler
         IsOpening = false;
         if (Progress.TryRead(progress))
         {
-            Survivor = Host.FindSurvivor(Progress.Process, Progress.ProcessStart, isWorker);
+            Orphan = Host.FindOrphan(Progress.Process, Progress.ProcessStart, isWorker);
             (List<ByteString> names, ulong first, ulong next) = (Names, Progress.First, Progress.Next);
             HashSet<ulong> open = [.. Progress.Open.Keys];
-            _desk((desk, now) => desk.Inherit(names, first, one => one >= next || open.Contains(one), now));
+            _onWorkQueue(
+                (workQueue, now) => workQueue.Inherit(names, first, one => one >= next || open.Contains(one), now));
         }
     }
 
@@ -73,12 +74,12 @@ public sealed class JobSlot : HandlerSource, IItemHandler
         }
 
         bool isWanting = canStart && !isLeaving && !IsRemoved && !IsOpening && _given.Count == 0
-            && !_isRunning && Survivor is null && now >= _retryAt;
+            && !_isRunning && Orphan is null && now >= _retryAt;
         if ((isWanting ? Filters : null) != _wanted)
         {
             (List<ByteString> names, int count) = (Names, isWanting ? _batchCount : 0);
             _wanted = isWanting ? Filters : null;
-            _desk((desk, at) => desk.Want(this, names, count, at));
+            _onWorkQueue((workQueue, at) => workQueue.Want(this, names, count, at));
         }
 
         return Math.Min(
@@ -92,24 +93,24 @@ public sealed class JobSlot : HandlerSource, IItemHandler
         return _given.Dequeue() with { Source = this };
     }
 
-    public override bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetries retries)
+    public override bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetryPolicy retries)
     {
         JobLease lease = invocation.Lease!;
         _isRunning = false;
-        if (outcome.IsCut || !outcome.IsAttempt)
+        if (outcome.IsInterrupted || !outcome.IsAttempt)
         {
             // The failure is local to this node, so the job goes back to all nodes.
-            _retryAt = Host.Now + PauseAfter(_startFaultCount++);
-            _desk((desk, at) => desk.Release(lease, at));
+            _retryAt = Host.Now + DelayAfter(_startErrorCount++);
+            _onWorkQueue((workQueue, at) => workQueue.Release(lease, at));
             ReleaseAll();
             return false;
         }
 
         bool isOver = outcome.IsSuccess || outcome.IsFinal || lease.FailureCount >= retries.Count;
-        _desk((desk, at) => desk.Finish(lease, outcome, isOver, at));
+        _onWorkQueue((workQueue, at) => workQueue.Finish(lease, outcome, isOver, at));
         double fitting = BatchMilliseconds / Math.Max(outcome.Duration.TotalMilliseconds, 0.001);
         _batchCount = (int)Math.Clamp(fitting, 1, Math.Min(2 * _batchCount, BatchCountMax));
-        _startFaultCount = 0;
+        _startErrorCount = 0;
 
         // The work queue decides whether this node backs off.
         if (!outcome.IsSuccess && !outcome.IsFinal)
@@ -128,7 +129,7 @@ public sealed class JobSlot : HandlerSource, IItemHandler
         while (_given.TryDequeue(out HandlerInvocation? run))
         {
             JobLease lease = run.Lease!;
-            _desk((desk, at) => desk.Release(lease, at));
+            _onWorkQueue((workQueue, at) => workQueue.Release(lease, at));
         }
     }
 
@@ -137,10 +138,10 @@ public sealed class JobSlot : HandlerSource, IItemHandler
     {
         _isGone = true;
         ReleaseAll();
-        _desk((desk, at) => desk.Remove(this, at));
+        _onWorkQueue((workQueue, at) => workQueue.Remove(this, at));
     }
 
-    void IItemHandler.Give(List<HandlerInvocation> runs) => Host.Post(() =>
+    void IJobHandler.Give(List<HandlerInvocation> runs) => Host.Post(() =>
     {
         _wanted = null;
         _givenAt = _given.Count == 0 ? Host.Now : _givenAt;
@@ -153,5 +154,5 @@ public sealed class JobSlot : HandlerSource, IItemHandler
         }
     });
 
-    void IItemHandler.Recall() => Host.Post(ReleaseAll);
+    void IJobHandler.Recall() => Host.Post(ReleaseAll);
 }

@@ -19,7 +19,7 @@ public readonly record struct RunOutcome(string? Failure, bool IsAttempt = true)
     /// The agent has ended during the run, and nobody knows what the program has done. The run is retried
     /// only at long intervals, because a handler may restart the agent or the machine.
     /// </summary>
-    public static RunOutcome Cut => new("the agent ended during the run") { IsCut = true };
+    public static RunOutcome Interrupted => new("the agent ended during the run") { IsInterrupted = true };
 
     public bool IsSuccess => Failure is null;
 
@@ -29,8 +29,8 @@ public readonly record struct RunOutcome(string? Failure, bool IsAttempt = true)
     /// <inheritdoc cref="Expired"/>
     public bool IsExpired { get; private init; }
 
-    /// <inheritdoc cref="Cut"/>
-    public bool IsCut { get; private init; }
+    /// <inheritdoc cref="Interrupted"/>
+    public bool IsInterrupted { get; private init; }
 
     public TimeSpan Duration { get; init; }
 

@@ -25,7 +25,7 @@ internal sealed class ClusterMember(ByteString name)
 
     /// <summary>
     /// Lamport time of the newest intent about the member; 0 before any. An older intent changes nothing.
-    /// Once the member is in a table, <see cref="ClusterMembers.SetStatusTime"/> changes it.
+    /// Once the member is in a table, <see cref="ClusterMemberTable.SetStatusTime"/> changes it.
     /// </summary>
     public ulong StatusTime { get; set; }
 
@@ -59,7 +59,7 @@ internal sealed class ClusterMember(ByteString name)
     /// <summary>
     /// The state of the search for missing events with this member; null before the first search.
     /// </summary>
-    public EventQuestions? Questions { get; set; }
+    public GapRequests? Requests { get; set; }
 
     /// <summary>The member in the work queue; null until this node has dealt with items.</summary>
     public QueuePeer? Queue { get; set; }
@@ -134,7 +134,7 @@ internal sealed class ClusterMember(ByteString name)
         _info = null;
     }
 
-    /// <summary>For <see cref="ClusterMembers"/>, which keeps its lists in sync.</summary>
+    /// <summary>For <see cref="ClusterMemberTable"/>, which keeps its lists in sync.</summary>
     public void SetStatus(MemberStatus status)
     {
         Status = status;

@@ -21,7 +21,7 @@ internal sealed class ForcedLeaves(NodeContext node)
         sender[..Math.Min(sender.Length, Limits.RecordedQueryTextSizeMax)];
 
     /// <param name="intent">Any leave, also an outdated one: its refutation may have arrived first.</param>
-    public void Hear(in LeaveIntent intent, Instant now)
+    public void HandleLeave(in LeaveIntent intent, Instant now)
     {
         // Originals and earlier releases name no sender. But no node prunes itself.
         if ((intent.Sender.IsEmpty && !intent.Prune) || intent.Node.Length is 0 or > Limits.NameSizeMax)

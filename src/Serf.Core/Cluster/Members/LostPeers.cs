@@ -8,7 +8,7 @@ namespace Serf.Cluster;
 /// Members that failed and were reaped, the longest lost first. No list shows them, but the node still looks
 /// for them. At most <see cref="Limits.LostPeerCountMax"/>; the oldest makes room for a new one.
 /// </summary>
-internal sealed class LostPeers(ClusterMembers members)
+internal sealed class LostPeers(ClusterMemberTable members)
 {
     private readonly List<ClusterMember> _peers = [];
 

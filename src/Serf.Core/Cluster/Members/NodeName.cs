@@ -15,7 +15,7 @@ internal static class NodeName
 
     /// <param name="isStrict">Only ASCII letters, digits, dashes and dots are allowed.</param>
     /// <returns>Null, or the reason why the name is refused.</returns>
-    public static string? Fault(ReadOnlySpan<byte> name, bool isStrict)
+    public static string? Error(ReadOnlySpan<byte> name, bool isStrict)
     {
         // A newline would forge lines in logs, in lists and in files with one member per line. A NUL would
         // truncate the environment of handlers. The original accepts both, but no node has a name like that
@@ -25,13 +25,13 @@ internal static class NodeName
             return "Node name contains invalid characters: a newline or NUL";
         }
 
-        return isStrict ? Fault(name)
+        return isStrict ? Error(name)
             : name.Length <= Limits.NameSizeMax ? null
             : $"Node name is {name.Length} bytes long, and members accept at most {Limits.NameSizeMax}";
     }
 
     /// <returns>Null, or the original's error message. An empty name is valid here.</returns>
-    public static string? Fault(ReadOnlySpan<byte> name)
+    public static string? Error(ReadOnlySpan<byte> name)
     {
         if (name.IndexOfAnyExcept(_allowed) >= 0)
         {

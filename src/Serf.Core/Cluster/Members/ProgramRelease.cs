@@ -51,13 +51,13 @@ public readonly record struct ProgramRelease(byte Major, byte Minor, byte Patch)
     /// <summary>Reads the release in a node's metadata.</summary>
     public static ProgramRelease In(ReadOnlySpan<byte> meta)
     {
-        if (!EagerMark.IsIn(meta) || !TagsCodec.HasMap(meta))
+        if (!EagerFlag.IsIn(meta) || !TagsCodec.HasMap(meta))
         {
             return default;
         }
 
         MsgpackReader reader = new(meta[1..^1]);
-        return reader.TrySkip(TagDepthMax) == ReadStatus.Ok
+        return reader.Skip(TagDepthMax) == ReadStatus.Ok
             && reader.Remaining is [ArrayOfThree, <= NumberMax, <= NumberMax, <= NumberMax] numbers
             ? new(numbers[1], numbers[2], numbers[3])
             : default;

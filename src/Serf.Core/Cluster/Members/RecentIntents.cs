@@ -29,7 +29,7 @@ internal sealed class RecentIntents(int countMax)
     /// node joined.
     /// </summary>
     /// <param name="end">Only nodes that peers named before this time.</param>
-    public List<ByteString> Strangers(Instant end)
+    public List<ByteString> UnverifiedMembers(Instant end)
     {
         List<ByteString> names = [];
         foreach (Intent intent in _byArrival)
@@ -123,15 +123,15 @@ internal sealed class RecentIntents(int countMax)
     }
 
     /// <summary>Drops intents that arrived more than <paramref name="timeout"/> ago.</summary>
-    /// <param name="strangerTimeout">The time for <see cref="Strangers"/>; null for the same.</param>
-    public void Expire(Instant now, TimeSpan timeout, TimeSpan? strangerTimeout = null)
+    /// <param name="unverifiedTimeout">The time for <see cref="UnverifiedMembers"/>; null for the same.</param>
+    public void Expire(Instant now, TimeSpan timeout, TimeSpan? unverifiedTimeout = null)
     {
         LinkedListNode<Intent>? next = _byArrival.First;
         while (next is { } intent && now - intent.Value.Arrival > timeout)
         {
             next = intent.Next;
             if (intent.Value.Kind == IntentKind.Leave
-                || now - intent.Value.Arrival > (strangerTimeout ?? timeout))
+                || now - intent.Value.Arrival > (unverifiedTimeout ?? timeout))
             {
                 Forget(intent);
             }

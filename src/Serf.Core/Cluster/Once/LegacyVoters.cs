@@ -11,7 +11,7 @@ namespace Serf.Cluster;
 /// are stored on disk, because a node that has restarted, or has reaped the other side of a partition, must
 /// not assume that the members it sees are the whole cluster.
 /// </summary>
-internal sealed class LegacyVoters(NodeContext node, VoteBook book, IMemberView members, RecentIntents early)
+internal sealed class LegacyVoters(NodeContext node, VoteStore store, IMemberView members, RecentIntents early)
     : NodePart(node)
 {
     // A node that has never met another one may be about to join a cluster.
@@ -23,11 +23,11 @@ internal sealed class LegacyVoters(NodeContext node, VoteBook book, IMemberView 
     public Action<VoteRequest>? Loopback { get; set; }
 
     /// <summary>Calls go to these voters, because the calls of some members may do so.</summary>
-    public bool IsInUse => book.HasEarlierVoters || !Node.Options.Release.AgreesOnVoters
-        || book is { Set: null, IsInherited: true };
+    public bool IsInUse => store.HasEarlierVoters || !Node.Options.Release.AgreesOnVoters
+        || store is { Set: null, IsInherited: true };
 
     /// <summary>A member has changed. This is first called for the node itself, at its start.</summary>
-    public void Note(SerfEventKind kind, ClusterMember member, Instant now)
+    public void Record(SerfEventKind kind, ClusterMember member, Instant now)
     {
         bool isReaped = kind == SerfEventKind.MemberReap;
         if (member.Name == Node.Name)
@@ -38,7 +38,7 @@ internal sealed class LegacyVoters(NodeContext node, VoteBook book, IMemberView 
         {
             bool isEarlier = member.Release is { SharesWork: true, AgreesOnVoters: false };
             bool hasLeft = isReaped || member.Status == MemberStatus.Left;
-            if (isEarlier && hasLeft && book.Set is null && book.Voters.Contains(member.Name)
+            if (isEarlier && hasLeft && store.Set is null && store.Voters.Contains(member.Name)
                 && Node.Options.Release.AgreesOnVoters)
             {
                 Node.Log.Write(
@@ -47,8 +47,8 @@ internal sealed class LegacyVoters(NodeContext node, VoteBook book, IMemberView 
                     + "over its votes. Upgrade it in place to keep them");
             }
 
-            book.IsInherited |= book.Set is null && isEarlier;
-            book.SetVoter(member.Name, member.Release.SharesWork && !hasLeft, isEarlier);
+            store.IsInherited |= store.Set is null && isEarlier;
+            store.SetVoter(member.Name, member.Release.SharesWork && !hasLeft, isEarlier);
         }
         else if (isReaped)
         {
@@ -60,8 +60,8 @@ internal sealed class LegacyVoters(NodeContext node, VoteBook book, IMemberView 
     public HashSet<ByteString> Others()
     {
         // Nodes that failed before this node joined may be voters.
-        HashSet<ByteString> names = new(book.Voters, ByteString.Comparer);
-        names.UnionWith(early.Strangers(Instant.Never));
+        HashSet<ByteString> names = new(store.Voters, ByteString.Comparer);
+        names.UnionWith(early.UnverifiedMembers(Instant.Never));
         names.Remove(Node.Name);
         return names;
     }
@@ -74,32 +74,32 @@ internal sealed class LegacyVoters(NodeContext node, VoteBook book, IMemberView 
             && members.Find(name.Span)?.Queue?.Hello?.Has(HelloTraits.HasStore) != false);
 
     /// <summary>An operator has started afresh without the members that are down.</summary>
-    public void ForgetAbsent() => new List<ByteString>(book.Voters)
+    public void ForgetAbsent() => new List<ByteString>(store.Voters)
         .FindAll(name => members.Find(name.Span)?.Status != MemberStatus.Alive)
-        .ForEach(name => book.SetVoter(name, isVoter: false));
+        .ForEach(name => store.SetVoter(name, isVoter: false));
 
     /// <summary>A member has said whether it stores votes.</summary>
-    public void NoteVoter(ClusterMember member, bool isVoter)
+    public void RecordVoter(ClusterMember member, bool isVoter)
     {
         if (member.Name != Node.Name && member.Status == MemberStatus.Alive)
         {
-            book.SetVoter(member.Name, isVoter, isEarlier: !member.Release.AgreesOnVoters);
+            store.SetVoter(member.Name, isVoter, isEarlier: !member.Release.AgreesOnVoters);
         }
     }
 
     /// <summary>A new node may have joined a node that is partitioned from the rest of the cluster.</summary>
-    public int VoterCountOf(OnceCall call) =>
+    public int VoterCountOf(PaxosProposal call) =>
         Math.Max(KnownCountOf(call), call.RememberedCount - call.Abstainers.Count);
 
     /// <summary>At first a call waits for all live members, because only a few may know the winner.</summary>
-    public bool HasHeardEnough(OnceCall call, Instant now) => now >= call.Start + OnceCall.Patience
+    public bool HasHeardEnough(PaxosProposal call, Instant now) => now >= call.Start + PaxosProposal.Timeout
         || members.FindOthers(member =>
-            IsAsked(member) && !call.Answers.ContainsKey(member.Name)
+            IsAsked(member) && !call.Responses.ContainsKey(member.Name)
                 && !call.Abstainers.Contains(member.Name)).Count == 0;
 
-    public void AskAll(OnceCall call, in Vote wanted)
+    public void AskAll(PaxosProposal call, in Vote wanted)
     {
-        VoteRequest request = new(call.Key, wanted, call.Order.KeepSeconds, Node.Name);
+        VoteRequest request = new(call.Key, wanted, call.Parameters.KeepSeconds, Node.Name);
         using ByteBuffer message = new();
         message.WriteByte((byte)SerfMessageType.VoteRequest);
         request.Write(message);
@@ -115,11 +115,11 @@ internal sealed class LegacyVoters(NodeContext node, VoteBook book, IMemberView 
     }
 
     /// <summary>Further reasons why a call has found no majority.</summary>
-    public string Explain(OnceCall call) =>
+    public string Explain(PaxosProposal call) =>
         (VoterCountOf(call) > Math.Max(KnownCountOf(call), VoterCountDefault)
             ? "; other agents remember voters that this one does not know"
             : "")
-        + (Others().Count == 0 && call.Order.VoterCountMin == 0 ? "; a node alone needs -of=1" : "");
+        + (Others().Count == 0 && call.Parameters.VoterCountMin == 0 ? "; a node alone needs -of=1" : "");
 
     /// <summary>Forgets voters that are long gone. Only the larger side of a partition may do that.</summary>
     public override void Advance(Instant now)
@@ -130,19 +130,19 @@ internal sealed class LegacyVoters(NodeContext node, VoteBook book, IMemberView 
             return;
         }
 
-        List<ByteString> names = [.. book.Voters];
+        List<ByteString> names = [.. store.Voters];
         int aliveCount = names.FindAll(name => members.Find(name.Span)?.Status == MemberStatus.Alive).Count;
         if ((aliveCount + 1) * 2 > names.Count + 1)
         {
             names.FindAll(name => members.Find(name.Span) is null)
-                .ForEach(name => book.SetVoter(name, isVoter: false));
+                .ForEach(name => store.SetVoter(name, isVoter: false));
         }
     }
 
     private static bool IsAsked(ClusterMember member) =>
         member.Release.SharesWork && member.Status is (MemberStatus.Alive or MemberStatus.Leaving);
 
-    private int KnownCountOf(OnceCall call) =>
+    private int KnownCountOf(PaxosProposal call) =>
         Math.Max(
-            Others().Count + 1, call.Order.VoterCountMin > 0 ? call.Order.VoterCountMin : VoterCountDefault);
+            Others().Count + 1, call.Parameters.VoterCountMin > 0 ? call.Parameters.VoterCountMin : VoterCountDefault);
 }

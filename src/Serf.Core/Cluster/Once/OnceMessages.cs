@@ -21,11 +21,11 @@ public abstract record OnceMessage
         OnceMessage? message = parts.Fixed(sizeof(byte)) switch
         {
             0 => BallotRequest.Read(ref parts),
-            1 => BallotAnswer.Read(ref parts),
+            1 => BallotResponse.Read(ref parts),
             2 => VoterStatus.Read(ref parts),
             3 => VotePull.Read(ref parts),
-            4 => VotePiece.Read(ref parts),
-            5 => RunNote.Read(ref parts),
+            4 => VotePullResponse.Read(ref parts),
+            5 => OnceRunUpdate.Read(ref parts),
             _ => null,
         };
         return parts.IsDamaged || !parts.Rest.IsEmpty ? null : message;
@@ -81,22 +81,22 @@ public sealed record BallotRequest(
 
 /// <summary>The answer to a <see cref="BallotRequest"/>.</summary>
 /// <param name="Vote">As it is on the voter's disk; the default if it has no room for the key.</param>
-public sealed record BallotAnswer(ulong Token, WinnerState State, Vote Vote, List<OpenRun> OpenRuns)
+public sealed record BallotResponse(ulong Token, WinnerState State, Vote Vote, List<OpenRun> OpenRuns)
     : OnceMessage
 {
     private protected override byte Kind => 1;
 
-    internal static BallotAnswer Read(ref VarintReader parts)
+    internal static BallotResponse Read(ref VarintReader parts)
     {
-        BallotAnswer answer = new(
+        BallotResponse response = new(
             parts.Number(), (WinnerState)parts.Number((ulong)WinnerState.Released), Vote.Read(ref parts), []);
         for (ulong count = parts.Number(Limits.OnceOpenRunCountMax); count > 0; count--)
         {
-            answer.OpenRuns.Add(
+            response.OpenRuns.Add(
                 new OpenRun(ReadKey(ref parts), new Winner(parts.Number(), Vote.Shorten(parts.Text()))));
         }
 
-        return answer;
+        return response;
     }
 
     private protected override void WriteBody(ByteBuffer output)
@@ -128,7 +128,7 @@ public enum VoterTraits
     /// </summary>
     MissesMember = 4,
 
-    /// <inheritdoc cref="VoteBook.IsInherited"/>
+    /// <inheritdoc cref="VoteStore.IsInherited"/>
     Inherited = 8,
 
     /// <summary>
@@ -139,7 +139,7 @@ public enum VoterTraits
 
 /// <summary>Tells a member which set of voters this node knows.</summary>
 /// <param name="Id">See <see cref="Voter.Id"/>; 0 for a node without an event store.</param>
-/// <param name="ReadyEpoch">See <see cref="VoteBook.ReadyEpoch"/>.</param>
+/// <param name="ReadyEpoch">See <see cref="VoteStore.ReadyEpoch"/>.</param>
 public sealed record VoterStatus(ulong Id, ulong ReadyEpoch, VoterTraits Traits, VoterSet? Set) : OnceMessage
 {
     private protected override byte Kind => 2;
@@ -180,12 +180,12 @@ public sealed record VotePull(ulong Token, ByteString After, VoterStatus Status)
 
 /// <summary>The answer to a <see cref="VotePull"/>.</summary>
 /// <param name="Last">The key after which the next request continues; empty at the end.</param>
-/// <param name="Votes">See <see cref="VoteBook.Export"/>.</param>
-public sealed record VotePiece(ulong Token, ByteString Last, VoterStatus Status, byte[] Votes) : OnceMessage
+/// <param name="Votes">See <see cref="VoteStore.Export"/>.</param>
+public sealed record VotePullResponse(ulong Token, ByteString Last, VoterStatus Status, byte[] Votes) : OnceMessage
 {
     private protected override byte Kind => 4;
 
-    internal static VotePiece Read(ref VarintReader parts) =>
+    internal static VotePullResponse Read(ref VarintReader parts) =>
         new(parts.Number(), ReadKey(ref parts), VoterStatus.Read(ref parts), parts.Text().ToArray());
 
     private protected override void WriteBody(ByteBuffer output)
@@ -197,11 +197,11 @@ public sealed record VotePiece(ulong Token, ByteString Last, VoterStatus Status,
     }
 }
 
-/// <summary>What a <see cref="RunNote"/> says about the command of a call.</summary>
-public enum RunNews : byte
+/// <summary>What a <see cref="OnceRunUpdate"/> says about the command of a call.</summary>
+public enum OnceRunState : byte
 {
     /// <summary>To the call's node: is it running, or may it still start?</summary>
-    Question = 0,
+    Request = 0,
 
     Running = 1,
     Ended = 2,
@@ -212,12 +212,12 @@ public enum RunNews : byte
 
 /// <summary>Tells or asks about the command of a call that has won its key.</summary>
 /// <param name="Text">For the history; empty for no entry.</param>
-public sealed record RunNote(RunNews News, ulong Call, ByteString Key, ByteString Text) : OnceMessage
+public sealed record OnceRunUpdate(OnceRunState State, ulong Call, ByteString Key, ByteString Text) : OnceMessage
 {
     private protected override byte Kind => 5;
 
-    internal static RunNote Read(ref VarintReader parts) => new(
-        (RunNews)parts.Number((ulong)RunNews.Released), parts.Number(), ReadKey(ref parts),
+    internal static OnceRunUpdate Read(ref VarintReader parts) => new(
+        (OnceRunState)parts.Number((ulong)OnceRunState.Released), parts.Number(), ReadKey(ref parts),
         Shorten(parts.Text()));
 
     internal static ByteString Shorten(ReadOnlySpan<byte> text) =>
@@ -225,7 +225,7 @@ public sealed record RunNote(RunNews News, ulong Call, ByteString Key, ByteStrin
 
     private protected override void WriteBody(ByteBuffer output)
     {
-        WriteNumbers(output, (ulong)News, Call);
+        WriteNumbers(output, (ulong)State, Call);
         Varint.WriteText(Key.Span, output);
         Varint.WriteText(Text.Span, output);
     }

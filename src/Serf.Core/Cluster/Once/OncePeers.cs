@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>The members that take part in <c>serf once</c>, and how to send to them.</summary>
-internal sealed class OncePeers(NodeContext node, IMemberView members, PeerCalls calls)
+internal sealed class OncePeers(NodeContext node, IMemberView members, PeerClient calls)
 {
     // Leaves room for the checksum, the label and encryption in a packet of 1,400 bytes.
     private const int PacketSizeMax = 1300;
@@ -40,7 +40,7 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, PeerCalls
             ? last.Status
             : null;
 
-    public void Note(ByteString name, VoterStatus status, Instant now) => _statuses[name] = (status, now);
+    public void Record(ByteString name, VoterStatus status, Instant now) => _statuses[name] = (status, now);
 
     public void Forget(ByteString name) => _statuses.Remove(name);
 
@@ -48,7 +48,7 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, PeerCalls
     public List<ClusterMember> Some(List<ClusterMember> all, int count)
     {
         ClusterMember[] shuffled = [.. all];
-        node.Chance.Shuffle<ClusterMember>(shuffled);
+        node.Random.Shuffle<ClusterMember>(shuffled);
         return [.. shuffled.AsSpan(0, Math.Min(count, shuffled.Length))];
     }
 

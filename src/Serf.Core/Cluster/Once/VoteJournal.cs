@@ -6,8 +6,8 @@ namespace Serf.Cluster;
 
 /// <summary>Writes to the file of votes and syncs it, on another thread.</summary>
 /// <param name="replaces">If true, the bytes replace the whole file; otherwise they are appended.</param>
-/// <param name="ended">Runs on the node's thread afterwards, with null or the error.</param>
-public delegate void VoteWrite(byte[] bytes, bool replaces, Action<string?> ended);
+/// <param name="onCompleted">Runs on the node's thread afterwards, with null or the error.</param>
+public delegate void VoteWrite(byte[] bytes, bool replaces, Action<string?> onCompleted);
 
 /// <summary>
 /// Appends records to the file of votes with group commit, and rewrites the file as it grows.
@@ -29,12 +29,12 @@ internal sealed class VoteJournal(VoteWrite write, Action<ByteBuffer> writeAll)
     public ByteBuffer Unwritten { get; } = new();
 
     /// <summary>Why the last write has failed; null if it has not.</summary>
-    public string? Fault { get; private set; }
+    public string? Error { get; private set; }
 
     /// <summary>The first write is in progress, and will show whether the disk has room.</summary>
     public bool IsUntested => _isWriting && !_hasWritten;
 
-    public bool IsOverloaded => _waiting.Count >= Limits.OnceAnswerCountMax;
+    public bool IsOverloaded => _waiting.Count >= Limits.OnceResponseCountMax;
 
     /// <summary>Writes the records. One write is in progress at a time.</summary>
     /// <param name="stored">Runs when everything so far is on disk. Does not run if the write fails.</param>
@@ -52,9 +52,9 @@ internal sealed class VoteJournal(VoteWrite write, Action<ByteBuffer> writeAll)
 
         List<Action> waiting = _waiting;
         _waiting = [];
-        if (Unwritten.Length == 0 && (Fault is null || waiting.Count == 0))
+        if (Unwritten.Length == 0 && (Error is null || waiting.Count == 0))
         {
-            waiting.ForEach(static answer => answer());
+            waiting.ForEach(static response => response());
             return;
         }
 
@@ -70,13 +70,13 @@ internal sealed class VoteJournal(VoteWrite write, Action<ByteBuffer> writeAll)
         byte[] bytes = Unwritten.Written.ToArray();
         Unwritten.Clear();
         _isWriting = true;
-        write(bytes, replaces, fault =>
+        write(bytes, replaces, error =>
         {
-            (_isWriting, _hasWritten, Fault) = (false, true, fault);
-            _room = fault is null ? _room : 0;
-            if (fault is null)
+            (_isWriting, _hasWritten, Error) = (false, true, error);
+            _room = error is null ? _room : 0;
+            if (error is null)
             {
-                waiting.ForEach(static answer => answer());
+                waiting.ForEach(static response => response());
             }
 
             Flush();

@@ -79,17 +79,17 @@ public readonly record struct VoteRequest(ByteString Key, Vote Wanted, int KeepS
 /// <param name="Call">The call that has asked.</param>
 /// <param name="Vote">As it is on the voter's disk. The default if the node is not a voter.</param>
 /// <param name="VoterCount">The voters that the node remembers, including itself.</param>
-public readonly record struct VoteAnswer(ulong Call, Vote Vote, int VoterCount, ByteString Node)
+public readonly record struct VoteResponse(ulong Call, Vote Vote, int VoterCount, ByteString Node)
 {
-    public static VoteAnswer? Read(ReadOnlySpan<byte> source)
+    public static VoteResponse? Read(ReadOnlySpan<byte> source)
     {
         VarintReader parts = new(source);
-        VoteAnswer answer = new(
+        VoteResponse response = new(
             parts.Number(),
             Vote.Read(ref parts),
             (int)parts.Number(Limits.OnceVoterCountMax + 1),
             ByteString.Copy(parts.Text()));
-        return parts.IsDamaged ? null : answer;
+        return parts.IsDamaged ? null : response;
     }
 
     public void Write(ByteBuffer output)

@@ -19,7 +19,7 @@ public enum WinnerState : byte
 }
 
 /// <summary>All that a voter keeps for one key.</summary>
-/// <param name="Until">In the seconds of <see cref="VoteBook"/>'s clock.</param>
+/// <param name="Until">In the seconds of <see cref="VoteStore"/>'s clock.</param>
 /// <param name="NameSize">
 /// The start of the key that all its periods share; 0 for a key without periods.
 /// </param>

@@ -10,7 +10,7 @@ namespace Serf.Cluster;
 /// so the votes that it hands over are its last ones of the previous set.
 /// </summary>
 internal sealed class VoteTransfer(
-    NodeContext node, VoteBook book, OncePeers peers, VoterGossip gossip, LegacyVoters legacy)
+    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy)
     : NodePart(node)
 {
     private const int PullCountMax = 8;
@@ -27,16 +27,16 @@ internal sealed class VoteTransfer(
     /// <summary>Runs when this node has become able to vote.</summary>
     public Action<Instant>? Ready { get; set; }
 
-    private bool IsNeeded => book.Set?.Has(gossip.Self) == true && !gossip.Votes;
+    private bool IsNeeded => store.Set?.Has(gossip.Self) == true && !gossip.Votes;
 
     /// <summary>The set or the members have changed.</summary>
     public void Wake(Instant now) => DueAt = IsNeeded ? now : DueAt;
 
     /// <summary>A member has sent its status.</summary>
-    public void Take(VoterStatus status, ByteString from, Instant now)
+    public void HandleStatus(VoterStatus status, ByteString from, Instant now)
     {
         if (status.Has(VoterTraits.HasForeignVotes) && gossip.Votes
-            && status.Set?.Lineage == book.Set!.Lineage
+            && status.Set?.Lineage == store.Set!.Lineage
             && !(_imported.TryGetValue(new Voter(from, status.Id), out Instant until) && now < until)
             && !_pulls.Exists(pull => pull.Source == from))
         {
@@ -44,28 +44,28 @@ internal sealed class VoteTransfer(
         }
     }
 
-    public void Answer(VotePull pull, ClusterMember from, Instant now)
+    public void HandlePull(VotePull pull, ClusterMember from, Instant now)
     {
-        gossip.Take(pull.Status, from, now);
+        gossip.HandleStatus(pull.Status, from, now);
         VoterStatus status = gossip.Status(now);
         using ByteBuffer votes = new();
-        ByteString last = book.Export(pull.After, votes);
-        VotePiece piece = new(pull.Token, last, status, votes.Written.ToArray());
-        book.Save(() => Node.Later(at => peers.Send(from.Name, piece, at, isStreamed: true)));
+        ByteString last = store.Export(pull.After, votes);
+        VotePullResponse piece = new(pull.Token, last, status, votes.Written.ToArray());
+        store.Save(() => Node.Later(at => peers.Send(from.Name, piece, at, isStreamed: true)));
     }
 
-    public void Take(VotePiece piece, ClusterMember from, Instant now)
+    public void HandleResponse(VotePullResponse piece, ClusterMember from, Instant now)
     {
-        gossip.Take(piece.Status, from, now);
+        gossip.HandleStatus(piece.Status, from, now);
         ForgetOtherSet();
         if (_pulls.Find(one => one.Token == piece.Token && one.Source == from.Name) is not { } pull
-            || book.Set is not { } set || piece.Status.Set?.Stamp != set.Stamp)
+            || store.Set is not { } set || piece.Status.Set?.Stamp != set.Stamp)
         {
             return;
         }
 
         _pulls.Remove(pull);
-        book.Import(piece.Votes, wantsOpen: !pull.IsForeign);
+        store.Import(piece.Votes, wantsOpen: !pull.IsForeign);
 
         // Only a source that was ready before its first piece has handed over all that it has fetched.
         Voter source = new(from.Name, piece.Status.Id);
@@ -107,7 +107,7 @@ internal sealed class VoteTransfer(
             return;
         }
 
-        VoterSet set = book.Set!;
+        VoterSet set = store.Set!;
         CountFetched(gossip.Self, set);
         if (HasEnough(set))
         {
@@ -153,7 +153,7 @@ internal sealed class VoteTransfer(
 
     private void ForgetOtherSet()
     {
-        if (book.Set is { } set && set.Stamp != _stamp)
+        if (store.Set is { } set && set.Stamp != _stamp)
         {
             _imported.Clear();
             _stamp = set.Stamp;
@@ -167,7 +167,7 @@ internal sealed class VoteTransfer(
         ForgetOtherSet();
 
         // A busy voter needs longer for a large piece.
-        pull = pull with { Token = Node.Chance.NextUInt64(), Timeout = pull.Timeout + _timeout };
+        pull = pull with { Token = Node.Random.NextUInt64(), Timeout = pull.Timeout + _timeout };
         _pulls.Add(pull with { Until = now + (pull.Timeout < 5 * _timeout ? pull.Timeout : 5 * _timeout) });
         peers.Send(
             pull.Source, new VotePull(pull.Token, pull.After, gossip.Status(now)), now, isStreamed: true);
@@ -179,7 +179,7 @@ internal sealed class VoteTransfer(
         _pulls.Clear();
         if (IsNeeded)
         {
-            book.NoteReady();
+            store.RecordReady();
             Ready?.Invoke(now);
         }
     }

@@ -7,7 +7,7 @@ namespace Serf.Cluster;
 /// <summary>
 /// Spreads the latest set of voters, and adopts later ones (<c>docs/protocol/once.md#learning-the-set</c>).
 /// </summary>
-internal sealed class VoterGossip(NodeContext node, VoteBook book, OncePeers peers, LegacyVoters legacy)
+internal sealed class VoterGossip(NodeContext node, VoteStore store, OncePeers peers, LegacyVoters legacy)
     : NodePart(node)
 {
     private const int SampleCount = 3;
@@ -22,37 +22,37 @@ internal sealed class VoterGossip(NodeContext node, VoteBook book, OncePeers pee
     // Members that are asked for their status until they answer.
     private readonly List<(ByteString Name, Instant Since, int SendCount, Instant RepeatAt)> _greetings = [];
     private Instant _sampleAt = Instant.Never;
-    private Instant _foreignUntil = Swim.Member.LongAgo;
+    private Instant _foreignUntil = Swim.SwimMember.LongAgo;
 
     /// <summary>Runs when this node has adopted a set.</summary>
     public Action<Instant>? Adopted { get; set; }
 
-    public Voter Self => new(Node.Name, book.Id);
+    public Voter Self => new(Node.Name, store.Id);
 
     /// <summary>This node is a voter of the latest set that it knows, and has the votes for it.</summary>
-    public bool Votes => book.Set is { } set && set.Has(Self) && book.ReadyEpoch == set.Epoch;
+    public bool Votes => store.Set is { } set && set.Has(Self) && store.ReadyEpoch == set.Epoch;
 
     /// <inheritdoc cref="VoterTraits.Fit"/>
-    public bool IsFit => Node.IsAlive && book is { Fault: null, IsUntested: false };
+    public bool IsFit => Node.IsAlive && store is { Error: null, IsUntested: false };
 
     public override Instant Deadline =>
         Instant.Min(_sampleAt, Earliest(_greetings, static one => one.RepeatAt));
 
     public VoterStatus Status(Instant now, bool wantsReply = false) => new(
-        book.Id,
-        book.ReadyEpoch,
+        store.Id,
+        store.ReadyEpoch,
         (wantsReply ? VoterTraits.WantsReply : 0)
             | (IsFit ? VoterTraits.Fit : 0)
-            | (book.Set is null && legacy.Missing().Count > 0 ? VoterTraits.MissesMember : 0)
-            | (book.IsInherited ? VoterTraits.Inherited : 0)
+            | (store.Set is null && legacy.Missing().Count > 0 ? VoterTraits.MissesMember : 0)
+            | (store.IsInherited ? VoterTraits.Inherited : 0)
             | (now < _foreignUntil ? VoterTraits.HasForeignVotes : 0),
-        book.Set);
+        store.Set);
 
     /// <summary>A member has come or returned.</summary>
-    public void NoteAlive(ByteString name, Instant now)
+    public void RecordAlive(ByteString name, Instant now)
     {
         _sampleAt = Instant.Min(_sampleAt, now + _interval);
-        if (book.Set is { } set && (set.Has(name) || set.Has(Node.Name)))
+        if (store.Set is { } set && (set.Has(name) || set.Has(Node.Name)))
         {
             Greet(name, now);
         }
@@ -68,19 +68,19 @@ internal sealed class VoterGossip(NodeContext node, VoteBook book, OncePeers pee
     /// <summary>Asks a few members, because this node may not know the latest set.</summary>
     public void Sample(Instant now) => Ask(peers.Some(peers.Live, SampleCount), now);
 
-    public void Take(VoterStatus status, ClusterMember from, Instant now)
+    public void HandleStatus(VoterStatus status, ClusterMember from, Instant now)
     {
-        peers.Note(from.Name, status, now);
-        book.IsInherited |= book.Set is null && status.Has(VoterTraits.Inherited);
+        peers.Record(from.Name, status, now);
+        store.IsInherited |= store.Set is null && status.Has(VoterTraits.Inherited);
         if (status.Set is { } set && IsPreferred(set))
         {
             Adopt(set, isAnnounced: false, now);
         }
 
         // Two nodes may each prefer their own lineage, and must not answer each other for ever.
-        bool isBehind = status.Id != 0 && book.Set?.Supersedes(status.Set) == true
-            && (status.Set is null || status.Set.Lineage == book.Set.Lineage);
-        if ((status.Has(VoterTraits.WantsReply) || isBehind) && !book.IsUntested)
+        bool isBehind = status.Id != 0 && store.Set?.Supersedes(status.Set) == true
+            && (status.Set is null || status.Set.Lineage == store.Set.Lineage);
+        if ((status.Has(VoterTraits.WantsReply) || isBehind) && !store.IsUntested)
         {
             peers.Send(from.Name, Status(now), now);
         }
@@ -88,30 +88,30 @@ internal sealed class VoterGossip(NodeContext node, VoteBook book, OncePeers pee
 
     /// <summary>Sends the other voters this node's status. They replace it if it cannot vote.</summary>
     public void TellVoters(Instant now) =>
-        Ask(peers.Live.FindAll(member => book.Set is { } set && set.Has(Self) && set.Has(member.Name)), now);
+        Ask(peers.Live.FindAll(member => store.Set is { } set && set.Has(Self) && set.Has(member.Name)), now);
 
     /// <summary>Asks the voters to fetch the keys that have been decided without them.</summary>
     public void OfferVotes(Instant now)
     {
-        _foreignUntil = book is { Set: not null, Count: > 0 } ? now + ForeignTime : _foreignUntil;
-        Array.ForEach(book.Set?.Voters ?? [], voter => Greet(voter.Name, now));
+        _foreignUntil = store is { Set: not null, Count: > 0 } ? now + ForeignTime : _foreignUntil;
+        Array.ForEach(store.Set?.Voters ?? [], voter => Greet(voter.Name, now));
     }
 
     /// <param name="isAnnounced">This node has made the set, and tells all members.</param>
     public void Adopt(VoterSet set, bool isAnnounced, Instant now)
     {
-        VoterSet? before = book.Set;
+        VoterSet? before = store.Set;
         bool isOtherLineage = before is not null && before.Lineage != set.Lineage;
         _foreignUntil =
-            (before is null || isOtherLineage) && book.Count > 0 ? now + ForeignTime : _foreignUntil;
-        book.Adopt(set, freshId: Node.Chance.NextUInt64() | 1);
+            (before is null || isOtherLineage) && store.Count > 0 ? now + ForeignTime : _foreignUntil;
+        store.Adopt(set, freshId: Node.Random.NextUInt64() | 1);
         if (set.Generation > (before?.Generation ?? 0))
         {
             legacy.ForgetAbsent();
         }
 
         Node.Log.Write(
-            isOtherLineage && book.Count > 0 ? LogLevel.Warn : LogLevel.Debug,
+            isOtherLineage && store.Count > 0 ? LogLevel.Warn : LogLevel.Debug,
             isOtherLineage
                 ? $"serf: Once: the voters {set} replace {before}, who have voted apart from them"
                 : $"serf: Once: the voters are {set}");
@@ -135,13 +135,13 @@ internal sealed class VoterGossip(NodeContext node, VoteBook book, OncePeers pee
     {
         if (_sampleAt <= now)
         {
-            _sampleAt = now + (_interval / 2) + Node.Chance.NextDelay(_interval);
-            Ask(peers.Some(book.Set is null ? [] : peers.Live, 1), now);
+            _sampleAt = now + (_interval / 2) + Node.Random.NextDelay(_interval);
+            Ask(peers.Some(store.Set is null ? [] : peers.Live, 1), now);
         }
 
         _greetings.RemoveAll(one => one.SendCount >= GreetingCountMax
             || (one.SendCount > 0 && peers.StatusOf(one.Name, one.Since) is { } status
-                && (status.Id == 0 || status.Set?.Stamp == book.Set?.Stamp)));
+                && (status.Id == 0 || status.Set?.Stamp == store.Set?.Stamp)));
         for (int index = 0; index < _greetings.Count; index++)
         {
             (ByteString name, Instant since, int count, Instant repeatAt) = _greetings[index];
@@ -154,8 +154,8 @@ internal sealed class VoterGossip(NodeContext node, VoteBook book, OncePeers pee
     }
 
     // A machine from a cluster that is long gone must not take a working cluster's voters away.
-    private bool IsPreferred(VoterSet other) => book.Set is not { } own || own.Lineage == other.Lineage
-            ? other.Supersedes(book.Set)
+    private bool IsPreferred(VoterSet other) => store.Set is not { } own || own.Lineage == other.Lineage
+            ? other.Supersedes(store.Set)
         : HasLiveMajority(other) == HasLiveMajority(own) ? other.Supersedes(own)
         : HasLiveMajority(other) ? IsEstablished(other) || other.Supersedes(own)
         : !IsEstablished(own) && other.Supersedes(own);

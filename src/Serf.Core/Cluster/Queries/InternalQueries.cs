@@ -10,10 +10,10 @@ namespace Serf.Cluster;
 /// Answers queries that nodes send to each other (<c>docs/protocol/cluster.md#internal-queries</c>): about a
 /// disputed name, and about keys. The application never sees them.
 /// </summary>
-internal sealed class InternalQueries(NodeContext node, IMemberView members, AnswerDesk answers)
+internal sealed class InternalQueries(NodeContext node, IMemberView members, QueryResponder responder)
 {
     /// <summary>The error for every key operation on a node with partial encryption.</summary>
-    public const string PlaintextRefusal = "Key operations are refused while this node sends or accepts "
+    public const string PlaintextRejection = "Key operations are refused while this node sends or accepts "
         + "plaintext: set encrypt_verify_incoming and encrypt_verify_outgoing to true";
 
     private const string NoKeyring = "No keyring to modify (encryption not enabled)";
@@ -28,19 +28,19 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
     /// nor forwards it. The sender may have no key: it could read the answer, or install a key of its own
     /// first. Forwarding would encrypt such a query for nodes that trust it, or send a new key as plaintext.
     /// </summary>
-    public bool Refuses(ReadOnlySpan<byte> name) =>
+    public bool Rejects(ReadOnlySpan<byte> name) =>
         node.Swim.Options.Encryption is { IsPartial: true }
         && (name.SequenceEqual("_serf_list-keys"u8) || name.SequenceEqual("_serf_install-key"u8)
             || name.SequenceEqual("_serf_use-key"u8) || name.SequenceEqual("_serf_remove-key"u8));
 
     public void Handle(QueryEvent query, Instant now)
     {
-        if (Refuses(query.Name.Span))
+        if (Rejects(query.Name.Span))
         {
-            node.Refusals.Write(
-                now, LogLevel.Warn, $"serf: {PlaintextRefusal} ({query.Name} from {query.Source})");
-            KeyResponse refusal = new() { Message = Encoding.UTF8.GetBytes(PlaintextRefusal) };
-            Respond(query, node.Encode(refusal).ToArray(), now);
+            node.ThrottledLog.Write(
+                now, LogLevel.Warn, $"serf: {PlaintextRejection} ({query.Name} from {query.Source})");
+            KeyResponse rejection = new() { Message = Encoding.UTF8.GetBytes(PlaintextRejection) };
+            Respond(query, node.Encode(rejection).ToArray(), now);
             return;
         }
 
@@ -50,7 +50,7 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
                 // The ack is the whole answer.
                 break;
             case "_serf_conflict":
-                AnswerConflict(query, now);
+                RespondConflict(query, now);
                 break;
             case "_serf_install-key" or "_serf_use-key" or "_serf_remove-key":
                 ChangeKeys(query, now);
@@ -59,29 +59,29 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
                 ListKeys(query, now);
                 break;
             default:
-                node.Refusals.Write(now, LogLevel.Warn, $"serf: Unhandled internal query '{query.Name}'");
+                node.ThrottledLog.Write(now, LogLevel.Warn, $"serf: Unhandled internal query '{query.Name}'");
                 break;
         }
     }
 
-    private void Respond(QueryEvent query, ReadOnlySpan<byte> answer, Instant now)
+    private void Respond(QueryEvent query, ReadOnlySpan<byte> response, Instant now)
     {
-        if (answers.Respond(query, answer, now) is { } error)
+        if (responder.Respond(query, response, now) is { } error)
         {
-            node.Refusals.Write(
+            node.ThrottledLog.Write(
                 now, LogLevel.Err, $"serf: Failed to respond to query '{query.Name}': {error}");
         }
     }
 
     // The node whose name is disputed does not answer.
-    private void AnswerConflict(QueryEvent query, Instant now)
+    private void RespondConflict(QueryEvent query, Instant now)
     {
         if (node.Name.Equals(query.Payload))
         {
             return;
         }
 
-        byte[] answer = [(byte)SerfMessageType.ConflictResponse, MsgpackCode.Nil];
+        byte[] reply = [(byte)SerfMessageType.ConflictResponse, MsgpackCode.Nil];
         if (members.Find(query.Payload) is { } member)
         {
             byte[] ip = new byte[member.Address.IpSize];
@@ -100,10 +100,10 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
                 DelegateMax = member.Versions.DelegateMax,
                 DelegateCur = member.Versions.DelegateCur,
             };
-            answer = node.Encode(response).ToArray();
+            reply = node.Encode(response).ToArray();
         }
 
-        Respond(query, answer, now);
+        Respond(query, reply, now);
     }
 
     private void ChangeKeys(QueryEvent query, Instant now)
@@ -114,24 +114,24 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
 
         // No node checks the type byte. A request that cannot be decoded fails with an empty message.
         ReadOnlySpan<byte> payload = query.Payload;
-        string? refusal = "";
-        if (!payload.IsEmpty && WireCodec.TryRead(payload[1..], out KeyRequest request) == ReadStatus.Ok)
+        string? rejection = "";
+        if (!payload.IsEmpty && WireCodec.Read(payload[1..], out KeyRequest request) == ReadStatus.Ok)
         {
-            refusal = node.Swim.Options.Encryption is { Keyring: Keyring keyring }
+            rejection = node.Swim.Options.Encryption is { Keyring: Keyring keyring }
                 ? ChangeKeyring(keyring, query, request.Key)
                 : NoKeyring;
         }
 
-        if (refusal == NoKeyring)
+        if (rejection == NoKeyring)
         {
-            node.Log.Write(LogLevel.Err, $"serf: {refusal}");
+            node.Log.Write(LogLevel.Err, $"serf: {rejection}");
         }
 
         // A success with a message is a warning, as in a list that was truncated.
-        string? message = refusal ?? (node.Effects.HasKeyringFile ? null : NoKeyringFile);
+        string? message = rejection ?? (node.Effects.HasKeyringFile ? null : NoKeyringFile);
         KeyResponse response = new()
         {
-            Result = refusal is null,
+            Result = rejection is null,
             Message = message is null ? default : ByteText.ToBytes(message),
         };
         Respond(query, node.Encode(response).ToArray(), now);
@@ -142,7 +142,7 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
     {
         string change = query.Name.ToString()["_serf_".Length..];
         node.Log.Write(LogLevel.Info, $"serf: Received {change} query");
-        (string purpose, string? refusal) = change switch
+        (string purpose, string? rejection) = change switch
         {
             "install-key" when keyring.Count >= Limits.KeyringCountMax && !keyring.Has(key) =>
                 ("install key", $"keyring exceeds limit of {Limits.KeyringCountMax} keys"),
@@ -152,10 +152,10 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
                 ("change primary key", keyring.Use(key) ? null : "requested key is not in the keyring"),
             _ => ("remove key", keyring.Remove(key) ? null : "removing the primary key is not allowed"),
         };
-        if (refusal is not null)
+        if (rejection is not null)
         {
-            node.Log.Write(LogLevel.Err, $"serf: Failed to {purpose}: {refusal}");
-            return refusal;
+            node.Log.Write(LogLevel.Err, $"serf: Failed to {purpose}: {rejection}");
+            return rejection;
         }
 
         node.Effects.Audit(new HistoryEntry(
@@ -163,17 +163,17 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
             change,
             ByteText.FromBytes(ForcedLeaves.Shortened(query.SourceNode.Span)),
             Detail: $"requested from {query.Source}"));
-        string? fault = node.Effects.SaveKeyring(keyring);
-        if (fault is not null)
+        string? error = node.Effects.SaveKeyring(keyring);
+        if (error is not null)
         {
-            node.Log.Write(LogLevel.Err, $"serf: {fault}");
+            node.Log.Write(LogLevel.Err, $"serf: {error}");
         }
         else if (!node.Effects.HasKeyringFile)
         {
             node.Log.Write(LogLevel.Warn, $"serf: {NoKeyringFile}");
         }
 
-        return fault;
+        return error;
     }
 
     private void ListKeys(QueryEvent query, Instant now)
@@ -194,22 +194,22 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Ans
         }
 
         KeyResponse response = new() { Result = true, Keys = keys, PrimaryKey = keys[0].Span };
-        int sizeMax = answers.SizeMaxFor(query);
+        int sizeMax = responder.SizeMaxFor(query);
 
         // An original has no use for the names, and they would take the room of keys.
         response.Returned = query.WantsReport ? node.ForcedLeaves.Returned(members, now) : null;
-        byte[] answer = node.Encode(response).ToArray();
+        byte[] reply = node.Encode(response).ToArray();
         int count = Math.Min(keys.Count, sizeMax / ListedKeySizeMin);
-        while (answers.SizeOf(query, answer) > sizeMax && count > 0)
+        while (responder.SizeOf(query, reply) > sizeMax && count > 0)
         {
             response.Keys = keys.GetRange(0, count);
             response.Message = Encoding.UTF8.GetBytes(
                 $"truncated key list response, showing first {count} of {keys.Count} keys");
-            answer = node.Encode(response).ToArray();
+            reply = node.Encode(response).ToArray();
             count--;
         }
 
         // An answer that is still too long is refused and logged. An empty list would be wrong.
-        Respond(query, answer, now);
+        Respond(query, reply, now);
     }
 }

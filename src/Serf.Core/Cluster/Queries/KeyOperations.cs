@@ -8,16 +8,16 @@ namespace Serf.Cluster;
 /// <summary>
 /// Makes all nodes change or list their keys (<c>docs/protocol/cluster.md#key-operations</c>).
 /// </summary>
-internal sealed class KeyOperations(NodeContext node, IMemberView members, QueryDesk queries)
+internal sealed class KeyOperations(NodeContext node, IMemberView members, QuerySender queries)
 {
     /// <param name="key">Empty for a list.</param>
     /// <param name="report">Receives the answers. It is final when the call completes.</param>
     public void Begin(
-        KeyOperation operation, ReadOnlySpan<byte> key, KeyReport report, CallEnded ended, Instant now)
+        KeyOperation operation, ReadOnlySpan<byte> key, KeyReport report, CallCompleted onCompleted, Instant now)
     {
         if (node.Swim.Options.Encryption is { IsPartial: true })
         {
-            ended(InternalQueries.PlaintextRefusal, 0, now);
+            onCompleted(InternalQueries.PlaintextRejection, 0, now);
             return;
         }
 
@@ -28,9 +28,9 @@ internal sealed class KeyOperations(NodeContext node, IMemberView members, Query
             Name = ByteString.FromText(QueryName(operation)),
             Payload = node.Encode(request).ToArray(),
         };
-        if (queries.Begin(parameters, new Tally(node, members, report, ended), now) is { } refusal)
+        if (queries.Begin(parameters, new Tally(node, members, report, onCompleted), now) is { } rejection)
         {
-            ended(refusal.Text, 0, now);
+            onCompleted(rejection.Text, 0, now);
             return;
         }
 
@@ -46,7 +46,7 @@ internal sealed class KeyOperations(NodeContext node, IMemberView members, Query
     };
 
     /// <summary>Adds up the answers.</summary>
-    private sealed class Tally(NodeContext node, IMemberView members, KeyReport report, CallEnded ended)
+    private sealed class Tally(NodeContext node, IMemberView members, KeyReport report, CallCompleted onCompleted)
         : IQuerySink
     {
         public void Answered(ByteString name, byte[]? payload)
@@ -57,7 +57,7 @@ internal sealed class KeyOperations(NodeContext node, IMemberView members, Query
                 return;
             }
 
-            report.AnswerCount++;
+            report.ResponseCount++;
             if (payload is not [(byte)SerfMessageType.KeyResponse, ..])
             {
                 string kind = payload is null or [] ? "none" : $"{payload[0]}";
@@ -65,7 +65,7 @@ internal sealed class KeyOperations(NodeContext node, IMemberView members, Query
                 return;
             }
 
-            if (WireCodec.TryRead(payload.AsSpan(1), out KeyResponse response) != ReadStatus.Ok)
+            if (WireCodec.Read(payload.AsSpan(1), out KeyResponse response) != ReadStatus.Ok)
             {
                 Fail(name, "Failed to decode key query response: not a key response");
                 return;
@@ -106,12 +106,12 @@ internal sealed class KeyOperations(NodeContext node, IMemberView members, Query
             {
                 error = $"{report.ErrorCount}/{report.NodeCount} nodes reported failure";
             }
-            else if (report.AnswerCount < report.NodeCount)
+            else if (report.ResponseCount < report.NodeCount)
             {
-                error = $"{report.AnswerCount}/{report.NodeCount} nodes reported success";
+                error = $"{report.ResponseCount}/{report.NodeCount} nodes reported success";
             }
 
-            node.Complete(ended, error);
+            node.Complete(onCompleted, error);
         }
 
         private void Fail(ByteString name, string reason)

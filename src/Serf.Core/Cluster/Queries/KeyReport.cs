@@ -26,7 +26,7 @@ public sealed class KeyReport
     public int NodeCount { get; set; }
 
     /// <summary>Nodes that answered, those that failed included.</summary>
-    public int AnswerCount { get; set; }
+    public int ResponseCount { get; set; }
 
     /// <summary>Nodes that failed, or whose answer could not be read.</summary>
     public int ErrorCount { get; set; }

@@ -13,7 +13,7 @@ internal sealed class PendingQuery : DeadlineEntry
     private readonly Dictionary<ByteString, Node> _nodes;
     private readonly Dictionary<ByteString, Node>.AlternateLookup<ReadOnlySpan<byte>> _lookup;
     private readonly Marks _needed;
-    private int _strangerCount;
+    private int _unverifiedCount;
     private int _awaitedCount;
     private long _unknownCount;
     private int _unknownHeardCount;
@@ -21,17 +21,17 @@ internal sealed class PendingQuery : DeadlineEntry
     /// <param name="time">Lamport time. Together with <paramref name="id"/> it identifies the query.</param>
     /// <param name="id">A number that no other node can guess.</param>
     /// <param name="wantsAcks">The sink gets acks.</param>
-    /// <param name="wantsAnswers">False if only acks can come.</param>
+    /// <param name="wantsResponses">False if only acks can come.</param>
     /// <param name="nodeCount">The maximum number of nodes that the query waits for.</param>
     public PendingQuery(
-        ulong time, uint id, IQuerySink sink, bool wantsAcks, bool wantsAnswers, int nodeCount)
+        ulong time, uint id, IQuerySink sink, bool wantsAcks, bool wantsResponses, int nodeCount)
     {
         _nodes = new(nodeCount, ByteString.Comparer);
         Time = time;
         Id = id;
         Sink = sink;
         WantsAcks = wantsAcks;
-        _needed = (wantsAcks ? Marks.Acked : Marks.None) | (wantsAnswers ? Marks.Answered : Marks.None);
+        _needed = (wantsAcks ? Marks.Acked : Marks.None) | (wantsResponses ? Marks.Answered : Marks.None);
         _lookup = _nodes.GetAlternateLookup<ReadOnlySpan<byte>>();
     }
 
@@ -60,7 +60,7 @@ internal sealed class PendingQuery : DeadlineEntry
     public bool WantsAcks { get; }
 
     /// <summary>The pause between the last answer and the end.</summary>
-    public TimeSpan EndPause { get; init; }
+    public TimeSpan EndDelay { get; init; }
 
     /// <summary>When the query ends if some nodes do not answer.</summary>
     public Instant End { get; set; }
@@ -124,7 +124,7 @@ internal sealed class PendingQuery : DeadlineEntry
     /// </summary>
     /// <returns>False if the query waits for the node already, or if the node has answered or is
     /// gone.</returns>
-    public bool AwaitAnswer(ReadOnlySpan<byte> name)
+    public bool AwaitResponse(ReadOnlySpan<byte> name)
     {
         if ((_needed & Marks.Answered) == 0 || !_lookup.TryGetValue(name, out Node? node)
             || (node.Marks & (Marks.Answered | Marks.Awaited | Marks.Gone | Marks.Settled)) != 0)
@@ -144,7 +144,7 @@ internal sealed class PendingQuery : DeadlineEntry
         Marks mark = isAck ? Marks.Acked : Marks.Answered;
         if (!_lookup.TryGetValue(name, out Node? node))
         {
-            if (!isMember && ++_strangerCount > Limits.QueryStrangerCountMax)
+            if (!isMember && ++_unverifiedCount > Limits.QueryUnverifiedCountMax)
             {
                 return false;
             }

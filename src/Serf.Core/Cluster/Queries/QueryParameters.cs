@@ -31,7 +31,7 @@ public sealed record QueryParameters
     public TimeSpan Timeout { get; init; }
 
     /// <summary>The pause between the last answer and the end, within the timeout.</summary>
-    public TimeSpan EndPause { get; init; }
+    public TimeSpan EndDelay { get; init; }
 
     /// <summary>The rollout that the query is a batch of; null for none.</summary>
     public QueryRollout? Rollout { get; init; }

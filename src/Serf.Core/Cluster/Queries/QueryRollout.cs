@@ -25,14 +25,14 @@ public sealed class QueryRollout
     }
 
     /// <summary>This rollout sends a batch.</summary>
-    internal void NoteOwn(in QueryMessage query)
+    internal void RecordOwn(in QueryMessage query)
     {
         (_name, _last) = (ByteString.Copy(NameOf(query)), (query.LamportTime, query.Id));
         _firstTime = ulong.Min(_firstTime, query.LamportTime);
     }
 
     /// <summary>A batch of any rollout has arrived, whichever nodes it is for.</summary>
-    internal void Hear(in QueryMessage query)
+    internal void HandleQuery(in QueryMessage query)
     {
         if (query.LamportTime < _firstTime || (query.LamportTime, query.Id) == _last
             || !_name.Equals(NameOf(query)))

@@ -47,7 +47,7 @@ public interface IJobQueues
     /// Null unless the job has succeeded, expired or been cancelled. The mark of an old job has node 0, and
     /// then says nothing about the outcome.
     /// </returns>
-    ItemMark? FindEnd(EventId id);
+    JobCompletion? FindEnd(EventId id);
 
     /// <summary>
     /// Whether the job is waiting or running, or may be: the node is still reading its store.
@@ -57,7 +57,7 @@ public interface IJobQueues
     /// <summary>Lets a failed job wait again, with all its attempts.</summary>
     /// <param name="retry">Its number must not be 0. Repeating a number has no effect.</param>
     /// <returns>Null, or why the job is not retried.</returns>
-    string? Retry(EventId id, RetryOrder retry, Instant now);
+    string? Retry(EventId id, RetryRequest retry, Instant now);
 
     /// <summary>Ends a job on all nodes. A run in progress continues, but is not retried.</summary>
     /// <returns>Null, or why the job is not cancelled.</returns>
@@ -76,8 +76,8 @@ public interface IJobQueues
     /// <summary>
     /// Waits until the changes so far are on this node's disk, and known to all live members.
     /// </summary>
-    /// <param name="ended">Called within a few seconds, with null or with what is missing.</param>
-    void Confirm(Action<string?> ended, Instant now);
+    /// <param name="onCompleted">Called within a few seconds, with null or with what is missing.</param>
+    void Confirm(Action<string?> onCompleted, Instant now);
 }
 
 /// <summary>The state of one queue.</summary>

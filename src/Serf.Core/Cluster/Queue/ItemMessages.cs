@@ -9,24 +9,24 @@ namespace Serf.Cluster;
 /// A message of the work queue (<c>docs/protocol/queue.md#messages</c>). Each begins with the name of the
 /// member that sends it.
 /// </summary>
-public abstract record ItemMessage
+public abstract record JobMessage
 {
     internal abstract SerfMessageType Type { get; }
 
     /// <returns>Null if the message is damaged.</returns>
-    public static ItemMessage? Read(
+    public static JobMessage? Read(
         SerfMessageType type, ReadOnlySpan<byte> body, out ReadOnlySpan<byte> from)
     {
         VarintReader parts = new(body);
         from = parts.Text();
-        ItemMessage? message = ReadBody(type, ref parts);
+        JobMessage? message = ReadBody(type, ref parts);
         return parts.IsDamaged || !parts.Rest.IsEmpty ? null : message;
     }
 
     /// <summary>Whether messages of this type belong to the work queue.</summary>
     public static bool HasType(SerfMessageType type) => type
-        is (>= SerfMessageType.ItemQuestion and <= SerfMessageType.JobStreamed)
-        or (>= SerfMessageType.JobHello and <= SerfMessageType.JobPiece);
+        is (>= SerfMessageType.LeaseRequest and <= SerfMessageType.JobStreamed)
+        or (>= SerfMessageType.JobHello and <= SerfMessageType.JobTableResponse);
 
     /// <summary>Writes the whole message, with its type.</summary>
     public void Write(ReadOnlySpan<byte> from, ByteBuffer output)
@@ -42,27 +42,27 @@ public abstract record ItemMessage
         WriteBody(output);
     }
 
-    private protected static ItemMessage? ReadBody(SerfMessageType type, ref VarintReader parts) =>
+    private protected static JobMessage? ReadBody(SerfMessageType type, ref VarintReader parts) =>
         type switch
         {
-            SerfMessageType.ItemQuestion => ItemQuestion.Read(ref parts),
-            SerfMessageType.ItemAnswer => ItemAnswer.Read(ref parts),
-            SerfMessageType.ItemCall => new ItemCall((uint)parts.Fixed(sizeof(uint)), parts.Number()),
-            SerfMessageType.DoneMarks => DoneMarks.Read(ref parts),
-            SerfMessageType.DoneReceipt => new DoneReceipt(parts.Number()),
+            SerfMessageType.LeaseRequest => LeaseRequest.Read(ref parts),
+            SerfMessageType.LeaseResponse => LeaseResponse.Read(ref parts),
+            SerfMessageType.JobNotification => new JobNotification((uint)parts.Fixed(sizeof(uint)), parts.Number()),
+            SerfMessageType.JobCompletions => JobCompletions.Read(ref parts),
+            SerfMessageType.UpdateAck => new UpdateAck(parts.Number()),
             SerfMessageType.JobStreamed => StreamedMessage.Read(ref parts),
             SerfMessageType.JobHello => JobHello.Read(ref parts),
             SerfMessageType.JobUpdates => JobUpdates.Read(ref parts),
-            SerfMessageType.JobRequest => JobRequest.Read(ref parts),
-            SerfMessageType.JobPiece => JobPiece.Read(ref parts),
+            SerfMessageType.JobTableRequest => JobTableRequest.Read(ref parts),
+            SerfMessageType.JobTableResponse => JobTableResponse.Read(ref parts),
             _ => null,
         };
 
     private protected abstract void WriteBody(ByteBuffer output);
 }
 
-/// <summary>The purpose of an <see cref="ItemQuestion"/>.</summary>
-public enum ItemWish : byte
+/// <summary>The purpose of an <see cref="LeaseRequest"/>.</summary>
+public enum LeaseRequestKind : byte
 {
     /// <summary>To the sender of the items: "give me some of these".</summary>
     Take = 0,
@@ -71,52 +71,52 @@ public enum ItemWish : byte
     Claim = 1,
 
     /// <summary>To the sender of the items: "I still have these". It gets no answer.</summary>
-    Keep = 2,
+    Renew = 2,
 }
 
 /// <summary>Asks a member about items of one name.</summary>
 /// <param name="Token">Echoed in the answer.</param>
 /// <param name="Count">How many of the items the asking member wants; 0 if it only wants their state.</param>
 /// <param name="Name">The hash of the items' name.</param>
-public sealed record ItemQuestion(ulong Token, ItemWish Wish, int Count, uint Name, List<EventId> Ids)
-    : ItemMessage
+public sealed record LeaseRequest(ulong Token, LeaseRequestKind Kind, int Count, uint Name, List<EventId> Ids)
+    : JobMessage
 {
-    internal override SerfMessageType Type => SerfMessageType.ItemQuestion;
+    internal override SerfMessageType Type => SerfMessageType.LeaseRequest;
 
-    internal static ItemQuestion Read(ref VarintReader parts)
+    internal static LeaseRequest Read(ref VarintReader parts)
     {
-        ItemQuestion question = new(
+        LeaseRequest request = new(
             parts.Number(),
-            (ItemWish)parts.Number((ulong)ItemWish.Keep),
-            (int)parts.Number(Limits.ItemsPerMessageMax),
+            (LeaseRequestKind)parts.Number((ulong)LeaseRequestKind.Renew),
+            (int)parts.Number(Limits.JobsPerMessageMax),
             (uint)parts.Fixed(sizeof(uint)),
             []);
-        while (!parts.Rest.IsEmpty && question.Ids.Count < Limits.ItemsPerMessageMax)
+        while (!parts.Rest.IsEmpty && request.Ids.Count < Limits.JobsPerMessageMax)
         {
-            question.Ids.Add(ItemMark.ReadId(ref parts));
+            request.Ids.Add(JobCompletion.ReadId(ref parts));
         }
 
-        return question;
+        return request;
     }
 
     private protected override void WriteBody(ByteBuffer output)
     {
         Varint.Write(Token, output);
-        output.WriteByte((byte)Wish);
+        output.WriteByte((byte)Kind);
         Varint.Write((ulong)Count, output);
         Varint.WriteFixed(Name, sizeof(uint), output);
-        Ids.ForEach(id => ItemMark.WriteId(id, output));
+        Ids.ForEach(id => JobCompletion.WriteId(id, output));
     }
 }
 
 /// <summary>The knowledge of one member about one item.</summary>
-public enum ItemState : byte
+public enum LeaseStatus : byte
 {
     /// <summary>The member knows of no node that has the item, and does not give it out.</summary>
     Free = 0,
 
     /// <summary>The sender gives the item to the node that asks.</summary>
-    Yours = 1,
+    Granted = 1,
 
     /// <summary>Another node has it, or is about to.</summary>
     Taken = 2,
@@ -127,15 +127,16 @@ public enum ItemState : byte
     Open = 4,
 }
 
-/// <summary>The answer to an <see cref="ItemQuestion"/>.</summary>
+/// <summary>The answer to an <see cref="LeaseRequest"/>.</summary>
 /// <param name="WaitingCount">
 /// If not 0, the sender will call when it has a new item, and this many nodes are waiting for its call.
 /// </param>
-/// <param name="Items">
+/// <param name="Jobs">
 /// One for each item of the question. For a done item it includes the mark, without the ID.
 /// </param>
-public sealed record ItemAnswer(ulong Token, int WaitingCount, List<(ItemState State, ItemMark Mark)> Items)
-    : ItemMessage
+public sealed record LeaseResponse(
+    ulong Token, int WaitingCount, List<(LeaseStatus State, JobCompletion Completion)> Jobs)
+    : JobMessage
 {
     // In place of an item's state: the job's state comes first.
     private const byte HasState = 8;
@@ -143,26 +144,26 @@ public sealed record ItemAnswer(ulong Token, int WaitingCount, List<(ItemState S
     /// <summary>The states of claimed jobs that have had a turn, with their places in the items.</summary>
     public List<(int Index, JobState State)> States { get; init; } = [];
 
-    internal override SerfMessageType Type => SerfMessageType.ItemAnswer;
+    internal override SerfMessageType Type => SerfMessageType.LeaseResponse;
 
-    internal static ItemAnswer Read(ref VarintReader parts)
+    internal static LeaseResponse Read(ref VarintReader parts)
     {
-        ItemAnswer answer = new(parts.Number(), (int)parts.Number(int.MaxValue), []);
-        while (!parts.Rest.IsEmpty && answer.Items.Count < Limits.ItemsPerMessageMax)
+        LeaseResponse response = new(parts.Number(), (int)parts.Number(int.MaxValue), []);
+        while (!parts.Rest.IsEmpty && response.Jobs.Count < Limits.JobsPerMessageMax)
         {
             bool hasState = parts.Rest[0] == HasState;
             if (hasState)
             {
                 _ = parts.Number();
-                answer.States.Add((answer.Items.Count, JobState.Read(ref parts)));
+                response.States.Add((response.Jobs.Count, JobState.Read(ref parts)));
             }
 
-            ItemState state = (ItemState)parts.Number((ulong)ItemState.Open);
-            answer.Items.Add(
-                (state, state == ItemState.Done ? ItemMark.ReadEnd(default, ref parts) : default));
+            LeaseStatus state = (LeaseStatus)parts.Number((ulong)LeaseStatus.Open);
+            response.Jobs.Add(
+                (state, state == LeaseStatus.Done ? JobCompletion.ReadEnd(default, ref parts) : default));
         }
 
-        return answer;
+        return response;
     }
 
     private protected override void WriteBody(ByteBuffer output)
@@ -170,7 +171,7 @@ public sealed record ItemAnswer(ulong Token, int WaitingCount, List<(ItemState S
         Varint.Write(Token, output);
         Varint.Write((ulong)WaitingCount, output);
         int next = 0;
-        for (int index = 0; index < Items.Count; index++)
+        for (int index = 0; index < Jobs.Count; index++)
         {
             if (next < States.Count && States[next].Index == index)
             {
@@ -178,11 +179,11 @@ public sealed record ItemAnswer(ulong Token, int WaitingCount, List<(ItemState S
                 States[next++].State.Write(output);
             }
 
-            (ItemState state, ItemMark mark) = Items[index];
+            (LeaseStatus state, JobCompletion completion) = Jobs[index];
             output.WriteByte((byte)state);
-            if (state == ItemState.Done)
+            if (state == LeaseStatus.Done)
             {
-                mark.WriteEnd(output);
+                completion.WriteEnd(output);
             }
         }
     }
@@ -191,9 +192,9 @@ public sealed record ItemAnswer(ulong Token, int WaitingCount, List<(ItemState S
 /// <summary>A sender has a new item for a node that waits.</summary>
 /// <param name="Name">The hash of the item's name.</param>
 /// <param name="Time">Its Lamport time. Earlier items of that name are given out.</param>
-public sealed record ItemCall(uint Name, ulong Time) : ItemMessage
+public sealed record JobNotification(uint Name, ulong Time) : JobMessage
 {
-    internal override SerfMessageType Type => SerfMessageType.ItemCall;
+    internal override SerfMessageType Type => SerfMessageType.JobNotification;
 
     private protected override void WriteBody(ByteBuffer output)
     {
@@ -204,32 +205,32 @@ public sealed record ItemCall(uint Name, ulong Time) : ItemMessage
 
 /// <summary>Items that have ended.</summary>
 /// <param name="Token">Echoed in the receipt.</param>
-public sealed record DoneMarks(ulong Token, List<ItemMark> Marks) : ItemMessage
+public sealed record JobCompletions(ulong Token, List<JobCompletion> Completions) : JobMessage
 {
-    internal override SerfMessageType Type => SerfMessageType.DoneMarks;
+    internal override SerfMessageType Type => SerfMessageType.JobCompletions;
 
-    internal static DoneMarks Read(ref VarintReader parts)
+    internal static JobCompletions Read(ref VarintReader parts)
     {
-        DoneMarks marks = new(parts.Number(), []);
-        while (!parts.Rest.IsEmpty && marks.Marks.Count < Limits.ItemsPerMessageMax)
+        JobCompletions completions = new(parts.Number(), []);
+        while (!parts.Rest.IsEmpty && completions.Completions.Count < Limits.JobsPerMessageMax)
         {
-            marks.Marks.Add(ItemMark.Read(ref parts));
+            completions.Completions.Add(JobCompletion.Read(ref parts));
         }
 
-        return marks;
+        return completions;
     }
 
     private protected override void WriteBody(ByteBuffer output)
     {
         Varint.Write(Token, output);
-        Marks.ForEach(mark => mark.Write(output));
+        Completions.ForEach(completion => completion.Write(output));
     }
 }
 
-/// <summary>The answer to <see cref="DoneMarks"/>.</summary>
-public sealed record DoneReceipt(ulong Token) : ItemMessage
+/// <summary>The answer to <see cref="JobCompletions"/>.</summary>
+public sealed record UpdateAck(ulong Token) : JobMessage
 {
-    internal override SerfMessageType Type => SerfMessageType.DoneReceipt;
+    internal override SerfMessageType Type => SerfMessageType.UpdateAck;
 
     private protected override void WriteBody(ByteBuffer output) => Varint.Write(Token, output);
 }

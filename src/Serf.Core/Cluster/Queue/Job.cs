@@ -4,7 +4,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 /// <summary>An event in the <see cref="JobTable"/>, and this node's efforts to get it.</summary>
-internal sealed class Job(EventId id, UserEvent happened, JobQueue queue)
+internal sealed class Job(EventId id, UserEvent userEvent, JobQueue queue)
 {
     public static readonly Comparer<Job> ById =
         Comparer<Job>.Create(static (left, right) => EventId.Compare(left.Id, right.Id));
@@ -17,14 +17,14 @@ internal sealed class Job(EventId id, UserEvent happened, JobQueue queue)
     /// <summary>As other nodes know it.</summary>
     public EventId Id { get; set; } = id;
 
-    public UserEvent Event { get; set; } = happened;
+    public UserEvent Event { get; set; } = userEvent;
 
     public JobQueue Queue { get; } = queue;
 
     public JobState State { get; set; } = JobState.New;
 
     /// <inheritdoc cref="UserEvent.ExpiresAt"/>
-    public long ExpiresAt { get; } = happened.ExpiresAt;
+    public long ExpiresAt { get; } = userEvent.ExpiresAt;
 
     /// <summary>When a node first accepted the event, in milliseconds since 1970.</summary>
     public long AcceptedAt { get; init; }
@@ -42,12 +42,12 @@ internal sealed class Job(EventId id, UserEvent happened, JobQueue queue)
     public int Size => Limits.JobOverhead + Event.WireName.Length + (Event.Payload?.Length ?? 0);
 
     /// <summary>The handler of this node that has the job.</summary>
-    public ItemTaker? Holder { get; set; }
+    public JobConsumer? Holder { get; set; }
 
     /// <summary>
     /// The round in which this node tries to get it. Only an answer in that round can grant it.
     /// </summary>
-    public ItemRound? Round { get; set; }
+    public LeaseRound? Round { get; set; }
 
     /// <summary>Its sender does not give it out: it must be claimed from all members.</summary>
     public bool NeedsClaim { get; set; }

@@ -6,8 +6,8 @@ namespace Serf.Cluster;
 
 /// <summary>Ends the jobs that expire while they wait (<c>docs/protocol/queue.md#expiry</c>).</summary>
 internal sealed class JobExpiry(
-    NodeContext node, QueuePeers peers, JobTable table, JobUpdater updater, ItemGiver giver,
-    QueueQuorum quorum)
+    NodeContext node, QueuePeers peers, JobTable table, JobUpdater updater, LeaseGrantor grantor,
+    MinorityGuard guard)
     : NodePart(node)
 {
     private const int CountMax = 4096;
@@ -15,9 +15,9 @@ internal sealed class JobExpiry(
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
 
     // A run that has begun just in time is known to all members after this.
-    private static readonly TimeSpan _grace = ItemGiver.LeaseTime;
+    private static readonly TimeSpan _grace = LeaseGrantor.LeaseTime;
 
-    private Instant _nextAt = Swim.Member.LongAgo;
+    private Instant _nextAt = Swim.SwimMember.LongAgo;
 
     public override Instant Deadline => table.Expiring.Count == 0 ? Instant.Never : _nextAt;
 
@@ -28,7 +28,7 @@ internal sealed class JobExpiry(
 
         // One member ends the jobs for all, so that each has one mark.
         bool isFirst = peers.Alive.Find(static peer => peer.ReplicatesJobs) == peers.Self;
-        Instant takesFrom = isFirst ? quorum.TakesFrom(now) : Instant.Never;
+        Instant takesFrom = isFirst ? guard.TakesFrom(now) : Instant.Never;
         List<Job> expired = [];
         foreach (Job job in table.Expiring)
         {
@@ -39,7 +39,7 @@ internal sealed class JobExpiry(
 
             // This node's wall clock may be ahead.
             bool isOld = job.CameAt + TimeSpan.FromSeconds(job.Event.Origin.Lifetime) <= now;
-            bool isWaiting = peers.PhaseOf(job) == JobPhase.Waiting && giver.HolderOf(job.Id, now) is null;
+            bool isWaiting = peers.PhaseOf(job) == JobPhase.Waiting && grantor.HolderOf(job.Id, now) is null;
             if (isOld && isWaiting && (!job.Queue.IsDeclared || job.CameAt >= takesFrom))
             {
                 expired.Add(job);
@@ -50,7 +50,7 @@ internal sealed class JobExpiry(
         {
             if (job.Queue.IsDeclared)
             {
-                updater.Publish(new ItemMark(job.Id, ItemOutcome.Expired, peers.Self.Hash, wallTime), now);
+                updater.Publish(new JobCompletion(job.Id, JobOutcome.Expired, peers.Self.Hash, wallTime), now);
             }
             else
             {

@@ -37,18 +37,18 @@ internal sealed class JobJournal(
     public long? FileSize { get; set; }
 
     /// <summary>Why the last write has failed; null if it has not.</summary>
-    public string? Fault { get; private set; }
+    public string? Error { get; private set; }
 
     public override Instant Deadline => _dirtyAt;
 
     /// <summary>Something has changed that need not be written at once.</summary>
-    public void NoteChange() => _dirtyAt = Instant.Min(_dirtyAt, _lastAt + _syncInterval);
+    public void OnChanged() => _dirtyAt = Instant.Min(_dirtyAt, _lastAt + _syncInterval);
 
     public void Write(Job job)
     {
         JobRecord.Of(job).Write(_records);
         _needsSync |= job.Queue.IsDeclared;
-        NoteChange();
+        OnChanged();
         if (_records.Length >= BufferSizeMax)
         {
             FlushSoon();
@@ -58,15 +58,15 @@ internal sealed class JobJournal(
     public void WriteState(Job job)
     {
         int start = StoreRecord.Begin((byte)JobRecordKind.State, _records);
-        ItemMark.WriteId(job.Id, _records);
+        JobCompletion.WriteId(job.Id, _records);
         job.State.Write(_records);
         End(start);
     }
 
-    public void Write(ItemMark mark)
+    public void Write(JobCompletion completion)
     {
-        int start = StoreRecord.Begin((byte)JobRecordKind.Mark, _records);
-        mark.Write(_records);
+        int start = StoreRecord.Begin((byte)JobRecordKind.Completion, _records);
+        completion.Write(_records);
         End(start);
     }
 
@@ -80,7 +80,7 @@ internal sealed class JobJournal(
     public void WriteRetime(EventId stored, ulong time)
     {
         int start = StoreRecord.Begin((byte)JobRecordKind.Retime, _records);
-        ItemMark.WriteId(stored, _records);
+        JobCompletion.WriteId(stored, _records);
         Varint.Write(time, _records);
         End(start);
     }
@@ -93,17 +93,17 @@ internal sealed class JobJournal(
     }
 
     /// <summary>Writes and syncs everything so far.</summary>
-    /// <param name="ended">Runs afterwards, also if the disk has failed; see <see cref="Fault"/>.</param>
-    public void Sync(Action<Instant>? ended = null)
+    /// <param name="onCompleted">Runs afterwards, also if the disk has failed; see <see cref="Error"/>.</param>
+    public void Sync(Action<Instant>? onCompleted = null)
     {
         _needsSync = true;
-        Save(ended);
+        Save(onCompleted);
     }
 
     public override void Advance(Instant now)
     {
         (_lastAt, _dirtyAt) = (now, Instant.Never);
-        Save(ended: null);
+        Save(onCompleted: null);
     }
 
     private static void Write(JobQueue queue, ByteBuffer output)
@@ -122,36 +122,36 @@ internal sealed class JobJournal(
     // The records of one call of the node share a write.
     private void FlushSoon()
     {
-        NoteChange();
+        OnChanged();
         if (!_isFlushQueued)
         {
             _isFlushQueued = true;
             Node.Later(_ =>
             {
                 _isFlushQueued = false;
-                Append(syncs: false, ended: null);
+                Append(syncs: false, onCompleted: null);
             });
         }
     }
 
-    private void Save(Action<Instant>? ended)
+    private void Save(Action<Instant>? onCompleted)
     {
         long needed = table.JobSize + table.UnhandledSize + (sizeof(ulong) * table.Completions.Count);
         if (FileSize is null || FileSize > (2 * needed) + WasteMin)
         {
-            Compact(ended);
+            Compact(onCompleted);
         }
         else
         {
             table.Queues.FindAll(static queue => queue.IsUnsaved).ForEach(queue => Write(queue, _records));
             progress.Write(table, _records);
-            Append(_needsSync, ended);
+            Append(_needsSync, onCompleted);
         }
 
         _needsSync = false;
     }
 
-    private void Append(bool syncs, Action<Instant>? ended)
+    private void Append(bool syncs, Action<Instant>? onCompleted)
     {
         byte[] bytes = FileSize is null ? [] : _records.Written.ToArray();
         _records.Clear();
@@ -163,15 +163,15 @@ internal sealed class JobJournal(
 
         writer.Run((store, _) =>
         {
-            string? fault =
-                _hasGap ? null : store.Folder.Append(File, bytes) ?? (syncs ? store.Folder.Sync(File) : null);
-            _hasGap |= fault is not null;
-            return fault is null ? ended : now => EndWrite(fault, ended, now);
+            string? error =
+                _hasGap ? null : store.Directory.Append(File, bytes) ?? (syncs ? store.Directory.Sync(File) : null);
+            _hasGap |= error is not null;
+            return error is null ? onCompleted : now => EndWrite(error, onCompleted, now);
         });
     }
 
     // The node's thread only copies references. The thread of the store encodes them.
-    private void Compact(Action<Instant>? ended)
+    private void Compact(Action<Instant>? onCompleted)
     {
         ByteBuffer output = new();
         int start = StoreRecord.Begin((byte)JobRecordKind.Head, output);
@@ -193,32 +193,32 @@ internal sealed class JobJournal(
         {
             tombstones.ForEach(block => JobRecord.WriteTombstones(block.Block, block.Keys, output));
             jobs.ForEach(job => job.Write(output));
-            string? fault = store.Folder.Replace(File, output.Written);
+            string? error = store.Directory.Replace(File, output.Written);
             int size = output.Length;
             output.Dispose();
-            _hasGap = fault is not null;
+            _hasGap = error is not null;
             return now =>
             {
                 FileSize += size;
-                EndWrite(fault, ended, now);
+                EndWrite(error, onCompleted, now);
             };
         });
     }
 
-    private void EndWrite(string? fault, Action<Instant>? ended, Instant now)
+    private void EndWrite(string? error, Action<Instant>? onCompleted, Instant now)
     {
-        if (fault is not null)
+        if (error is not null)
         {
-            if (Fault is null && table.HasQueues)
+            if (Error is null && table.HasQueues)
             {
-                Node.Log.Write(LogLevel.Err, $"serf: Work queue: jobs are kept only in memory: {fault}");
+                Node.Log.Write(LogLevel.Err, $"serf: Work queue: jobs are kept only in memory: {error}");
             }
 
             (FileSize, _lastAt, _dirtyAt) = (null, now + _retryInterval, now + _retryInterval);
         }
 
-        Fault = fault;
-        ended?.Invoke(now);
+        Error = error;
+        onCompleted?.Invoke(now);
     }
 }
 

@@ -20,7 +20,7 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
     public long? Read()
     {
         long? size = null;
-        if (StoreSalvage.Find(store.Folder, JobJournal.File) is { } file)
+        if (StoreSalvage.Find(store.Directory, JobJournal.File) is { } file)
         {
             size = Read(file);
         }
@@ -37,26 +37,26 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
         Progress.Position = Math.Min(Progress.Position, store.End);
 
         // An earlier release writes its marks only to the event store, also after a rollback.
-        bool lacksMarks = false;
-        store.VisitMarksFrom(IsMissing ? 0 : Progress.Position, mark =>
+        bool lacksCompletions = false;
+        store.VisitMarksFrom(IsMissing ? 0 : Progress.Position, completion =>
         {
-            if (mark.IsFinal && !table.Completions.Contains(mark.Id))
+            if (completion.IsFinal && !table.Completions.Contains(completion.Id))
             {
-                lacksMarks = true;
-                table.End(mark);
+                lacksCompletions = true;
+                table.End(completion);
             }
         });
-        return isAhead || lacksMarks ? null : size;
+        return isAhead || lacksCompletions ? null : size;
     }
 
     private long? Read(StoreFile file)
     {
         using ByteBuffer content = new();
         int size = (int)Math.Min(file.Size, Limits.JobJournalSizeMax);
-        if (store.Folder.Read(file.Name, 0, size, content) is not null)
+        if (store.Directory.Read(file.Name, 0, size, content) is not null)
         {
             content.Clear();
-            StoreSalvage.Read(store.Folder, file, content);
+            StoreSalvage.Read(store.Directory, file, content);
         }
 
         ReadOnlySpan<byte> rest = content.Written;
@@ -93,7 +93,7 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
                 QueueEntry entry = QueueEntry.Read(ref parts);
                 if (table.QueueOf(entry.Name) is { } queue)
                 {
-                    table.NoteHandled(queue, entry.HandledUntil);
+                    table.RecordHandled(queue, entry.HandledUntil);
                     table.SetEpoch(queue, entry.Epoch);
                     (queue.DroppedCount, ulong flags) = (parts.Number(), parts.Number());
                     (queue.NeedsScan, queue.Role) = ((flags & 1) != 0, (QueueRole)((flags >> 1) & 3));
@@ -103,19 +103,19 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
             case JobRecordKind.Job when JobRecord.Read(record.Body, _lastEvent) is { } job:
                 Load(job);
                 break;
-            case JobRecordKind.State when table.Find(ItemMark.ReadId(ref parts)) is { } known:
+            case JobRecordKind.State when table.Find(JobCompletion.ReadId(ref parts)) is { } known:
                 table.SetState(known, JobState.Read(ref parts));
                 break;
             case JobRecordKind.Tombstones:
                 ulong[] keys = JobRecord.ReadTombstones(record.Body, out ulong block);
                 table.End(block, keys);
                 break;
-            case JobRecordKind.Mark when ItemMark.Read(ref parts) is { IsFinal: true } mark:
-                table.Completions.Remember(mark);
-                table.End(mark);
+            case JobRecordKind.Completion when JobCompletion.Read(ref parts) is { IsFinal: true } completion:
+                table.Completions.Remember(completion);
+                table.End(completion);
                 break;
             case JobRecordKind.Retime:
-                table.Retime(ItemMark.ReadId(ref parts), parts.Number(Limits.LamportTimeMax - 1));
+                table.Retime(JobCompletion.ReadId(ref parts), parts.Number(Limits.LamportTimeMax - 1));
                 break;
             case JobRecordKind.Progress:
                 Progress.Read(ref parts, table);
@@ -125,22 +125,22 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
 
     private void Load(JobRecord record)
     {
-        UserEvent happened = _lastEvent = record.Event;
-        happened.Position = happened.Position < store.End ? happened.Position : EventStore.NoPosition;
-        EventId id = happened.Id;
+        UserEvent userEvent = _lastEvent = record.Event;
+        userEvent.Position = userEvent.Position < store.End ? userEvent.Position : EventStore.NoPosition;
+        EventId id = userEvent.Id;
         if (table.Find(id) is { } known)
         {
-            known.Event = happened;
+            known.Event = userEvent;
         }
-        else if (!table.Completions.Contains(id) && table.QueueOf(happened.Name) is { } queue)
+        else if (!table.Completions.Contains(id) && table.QueueOf(userEvent.Name) is { } queue)
         {
-            table.Restore(new Job(id, happened, queue)
+            table.Restore(new Job(id, userEvent, queue)
             {
                 State = record.State,
                 AcceptedAt = record.AcceptedAt,
-                CameAt = Swim.Member.LongAgo,
+                CameAt = Swim.SwimMember.LongAgo,
                 NeedsClaim = record.State.Turn > 0,
-                AskAt = Swim.Member.LongAgo,
+                AskAt = Swim.SwimMember.LongAgo,
             });
         }
     }

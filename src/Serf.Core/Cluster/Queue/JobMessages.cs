@@ -6,32 +6,32 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>News about one job. It has either a mark or a state.</summary>
-public readonly record struct JobUpdate(EventId Id, ItemMark? Mark, JobState? State)
+public readonly record struct JobUpdate(EventId Id, JobCompletion? Completion, JobState? State)
 {
-    private const int MarkSizeMax = 24;
+    private const int CompletionSizeMax = 24;
 
     /// <summary>About the bytes that it takes in a message.</summary>
-    internal int Size => MarkSizeMax + (State?.SizeMax ?? 0);
+    internal int Size => CompletionSizeMax + (State?.SizeMax ?? 0);
 
     /// <summary>What a release before 1.14 is told; null for nothing.</summary>
-    internal ItemMark? ForEarlierRelease =>
-        Mark ?? (State!.Phase == JobPhase.Failed ? State.FailureMark(Id) : null);
+    internal JobCompletion? ForEarlierRelease =>
+        Completion ?? (State!.Phase == JobPhase.Failed ? State.FailureCompletion(Id) : null);
 }
 
 /// <summary>Done marks and job states.</summary>
 /// <param name="Token">Echoed in the receipt; 0 if none is wanted.</param>
-public sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : ItemMessage
+public sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : JobMessage
 {
     internal override SerfMessageType Type => SerfMessageType.JobUpdates;
 
     internal static JobUpdates Read(ref VarintReader parts)
     {
         JobUpdates message = new(parts.Number(), []);
-        while (!parts.Rest.IsEmpty && message.Updates.Count < Limits.ItemsPerMessageMax)
+        while (!parts.Rest.IsEmpty && message.Updates.Count < Limits.JobsPerMessageMax)
         {
-            EventId id = ItemMark.ReadId(ref parts);
+            EventId id = JobCompletion.ReadId(ref parts);
             message.Updates.Add(parts.Number(1) == 0
-                ? new JobUpdate(id, ItemMark.ReadEnd(id, ref parts), null)
+                ? new JobUpdate(id, JobCompletion.ReadEnd(id, ref parts), null)
                 : new JobUpdate(id, null, JobState.Read(ref parts)));
         }
 
@@ -43,9 +43,9 @@ public sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : ItemMess
         Varint.Write(Token, output);
         foreach (JobUpdate update in Updates)
         {
-            ItemMark.WriteId(update.Id, output);
-            output.WriteByte(update.Mark is null ? (byte)1 : (byte)0);
-            update.Mark?.WriteEnd(output);
+            JobCompletion.WriteId(update.Id, output);
+            output.WriteByte(update.Completion is null ? (byte)1 : (byte)0);
+            update.Completion?.WriteEnd(output);
             update.State?.Write(output);
         }
     }
@@ -93,7 +93,7 @@ public readonly record struct WorkerEntry(QueueEntry Queue, bool IsBackingOff);
 /// <param name="Handled">The hashes of the names in its <c>user:NAME</c> handlers.</param>
 public sealed record JobHello(
     ulong Session, ulong Version, ulong Seen, HelloTraits Traits, ulong Sum, ulong UnhandledSum,
-    List<uint> Handled, List<WorkerEntry> Queues) : ItemMessage
+    List<uint> Handled, List<WorkerEntry> Queues) : JobMessage
 {
     private const byte NoWorker = 2;
 
@@ -124,12 +124,12 @@ public sealed record JobHello(
         {
             Room = (long)parts.Number(uint.MaxValue),
         };
-        for (ulong count = parts.Number(Limits.ItemNameCountMax); count > 0; count--)
+        for (ulong count = parts.Number(Limits.JobNameCountMax); count > 0; count--)
         {
             hello.Handled.Add((uint)parts.Fixed(sizeof(uint)));
         }
 
-        for (int size = parts.Rest.Length; !parts.Rest.IsEmpty && hello.Queues.Count < Limits.ItemNameCountMax
+        for (int size = parts.Rest.Length; !parts.Rest.IsEmpty && hello.Queues.Count < Limits.JobNameCountMax
             && size - parts.Rest.Length < Limits.StorePieceSize;)
         {
             (QueueEntry queue, ulong role) = (QueueEntry.Read(ref parts), parts.Number(NoWorker));
@@ -186,17 +186,17 @@ public enum TableSection : byte
 /// <param name="From">The first ID that is wanted.</param>
 /// <param name="Queues">The names that this node knows; only in the first request.</param>
 /// <param name="Sums">This node's sums for the section, in the order of their blocks.</param>
-public sealed record JobRequest(
+public sealed record JobTableRequest(
     ulong Token, TableSection Section, EventId From, List<QueueEntry> Queues,
-    List<(ulong Block, ulong Sum)> Sums) : ItemMessage
+    List<(ulong Block, ulong Sum)> Sums) : JobMessage
 {
-    internal override SerfMessageType Type => SerfMessageType.JobRequest;
+    internal override SerfMessageType Type => SerfMessageType.JobTableRequest;
 
-    internal static JobRequest Read(ref VarintReader parts)
+    internal static JobTableRequest Read(ref VarintReader parts)
     {
-        JobRequest request = new(
+        JobTableRequest request = new(
             parts.Number(), (TableSection)parts.Number((ulong)TableSection.Stored),
-            ItemMark.ReadId(ref parts),
+            JobCompletion.ReadId(ref parts),
             ReadQueues(ref parts), []);
         while (!parts.Rest.IsEmpty && request.Sums.Count < Limits.JobBlockCountMax)
         {
@@ -209,7 +209,7 @@ public sealed record JobRequest(
     internal static List<QueueEntry> ReadQueues(ref VarintReader parts)
     {
         List<QueueEntry> queues = [];
-        for (ulong count = parts.Number(Limits.ItemNameCountMax); count > 0; count--)
+        for (ulong count = parts.Number(Limits.JobNameCountMax); count > 0; count--)
         {
             queues.Add(QueueEntry.Read(ref parts));
         }
@@ -227,7 +227,7 @@ public sealed record JobRequest(
     {
         Varint.Write(Token, output);
         output.WriteByte((byte)Section);
-        ItemMark.WriteId(From, output);
+        JobCompletion.WriteId(From, output);
         WriteQueues(Queues, output);
         foreach ((ulong block, ulong sum) in Sums)
         {
@@ -237,18 +237,18 @@ public sealed record JobRequest(
     }
 }
 
-/// <summary>The answer to a <see cref="JobRequest"/>.</summary>
+/// <summary>The answer to a <see cref="JobTableRequest"/>.</summary>
 /// <param name="Next">Where the next request continues; null at the end of the section.</param>
 /// <param name="Records">Jobs or tombstones, as in the journal.</param>
-public sealed record JobPiece(ulong Token, EventId? Next, List<QueueEntry> Queues, byte[] Records)
-    : ItemMessage
+public sealed record JobTableResponse(ulong Token, EventId? Next, List<QueueEntry> Queues, byte[] Records)
+    : JobMessage
 {
-    internal override SerfMessageType Type => SerfMessageType.JobPiece;
+    internal override SerfMessageType Type => SerfMessageType.JobTableResponse;
 
-    internal static JobPiece Read(ref VarintReader parts) => new(
+    internal static JobTableResponse Read(ref VarintReader parts) => new(
         parts.Number(),
-        parts.Number(1) == 1 ? ItemMark.ReadId(ref parts) : null,
-        JobRequest.ReadQueues(ref parts),
+        parts.Number(1) == 1 ? JobCompletion.ReadId(ref parts) : null,
+        JobTableRequest.ReadQueues(ref parts),
         parts.Text().ToArray());
 
     private protected override void WriteBody(ByteBuffer output)
@@ -257,16 +257,16 @@ public sealed record JobPiece(ulong Token, EventId? Next, List<QueueEntry> Queue
         output.WriteByte(Next is null ? (byte)0 : (byte)1);
         if (Next is { } next)
         {
-            ItemMark.WriteId(next, output);
+            JobCompletion.WriteId(next, output);
         }
 
-        JobRequest.WriteQueues(Queues, output);
+        JobTableRequest.WriteQueues(Queues, output);
         Varint.WriteText(Records, output);
     }
 }
 
 /// <summary>A message that packets did not get answered. The receiver answers over TCP for a while.</summary>
-public sealed record StreamedMessage(ItemMessage Inner) : ItemMessage
+public sealed record StreamedMessage(JobMessage Inner) : JobMessage
 {
     internal override SerfMessageType Type => SerfMessageType.JobStreamed;
 

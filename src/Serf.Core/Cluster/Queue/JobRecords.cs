@@ -11,7 +11,7 @@ internal enum JobRecordKind : byte
     Job = 3,
     State = 4,
     Tombstones = 5,
-    Mark = 6,
+    Completion = 6,
     Retime = 7,
     Progress = 8,
 }
@@ -46,14 +46,14 @@ internal readonly record struct JobRecord(UserEvent Event, long AcceptedAt, JobS
         }
 
         byte[]? payload = (flags & HasPayload) != 0 ? parts.Rest.ToArray() : null;
-        UserEvent happened = new(time, name, payload, (flags & Coalesces) != 0)
+        UserEvent userEvent = new(time, name, payload, (flags & Coalesces) != 0)
         {
             Origin = origin,
             Sender = sender,
             AcceptedAt = acceptedAt,
             Position = position,
         };
-        return new JobRecord(happened, acceptedAt, state);
+        return new JobRecord(userEvent, acceptedAt, state);
     }
 
     /// <summary>Writes tombstones of one block, in as many records as they need.</summary>
@@ -63,7 +63,7 @@ internal readonly record struct JobRecord(UserEvent Event, long AcceptedAt, JobS
         {
             int start = StoreRecord.Begin((byte)JobRecordKind.Tombstones, output);
             Varint.Write(block, output);
-            int count = Math.Min(keys.Length, 4 * BlockSums.BlockSize);
+            int count = Math.Min(keys.Length, 4 * BlockChecksums.BlockSize);
             foreach (ulong key in keys[..count])
             {
                 Varint.WriteFixed(key, sizeof(ulong), output);
@@ -77,7 +77,7 @@ internal readonly record struct JobRecord(UserEvent Event, long AcceptedAt, JobS
     public static ulong[] ReadTombstones(ReadOnlySpan<byte> body, out ulong block)
     {
         VarintReader parts = new(body);
-        block = parts.Number(BlockSums.BlockOf(Limits.LamportTimeMax - 1));
+        block = parts.Number(BlockChecksums.BlockOf(Limits.LamportTimeMax - 1));
         ulong[] keys = new ulong[parts.Rest.Length / sizeof(ulong)];
         for (int index = 0; index < keys.Length; index++)
         {

@@ -9,7 +9,7 @@ namespace Serf.Cluster;
 /// earlier events of a new queue, and among those that a release before 1.14 has left open.
 /// </summary>
 internal sealed class JobScanner(
-    NodeContext node, StoreWriter writer, JobTable table, JobIntake intake, JobUpdater updater)
+    NodeContext node, StoreWriter writer, JobTable table, JobClassifier classifier, JobUpdater updater)
 {
     // New Lamport times of early events, for those that a scan has read but not yet added.
     private readonly Dictionary<EventId, ulong> _retimed = [];
@@ -32,11 +32,11 @@ internal sealed class JobScanner(
     {
         _liveEnd = end;
         ulong inheritedEnd = Journal.Progress.InheritedEnd;
-        Scan(Math.Max(Journal.Progress.Position, inheritedEnd), end, static _ => true, intake.Accept, _ =>
+        Scan(Math.Max(Journal.Progress.Position, inheritedEnd), end, static _ => true, classifier.Accept, _ =>
         {
             _isRecovering = false;
             Journal.Progress.Position = _liveEnd;
-            Journal.NoteChange();
+            Journal.OnChanged();
         });
         table.Queues.ForEach(Adopt);
         if (table.Completions.Count > 0 && inheritedEnd > 0)
@@ -49,10 +49,10 @@ internal sealed class JobScanner(
     /// A member with a release before 1.14 has ended jobs. It does not tell its handlers, so this node may
     /// not know that their name is a queue.
     /// </summary>
-    public void NoteEarlierMarks(List<ItemMark> marks)
+    public void RecordEarlierCompletions(List<JobCompletion> completions)
     {
-        int index = marks.FindIndex(
-            mark => mark.IsFinal && table.Find(mark.Id) is not { Queue.IsDeclared: true });
+        int index = completions.FindIndex(
+            completion => completion.IsFinal && table.Find(completion.Id) is not { Queue.IsDeclared: true });
         if (index < 0 || _isLookingUp)
         {
             return;
@@ -61,28 +61,28 @@ internal sealed class JobScanner(
         _isLookingUp = true;
         writer.Run((store, _) =>
         {
-            UserEvent? ended = store.Find(marks[index].Id, []);
+            UserEvent? ended = store.Find(completions[index].Id, []);
             return _ =>
             {
                 _isLookingUp = false;
-                if (ended is not null && _searched.Count < Limits.ItemNameCountMax
+                if (ended is not null && _searched.Count < Limits.JobNameCountMax
                     && _searched.Add(ended.Name))
                 {
-                    FindQueues(ended.Position, ulong.MaxValue, happened => happened.Name == ended.Name);
+                    FindQueues(ended.Position, ulong.MaxValue, userEvent => userEvent.Name == ended.Name);
                 }
             };
         });
     }
 
     /// <summary>The table has seen a live event.</summary>
-    public void NoteLive(ulong position)
+    public void RecordLive(ulong position)
     {
         _liveEnd = position + 1;
         Journal.Progress.Position = _isRecovering ? Journal.Progress.Position : _liveEnd;
-        Journal.NoteChange();
+        Journal.OnChanged();
     }
 
-    public void NoteRetimed(EventId stored, ulong time)
+    public void RecordRetimed(EventId stored, ulong time)
     {
         if (IsScanning)
         {
@@ -105,63 +105,63 @@ internal sealed class JobScanner(
         Scan(
             queue.DroppedCount > 0 || isUpgraded ? 0 : ulong.MaxValue,
             ulong.MaxValue,
-            happened => happened.Name == name,
-            (happened, now) =>
+            userEvent => userEvent.Name == name,
+            (userEvent, now) =>
             {
-                if (happened.LamportTime > Math.Max(queue.HandledUntil, table.UnknownUntil)
+                if (userEvent.LamportTime > Math.Max(queue.HandledUntil, table.UnknownUntil)
                     && queue.IsDeclared)
                 {
-                    foundCount += Add(queue, happened, now) ? 1UL : 0;
+                    foundCount += Add(queue, userEvent, now) ? 1UL : 0;
                 }
-                else if (isUpgraded && happened.LamportTime > queue.HandledUntil)
+                else if (isUpgraded && userEvent.LamportTime > queue.HandledUntil)
                 {
-                    unknown = happened.Id;
+                    unknown = userEvent.Id;
                 }
             },
             _ => EndAdoption(queue, foundCount, unknown));
     }
 
-    /// <inheritdoc cref="IItemDesk.Inherit"/>
+    /// <inheritdoc cref="IWorkQueue.Inherit"/>
     public void Inherit(List<ByteString> names, ulong first, Predicate<ulong> isOpen) => Scan(
         first,
         Journal.Progress.InheritedEnd,
-        happened => names.Contains(happened.Name) && isOpen(happened.Position),
-        (happened, now) =>
+        userEvent => names.Contains(userEvent.Name) && isOpen(userEvent.Position),
+        (userEvent, now) =>
         {
             // A job before the floor may have ended and been forgotten since the first start.
-            if (BlockSums.BlockOf(happened.LamportTime) >= table.Completions.Floor
-                && table.Find(happened.Name) is { } queue)
+            if (BlockChecksums.BlockOf(userEvent.LamportTime) >= table.Completions.Floor
+                && table.Find(userEvent.Name) is { } queue)
             {
-                Add(queue, happened, now);
+                Add(queue, userEvent, now);
             }
         },
         static _ => { });
 
-    private bool Add(JobQueue queue, UserEvent happened, Instant now)
+    private bool Add(JobQueue queue, UserEvent userEvent, Instant now)
     {
-        bool isKnown = table.Find(happened.Id) is not null;
-        return intake.Add(queue, happened, now) is not null && !isKnown;
+        bool isKnown = table.Find(userEvent.Id) is not null;
+        return classifier.Add(queue, userEvent, now) is not null && !isKnown;
     }
 
     // From its first event with a tombstone on, a name was a queue, and its other events are open jobs.
     private void FindQueues(ulong from, ulong to, Predicate<UserEvent> isWanted)
     {
         Dictionary<ByteString, JobQueue?> found = new(ByteString.Comparer);
-        Scan(from, to, isWanted, Take, static _ => { });
+        Scan(from, to, isWanted, AddScanned, static _ => { });
 
-        void Take(UserEvent happened, Instant now)
+        void AddScanned(UserEvent userEvent, Instant now)
         {
-            if (!found.TryGetValue(happened.Name, out JobQueue? queue))
+            if (!found.TryGetValue(userEvent.Name, out JobQueue? queue))
             {
-                if (table.Completions.Contains(happened.Id))
+                if (table.Completions.Contains(userEvent.Id))
                 {
-                    found.Add(happened.Name, intake.DeclareFrom(happened, now));
+                    found.Add(userEvent.Name, classifier.DeclareFrom(userEvent, now));
                 }
             }
             else if (queue is { IsDeclared: true }
-                && BlockSums.BlockOf(happened.LamportTime) >= table.Completions.Floor)
+                && BlockChecksums.BlockOf(userEvent.LamportTime) >= table.Completions.Floor)
             {
-                Add(queue, happened, now);
+                Add(queue, userEvent, now);
             }
         }
     }
@@ -182,7 +182,7 @@ internal sealed class JobScanner(
         ulong lostCount = queue.DroppedCount - Math.Min(queue.DroppedCount, foundCount);
         if (lostCount > 0)
         {
-            intake.LostCount += lostCount;
+            classifier.LostCount += lostCount;
             node.Log.Write(
                 LogLevel.Warn,
                 $"serf: Work queue: {lostCount} events that were sent before '{queue.Name}' had a worker are "
@@ -190,14 +190,14 @@ internal sealed class JobScanner(
         }
 
         (queue.NeedsScan, queue.DroppedCount) = (false, 0);
-        table.NoteChange(queue);
+        table.OnChanged(queue);
     }
 
     /// <param name="isWanted">Runs on the thread of the store.</param>
     /// <param name="take">Receives each wanted event, under the time at which other nodes know it.</param>
     private void Scan(
         ulong from, ulong to, Predicate<UserEvent> isWanted, Action<UserEvent, Instant> take,
-        Action<Instant> ended)
+        Action<Instant> onCompleted)
     {
         long sizeBefore = table.JobSize;
         _scanCount++;
@@ -211,16 +211,16 @@ internal sealed class JobScanner(
             if (!isOver)
             {
                 store.Read(ref position, events);
-                events.RemoveAll(happened => happened.Position >= to || !isWanted(happened));
+                events.RemoveAll(userEvent => userEvent.Position >= to || !isWanted(userEvent));
             }
 
-            List<ItemMark> marks = OpenMarksOf(events, store);
+            List<JobCompletion> completions = OpenCompletionsOf(events, store);
             return now =>
             {
-                Take(events, marks, take, now);
+                AddScanned(events, completions, take, now);
                 if (isOver)
                 {
-                    End(ended, sizeBefore, now);
+                    End(onCompleted, sizeBefore, now);
                 }
                 else
                 {
@@ -231,43 +231,44 @@ internal sealed class JobScanner(
     }
 
     // The table has the final marks already.
-    private static List<ItemMark> OpenMarksOf(List<UserEvent> events, EventStore store)
+    private static List<JobCompletion> OpenCompletionsOf(List<UserEvent> events, EventStore store)
     {
-        List<ItemMark> marks = [];
+        List<JobCompletion> completions = [];
         foreach (ulong block in new SortedSet<ulong>(
-            events.ConvertAll(static happened => BlockSums.BlockOf(happened.LamportTime))))
+            events.ConvertAll(static userEvent => BlockChecksums.BlockOf(userEvent.LamportTime))))
         {
-            store.VisitMarks(block, marks.Add);
+            store.VisitMarks(block, completions.Add);
         }
 
-        marks.RemoveAll(static mark => mark.IsFinal);
-        return marks;
+        completions.RemoveAll(static completion => completion.IsFinal);
+        return completions;
     }
 
-    private void Take(
-        List<UserEvent> events, List<ItemMark> marks, Action<UserEvent, Instant> take, Instant now)
+    private void AddScanned(
+        List<UserEvent> events, List<JobCompletion> completions, Action<UserEvent, Instant> take, Instant now)
     {
-        marks.FindAll(static mark => mark.Outcome == ItemOutcome.Retimed)
-            .ForEach(mark => _retimed[mark.Id] = (ulong)mark.At);
+        completions.FindAll(static completion => completion.Outcome == JobOutcome.Retimed)
+            .ForEach(completion => _retimed[completion.Id] = (ulong)completion.At);
         events.ForEach(one => take(_retimed.TryGetValue(one.Id, out ulong time) ? one.At(time) : one, now));
-        foreach (ItemMark mark in marks.FindAll(static mark => mark.Outcome == ItemOutcome.Failed))
+        foreach (JobCompletion completion in completions.FindAll(
+            static completion => completion.Outcome == JobOutcome.Failed))
         {
-            table.Completions.Remember(mark);
-            if (table.Find(mark.Id) is { State.Turn: 0 } job)
+            table.Completions.Remember(completion);
+            if (table.Find(completion.Id) is { State.Turn: 0 } job)
             {
                 updater.ApplyEarlierFailure(job, now);
             }
         }
     }
 
-    private void End(Action<Instant> ended, long sizeBefore, Instant now)
+    private void End(Action<Instant> onCompleted, long sizeBefore, Instant now)
     {
         if (--_scanCount == 0)
         {
             _retimed.Clear();
         }
 
-        ended(now);
+        onCompleted(now);
         if (table.JobSize > sizeBefore)
         {
             Found?.Invoke(now);

@@ -55,7 +55,7 @@ public sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
     public ByteString Reason { get; init; }
 
     /// <summary>The last requested retry; the default for none.</summary>
-    public RetryOrder Retry { get; init; }
+    public RetryRequest Retry { get; init; }
 
     /// <summary>Differs between any two states of a job, for the sums that nodes compare.</summary>
     internal ulong Mixed => new EventId((ulong)At, ((((ulong)Turn << 2) | (byte)Phase) << 32) | Node).Mixed;
@@ -82,7 +82,7 @@ public sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
             CrashCount = (byte)parts.Number(byte.MaxValue),
             DelaySeconds = (byte)parts.Number(byte.MaxValue),
             Reason = Shorten(parts.Text()),
-            Retry = new RetryOrder(parts.Number(), Signature.Read(parts.Text())),
+            Retry = new RetryRequest(parts.Number(), Signature.Read(parts.Text())),
             FailedOn = new uint[parts.Number(FailedOnCountMax)],
         };
         for (int index = 0; index < state.FailedOn.Length; index++)
@@ -114,5 +114,5 @@ public sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
     }
 
     /// <summary>The state of a failed job as the history and earlier releases know it.</summary>
-    internal ItemMark FailureMark(EventId id) => new(id, ItemOutcome.Failed, Node, At);
+    internal JobCompletion FailureCompletion(EventId id) => new(id, JobOutcome.Failed, Node, At);
 }

@@ -22,13 +22,13 @@ internal sealed class JobTable(long room)
     /// <summary>The open jobs that have a time limit, the earliest first.</summary>
     public SortedSet<Job> Expiring { get; } = new(Job.ByExpiry);
 
-    public Completions Completions { get; } = new(room / 32);
+    public CompletionIndex Completions { get; } = new(room / 32);
 
     /// <summary>Over the jobs of the declared queues, with their states.</summary>
-    public BlockSums JobSums { get; } = new();
+    public BlockChecksums JobSums { get; } = new();
 
     /// <summary>Over the events of the other names.</summary>
-    public BlockSums UnhandledSums { get; } = new();
+    public BlockChecksums UnhandledSums { get; } = new();
 
     public long Room => room;
 
@@ -65,7 +65,7 @@ internal sealed class JobTable(long room)
     public JobQueue? QueueOf(ByteString name)
     {
         if (!_byName.TryGetValue(name, out JobQueue? queue)
-            && (Queues.Count < Limits.ItemNameCountMax || TryForgetName()))
+            && (Queues.Count < Limits.JobNameCountMax || TryForgetName()))
         {
             _byName.Add(name, queue = new JobQueue(name));
             Queues.Add(queue);
@@ -102,7 +102,7 @@ internal sealed class JobTable(long room)
         {
             Unlink(oldest);
             longest.DroppedCount++;
-            NoteChange(longest);
+            OnChanged(longest);
         }
     }
 
@@ -117,14 +117,14 @@ internal sealed class JobTable(long room)
 
     /// <summary>Records a final mark.</summary>
     /// <returns>The job, if it was open.</returns>
-    public Job? End(ItemMark mark)
+    public Job? End(JobCompletion completion)
     {
-        if (Completions.Add(mark.Id))
+        if (Completions.Add(completion.Id))
         {
-            Journal?.Write(mark);
+            Journal?.Write(completion);
         }
 
-        Job? job = Find(mark.Id);
+        Job? job = Find(completion.Id);
         if (job is not null)
         {
             Unlink(job);
@@ -177,7 +177,7 @@ internal sealed class JobTable(long room)
     }
 
     /// <summary>A handler has received an event of this name. It and earlier ones are not jobs.</summary>
-    public void NoteHandled(JobQueue queue, ulong time)
+    public void RecordHandled(JobQueue queue, ulong time)
     {
         // A member that learns of a queue late may take its first jobs for handled events.
         if (time <= queue.HandledUntil || queue.IsDeclared)
@@ -186,7 +186,7 @@ internal sealed class JobTable(long room)
         }
 
         queue.HandledUntil = time;
-        NoteChange(queue);
+        OnChanged(queue);
         if (queue.Size > 0)
         {
             List<Job> handled = [];
@@ -199,19 +199,19 @@ internal sealed class JobTable(long room)
     }
 
     /// <summary>A property of the queue has changed, and is written soon.</summary>
-    public void NoteChange(JobQueue queue)
+    public void OnChanged(JobQueue queue)
     {
         queue.IsUnsaved = true;
-        Journal?.NoteChange();
+        Journal?.OnChanged();
     }
 
     /// <returns>The jobs of a block of Lamport times, ordered by ID.</returns>
     public List<Job> JobsOf(ulong block, Predicate<JobQueue> isWanted)
     {
         List<Job> jobs = [];
-        ulong first = block * BlockSums.BlockSize;
+        ulong first = block * BlockChecksums.BlockSize;
         Queues.FindAll(isWanted).ForEach(
-            queue => queue.Collect(first, first + BlockSums.BlockSize - 1, jobs));
+            queue => queue.Collect(first, first + BlockChecksums.BlockSize - 1, jobs));
         jobs.Sort(Job.ById);
         return jobs;
     }
@@ -239,7 +239,7 @@ internal sealed class JobTable(long room)
         UnhandledSize += queue.IsDeclared ? 0 : size;
         ulong sum = job.Id.Mixed ^ job.State.Mixed;
         (queue.IsDeclared ? JobSums : UnhandledSums).Subtract(
-            BlockSums.BlockOf(job.Id.Time), isAdded ? unchecked(0 - sum) : sum);
+            BlockChecksums.BlockOf(job.Id.Time), isAdded ? unchecked(0 - sum) : sum);
         if (moves)
         {
             Place(job.State.Phase == JobPhase.Failed ? queue.Failed : queue.Open, job, isAdded);

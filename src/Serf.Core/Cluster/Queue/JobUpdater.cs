@@ -10,7 +10,7 @@ namespace Serf.Cluster;
 /// </summary>
 /// <param name="writer">Null without an event store.</param>
 internal sealed class JobUpdater(
-    NodeContext node, EventHistory history, JobTable table, ItemGiver giver, MarkSender sender,
+    NodeContext node, UserEventState eventState, JobTable table, LeaseGrantor grantor, JobUpdateReplicator replicator,
     StoreWriter? writer)
 {
     private readonly ByteBuffer _notes = new();
@@ -22,14 +22,14 @@ internal sealed class JobUpdater(
     public Action<Job, Instant>? Changed { get; set; }
 
     /// <summary>Runs when a job has left the table.</summary>
-    public Action<Job, Instant>? Ended { get; set; }
+    public Action<Job, Instant>? OnCompleted { get; set; }
 
     /// <summary>Applies a mark of this node.</summary>
-    public void Publish(ItemMark mark, Instant now)
+    public void Publish(JobCompletion completion, Instant now)
     {
-        if (Apply(mark, now))
+        if (Apply(completion, now))
         {
-            Send(new JobUpdate(mark.Id, mark, null), now);
+            Send(new JobUpdate(completion.Id, completion, null), now);
         }
     }
 
@@ -45,17 +45,17 @@ internal sealed class JobUpdater(
     // Before its first contact, a node's events may still be assigned new IDs.
     public void Send(JobUpdate update, Instant now)
     {
-        if (history.IsContacted)
+        if (eventState.IsContacted)
         {
-            sender.Add(update, now);
+            replicator.Add(update, now);
         }
     }
 
     public void Apply(JobUpdate update, Instant now)
     {
-        if (update.Mark is { } mark)
+        if (update.Completion is { } completion)
         {
-            Apply(mark, now);
+            Apply(completion, now);
         }
         else if (table.Find(update.Id) is { } job)
         {
@@ -63,18 +63,18 @@ internal sealed class JobUpdater(
         }
         else if (update.State!.Phase == JobPhase.Failed && !table.Completions.Contains(update.Id))
         {
-            Record(update.State.FailureMark(update.Id));
+            Record(update.State.FailureCompletion(update.Id));
         }
     }
 
     /// <returns>Whether the mark is new.</returns>
-    public bool Apply(ItemMark mark, Instant now)
+    public bool Apply(JobCompletion completion, Instant now)
     {
         // A mark without a node stands for a tombstone.
-        bool isNew = mark.Node != 0 && Record(mark);
-        if (!mark.IsFinal)
+        bool isNew = completion.Node != 0 && Record(completion);
+        if (!completion.IsFinal)
         {
-            if (isNew && table.Find(mark.Id) is { } failed)
+            if (isNew && table.Find(completion.Id) is { } failed)
             {
                 ApplyEarlierFailure(failed, now);
             }
@@ -82,17 +82,17 @@ internal sealed class JobUpdater(
             return isNew;
         }
 
-        giver.End(mark.Id);
-        Job? job = table.End(mark);
-        JobQueue? queue = _unmarked.Remove(mark.Id, out JobQueue? earlier) ? earlier : job?.Queue;
-        if (mark.Outcome == ItemOutcome.Ok)
+        grantor.End(completion.Id);
+        Job? job = table.End(completion);
+        JobQueue? queue = _unmarked.Remove(completion.Id, out JobQueue? earlier) ? earlier : job?.Queue;
+        if (completion.Outcome == JobOutcome.Ok)
         {
             queue?.Rate.Add(now);
         }
 
         if (job is not null)
         {
-            Ended?.Invoke(job, now);
+            OnCompleted?.Invoke(job, now);
         }
 
         return isNew;
@@ -102,14 +102,14 @@ internal sealed class JobUpdater(
     {
         foreach (Job job in table.End(block, keys))
         {
-            if (_unmarked.Count >= Limits.DoneItemCountMax)
+            if (_unmarked.Count >= Limits.DoneJobCountMax)
             {
                 _unmarked.Clear();
             }
 
             _unmarked[job.Id] = job.Queue;
-            giver.End(job.Id);
-            Ended?.Invoke(job, now);
+            grantor.End(job.Id);
+            OnCompleted?.Invoke(job, now);
         }
     }
 
@@ -125,12 +125,12 @@ internal sealed class JobUpdater(
         job.NeedsClaim = true;
         if (state.Phase != JobPhase.Running)
         {
-            giver.Withdraw(job.Id, now);
+            grantor.Withdraw(job.Id, now);
         }
 
         if (state.Phase == JobPhase.Failed)
         {
-            Record(state.FailureMark(job.Id));
+            Record(state.FailureCompletion(job.Id));
         }
 
         Changed?.Invoke(job, now);
@@ -143,23 +143,23 @@ internal sealed class JobUpdater(
     /// </summary>
     public void ApplyEarlierFailure(Job job, Instant now)
     {
-        ItemMark[] marks = table.Completions.MarksOf(job.Id);
-        int index = Array.FindIndex(marks, static mark => mark.Outcome == ItemOutcome.Failed);
+        JobCompletion[] completions = table.Completions.CompletionsOf(job.Id);
+        int index = Array.FindIndex(completions, static completion => completion.Outcome == JobOutcome.Failed);
         if (index >= 0 && job.State is { Phase: not JobPhase.Failed, Retry.Number: 0 })
         {
             Merge(
                 job,
-                new JobState(job.State.Turn + 1, JobPhase.Failed, marks[index].Node, marks[index].At)
+                new JobState(job.State.Turn + 1, JobPhase.Failed, completions[index].Node, completions[index].At)
                 {
                     RunCount = 1,
-                    FailedOn = [marks[index].Node],
+                    FailedOn = [completions[index].Node],
                 },
                 now);
         }
     }
 
     /// <summary>Writes a mark to the event store, for the history and for earlier releases.</summary>
-    public void WriteNote(ItemMark mark, bool isAgain)
+    public void WriteNote(JobCompletion completion, bool isAgain)
     {
         if (writer is null)
         {
@@ -176,20 +176,20 @@ internal sealed class JobUpdater(
             });
         }
 
-        StoreNotes.Write(mark, isAgain, _notes);
+        AuxiliaryRecords.Write(completion, isAgain, _notes);
     }
 
-    private bool Record(ItemMark mark)
+    private bool Record(JobCompletion completion)
     {
-        bool isAgain = mark.IsRun && Array.Exists(
-            table.Completions.MarksOf(mark.Id), static earlier => earlier.Outcome == ItemOutcome.Ok);
-        if (!table.Completions.Remember(mark))
+        bool isAgain = completion.IsRun && Array.Exists(
+            table.Completions.CompletionsOf(completion.Id), static earlier => earlier.Outcome == JobOutcome.Ok);
+        if (!table.Completions.Remember(completion))
         {
             return false;
         }
 
-        WriteNote(mark, isAgain);
-        node.Effects.ItemEnded(HistoryEntry.Of(mark, isAgain));
+        WriteNote(completion, isAgain);
+        node.Effects.JobEnded(HistoryEntry.Of(completion, isAgain));
         return true;
     }
 }

@@ -9,10 +9,10 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
 {
     // A live member that leaves questions unanswered for this long is waited for only briefly: a firewall may
     // drop the packets between two nodes that can reach each other through a third node.
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
     // After a longer pause between two questions, the silence timer restarts.
-    private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _delayMax = TimeSpan.FromSeconds(5);
 
     // How long a member may leave updates unconfirmed before it counts as out of reach.
     private static readonly TimeSpan _receiptTimeout = TimeSpan.FromSeconds(1.5);
@@ -20,7 +20,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     // How long messages go over TCP to a member whose packets were not answered.
     private static readonly TimeSpan _streamTime = TimeSpan.FromSeconds(10);
 
-    private Instant _streamUntil = Swim.Member.LongAgo;
+    private Instant _streamUntil = Swim.SwimMember.LongAgo;
     private Instant _silentSince = Instant.Never;
     private Instant _askedAt;
     private uint _askedIncarnation;
@@ -42,7 +42,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// <summary>
     /// How far the member has received the done marks of this node; null before the first ones.
     /// </summary>
-    public MarkCursor? Marks { get; set; }
+    public ReplicationCursor? Completions { get; set; }
 
     /// <summary>When this node first dealt with the member.</summary>
     public Instant MetAt { get; } = metAt;
@@ -61,7 +61,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// <summary>The session before the member's last restart. Its hellos may arrive late.</summary>
     public ulong? EndedSession { get; set; }
 
-    public Greeting Greeting { get; set; }
+    public HelloState Greeting { get; set; }
 
     /// <summary>The member is stopping, and waits for this node to fetch its table.</summary>
     public bool HandsOver { get; set; }
@@ -74,7 +74,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
 
     private uint Incarnation => node.Swim.Find(Member.Name.Span)?.Incarnation ?? 0;
 
-    public bool IsSilent(Instant now) => _silentSince + _patience <= now && IsSameSilence(now);
+    public bool IsSilent(Instant now) => _silentSince + _timeout <= now && IsSameSilence(now);
 
     /// <summary>
     /// The member's agent has exited, although it may not have failed yet, and has no part in the job. A
@@ -84,22 +84,22 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
 
     /// <summary>The member answers no questions, or confirms no updates.</summary>
     public bool IsUnresponsive(Instant now) =>
-        IsSilent(now) || (Marks is { SendCount: > 0 } cursor && cursor.SentAt + _receiptTimeout <= now);
+        IsSilent(now) || (Completions is { SendCount: > 0 } cursor && cursor.SentAt + _receiptTimeout <= now);
 
     /// <summary>The member has sent a <see cref="StreamedMessage"/>.</summary>
-    public void NoteStreamed(Instant now) => _streamUntil = now + _streamTime;
+    public void RecordStreamed(Instant now) => _streamUntil = now + _streamTime;
 
     public bool NeedsStream(Instant now) => now < _streamUntil;
 
-    public void NoteAsked(ulong token, Instant now)
+    public void RecordAsked(ulong token, Instant now)
     {
-        _awaited = now < _awaited.Until ? _awaited : (token, now + ItemRound.Lifetime);
+        _awaited = now < _awaited.Until ? _awaited : (token, now + LeaseRound.Lifetime);
         _silentSince = _silentSince != Instant.Never && IsSameSilence(now) ? _silentSince : now;
         (_askedAt, _askedIncarnation) = (now, Incarnation);
     }
 
     /// <summary>A member whose answers all come too late is as silent as one that sends none.</summary>
-    public void NoteAnswer(ulong token, Instant now)
+    public void RecordResponse(ulong token, Instant now)
     {
         if (token == _awaited.Token && now < _awaited.Until)
         {
@@ -112,11 +112,11 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     // A member that was silent while it was down must be waited for when it is back. It returns with another
     // incarnation, even if it was only suspected.
     private bool IsSameSilence(Instant now) =>
-        now <= _askedAt + _pauseMax && Incarnation == _askedIncarnation;
+        now <= _askedAt + _delayMax && Incarnation == _askedIncarnation;
 }
 
 /// <summary>The members that take part in the work queue, and how to send to them.</summary>
-internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerCalls calls)
+internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerClient calls)
 {
     // A message that was sent this often without an answer also goes over TCP.
     private const int PacketAttemptCount = 3;
@@ -132,7 +132,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerCall
     private int _streamCount;
 
     /// <summary>Handles the messages that this node sends to itself.</summary>
-    public Action<ItemMessage, QueuePeer, Instant>? Loopback { get; set; }
+    public Action<JobMessage, QueuePeer, Instant>? Loopback { get; set; }
 
     public QueuePeer Self => Of(members.Find(node.Name.Span)!);
 
@@ -164,7 +164,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerCall
     /// <summary>How long to wait for the answer to a message that was sent this often before.</summary>
     public static TimeSpan TimeoutOf(int attempt) => TimeSpan.FromMilliseconds(100 << Math.Min(attempt, 5));
 
-    public void NoteChange(ByteString name, Instant now)
+    public void OnChanged(ByteString name, Instant now)
     {
         (_all, _alive, _others, _changedAt) = (null, null, null, now);
         MetAt = name == node.Name ? MetAt : Instant.Min(MetAt, now);
@@ -190,7 +190,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerCall
     /// Sends a message that may get lost: in a packet, and over TCP where packets do not do.
     /// </summary>
     /// <param name="attempt">How often the message was sent before.</param>
-    public void Send(QueuePeer peer, ItemMessage message, Instant now, int attempt = 0)
+    public void Send(QueuePeer peer, JobMessage message, Instant now, int attempt = 0)
     {
         if (peer.Member.Name == node.Name)
         {
@@ -217,7 +217,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerCall
 
     /// <summary>Sends a message over TCP.</summary>
     /// <param name="failed">Runs if the message has not left this node.</param>
-    public void Stream(QueuePeer peer, ItemMessage message, Instant now, Action<Instant>? failed = null)
+    public void Stream(QueuePeer peer, JobMessage message, Instant now, Action<Instant>? failed = null)
     {
         using ByteBuffer bytes = new();
         message.Write(node.Name.Span, bytes);

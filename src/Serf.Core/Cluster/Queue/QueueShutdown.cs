@@ -9,8 +9,9 @@ namespace Serf.Cluster;
 /// the members to confirm this node's updates, and for one member to store this node's table.
 /// </summary>
 internal sealed class QueueShutdown(
-    NodeContext node, QueuePeers peers, JobTable table, JobLeases leases, MarkSender marks, EqualItems equal,
-    WorkerRoster roster)
+    NodeContext node, QueuePeers peers, JobTable table, JobAttempts attempts, JobUpdateReplicator replicator,
+    JobCollisionResolver collisions,
+    WorkerRegistry registry)
     : NodePart(node)
 {
     private const int HandoverCountMax = 3;
@@ -24,35 +25,35 @@ internal sealed class QueueShutdown(
     private static readonly TimeSpan _handoverTimeout = TimeSpan.FromSeconds(2);
 
     private readonly List<QueuePeer> _asked = [];
-    private Action<Instant>? _ended;
+    private Action<Instant>? _onCompleted;
     private Instant _endAt = Instant.Never;
     private Instant _idleSince = Instant.Never;
-    private Instant _handoverUntil = Swim.Member.LongAgo;
+    private Instant _handoverUntil = Swim.SwimMember.LongAgo;
     private bool _isHandedOver;
 
-    private bool IsIdle => leases.Held.Count == 0 && equal.IsIdle;
+    private bool IsIdle => attempts.Held.Count == 0 && collisions.IsIdle;
 
-    /// <inheritdoc cref="SerfNode.FinishItems"/>
-    public void Begin(TimeSpan limit, Action<Instant> ended, Instant now)
+    /// <inheritdoc cref="SerfNode.FinishJobs"/>
+    public void Begin(TimeSpan limit, Action<Instant> onCompleted, Instant now)
     {
         bool hasTable =
             table.Journal is null ? table.JobSize > 0 : table.HasQueues || table.UnhandledSize > 0;
-        _isHandedOver |= !roster.IsActive || !hasTable;
+        _isHandedOver |= !registry.IsActive || !hasTable;
         WarnOfDropped();
-        if (IsIdle && _isHandedOver && marks.CountPeers().Behind == 0)
+        if (IsIdle && _isHandedOver && replicator.CountPeers().Behind == 0)
         {
-            ended(now);
+            onCompleted(now);
             return;
         }
 
-        roster.Traits |= HelloTraits.Stopping;
-        roster.NoteChange(now);
-        _ended += ended;
+        registry.Traits |= HelloTraits.Stopping;
+        registry.OnChanged(now);
+        _onCompleted += onCompleted;
         _endAt = Instant.Min(_endAt, now + limit);
         DueAt = now;
     }
 
-    public void NoteAsked(QueuePeer peer, TableSection section, Instant now)
+    public void RecordAsked(QueuePeer peer, TableSection section, Instant now)
     {
         if (_asked.Contains(peer))
         {
@@ -69,7 +70,7 @@ internal sealed class QueueShutdown(
             HandOver(now);
         }
 
-        (int all, int behind) = marks.CountPeers();
+        (int all, int behind) = replicator.CountPeers();
         bool isTold = _idleSince + (behind == 0 ? default : behind < all ? _allTimeout : _anyTimeout) <= now;
         DueAt = now + _interval;
 
@@ -78,12 +79,12 @@ internal sealed class QueueShutdown(
         {
             if (IsIdle && behind == 0)
             {
-                roster.Traits |= HelloTraits.Stopped;
-                roster.NoteChange(now);
+                registry.Traits |= HelloTraits.Stopped;
+                registry.OnChanged(now);
             }
 
-            Node.Later(_ended!);
-            (_ended, _endAt, DueAt) = (null, Instant.Never, Instant.Never);
+            Node.Later(_onCompleted!);
+            (_onCompleted, _endAt, DueAt) = (null, Instant.Never, Instant.Never);
         }
     }
 
@@ -104,7 +105,7 @@ internal sealed class QueueShutdown(
         _handoverUntil = now + _handoverTimeout;
         peers.Stream(
             next,
-            roster.HelloFor(next, HelloTraits.HandsOver | HelloTraits.Reply, now),
+            registry.HelloFor(next, HelloTraits.HandsOver | HelloTraits.Reply, now),
             now,
             failed: at => _handoverUntil = _asked[^1] == next ? at : _handoverUntil);
     }
@@ -123,7 +124,7 @@ internal sealed class QueueShutdown(
 
     private void WarnOfJobs()
     {
-        if (marks.IsUnconfirmed)
+        if (replicator.IsUnconfirmed)
         {
             Node.Log.Write(
                 LogLevel.Warn,

@@ -12,7 +12,7 @@ internal sealed class WorkerBackoff
     private const int ToleranceMin = 3;
     private const int ToleranceMax = 32;
 
-    private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan _delayMax = TimeSpan.FromSeconds(30);
 
     // A node that has had no job for this long after its pause counts as healthy again. A raised tolerance
     // lasts as long.
@@ -20,13 +20,13 @@ internal sealed class WorkerBackoff
 
     // The failure in a row with which the backoff begins.
     private int _tolerance = ToleranceMin;
-    private Instant _tolerantUntil = Swim.Member.LongAgo;
+    private Instant _tolerantUntil = Swim.SwimMember.LongAgo;
 
     /// <summary>Jobs that have failed their first run on this node since its last success.</summary>
     public int FailureCount { get; private set; }
 
     /// <summary>No job is taken before this time.</summary>
-    public Instant Until { get; private set; } = Swim.Member.LongAgo;
+    public Instant Until { get; private set; } = Swim.SwimMember.LongAgo;
 
     /// <summary>
     /// Where in the queue to take the next job, see <see cref="JobQueue.OpenBackwardsFrom"/>; null for the
@@ -50,18 +50,18 @@ internal sealed class WorkerBackoff
     public bool IsActive(Instant now) => FailureCount >= _tolerance && now < Until + _memory;
 
     /// <param name="duration">How long the run took. A slow failure needs no further pause.</param>
-    public void NoteFailure(TimeSpan duration, Instant now)
+    public void RecordFailure(TimeSpan duration, Instant now)
     {
         _tolerance = FailureCount == 0 && _tolerantUntil <= now ? ToleranceMin : _tolerance;
         if (++FailureCount >= _tolerance)
         {
-            double seconds = Math.Min(Math.Pow(2, FailureCount - _tolerance), _pauseMax.TotalSeconds);
+            double seconds = Math.Min(Math.Pow(2, FailureCount - _tolerance), _delayMax.TotalSeconds);
             Until = now + TimeSpan.FromSeconds(Math.Max(seconds - duration.TotalSeconds, 0));
         }
     }
 
     /// <summary>The failures before a success were the jobs' own, and more like them may follow.</summary>
-    public void NoteSuccess(Instant now)
+    public void RecordSuccess(Instant now)
     {
         if (FailureCount >= ToleranceMin - 1)
         {
@@ -72,5 +72,5 @@ internal sealed class WorkerBackoff
         Reset();
     }
 
-    public void Reset() => (FailureCount, Until) = (0, Swim.Member.LongAgo);
+    public void Reset() => (FailureCount, Until) = (0, Swim.SwimMember.LongAgo);
 }

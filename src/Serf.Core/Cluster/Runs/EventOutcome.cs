@@ -33,10 +33,10 @@ public enum OutcomeVerdict : byte
     NoRun,
 
     /// <summary>The event is an item, and no node has taken it.</summary>
-    ItemQueued,
+    JobQueued,
 
     /// <summary>The event is an item, and no live node has a result for it.</summary>
-    ItemWithoutResult,
+    JobWithoutResult,
 }
 
 /// <summary>
@@ -50,7 +50,7 @@ public sealed class EventOutcome(Expectation expectation)
     // Nodes that are known to have been alive, and nodes that need not be there at all.
     private readonly HashSet<string> _present = [];
     private readonly HashSet<string> _optional = [];
-    private bool _isItem;
+    private bool _isJob;
 
     public Expectation Expectation => expectation;
 
@@ -68,7 +68,7 @@ public sealed class EventOutcome(Expectation expectation)
         {
             List<EventReport> living = new List<EventReport>(_reports.Values).FindAll(
                 static report => report.State is not (RunState.Down or RunState.JoinedLater));
-            return ItemVerdict(living)
+            return JobVerdict(living)
                 ?? (SucceededCount >= expectation.NeededOf(CountedCount) ? OutcomeVerdict.Success
                 : living.Count > 0 && living.TrueForAll(static report => report.State == RunState.NoHandler)
                     ? OutcomeVerdict.NoHandler
@@ -85,11 +85,11 @@ public sealed class EventOutcome(Expectation expectation)
         }
 
         _reports[node] = report;
-        _isItem |= report.IsItem || report.State is RunState.Queued or RunState.Taken or RunState.Elsewhere;
+        _isJob |= report.IsJob || report.State is RunState.Queued or RunState.Taken or RunState.Elsewhere;
     }
 
     /// <summary>The node was alive at the start, so <c>-expect=alive</c> does not excuse it.</summary>
-    public void NoteAlive(string node) => _present.Add(node);
+    public void RecordAlive(string node) => _present.Add(node);
 
     /// <summary>The node counts only if the event reaches it, like a member that has left.</summary>
     public void MakeOptional(string node) => _optional.Add(node);
@@ -103,7 +103,7 @@ public sealed class EventOutcome(Expectation expectation)
             RunState.Down or RunState.Unknown => mayBeAway,
 
             // HashiCorp Serf takes no items.
-            RunState.Foreign => _isItem,
+            RunState.Foreign => _isJob,
             _ => false,
         };
         return isExcused ? NodeOutcome.Excused : report.Outcome;
@@ -117,15 +117,15 @@ public sealed class EventOutcome(Expectation expectation)
 
     // The success of other handlers says nothing about the item. Agents before 1.13 do not mark the report
     // of the node that ran it.
-    private OutcomeVerdict? ItemVerdict(List<EventReport> living)
+    private OutcomeVerdict? JobVerdict(List<EventReport> living)
     {
-        bool isMarked = living.Exists(static report => report.IsItem);
+        bool isMarked = living.Exists(static report => report.IsJob);
         bool HasEnded(EventReport one) =>
-            one.State == RunState.Ended && (one.IsItem || one.HasRunItem || !isMarked);
+            one.State == RunState.Ended && (one.IsJob || one.HasRunJob || !isMarked);
 
-        return !_isItem || living.Exists(HasEnded) ? null
+        return !_isJob || living.Exists(HasEnded) ? null
             : living.Exists(static report => report.Outcome == NodeOutcome.Unfinished) ? OutcomeVerdict.TooFew
-            : living.Exists(static report => report.State == RunState.Queued) ? OutcomeVerdict.ItemQueued
-            : OutcomeVerdict.ItemWithoutResult;
+            : living.Exists(static report => report.State == RunState.Queued) ? OutcomeVerdict.JobQueued
+            : OutcomeVerdict.JobWithoutResult;
     }
 }

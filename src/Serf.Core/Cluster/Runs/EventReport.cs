@@ -57,10 +57,10 @@ public sealed record EventReport(
     RunState State, IReadOnlyList<HandlerResult> Results, bool KeepsEvents = false)
 {
     /// <summary>Only <c>one:</c> handlers of the node match the event.</summary>
-    public bool IsItem { get; init; }
+    public bool IsJob { get; init; }
 
     /// <summary>The node has other handlers too, and has run the event as an item.</summary>
-    public bool HasRunItem { get; init; }
+    public bool HasRunJob { get; init; }
 
     /// <summary>Nothing more will happen by itself.</summary>
     public bool IsFinal =>
@@ -113,7 +113,7 @@ public sealed record EventReport(
         : this with
         {
             State = State == RunState.JoinedLater ? RunState.Unknown : State,
-            HasRunItem = false,
+            HasRunJob = false,
             OutOfOrderWith = null,
         };
 
@@ -121,7 +121,7 @@ public sealed record EventReport(
     public EventReport ForEarlierRelease => this with
     {
         Nearest = "",
-        IsItem = false,
+        IsJob = false,
         State = State is RunState.Queued or RunState.Taken ? RunState.Waiting
             : State == RunState.Elsewhere ? RunState.NoHandler
             : State,
@@ -150,17 +150,17 @@ public sealed record EventReport(
 /// <summary>A request to rerun the handlers whose last run failed.</summary>
 /// <param name="Number">0 for no request. Repeating a number has no effect.</param>
 /// <param name="Signature">Null for none.</param>
-public readonly record struct RetryOrder(ulong Number, Signature? Signature = null);
+public readonly record struct RetryRequest(ulong Number, Signature? Signature = null);
 
 /// <summary>The host's knowledge of how its handlers have ended. Calls come on the node's thread.</summary>
-public interface IRunBook
+public interface IHandlerResultStore
 {
     /// <param name="found">Called at once or later, on the node's thread.</param>
-    void Find(EventId id, RetryOrder retry, Action<EventReport> found);
+    void Find(EventId id, RetryRequest retry, Action<EventReport> found);
 }
 
 /// <summary>Receives the nodes' reports on one event. It must not call the node.</summary>
-public interface IRunSink
+public interface IResultSink
 {
     /// <summary>A node has news.</summary>
     void Reported(Primitives.ByteString node, EventReport report);

@@ -53,20 +53,20 @@ public sealed record HistoryEntry(
 
     public bool IsOfQuery => Kind is Query or QueryRun;
 
-    public static HistoryEntry Of(ItemMark mark, bool isAgain) =>
+    public static HistoryEntry Of(JobCompletion mark, bool isAgain) =>
         new(mark.At, Done, "", mark.Id, Sender: mark.Node, Detail: mark.OutcomeText) { IsAgain = isAgain };
 
-    public static HistoryEntry Of(UserEvent happened, long now) => new(
-        happened.AcceptedAt != 0 ? happened.AcceptedAt : now,
+    public static HistoryEntry Of(UserEvent userEvent, long now) => new(
+        userEvent.AcceptedAt != 0 ? userEvent.AcceptedAt : now,
         Event,
-        happened.Name.ToString(),
-        happened.Id,
-        happened.Payload,
-        happened.Origin.Sender)
+        userEvent.Name.ToString(),
+        userEvent.Id,
+        userEvent.Payload,
+        userEvent.Origin.Sender)
     {
-        Target = happened.Target?.ToString() ?? "",
-        SenderName = happened.Sender.ToString(),
-        Unchecked = happened.Signature is null ? null : happened,
+        Target = userEvent.Target?.ToString() ?? "",
+        SenderName = userEvent.Sender.ToString(),
+        Unchecked = userEvent.Signature is null ? null : userEvent,
     };
 
     /// <summary>Entries that a reader has missed, because it was too slow.</summary>

@@ -7,14 +7,14 @@ namespace Serf.Cluster;
 /// <summary>
 /// Asks a node for the results of its handlers for an event (<c>docs/protocol/extensions.md#results</c>).
 /// </summary>
-public readonly ref struct RunsRequest
+public readonly ref struct ResultRequest
 {
     /// <summary>Chosen by the sender. Echoed in the answer.</summary>
     public ulong Token { get; init; }
 
     public EventId Id { get; init; }
 
-    public RetryOrder Retry { get; init; }
+    public RetryRequest Retry { get; init; }
 
     /// <summary>The maximum number of bytes of each output that the sender wants.</summary>
     public int OutputSizeMax { get; init; }
@@ -32,12 +32,12 @@ public readonly ref struct RunsRequest
         output.Write(Retry.Signature is { } signature ? signature.AddTo(ByteString.Copy(Node)).Span : Node);
     }
 
-    public static bool TryRead(ReadOnlySpan<byte> source, out RunsRequest request)
+    public static bool TryRead(ReadOnlySpan<byte> source, out ResultRequest request)
     {
         VarintReader parts = new(source);
         (ulong token, EventId id, ulong retry) =
             (parts.Number(), new EventId(parts.Number(), parts.Number()), parts.Number());
-        request = new RunsRequest
+        request = new ResultRequest
         {
             Token = token,
             Id = id,
@@ -49,11 +49,11 @@ public readonly ref struct RunsRequest
     }
 }
 
-/// <summary>The answer to a <see cref="RunsRequest"/>.</summary>
-public static class RunsAnswer
+/// <summary>The answer to a <see cref="ResultRequest"/>.</summary>
+public static class ResultResponse
 {
     private const byte KeepsEvents = 0x80;
-    private const byte IsItem = 0x40;
+    private const byte IsJob = 0x40;
     private const byte HasNearest = 0x20;
     private const byte HasSigner = 0x10;
     private const byte StateBits = 0x0F;
@@ -62,7 +62,7 @@ public static class RunsAnswer
     private const byte Replaced = 10;
     private const byte OutOfOrder = 12;
     private const byte OutOfAnyOrder = 13;
-    private const byte HasRunItem = 11;
+    private const byte HasRunJob = 11;
 
     public static void Write(
         ulong token, ReadOnlySpan<byte> node, EventReport report, int outputSizeMax, ByteBuffer output)
@@ -71,8 +71,8 @@ public static class RunsAnswer
         Varint.WriteText(node, output);
         WriteId(Replaced, report.ReplacedBy, output);
         WriteId(report.AllowsAnyOrder ? OutOfAnyOrder : OutOfOrder, report.OutOfOrderWith, output);
-        output.Write(report.HasRunItem ? [HasRunItem] : []);
-        int flags = (report.KeepsEvents ? KeepsEvents : 0) | (report.IsItem ? IsItem : 0)
+        output.Write(report.HasRunJob ? [HasRunJob] : []);
+        int flags = (report.KeepsEvents ? KeepsEvents : 0) | (report.IsJob ? IsJob : 0)
             | (report.Nearest.Length > 0 ? HasNearest : 0) | (report.Signer.Length > 0 ? HasSigner : 0);
         output.WriteByte((byte)((byte)report.State | flags));
         if (report.Nearest.Length > 0)
@@ -106,8 +106,8 @@ public static class RunsAnswer
         EventId? other =
             state is OutOfOrder or OutOfAnyOrder ? new EventId(parts.Number(), parts.Number()) : null;
         state = other is null ? state : (byte)parts.Fixed(sizeof(byte));
-        bool hasRunItem = state == HasRunItem;
-        state = hasRunItem ? (byte)parts.Fixed(sizeof(byte)) : state;
+        bool hasRunJob = state == HasRunJob;
+        state = hasRunJob ? (byte)parts.Fixed(sizeof(byte)) : state;
         string nearest = (state & HasNearest) != 0 ? ByteText.FromBytes(parts.Text()) : "";
         string signer = (state & HasSigner) != 0 ? ByteText.FromBytes(parts.Text()) : "";
         List<HandlerResult> results = [];
@@ -120,9 +120,9 @@ public static class RunsAnswer
             ? null
             : new EventReport((RunState)(state & StateBits), results, (state & KeepsEvents) != 0)
             {
-                IsItem = (state & IsItem) != 0,
+                IsJob = (state & IsJob) != 0,
                 ReplacedBy = newer,
-                HasRunItem = hasRunItem,
+                HasRunJob = hasRunJob,
                 Nearest = nearest,
                 Signer = signer,
                 OutOfOrderWith = other,

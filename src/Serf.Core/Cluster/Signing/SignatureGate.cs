@@ -10,10 +10,10 @@ public delegate bool ProofCheck(
 
 /// <summary>This node's decision about an event, a query or a retry whose name needs a signature.</summary>
 /// <param name="Signer">Null if there is no valid signature. A replay has one.</param>
-/// <param name="Refusal">Null, or the reason why no handler may run.</param>
+/// <param name="Rejection">Null, or the reason why no handler may run.</param>
 /// <param name="ExpiresAt">No run begins after this time, in milliseconds since 1970.</param>
 /// <param name="Number">Handlers wait until <see cref="ISignatureFile.SavedCount"/> has reached it.</param>
-public sealed record Admission(Signer? Signer, string? Refusal, long ExpiresAt = 0, long Number = 0);
+public sealed record Admission(Signer? Signer, string? Rejection, long ExpiresAt = 0, long Number = 0);
 
 /// <summary>
 /// Decides whether handlers may run for a name in <see cref="Signers"/> (<c>docs/signing.md</c>). Each event
@@ -25,7 +25,7 @@ public sealed record Admission(Signer? Signer, string? Refusal, long ExpiresAt =
 public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignatureFile? file)
 {
     /// <summary>The prefix of the failure message of a refused run.</summary>
-    public const string Refused = "refused: ";
+    public const string Rejected = "refused: ";
 
     private const long LeadMillisecondsMax = 10 * 60 * 1000;
     private const string Expired = "the signature has expired";
@@ -42,8 +42,8 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
 
     /// <summary>Checks a live event, or an event that is read from the store for a handler.</summary>
     /// <returns>Null if the name needs no signature.</returns>
-    public Admission? Admit(UserEvent happened, long wallTime) => _signers.Of(happened.Name) is { } signers
-        ? Admit(signers, happened.Signature, happened.Content, PlaceOf(happened), wallTime)
+    public Admission? Admit(UserEvent userEvent, long wallTime) => _signers.Of(userEvent.Name) is { } signers
+        ? Admit(signers, userEvent.Signature, userEvent.Content, PlaceOf(userEvent), wallTime)
         : null;
 
     /// <summary>
@@ -51,7 +51,7 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
     /// another member's table, and the retry may have been accepted by a node without signers.
     /// </summary>
     /// <returns>The decision about the retry; null if there is none, or if it needs no signature.</returns>
-    public Admission? AdmitJob(UserEvent job, RetryOrder retry, long wallTime)
+    public Admission? AdmitJob(UserEvent job, RetryRequest retry, long wallTime)
     {
         if (_signers.Of(job.Name) is not { } signers)
         {
@@ -59,7 +59,7 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
         }
 
         // The key may have been added since the refusal, or the clock may have caught up.
-        if (job.Admission is null || (retry.Number != 0 && job.Admission.Refusal is not null))
+        if (job.Admission is null || (retry.Number != 0 && job.Admission.Rejection is not null))
         {
             ulong place = job.Position == EventStore.NoPosition ? JobPlaceOf(job) : PlaceOf(job);
             job.Admission = Admit(signers, job.Signature, job.Content, place, wallTime);
@@ -69,8 +69,8 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
         Admission? found = retry.Number == 0 ? null
             : retry.Signature is null ? new(null, "the retry is not signed")
             : Verify(signers, retry.Signature, RetryOf(job.Id));
-        return found is { Refusal: null }
-            ? found with { Refusal = TimeFault(retry.Signature!, wallTime) }
+        return found is { Rejection: null }
+            ? found with { Rejection = TimeError(retry.Signature!, wallTime) }
             : found;
     }
 
@@ -85,33 +85,33 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
 
     /// <summary>Checks a request to rerun the failed handlers of an event.</summary>
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
-    public Admission? AdmitRetry(UserEvent happened, Signature? signature, long wallTime) =>
-        _signers.Of(happened.Name) is not { } signers ? null
+    public Admission? AdmitRetry(UserEvent userEvent, Signature? signature, long wallTime) =>
+        _signers.Of(userEvent.Name) is not { } signers ? null
         : signature is null ? new(null, "the retry is not signed")
-        : Admit(signers, signature, RetryOf(happened.Id), EventStore.NoPosition, wallTime);
+        : Admit(signers, signature, RetryOf(userEvent.Id), EventStore.NoPosition, wallTime);
 
     public static SignedContent RetryOf(EventId id) =>
         new(SignedKind.Retry, ByteString.FromText(id.ToString()));
 
     /// <summary>Tells a client whether a handler could run for an event now. It records nothing.</summary>
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
-    public Admission? Review(UserEvent happened, long wallTime)
+    public Admission? Review(UserEvent userEvent, long wallTime)
     {
-        List<Signer>? signers = _signers.Of(happened.Name);
-        Admission? found = happened.Admission;
-        found ??= signers is null ? null : Recall(signers, happened, wallTime);
-        return found is null ? null : found with { Refusal = RefusalOf(found, signers, wallTime) };
+        List<Signer>? signers = _signers.Of(userEvent.Name);
+        Admission? found = userEvent.Admission;
+        found ??= signers is null ? null : Recall(signers, userEvent, wallTime);
+        return found is null ? null : found with { Rejection = RejectionOf(found, signers, wallTime) };
     }
 
     // An event from the store has no admission.
-    private Admission Recall(List<Signer> signers, UserEvent happened, long wallTime)
+    private Admission Recall(List<Signer> signers, UserEvent userEvent, long wallTime)
     {
-        Admission found = Verify(signers, happened.Signature, happened.Content);
-        return found.Refusal is not null ? found
-            : used.Find(happened.Signature!) is not { } first
-                ? found with { Refusal = TimeFault(happened.Signature!, wallTime) }
-            : first == PlaceOf(happened) ? found
-            : found with { Refusal = Replayed };
+        Admission found = Verify(signers, userEvent.Signature, userEvent.Content);
+        return found.Rejection is not null ? found
+            : used.Find(userEvent.Signature!) is not { } first
+                ? found with { Rejection = TimeError(userEvent.Signature!, wallTime) }
+            : first == PlaceOf(userEvent) ? found
+            : found with { Rejection = Replayed };
     }
 
     /// <summary>
@@ -119,7 +119,7 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
     /// handlers' thread.
     /// </summary>
     /// <returns>Null if the handler may run.</returns>
-    public string? RefusalOf(HandlerInvocation invocation, long wallTime)
+    public string? RejectionOf(HandlerInvocation invocation, long wallTime)
     {
         List<Signer>? signers = _signers.IsEmpty ? null : invocation.Event switch
         {
@@ -127,10 +127,10 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
             QueryEvent query => _signers.Of(query.Name),
             _ => null,
         };
-        return RefusalOf(invocation.Event.Admission, signers, wallTime)
+        return RejectionOf(invocation.Event.Admission, signers, wallTime)
             ?? (invocation is { IsRepeat: false, Retry: null }
                 ? null
-                : RefusalOf(invocation.Retry, signers, wallTime));
+                : RejectionOf(invocation.Retry, signers, wallTime));
     }
 
     /// <summary>
@@ -147,15 +147,15 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
     private static ulong JobPlaceOf(UserEvent job) => (job.Id.Mixed >> 2) | (1UL << 63);
 
     // The event may arrive after another member's table has brought it as a job.
-    private ulong PlaceOf(UserEvent happened) =>
-        happened is { Signature: { } signature, Position: not EventStore.NoPosition }
-        && used.Find(signature) == JobPlaceOf(happened)
-            ? JobPlaceOf(happened)
-            : happened.Position;
+    private ulong PlaceOf(UserEvent userEvent) =>
+        userEvent is { Signature: { } signature, Position: not EventStore.NoPosition }
+        && used.Find(signature) == JobPlaceOf(userEvent)
+            ? JobPlaceOf(userEvent)
+            : userEvent.Position;
 
-    private static string? RefusalOf(Admission? admission, List<Signer>? signers, long wallTime) =>
+    private static string? RejectionOf(Admission? admission, List<Signer>? signers, long wallTime) =>
         admission is null ? (signers is null ? null : "it arrived before this name needed a signature")
-        : admission.Refusal ?? (wallTime > admission.ExpiresAt ? Expired
+        : admission.Rejection ?? (wallTime > admission.ExpiresAt ? Expired
             : signers?.Exists(signer => signer.Key == admission.Signer!.Key) == false
             ? $"the key of {admission.Signer!.Name} was removed"
             : null);
@@ -164,25 +164,25 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
         List<Signer> signers, Signature? signature, in SignedContent content, ulong position, long wallTime)
     {
         Admission found = Verify(signers, signature, content);
-        if (found.Refusal is not null)
+        if (found.Rejection is not null)
         {
             return found;
         }
 
         // Only the store delivers the same event twice: each handler reads it from the store after a restart.
         ulong? first = used.Find(signature!);
-        string? refusal = first is null ? TimeFault(signature!, wallTime)
+        string? rejection = first is null ? TimeError(signature!, wallTime)
             : first == position && position != EventStore.NoPosition ? null
             : Replayed;
-        if (first is null && refusal is null)
+        if (first is null && rejection is null)
         {
             used.Add(signature!, position, wallTime);
         }
 
-        return found with { Refusal = refusal, Number = refusal is null ? used.AddedCount : 0 };
+        return found with { Rejection = rejection, Number = rejection is null ? used.AddedCount : 0 };
     }
 
-    private string? TimeFault(Signature signature, long wallTime) =>
+    private string? TimeError(Signature signature, long wallTime) =>
         wallTime > signature.ExpiresAt ? Expired
         : signature.SignedAt > wallTime + LeadMillisecondsMax
             ? "the signer's clock is more than 10 minutes ahead of this node's"
@@ -197,7 +197,7 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
             return new(null, "it is not signed");
         }
 
-        string refusal = "the key is not among the signers of this name";
+        string rejection = "the key is not among the signers of this name";
         foreach (Signer signer in signers)
         {
             if (signer.Key.Span.StartsWith(signature.KeyHint))
@@ -207,10 +207,10 @@ public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignat
                     return new(signer, null, signature.ExpiresAt);
                 }
 
-                refusal = "the signature is not valid";
+                rejection = "the signature is not valid";
             }
         }
 
-        return new(null, refusal);
+        return new(null, rejection);
     }
 }

@@ -15,24 +15,24 @@ public sealed record Signer(string Name, ByteString Key)
     private static ReadOnlySpan<byte> SshPrefix => "\0\0\0\vssh-ed25519\0\0\0 "u8;
 
     /// <summary>Parses <c>NAME:BASE64</c> or <c>NAME:ssh-ed25519 BASE64 [COMMENT]</c>.</summary>
-    /// <param name="fault">What is wrong. It never quotes the key, which may be a private one.</param>
+    /// <param name="error">What is wrong. It never quotes the key, which may be a private one.</param>
     /// <returns>Null if the text is neither.</returns>
-    public static Signer? Parse(string text, out string fault) => Parse(text, out fault, out _);
+    public static Signer? Parse(string text, out string error) => Parse(text, out error, out _);
 
     /// <inheritdoc cref="Parse(string, out string)"/>
     /// <param name="bare">The text without extra whitespace and without the comment of an SSH key.</param>
-    public static Signer? Parse(string text, out string fault, out string bare)
+    public static Signer? Parse(string text, out string error, out string bare)
     {
         bare = "";
         int colon = text.IndexOf(':', StringComparison.Ordinal);
         string name = text[..Math.Max(colon, 0)];
-        fault = name.Length == 0 ? "expected \"NAME:KEY\""
+        error = name.Length == 0 ? "expected \"NAME:KEY\""
             : ByteText.ToBytes(name).Length > NameSizeMax
                 ? $"the name before the colon is longer than {NameSizeMax} bytes"
             : name.Trim() != name || VisibleText.Of(name) != name
                 ? $"the name {GoText.Quote(name)} has surrounding whitespace or control characters"
             : "";
-        if (fault.Length > 0)
+        if (error.Length > 0)
         {
             return null;
         }
@@ -56,7 +56,7 @@ public sealed record Signer(string Name, ByteString Key)
             > 0 => "has options before its type",
             _ => "is not valid",
         };
-        fault = $"the key of {name} {problem}: expected the public key from serf keygen -sign, or an "
+        error = $"the key of {name} {problem}: expected the public key from serf keygen -sign, or an "
             + $"{SshType} key";
         return null;
     }
@@ -82,7 +82,7 @@ public sealed class Signers
         foreach ((string name, List<string> texts) in entries)
         {
             List<Signer> signers = texts.ConvertAll(static text =>
-                Signer.Parse(text, out string fault) ?? throw new SerfException("Invalid signer: " + fault));
+                Signer.Parse(text, out string error) ?? throw new SerfException("Invalid signer: " + error));
             if (name.EndsWith('*'))
             {
                 _prefixes.Add((ByteString.FromText(name[..^1]), signers));

@@ -17,15 +17,15 @@ public sealed class SnapshotLog
     private const int BytesPerPeer = 2 * 128;
 
     // Lines are written after this time at the latest. The original buffers the last lines until more arrive.
-    private static readonly TimeSpan FlushInterval = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan ClockInterval = TimeSpan.FromMilliseconds(500);
-    private static readonly TimeSpan CoordinateInterval = TimeSpan.FromMinutes(1);
-    private static readonly TimeSpan RecoveryInterval = TimeSpan.FromSeconds(30);
-    private static readonly Instant Always = new(long.MinValue);
+    private static readonly TimeSpan _flushInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan _clockInterval = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan _coordinateInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _recoveryInterval = TimeSpan.FromSeconds(30);
+    private static readonly Instant _always = new(long.MinValue);
 
     private readonly ISnapshotStore _store;
     private readonly ILog _log;
-    private readonly RefusalLog _refusals;
+    private readonly ThrottledLog _throttledLog;
     private readonly SnapshotState _state;
     private readonly long _compactionSizeMin;
     private readonly bool _keepsFailed;
@@ -35,11 +35,11 @@ public sealed class SnapshotLog
     private ulong _memberTimeAtLeave;
     private Coordinate? _own;
     private Coordinate? _ownWritten;
-    private Instant _coordinateFrom = Always;
-    private Instant _clockAt = Always;
-    private Instant _flushFrom = Always;
+    private Instant _coordinateFrom = _always;
+    private Instant _clockAt = _always;
+    private Instant _flushFrom = _always;
     private Instant _compactAt = Instant.Never;
-    private Instant _retryFrom = Always;
+    private Instant _retryFrom = _always;
     private bool _isReplacing;
     private bool _hasFailed;
     private bool _hasGap;
@@ -60,7 +60,7 @@ public sealed class SnapshotLog
     {
         _store = store;
         _log = log;
-        _refusals = new RefusalLog(log, "serf");
+        _throttledLog = new ThrottledLog(log, "serf");
         _compactionSizeMin = compactionSizeMin;
         _keepsFailed = keepsFailed;
         _state = state;
@@ -79,7 +79,7 @@ public sealed class SnapshotLog
 
         if (state.MustRewrite)
         {
-            _compactAt = Always;
+            _compactAt = _always;
         }
     }
 
@@ -96,7 +96,7 @@ public sealed class SnapshotLog
         }
 
         Instant next = Instant.Min(
-            IsNews(memberClock) ? _clockAt : Instant.Never, _isReplacing ? Instant.Never : _compactAt);
+            IsNew(memberClock) ? _clockAt : Instant.Never, _isReplacing ? Instant.Never : _compactAt);
         return _batch.Length > 0 ? Instant.Min(next, _flushFrom) : next;
     }
 
@@ -113,7 +113,7 @@ public sealed class SnapshotLog
     internal bool HasPast { get; }
 
     /// <summary>The stay in a cluster before this start; null for none.</summary>
-    internal ClusterStay? LastStay { get; }
+    internal PreviousMembership? LastStay { get; }
 
     /// <summary>The last times written, of the member, event and query clocks; 0 for none.</summary>
     public (ulong Member, ulong Event, ulong Query) Times =>
@@ -132,25 +132,25 @@ public sealed class SnapshotLog
 
     /// <summary>Records a member event, before it is coalesced.</summary>
     /// <param name="memberClock">The time of the member clock after it.</param>
-    public void Record(MemberEvent happened, ulong memberClock, Instant now)
+    public void Record(MemberEvent memberEvent, ulong memberClock, Instant now)
     {
         if (_hasLeft || _isClosed)
         {
             return;
         }
 
-        foreach (MemberInfo member in happened.Members)
+        foreach (MemberInfo member in memberEvent.Members)
         {
             if (!member.Name.Span.Contains((byte)'\n'))
             {
-                Record(happened.Kind, member, now);
+                Record(memberEvent.Kind, member, now);
             }
-            else if (_refusals.Allows(now))
+            else if (_throttledLog.Allows(now))
             {
                 // A reader would parse the name as several lines.
                 ReadOnlySpan<byte> name = member.Name.Span;
                 string shown = GoText.Quote(name[..Math.Min(name.Length, Limits.NameShownSizeMax)]);
-                _refusals.Write(
+                _throttledLog.Write(
                     LogLevel.Warn, "serf: Not saving a node name with a newline in the snapshot: " + shown);
             }
         }
@@ -213,7 +213,7 @@ public sealed class SnapshotLog
         if (!_hasLeft && !_isClosed && _state.Peers.Remove(name.Span) is not null)
         {
             SnapshotLines.WriteName(_batch, SnapshotLines.NotAlive, name.Span);
-            End(Always);
+            End(_always);
         }
     }
 
@@ -242,9 +242,9 @@ public sealed class SnapshotLog
             return;
         }
 
-        if (_clockAt <= now && IsNews(memberClock))
+        if (_clockAt <= now && IsNew(memberClock))
         {
-            _clockAt = now + ClockInterval;
+            _clockAt = now + _clockInterval;
             RecordClock(memberClock, now);
         }
 
@@ -261,7 +261,7 @@ public sealed class SnapshotLog
 
         if (_compactAt <= now && !_isReplacing)
         {
-            _retryFrom = now + RecoveryInterval;
+            _retryFrom = now + _recoveryInterval;
             Compact(now);
         }
     }
@@ -310,7 +310,7 @@ public sealed class SnapshotLog
     public void ReplaceFailed(string reason, Instant now)
     {
         _isReplacing = false;
-        _retryFrom = now + RecoveryInterval;
+        _retryFrom = now + _recoveryInterval;
         _compactAt = _retryFrom;
         _log.Write(LogLevel.Err, "serf: Failed to compact snapshot: " + reason);
     }
@@ -355,7 +355,7 @@ public sealed class SnapshotLog
         }
 
         _log.Write(LogLevel.Warn, $"serf: Refusing Lamport time {time} of the snapshot");
-        _compactAt = Always;
+        _compactAt = _always;
         return 0;
     }
 
@@ -365,9 +365,9 @@ public sealed class SnapshotLog
         {
             case SerfEventKind.MemberJoin:
                 ByteString address = ByteString.FromText(member.Address.ToString());
-                if (!_state.Peers.SetAlive(member.Name, address) && _refusals.Allows(now))
+                if (!_state.Peers.SetAlive(member.Name, address) && _throttledLog.Allows(now))
                 {
-                    _refusals.Write(LogLevel.Warn, "serf: Snapshot has too many nodes");
+                    _throttledLog.Write(LogLevel.Warn, "serf: Snapshot has too many nodes");
                 }
 
                 SnapshotLines.WritePeer(_batch, SnapshotLines.Alive, member.Name.Span, address.Span);
@@ -402,11 +402,11 @@ public sealed class SnapshotLog
 
     // The clock shows the time of the next message, so the last time that was seen is one less. The clock may
     // still be 0.
-    private bool IsNews(ulong memberClock) => memberClock > _state.MemberTime + 1;
+    private bool IsNew(ulong memberClock) => memberClock > _state.MemberTime + 1;
 
     private void RecordClock(ulong memberClock, Instant now)
     {
-        if (IsNews(memberClock))
+        if (IsNew(memberClock))
         {
             _state.MemberTime = memberClock - 1;
             RecordTime(SnapshotLines.MemberTime, _state.MemberTime, now);
@@ -418,7 +418,7 @@ public sealed class SnapshotLog
     {
         if (_own?.IsSameAs(_ownWritten!) is false)
         {
-            _coordinateFrom = now + CoordinateInterval;
+            _coordinateFrom = now + _coordinateInterval;
             WriteCoordinate(_batch);
             End(now);
         }
@@ -465,7 +465,7 @@ public sealed class SnapshotLog
             bool isTaken = _store.Append(_batch.Written);
             _state.Size += _batch.Length;
             _batch.Clear();
-            _flushFrom = now + FlushInterval;
+            _flushFrom = now + _flushInterval;
             if (!isTaken)
             {
                 _hasGap = true;

@@ -202,7 +202,7 @@ public sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
                 // The line is a comment to the original, so a damaged one causes no warning.
                 if (ParseTime(value, out ulong time) is null)
                 {
-                    _state.Hear(time);
+                    _state.Witness(time);
                 }
 
                 break;
@@ -229,11 +229,11 @@ public sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
     // only rises. A smaller time is therefore a truncated number, and the larger time wins.
     private ulong ReadTime(ReadOnlySpan<byte> text, ulong known, ref bool isFresh, string clock)
     {
-        if (ParseTime(text, out ulong time) is { } fault)
+        if (ParseTime(text, out ulong time) is { } error)
         {
             ReadOnlySpan<byte> shown = text[..Math.Min(text.Length, Limits.NameShownSizeMax)];
             string quoted = GoText.Quote(shown);
-            Warn($"Failed to convert {clock} time: strconv.ParseUint: parsing {quoted}: {fault}");
+            Warn($"Failed to convert {clock} time: strconv.ParseUint: parsing {quoted}: {error}");
             return known;
         }
 

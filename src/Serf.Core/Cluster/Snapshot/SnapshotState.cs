@@ -43,11 +43,11 @@ public sealed class SnapshotState
     internal bool HasEventTime { get; set; }
 
     /// <summary>The last stay that ended with a recorded leave; null for none.</summary>
-    internal ClusterStay? LeftStay { get; private set; }
+    internal PreviousMembership? LeftStay { get; private set; }
 
     /// <summary>The last stay in a cluster, however it ended; null for none.</summary>
-    internal ClusterStay? LastStay => HasEventTime && Peers.Count > 1
-        ? new ClusterStay([.. Peers.Alive, .. Peers.Failed], EventTime)
+    internal PreviousMembership? LastStay => HasEventTime && Peers.Count > 1
+        ? new PreviousMembership([.. Peers.Alive, .. Peers.Failed], EventTime)
         : LeftStay;
 
     /// <summary>
@@ -79,7 +79,7 @@ public sealed class SnapshotState
     }
 
     /// <summary>Records a time up to which the node needs no user events.</summary>
-    internal void Hear(ulong time)
+    internal void Witness(ulong time)
     {
         if (Peers.Count == 0)
         {

@@ -12,36 +12,36 @@ namespace Serf.Cluster;
 /// </summary>
 internal sealed class CatchUp(
     NodeContext node,
-    EventHistory history,
+    UserEventState eventState,
     StoreWriter writer,
-    SenderOrder order,
+    ReorderBuffer reorderBuffer,
     EventFetcher fetcher,
-    PredecessorSearch search,
+    GapRecovery search,
     UnsentEvents unsent,
     IMemberView members,
-    PeerCalls peers)
+    PeerClient peers)
     : NodePart(node)
 {
     // How long a node that is behind waits for a state exchange. After that it continues without the events
     // that it may have missed.
-    private static readonly TimeSpan ContactPatience = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _contactTimeout = TimeSpan.FromSeconds(5);
 
     // How long a peer may take to send requested events. After that another member is asked.
-    private static readonly TimeSpan AnswerPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _responseTimeout = TimeSpan.FromSeconds(10);
 
     // If events wait for an earlier one of their sender, the node gives up on a silent peer after this time.
     // The next peer that exchanges states takes its place.
-    private static readonly TimeSpan ShortAnswerPatience = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _shortResponseTimeout = TimeSpan.FromSeconds(3);
 
     // How often the log shows the progress of a catch-up.
-    private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _reportInterval = TimeSpan.FromSeconds(2);
 
     // If the last event arrived more recently than this, the newest blocks are usually not compared: gossip
     // may still deliver the events in which they differ.
-    private static readonly TimeSpan GossipTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _gossipTime = TimeSpan.FromSeconds(2);
 
     // How often the newest blocks are compared while events keep arriving. They always differ then.
-    private static readonly TimeSpan BusyInterval = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan _busyInterval = TimeSpan.FromMinutes(5);
 
     // If this many events wait for earlier ones, a whole range is missing. The newest blocks are then
     // compared at once.
@@ -59,11 +59,11 @@ internal sealed class CatchUp(
     private Instant _giveUpAt = Instant.Never;
     private Instant _reportAt = Instant.Never;
     private int _tryCount;
-    private int _answerCount;
+    private int _responseCount;
     private ulong _fetchedBefore;
 
     /// <summary>Live events wait until the node has received what it missed.</summary>
-    public bool IsBehind => history.IsCatchingUp;
+    public bool IsBehind => eventState.IsCatchingUp;
 
     /// <summary>A peer was asked for events, and has not sent them all yet.</summary>
     public bool IsFetching => _transfer is not null;
@@ -81,7 +81,7 @@ internal sealed class CatchUp(
     public void Start(Instant now)
     {
         writer.Start(now);
-        if (history.HasPast || Node.Options.ExpectsPeers)
+        if (eventState.HasPast || Node.Options.ExpectsPeers)
         {
             FallBehind(now);
         }
@@ -108,9 +108,9 @@ internal sealed class CatchUp(
     }
 
     /// <summary>Holds back a live event while the node is behind.</summary>
-    public void Hold(UserEvent happened)
+    public void Hold(UserEvent userEvent)
     {
-        _held.Add((happened, default));
+        _held.Add((userEvent, default));
         if (_held.Count > Limits.StoreHeldCountMax)
         {
             // The oldest event has long been in the peers' stores, and will be fetched from there with the
@@ -129,15 +129,15 @@ internal sealed class CatchUp(
             // Neither this store nor the store of the peer that contacts it has a history. This node
             // therefore begins one, from the earliest event that it accepts. If it has no past, it adopts the
             // peer's cluster.
-            ulong since = history.IsContacted || history.HasPast
-                ? history.TimeMin
-                : EventHistory.ArrivalTime(LamportClock.Believed(view.EventTime), Node.Options.ReplaysOnJoin);
-            writer.SetHistories([new History(Node.Chance.NextUInt64(), since)]);
+            ulong since = eventState.IsContacted || eventState.HasPast
+                ? eventState.TimeMin
+                : UserEventState.ArrivalTime(LamportClock.Believed(view.EventTime), Node.Options.ReplaysOnJoin);
+            writer.SetHistories([new StoreLineage(Node.Random.NextUInt64(), since)]);
         }
 
         StoreDigest digest = new() { Node = Node.Name, Floor = writer.Floor };
         digest.Histories.AddRange(writer.Histories);
-        int count = writer.Sums.IndexFrom(BlockSums.BlockOf(unsent.HiddenFrom));
+        int count = writer.Sums.IndexFrom(BlockChecksums.BlockOf(unsent.HiddenFrom));
         for (int index = 0; index < count; index++)
         {
             digest.Sums.Add(writer.Sums.At(index));
@@ -149,23 +149,23 @@ internal sealed class CatchUp(
     }
 
     public bool SharesPastWith(StoreDigest peer) =>
-        Histories.SharedSince(writer.Histories, peer.Histories) is not null;
+        StoreLineages.SharedSince(writer.Histories, peer.Histories) is not null;
 
     /// <summary>Compares the store of a peer with this node's, and fetches what is missing.</summary>
     /// <param name="before">The event clock before the exchange.</param>
     /// <param name="clusterTime">The peer's event clock.</param>
     /// <param name="isArrival">A node without a past meets its first peer.</param>
-    public void Hear(StoreDigest peer, ulong before, ulong clusterTime, bool isArrival, Instant now)
+    public void HandleDigest(StoreDigest peer, ulong before, ulong clusterTime, bool isArrival, Instant now)
     {
         ulong present = Math.Max(before, clusterTime);
         bool isNew = writer.Histories.Count == 0 || isArrival;
-        ulong? common = Histories.SharedSince(writer.Histories, peer.Histories);
-        ulong since = common ?? history.MissedFrom ?? (isNew ? history.TimeMin : present);
+        ulong? common = StoreLineages.SharedSince(writer.Histories, peer.Histories);
+        ulong since = common ?? eventState.MissedFrom ?? (isNew ? eventState.TimeMin : present);
 
         // The past of another cluster is kept separate. On arrival a node has only events that it has sent
         // itself.
         ulong joinedSince = common is null && !isArrival && writer.TimeMax > 0 ? present : since;
-        if (Histories.Join(writer.Histories, peer.Histories, joinedSince) is { } joined)
+        if (StoreLineages.Join(writer.Histories, peer.Histories, joinedSince) is { } joined)
         {
             writer.SetHistories(joined);
         }
@@ -177,23 +177,23 @@ internal sealed class CatchUp(
         }
 
         if (_transfer is { } current
-            && (IsBehind || order.Count == 0 || now - current.AskedAt < ShortAnswerPatience))
+            && (IsBehind || reorderBuffer.Count == 0 || now - current.AskedAt < _shortResponseTimeout))
         {
             return;
         }
 
         _transfer = null;
-        if (common is not null && clusterTime > before + BlockSums.BlockSize)
+        if (common is not null && clusterTime > before + BlockChecksums.BlockSize)
         {
             FallBehind(now);
         }
 
-        ulong floor = Math.Max(history.TimeMin, Math.Max(peer.Floor, writer.Floor));
+        ulong floor = Math.Max(eventState.TimeMin, Math.Max(peer.Floor, writer.Floor));
         ulong from = Math.Max(since, floor);
 
         // A peer that joined the cluster later lacks events that other members have.
-        ulong wantedFrom = Histories.OwnSince(writer.Histories, peer.Histories) ?? since;
-        ulong missingFrom = Math.Max(history.MissedFrom ?? (writer.TimeMax + 1), wantedFrom);
+        ulong wantedFrom = StoreLineages.OwnSince(writer.Histories, peer.Histories) ?? since;
+        ulong missingFrom = Math.Max(eventState.MissedFrom ?? (writer.TimeMax + 1), wantedFrom);
         if (IsBehind && writer.HasPast && from > missingFrom && AskAnother(now))
         {
             return;
@@ -201,20 +201,20 @@ internal sealed class CatchUp(
 
         if (IsBehind && common is not null && from > missingFrom)
         {
-            NoteLoss(missingFrom, from);
+            RecordLoss(missingFrom, from);
         }
 
-        order.FetchedFrom = Math.Max(wantedFrom, floor);
-        StoreTransfer transfer = new(peer, Node.Chance.NextUInt64()) { TakenFrom = from };
+        reorderBuffer.FetchedFrom = Math.Max(wantedFrom, floor);
+        StoreTransfer transfer = new(peer, Node.Random.NextUInt64()) { TakenFrom = from };
         FindDifferences(transfer, writer.HasDamage ? Math.Max(peer.Floor, writer.Floor) : from, now);
-        if (transfer.Ranges.Count == 0 || writer.IsRefused)
+        if (transfer.Ranges.Count == 0 || writer.IsRejected)
         {
             Finish(now);
             return;
         }
 
         _transfer = transfer;
-        _reportAt = now + ReportInterval;
+        _reportAt = now + _reportInterval;
         AskForNext(now);
     }
 
@@ -236,9 +236,9 @@ internal sealed class CatchUp(
         {
             // Gossip may bring events from before the arrival of a new node while it has not met a peer yet.
             _held.Remove(_held.Min);
-            if (first.LamportTime >= history.TimeMin)
+            if (first.LamportTime >= eventState.TimeMin)
             {
-                order.Add(first, now);
+                reorderBuffer.Add(first, now);
             }
         }
     }
@@ -256,14 +256,14 @@ internal sealed class CatchUp(
     }
 
     /// <summary>Sends a peer the events that it asked for.</summary>
-    public void Answer(in StoreRequest request)
+    public void Respond(in StoreRequest request)
     {
-        if (_answerCount >= Limits.StoreAnswerCountMax || members.Find(request.Node) is not { } member)
+        if (_responseCount >= Limits.StoreResponseCountMax || members.Find(request.Node) is not { } member)
         {
             return;
         }
 
-        _answerCount++;
+        _responseCount++;
         (ulong token, ulong from, ulong to) = (request.Token, request.From, request.To);
         ulong hiddenFrom = unsent.HiddenFrom;
         NodeAddress address = member.Address;
@@ -272,11 +272,11 @@ internal sealed class CatchUp(
             using ByteBuffer records = new();
             ulong next = store.CopyTimes(from, to, Limits.StorePieceSize, records, hiddenFrom);
             ByteBuffer message = new();
-            message.WriteByte((byte)SerfMessageType.StorePiece);
-            StorePiece.Write(token, next, records.Written, message);
+            message.WriteByte((byte)SerfMessageType.StoreResponse);
+            StoreResponse.Write(token, next, records.Written, message);
             return at =>
             {
-                _answerCount--;
+                _responseCount--;
                 peers.Send(address, message.Written, at, static (_, _) => { });
                 message.Dispose();
             };
@@ -284,9 +284,9 @@ internal sealed class CatchUp(
     }
 
     /// <summary>Accepts a piece that this node asked for.</summary>
-    public void Take(in StorePiece piece, Instant now)
+    public void HandleResponse(in StoreResponse piece, Instant now)
     {
-        if (search.Take(piece, now) || _transfer is not { IsAsked: true } transfer
+        if (search.HandleResponse(piece, now) || _transfer is not { IsAsked: true } transfer
             || piece.Token != transfer.Token)
         {
             return;
@@ -295,7 +295,7 @@ internal sealed class CatchUp(
         // The next piece is asked for when this one is written. The disk may be slower than the peer.
         ulong next = piece.Next;
         transfer.IsAsked = !fetcher.TryTake(piece, transfer.Peer.Node, transfer.TakenFrom, now, _ =>
-            writer.Follow((fault, at) => EndPiece(transfer, next, fault, at)));
+            writer.Follow((error, at) => EndPiece(transfer, next, error, at)));
         _giveUpAt = transfer.IsAsked ? _giveUpAt : Instant.Never;
     }
 
@@ -321,32 +321,32 @@ internal sealed class CatchUp(
     {
         if (!IsBehind)
         {
-            history.IsCatchingUp = true;
+            eventState.IsCatchingUp = true;
             _tryCount = 0;
             _fetchedBefore = writer.FetchedCount;
-            _giveUpAt = now + ContactPatience;
+            _giveUpAt = now + _contactTimeout;
         }
     }
 
     private void FindDifferences(StoreTransfer transfer, ulong from, Instant now)
     {
         List<(ulong Block, ulong Sum)> sums = transfer.Peer.Sums;
-        bool isQuiet = IsBehind || writer.HasDamage || order.Count >= StretchCountMin
-            || now - history.LastAt > GossipTime
-            || _comparedAt == Instant.Never || now - _comparedAt > BusyInterval;
+        bool isQuiet = IsBehind || writer.HasDamage || reorderBuffer.Count >= StretchCountMin
+            || now - eventState.LastAt > _gossipTime
+            || _comparedAt == Instant.Never || now - _comparedAt > _busyInterval;
         _comparedAt = isQuiet ? now : _comparedAt;
         for (int index = 0; index < sums.Count; index++)
         {
             (ulong block, ulong sum) = sums[index];
             bool isRecent = index >= sums.Count - 2;
-            if (block < BlockSums.BlockOf(from) || sum == 0 || sum == writer.Sums.SumOf(block)
+            if (block < BlockChecksums.BlockOf(from) || sum == 0 || sum == writer.Sums.SumOf(block)
                 || (_settled.Contains((block, sum)) && !writer.HasDamage) || (isRecent && !isQuiet))
             {
                 continue;
             }
 
-            ulong start = Math.Max(from, block * BlockSums.BlockSize);
-            ulong end = index == sums.Count - 1 ? ulong.MaxValue : (block + 1) * BlockSums.BlockSize;
+            ulong start = Math.Max(from, block * BlockChecksums.BlockSize);
+            ulong end = index == sums.Count - 1 ? ulong.MaxValue : (block + 1) * BlockChecksums.BlockSize;
             transfer.Ranges.Add((start, end));
             transfer.Blocks.Add((block, sum));
         }
@@ -364,22 +364,22 @@ internal sealed class CatchUp(
         (ulong from, ulong to) = transfer.Ranges[0];
         transfer.IsAsked = true;
         transfer.AskedAt = now;
-        _giveUpAt = now + AnswerPatience;
+        _giveUpAt = now + _responseTimeout;
         fetcher.Ask(
             member, transfer.Token, from, to, now, at => _giveUpAt = _transfer == transfer ? at : _giveUpAt);
     }
 
-    private void EndPiece(StoreTransfer transfer, ulong next, string? fault, Instant now)
+    private void EndPiece(StoreTransfer transfer, ulong next, string? error, Instant now)
     {
         if (_transfer != transfer)
         {
             return;
         }
 
-        if (fault is not null)
+        if (error is not null)
         {
             // The disk may be full. The next state exchange starts over.
-            Node.Refusals.Write(now, LogLevel.Err, $"serf: Event store: missed events not written: {fault}");
+            Node.ThrottledLog.Write(now, LogLevel.Err, $"serf: Event store: missed events not written: {error}");
             _transfer = null;
             Finish(now);
             return;
@@ -406,12 +406,12 @@ internal sealed class CatchUp(
         {
             if (now >= _reportAt)
             {
-                _reportAt = now + ReportInterval;
+                _reportAt = now + _reportInterval;
                 Node.Log.Write(
                     LogLevel.Info,
                     $"serf: Catching up on user events from {transfer.Peer.Node}: "
                     + $"{writer.FetchedCount - _fetchedBefore} so far, "
-                    + $"next is time {transfer.Ranges[0].From} of {history.Clock.Time - 1}");
+                    + $"next is time {transfer.Ranges[0].From} of {eventState.Clock.Time - 1}");
             }
 
             AskForNext(now);
@@ -421,7 +421,7 @@ internal sealed class CatchUp(
         foreach ((ulong block, ulong sum) in transfer.Blocks)
         {
             // If too many events wait for earlier ones, they are dropped, and the peer must be asked again.
-            if (sum != writer.Sums.SumOf(block) && order.Count == 0
+            if (sum != writer.Sums.SumOf(block) && reorderBuffer.Count == 0
                 && _settled.Count < Limits.StoreSettledCountMax)
             {
                 _settled.Add((block, sum));
@@ -436,8 +436,8 @@ internal sealed class CatchUp(
     private void Finish(Instant now)
     {
         _tryCount = 0;
-        order.FetchedFrom = 0;
-        history.MissedFrom = history.IsContacted ? null : history.MissedFrom;
+        reorderBuffer.FetchedFrom = 0;
+        eventState.MissedFrom = eventState.IsContacted ? null : eventState.MissedFrom;
         if (!IsBehind)
         {
             return;
@@ -450,14 +450,14 @@ internal sealed class CatchUp(
             Node.Log.Write(LogLevel.Info, $"serf: Caught up on {count} missed user events");
         }
 
-        history.IsCatchingUp = false;
+        eventState.IsCatchingUp = false;
         ReleaseUntil(ulong.MaxValue, now);
         List<Action<Instant>> calls = [.. _waitingCalls];
         _waitingCalls.Clear();
         calls.ForEach(call => call(now));
     }
 
-    private void NoteLoss(ulong from, ulong to)
+    private void RecordLoss(ulong from, ulong to)
     {
         LostCount += to - from;
         Node.Log.Write(
@@ -480,9 +480,9 @@ internal sealed class CatchUp(
             return false;
         }
 
-        Node.Swim.PushPull(others[Node.Chance.Next(others.Count)].Address, join: false, now);
+        Node.Swim.PushPull(others[Node.Random.Next(others.Count)].Address, join: false, now);
         _tryCount++;
-        _giveUpAt = now + ContactPatience;
+        _giveUpAt = now + _contactTimeout;
         return true;
     }
 }

@@ -6,7 +6,7 @@ using Serf.Wire;
 namespace Serf.Cluster;
 
 /// <summary>Reads chunks of segments, and caches the last chunk, which is often needed again.</summary>
-internal sealed class ChunkReader(IStoreFolder folder, List<StoreSegment> segments, ILog log)
+internal sealed class ChunkReader(IStoreDirectory directory, List<StoreSegment> segments, ILog log)
 {
     /// <param name="position">The position of the event in the record, or of the next event.</param>
     public delegate void Visitor(in StoreRecord record, ulong position);
@@ -33,16 +33,16 @@ internal sealed class ChunkReader(IStoreFolder folder, List<StoreSegment> segmen
         }
 
         ByteBuffer target = segment.IsPacked ? _packed : _records;
-        string? fault = folder.Read(segment.File, chunk.Offset, chunk.Size, target);
-        if (fault is null && segment.IsPacked
+        string? error = directory.Read(segment.File, chunk.Offset, chunk.Size, target);
+        if (error is null && segment.IsPacked
             && !Lz4Block.TryUnpack(_packed.Written, chunk.RawSize, _records))
         {
-            fault = $"{segment.File} is damaged at byte {chunk.Offset}";
+            error = $"{segment.File} is damaged at byte {chunk.Offset}";
         }
 
-        if (fault is not null)
+        if (error is not null)
         {
-            log.Write(LogLevel.Err, $"serf: Event store: {fault}");
+            log.Write(LogLevel.Err, $"serf: Event store: {error}");
             return default;
         }
 
@@ -63,7 +63,7 @@ internal sealed class ChunkReader(IStoreFolder folder, List<StoreSegment> segmen
     /// <summary>
     /// Visits all records of every chunk that has records about events in a range of blocks.
     /// </summary>
-    /// <param name="first">See <see cref="BlockSums.BlockOf"/>.</param>
+    /// <param name="first">See <see cref="BlockChecksums.BlockOf"/>.</param>
     public void Visit(ulong first, ulong last, Visitor visit)
     {
         foreach (StoreSegment segment in segments)

@@ -22,7 +22,7 @@ internal sealed class DamagedSegment
 
     /// <param name="file">The rest of the file; null for a missing file.</param>
     /// <param name="table">The chunks of a packed file; null for one that is not packed.</param>
-    public DamagedSegment(IStoreFolder folder, StoreFile? file, StoreSegment? table, List<EventId> ids)
+    public DamagedSegment(IStoreDirectory directory, StoreFile? file, StoreSegment? table, List<EventId> ids)
     {
         File = file;
         Ids = ids;
@@ -37,7 +37,7 @@ internal sealed class DamagedSegment
         if (file is { } rest)
         {
             int last = 0;
-            StoreSalvage.Visit(folder, rest, table, (in StoreRecord record) =>
+            StoreSalvage.Visit(directory, rest, table, (in StoreRecord record) =>
             {
                 RecordContent? content = RecordContent.Of(record);
                 if (content is { IsKnown: true } known && _indexes.TryGetValue(known.Id, out int index))
@@ -63,16 +63,16 @@ internal sealed class DamagedSegment
 
     public ulong TimeMax { get; }
 
-    /// <inheritdoc cref="EventStore.NoteLastTimes"/>
-    public void NoteLastTimes(Dictionary<uint, ulong> times)
+    /// <inheritdoc cref="EventStore.RecordLastTimes"/>
+    public void RecordLastTimes(Dictionary<uint, ulong> times)
     {
         ReadOnlySpan<byte> records = _records.Written;
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
-            if (EventRecord.TryRead(record, out EventRecord happened) && happened.Origin.IsKnown)
+            if (EventRecord.TryRead(record, out EventRecord eventRecord) && eventRecord.Origin.IsKnown)
             {
-                uint sender = happened.Origin.Sender;
-                times[sender] = Math.Max(times.GetValueOrDefault(sender), happened.Time);
+                uint sender = eventRecord.Origin.Sender;
+                times[sender] = Math.Max(times.GetValueOrDefault(sender), eventRecord.Time);
             }
         }
     }

@@ -12,8 +12,8 @@ namespace Serf.Cluster;
 /// that it lacks.
 /// </summary>
 internal sealed class EventFetcher(
-    NodeContext node, EventHistory history, StoreWriter writer, SenderOrder order, PeerCalls peers,
-    Outbox outbox)
+    NodeContext node, UserEventState eventState, StoreWriter writer, ReorderBuffer reorderBuffer, PeerClient peers,
+    BroadcastQueues broadcasts)
 {
     // The maximum number of events of one piece that are gossiped to members that may lack them too. If there
     // are more, none is gossiped: they were not lost by chance, and the other stores will fetch them.
@@ -46,12 +46,12 @@ internal sealed class EventFetcher(
     /// <param name="taken">Runs when the events wait for the disk, or for earlier ones.</param>
     /// <returns>False if the answer is damaged.</returns>
     public bool TryTake(
-        in StorePiece piece, ByteString member, ulong from, Instant now, Action<Instant> taken)
+        in StoreResponse piece, ByteString member, ulong from, Instant now, Action<Instant> taken)
     {
         using ByteBuffer unpacked = new();
         if (piece.RawSize > 0 && !Lz4Block.TryUnpack(piece.Packed, piece.RawSize, unpacked))
         {
-            node.Refusals.Write(now, LogLevel.Warn, $"serf: Refusing damaged events of {member}");
+            node.ThrottledLog.Write(now, LogLevel.Warn, $"serf: Refusing damaged events of {member}");
             return false;
         }
 
@@ -59,10 +59,10 @@ internal sealed class EventFetcher(
         ReadOnlySpan<byte> records = unpacked.Written;
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
-            if (EventRecord.TryRead(record, out EventRecord happened)
-                && node.Accepts(happened, history.Clock.Time, now))
+            if (EventRecord.TryRead(record, out EventRecord eventRecord)
+                && node.Accepts(eventRecord, eventState.Clock.Time, now))
             {
-                events.Add(happened.ToEvent(EventStore.NoPosition, events.Count > 0 ? events[^1] : null));
+                events.Add(eventRecord.ToEvent(EventStore.NoPosition, events.Count > 0 ? events[^1] : null));
             }
         }
 
@@ -72,8 +72,8 @@ internal sealed class EventFetcher(
             writer.Run(store => store.Mend(all));
         }
 
-        events.RemoveAll(happened => happened.LamportTime < from);
-        order.Recall(events, now, at =>
+        events.RemoveAll(userEvent => userEvent.LamportTime < from);
+        reorderBuffer.Recall(events, now, at =>
         {
             Add(events, at);
             taken(at);
@@ -83,23 +83,23 @@ internal sealed class EventFetcher(
 
     private void Add(List<UserEvent> events, Instant now)
     {
-        List<UserEvent> news = [];
-        foreach (UserEvent happened in events)
+        List<UserEvent> update = [];
+        foreach (UserEvent userEvent in events)
         {
             // Gossip may bring the event again, as a duplicate.
-            history.Clock.Witness(happened.LamportTime);
-            if (history.Offer(happened) == EventVerdict.New)
+            eventState.Clock.Witness(userEvent.LamportTime);
+            if (eventState.Offer(userEvent) == EventVerdict.New)
             {
-                news.Add(happened);
+                update.Add(userEvent);
             }
 
-            order.Add(happened, now);
+            reorderBuffer.Add(userEvent, now);
         }
 
         // This node was not behind, but still lacked these events. Other members may lack them too.
-        if (!history.IsCatchingUp && news.Count <= SpreadCountMax)
+        if (!eventState.IsCatchingUp && update.Count <= SpreadCountMax)
         {
-            news.ForEach(outbox.AddEvent);
+            update.ForEach(broadcasts.AddEvent);
         }
     }
 }

@@ -11,7 +11,7 @@ namespace Serf.Cluster;
 public readonly record struct EventId(ulong Time, ulong Hash)
 {
     // All nodes must compute the same hash, so the key is public: "serf event store" in ASCII.
-    private static readonly SipHash Public = new(0x7365726620657665, 0x6E742073746F7265);
+    private static readonly SipHash _public = new(0x7365726620657665, 0x6E742073746F7265);
 
     /// <summary>Time and hash as one number, for sums over many events.</summary>
     internal ulong Mixed
@@ -25,7 +25,7 @@ public readonly record struct EventId(ulong Time, ulong Hash)
 
     /// <param name="payload">An empty payload is the same as no payload.</param>
     public static EventId Of(ulong time, ReadOnlySpan<byte> name, ReadOnlySpan<byte> payload) =>
-        new(time, Public.Of(name, payload));
+        new(time, _public.Of(name, payload));
 
     /// <summary>Orders by Lamport time, then by hash.</summary>
     internal static int Compare(EventId left, EventId right) =>

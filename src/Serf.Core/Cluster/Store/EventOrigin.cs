@@ -14,12 +14,12 @@ namespace Serf.Cluster;
 /// <param name="Lifetime">Seconds after which handlers no longer run for the event; 0 for no limit.</param>
 public readonly record struct EventOrigin(uint Sender, long SentAt, ulong PreviousTime, uint Lifetime)
 {
-    private static readonly SipHash Public = new(0, 0);
+    private static readonly SipHash _public = new(0, 0);
 
     public bool IsKnown => Sender != 0;
 
     /// <returns>Never 0.</returns>
-    public static uint HashOf(ReadOnlySpan<byte> name) => Math.Max((uint)Public.Of(name), 1);
+    public static uint HashOf(ReadOnlySpan<byte> name) => Math.Max((uint)_public.Of(name), 1);
 
     /// <returns>The default if the bytes are empty or damaged.</returns>
     internal static EventOrigin Read(ReadOnlySpan<byte> source)

@@ -58,9 +58,9 @@ internal readonly ref struct EventRecord
     /// <returns>False if the record is of another kind, or damaged. That includes a Lamport time that no
     /// clock can reach.</returns>
     public static bool TryRead(
-        in StoreRecord record, out EventRecord happened, byte kind = StoreRecord.EventKind)
+        in StoreRecord record, out EventRecord eventRecord, byte kind = StoreRecord.EventKind)
     {
-        happened = default;
+        eventRecord = default;
         if (record.Kind != kind)
         {
             return false;
@@ -69,7 +69,7 @@ internal readonly ref struct EventRecord
         VarintReader parts = new(record.Body);
         Marks marks = (Marks)parts.Fixed(sizeof(byte));
         bool hasOrigin = (marks & Marks.HasOrigin) != 0;
-        happened = new EventRecord
+        eventRecord = new EventRecord
         {
             AcceptedAt = (long)parts.Number(long.MaxValue),
             Time = parts.Number(Limits.LamportTimeMax - 1),
@@ -79,28 +79,28 @@ internal readonly ref struct EventRecord
             Payload = (marks & Marks.HasPayload) != 0 ? parts.Rest : default,
             Rest = record.Rest,
         };
-        return !parts.IsDamaged && hasOrigin == happened.Origin.IsKnown;
+        return !parts.IsDamaged && hasOrigin == eventRecord.Origin.IsKnown;
     }
 
     public static void Write(
-        UserEvent happened, long acceptedAt, ByteBuffer output, byte kind = StoreRecord.EventKind)
+        UserEvent userEvent, long acceptedAt, ByteBuffer output, byte kind = StoreRecord.EventKind)
     {
         int start = StoreRecord.Begin(kind, output);
-        Marks marks = (happened.Coalesce ? Marks.Coalesce : Marks.None)
-            | (happened.Payload is null ? Marks.None : Marks.HasPayload)
-            | (happened.Origin.IsKnown ? Marks.HasOrigin : Marks.None);
+        Marks marks = (userEvent.Coalesce ? Marks.Coalesce : Marks.None)
+            | (userEvent.Payload is null ? Marks.None : Marks.HasPayload)
+            | (userEvent.Origin.IsKnown ? Marks.HasOrigin : Marks.None);
         output.WriteByte((byte)marks);
         Varint.Write((ulong)acceptedAt, output);
-        Varint.Write(happened.LamportTime, output);
-        if (happened.Origin.IsKnown)
+        Varint.Write(userEvent.LamportTime, output);
+        if (userEvent.Origin.IsKnown)
         {
-            happened.Origin.Write(output);
+            userEvent.Origin.Write(output);
         }
 
-        Varint.WriteText(happened.WireName.Span, output);
-        output.Write(happened.Payload);
+        Varint.WriteText(userEvent.WireName.Span, output);
+        output.Write(userEvent.Payload);
         StoreRecord.End(start, output);
-        WriteSender(happened.LamportTime, happened.Sender.Span, output);
+        WriteSender(userEvent.LamportTime, userEvent.Sender.Span, output);
     }
 
     /// <summary>Writes the record that follows an event whose sender is known.</summary>

@@ -11,10 +11,10 @@ public sealed partial class EventStore
     // sync succeeds.
     private readonly ByteBuffer _unsynced = new();
     private bool _mayLackRecords;
-    private string? _syncFault;
+    private string? _syncError;
 
     // If nothing changes, the next news is equal to this news.
-    private StoreNews? _lastNews;
+    private StoreStatus? _lastUpdates;
 
     /// <summary>Called on the thread of the store after damage was found or repaired.</summary>
     public Action? Repaired
@@ -40,9 +40,9 @@ public sealed partial class EventStore
     /// <summary>Accepts the events that belong to damaged files.</summary>
     public void Mend(IReadOnlyList<UserEvent> events)
     {
-        foreach (UserEvent happened in events)
+        foreach (UserEvent userEvent in events)
         {
-            _ = (AsStored(happened) is { } stored && OfferForRepair(stored)) || OfferForRepair(happened);
+            _ = (AsStored(userEvent) is { } stored && OfferForRepair(stored)) || OfferForRepair(userEvent);
         }
 
         EndRepair();
@@ -52,24 +52,24 @@ public sealed partial class EventStore
     public void RestoreHead() => _ = WriteHead();
 
     /// <returns>Null if nothing has changed since the last call.</returns>
-    internal StoreNews? TakeNews()
+    internal StoreStatus? TakeStatus()
     {
-        StoreNews news = new(Sums.Changes!, Floor, HasDamage, HasDamage ? MissingCount : 0);
-        if (news.Changes.Count == 0 && news == _lastNews)
+        StoreStatus status = new(Sums.Changes!, Floor, HasDamage, HasDamage ? MissingCount : 0);
+        if (status.Changes.Count == 0 && status == _lastUpdates)
         {
             return null;
         }
 
-        Sums.Changes = new BlockSums();
-        _lastNews = news with { Changes = Sums.Changes };
-        return news;
+        Sums.Changes = new BlockChecksums();
+        _lastUpdates = status with { Changes = Sums.Changes };
+        return status;
     }
 
     /// <summary>
     /// Raises the Lamport times of each sender's last event to those of the events in damaged files.
     /// </summary>
-    internal void NoteLastTimes(Dictionary<uint, ulong> times) =>
-        _segments.ForEach(segment => segment.Damage?.NoteLastTimes(times));
+    internal void RecordLastTimes(Dictionary<uint, ulong> times) =>
+        _segments.ForEach(segment => segment.Damage?.RecordLastTimes(times));
 
     /// <summary>Calls back when the file with the event at a position has been repaired.</summary>
     /// <returns>False if the file is intact, or if its missing events are lost.</returns>
@@ -90,14 +90,14 @@ public sealed partial class EventStore
             return null;
         }
 
-        string? fault = SyncFile(_segments[^1].Size);
-        if (fault is null)
+        string? error = SyncFile(_segments[^1].Size);
+        if (error is null)
         {
             _isSynced = true;
             Synced?.Invoke();
         }
 
-        return fault;
+        return error;
     }
 
     // If the write or its sync fails, the records are not in the last file.
@@ -107,46 +107,46 @@ public sealed partial class EventStore
 
         // Also if the records are synced here: the next call of Sync must still report them.
         _isSynced = false;
-        if (_folder.Append(last.File, records) is { } unwritten)
+        if (_directory.Append(last.File, records) is { } unwritten)
         {
             return unwritten;
         }
 
         _unsynced.Write(records);
-        string? fault = syncs ? SyncFile(last.Size + records.Length) : null;
-        if (fault is not null)
+        string? error = syncs ? SyncFile(last.Size + records.Length) : null;
+        if (error is not null)
         {
             // If this fails too, the next sync replaces the file.
-            _ = _folder.Truncate(last.File, last.Size);
+            _ = _directory.Truncate(last.File, last.Size);
             _unsynced.Truncate(_unsynced.Length - records.Length);
         }
 
-        return fault;
+        return error;
     }
 
     /// <param name="size">Bytes of the last file.</param>
     private string? SyncFile(long size)
     {
         string file = _segments[^1].File;
-        string? fault = _mayLackRecords ? _syncFault : _folder.Sync(file);
-        if (fault is not null)
+        string? error = _mayLackRecords ? _syncError : _directory.Sync(file);
+        if (error is not null)
         {
-            _syncFault = fault;
-            _mayLackRecords = (WriteAgain(size) ?? _folder.Sync(file)) is not null;
+            _syncError = error;
+            _mayLackRecords = (WriteAgain(size) ?? _directory.Sync(file)) is not null;
         }
 
-        if (fault is not null && !_mayLackRecords)
+        if (error is not null && !_mayLackRecords)
         {
-            _log.Write(LogLevel.Warn, $"serf: Event store: {fault}. Rewrote the last events");
-            fault = null;
+            _log.Write(LogLevel.Warn, $"serf: Event store: {error}. Rewrote the last events");
+            error = null;
         }
 
-        if (fault is null)
+        if (error is null)
         {
             _unsynced.Dispose();
         }
 
-        return fault;
+        return error;
     }
 
     // Replaces the last file with a new one, made of its synced part and the later records from memory.
@@ -155,9 +155,9 @@ public sealed partial class EventStore
         StoreSegment last = _segments[^1];
         int synced = (int)size - _unsynced.Length;
         using ByteBuffer content = new();
-        if (synced > 0 && _folder.Read(last.File, 0, synced, content) is { } fault)
+        if (synced > 0 && _directory.Read(last.File, 0, synced, content) is { } error)
         {
-            return fault;
+            return error;
         }
 
         if (content.Length < synced)
@@ -166,7 +166,7 @@ public sealed partial class EventStore
         }
 
         content.Write(_unsynced.Written);
-        return _folder.Replace(last.File, content.Written);
+        return _directory.Replace(last.File, content.Written);
     }
 
     private void BeginSegment()
@@ -179,11 +179,11 @@ public sealed partial class EventStore
     }
 
     /// <returns>Whether the event belongs to a damaged file.</returns>
-    private bool OfferForRepair(UserEvent happened)
+    private bool OfferForRepair(UserEvent userEvent)
     {
         int start = _output.Length;
-        EventRecord.Write(happened, happened.AcceptedAt, _output);
-        bool isTaken = _repair.TryTake(happened.Id, _output.Written[start..]);
+        EventRecord.Write(userEvent, userEvent.AcceptedAt, _output);
+        bool isTaken = _repair.TryTake(userEvent.Id, _output.Written[start..]);
         _output.Truncate(start);
         return isTaken;
     }
@@ -199,7 +199,7 @@ public sealed partial class EventStore
     // Files were replaced.
     private void Forget()
     {
-        Sums.DropBefore(BlockSums.BlockOf(Floor));
+        Sums.DropBefore(BlockChecksums.BlockOf(Floor));
         _known.Forget();
         _chunks.Forget();
     }
@@ -209,7 +209,7 @@ public sealed partial class EventStore
         StoreSegment open = _segments[index];
         List<EventId> ids = new(open.Count);
         _output.Clear();
-        StoreSegment? packed = StorePacker.Pack(open, chunk => ReadChunk(open, chunk, ids), _output);
+        StoreSegment? packed = SegmentPacker.Pack(open, chunk => ReadChunk(open, chunk, ids), _output);
         if (packed is null || ids.Count != open.Count)
         {
             // The segment stays unpacked, so that its other chunks can still be read.
@@ -224,18 +224,18 @@ public sealed partial class EventStore
         }
 
         // The identities come first: they are valid for both forms.
-        string? fault = StoreIndex.Replace(_folder, open.First, ids, packed)
-            ?? _folder.Replace(packed.File, _output.Written);
+        string? error = StoreIndex.Replace(_directory, open.First, ids, packed)
+            ?? _directory.Replace(packed.File, _output.Written);
         _output.Dispose();
-        if (fault is not null)
+        if (error is not null)
         {
-            _log.Write(LogLevel.Warn, $"serf: Event store: {fault}");
+            _log.Write(LogLevel.Warn, $"serf: Event store: {error}");
             return;
         }
 
         _segments[index] = packed;
         _chunks.Forget();
-        _folder.Remove(open.File);
+        _directory.Remove(open.File);
     }
 
     // Files of earlier versions have no accompanying file of identities.
@@ -246,9 +246,9 @@ public sealed partial class EventStore
             List<EventId> ids = ReadIds(next);
             next.HasIndex = true;
             if (ids.Count == next.Count
-                && StoreIndex.Replace(_folder, next.First, ids, next) is { } fault)
+                && StoreIndex.Replace(_directory, next.First, ids, next) is { } error)
             {
-                _log.Write(LogLevel.Warn, $"serf: Event store: {fault}");
+                _log.Write(LogLevel.Warn, $"serf: Event store: {error}");
             }
         }
     }
@@ -270,9 +270,9 @@ public sealed partial class EventStore
         ReadOnlySpan<byte> rest = records;
         while (StoreRecord.TryRead(ref rest, out StoreRecord record))
         {
-            if (EventRecord.TryRead(record, out EventRecord happened))
+            if (EventRecord.TryRead(record, out EventRecord eventRecord))
             {
-                ids.Add(happened.Id);
+                ids.Add(eventRecord.Id);
             }
         }
 

@@ -22,7 +22,7 @@ public sealed partial class EventStore
     /// </param>
     public void Tidy(long wallTime, Instant now = default)
     {
-        if (_ages.Look(_segments, wallTime, now) && _segments[^1].Size < _options.FileSize)
+        if (_ages.Update(_segments, wallTime, now) && _segments[^1].Size < _options.FileSize)
         {
             _output.Clear();
             RecordContent.WriteTime(_segments[^1].NewestAt, _output);
@@ -55,7 +55,7 @@ public sealed partial class EventStore
     /// <returns>False if the disk has room, the store uses hardly any space, or it needs its files.</returns>
     public bool MakeRoom(bool dropsNeeded)
     {
-        if (!_folder.IsFull || !HasFiles || (_segments.Count == 1 && Size < _options.FileSize / 4))
+        if (!_directory.IsFull || !HasFiles || (_segments.Count == 1 && Size < _options.FileSize / 4))
         {
             return false;
         }
@@ -107,16 +107,16 @@ public sealed partial class EventStore
 
         // The head is written before the file is removed. If a crash comes in between, the next start removes
         // the file. A full disk has room for the head only afterwards.
-        string? fault = WriteHead();
-        if (fault is not null && _folder.IsFull)
+        string? error = WriteHead();
+        if (error is not null && _directory.IsFull)
         {
-            _folder.Remove(oldest.File);
+            _directory.Remove(oldest.File);
             _ = WriteHead();
         }
-        else if (fault is not null)
+        else if (error is not null)
         {
             (_head.Floor, _head.Start) = (floor, start);
-            _log.Write(LogLevel.Warn, $"serf: Event store: {fault}");
+            _log.Write(LogLevel.Warn, $"serf: Event store: {error}");
             return false;
         }
 
@@ -132,11 +132,11 @@ public sealed partial class EventStore
         }
 
         Forget();
-        _folder.Remove(oldest.File);
-        _folder.Remove(StoreIndex.FileOf(oldest.First));
+        _directory.Remove(oldest.File);
+        _directory.Remove(StoreIndex.FileOf(oldest.First));
         if (oldest.Damage?.File is { } damaged)
         {
-            _folder.Remove(damaged.Name);
+            _directory.Remove(damaged.Name);
         }
 
         return true;

@@ -12,16 +12,16 @@ public sealed partial class EventStore
     public UserEvent? Find(EventId id, List<HandlerResult> results)
     {
         UserEvent? found = null;
-        ulong block = BlockSums.BlockOf(id.Time);
+        ulong block = BlockChecksums.BlockOf(id.Time);
         _chunks.Visit(block, block, (in StoreRecord record, ulong position) =>
         {
-            if (EventRecord.TryRead(record, out EventRecord happened))
+            if (EventRecord.TryRead(record, out EventRecord eventRecord))
             {
-                found = happened.Time == id.Time && happened.Id == id
-                    ? happened.ToEvent(position)
+                found = eventRecord.Time == id.Time && eventRecord.Id == id
+                    ? eventRecord.ToEvent(position)
                     : found;
             }
-            else if (StoreNotes.TryRead(record, out EventId other, out VarintReader parts) && other == id
+            else if (AuxiliaryRecords.TryRead(record, out EventId other, out VarintReader parts) && other == id
                 && HandlerResult.Read(ref parts) is { } result && !parts.IsDamaged)
             {
                 results.Add(result);
@@ -31,19 +31,19 @@ public sealed partial class EventStore
     }
 
     /// <summary>Visits the done marks of the items of a block of Lamport times, in their order.</summary>
-    /// <param name="block">See <see cref="BlockSums.BlockOf"/>.</param>
-    public void VisitMarks(ulong block, Action<ItemMark> visit) =>
+    /// <param name="block">See <see cref="BlockChecksums.BlockOf"/>.</param>
+    public void VisitMarks(ulong block, Action<JobCompletion> visit) =>
         _chunks.VisitWithDamaged(block, (in StoreRecord record, ulong _) =>
         {
-            if (record.Kind == StoreRecord.DoneKind && StoreNotes.ReadMark(record, out bool _) is { } mark
-                && BlockSums.BlockOf(mark.Id.Time) == block)
+            if (record.Kind == StoreRecord.DoneKind && AuxiliaryRecords.ReadMark(record, out bool _) is { } mark
+                && BlockChecksums.BlockOf(mark.Id.Time) == block)
             {
                 visit(mark);
             }
         });
 
     /// <summary>Visits all done marks in the files from the one that has a position on.</summary>
-    internal void VisitMarksFrom(ulong position, Action<ItemMark> visit)
+    internal void VisitMarksFrom(ulong position, Action<JobCompletion> visit)
     {
         foreach (StoreSegment segment in _segments.FindAll(segment => segment.End >= position))
         {
@@ -60,7 +60,7 @@ public sealed partial class EventStore
 
         void Take(in StoreRecord record, ulong _)
         {
-            if (record.Kind == StoreRecord.DoneKind && StoreNotes.ReadMark(record, out bool _) is { } mark)
+            if (record.Kind == StoreRecord.DoneKind && AuxiliaryRecords.ReadMark(record, out bool _) is { } mark)
             {
                 visit(mark);
             }
@@ -71,14 +71,14 @@ public sealed partial class EventStore
     public bool HoldsPrevious(EventOrigin origin)
     {
         bool isFound = false;
-        ulong block = BlockSums.BlockOf(origin.PreviousTime);
+        ulong block = BlockChecksums.BlockOf(origin.PreviousTime);
         _chunks.Visit(block, block, (in StoreRecord record, ulong _) =>
         {
             // An event that came through an original does not name its sender.
-            isFound |= (EventRecord.TryRead(record, out EventRecord happened)
-                    || EventRecord.TryRead(record, out happened, StoreRecord.SentKind))
-                && happened.Time == origin.PreviousTime
-                && (happened.Origin.Sender == origin.Sender || !happened.Origin.IsKnown);
+            isFound |= (EventRecord.TryRead(record, out EventRecord eventRecord)
+                    || EventRecord.TryRead(record, out eventRecord, StoreRecord.SentKind))
+                && eventRecord.Time == origin.PreviousTime
+                && (eventRecord.Origin.Sender == origin.Sender || !eventRecord.Origin.IsKnown);
         });
         return isFound;
     }
@@ -88,7 +88,7 @@ public sealed partial class EventStore
     public HashSet<EventId> Withdrawn(ulong from)
     {
         HashSet<EventId> withdrawn = [];
-        _chunks.Visit(BlockSums.BlockOf(from), ulong.MaxValue, (in StoreRecord record, ulong _) =>
+        _chunks.Visit(BlockChecksums.BlockOf(from), ulong.MaxValue, (in StoreRecord record, ulong _) =>
         {
             if (RecordContent.Of(record) is { IsWithdrawn: true } content)
             {
@@ -118,9 +118,9 @@ public sealed partial class EventStore
             while (StoreRecord.TryRead(ref records, out StoreRecord record))
             {
                 // An old event is not copied first: most events are old.
-                bool isOldEvent = EventRecord.TryRead(record, out EventRecord happened)
-                    && happened.AcceptedAt < since;
-                if (!isOldEvent && StoreNotes.ReadEntry(record) is { } entry && entry.At >= since)
+                bool isOldEvent = EventRecord.TryRead(record, out EventRecord eventRecord)
+                    && eventRecord.AcceptedAt < since;
+                if (!isOldEvent && AuxiliaryRecords.ReadEntry(record) is { } entry && entry.At >= since)
                 {
                     entries.Add(entry);
                 }

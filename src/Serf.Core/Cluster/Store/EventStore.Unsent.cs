@@ -6,8 +6,8 @@ namespace Serf.Cluster;
 /// <summary>The events that this node has sent before it met another one.</summary>
 public sealed partial class EventStore
 {
-    /// <inheritdoc cref="StoreHead.Unsent"/>
-    internal UnsentPlace? Unsent => _head.Unsent;
+    /// <inheritdoc cref="StoreHeader.Unsent"/>
+    internal UnsentRange? Unsent => _head.Unsent;
 
     /// <summary>The node starts, and has not met a peer yet.</summary>
     internal void Isolate()
@@ -16,7 +16,7 @@ public sealed partial class EventStore
         if (_head.Unsent is null || _head.Unsent?.From > End)
         {
             // A full disk must not prevent the start.
-            _head.Unsent = new UnsentPlace(End);
+            _head.Unsent = new UnsentRange(End);
             _ = WriteHead();
         }
     }
@@ -24,18 +24,18 @@ public sealed partial class EventStore
     /// <summary>Notes how far the node has sent its events to other nodes.</summary>
     /// <param name="unsent">Null for all.</param>
     /// <returns>Null, or the reason why that was not written.</returns>
-    internal string? SetUnsent(UnsentPlace? unsent)
+    internal string? SetUnsent(UnsentRange? unsent)
     {
         if (_head.Unsent == unsent)
         {
             return null;
         }
 
-        UnsentPlace? before = _head.Unsent;
+        UnsentRange? before = _head.Unsent;
         _head.Unsent = unsent;
-        string? fault = WriteHead();
-        _head.Unsent = fault is null ? unsent : before;
-        return fault;
+        string? error = WriteHead();
+        _head.Unsent = error is null ? unsent : before;
+        return error;
     }
 
     /// <summary>Reads events of this node, about as many as fit into one chunk.</summary>
@@ -48,7 +48,7 @@ public sealed partial class EventStore
         {
             Read(ref position, events);
             events.RemoveAll(
-                happened => happened.Origin.Sender != sender && happened.Origin.Sender != former);
+                userEvent => userEvent.Origin.Sender != sender && userEvent.Origin.Sender != former);
         }
         while (events.Count == 0 && position < End);
     }
@@ -64,9 +64,9 @@ public sealed partial class EventStore
     /// <returns>Null, or the reason why that was not written.</returns>
     internal string? Rename(List<(UserEvent Stored, UserEvent Sent)> renamed)
     {
-        if (renamed.Count > 0 && KeepRange(renamed[0].Sent) is { } fault)
+        if (renamed.Count > 0 && KeepRange(renamed[0].Sent) is { } error)
         {
-            return fault;
+            return error;
         }
 
         _output.Clear();

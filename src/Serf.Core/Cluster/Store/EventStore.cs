@@ -14,16 +14,16 @@ public sealed partial class EventStore
     /// <summary>The position of an event that is not in any store.</summary>
     public const ulong NoPosition = ulong.MaxValue;
 
-    private readonly IStoreFolder _folder;
+    private readonly IStoreDirectory _directory;
     private readonly StoreOptions _options;
     private readonly ILog _log;
-    private readonly StoreHead _head;
+    private readonly StoreHeader _head;
     private readonly List<StoreSegment> _segments;
     private readonly ByteBuffer _output = new();
     private readonly ChunkReader _chunks;
 
     private readonly KnownEvents _known;
-    private readonly StoreAges _ages;
+    private readonly AgeRetention _ages;
     private readonly StoreIndex _index;
     private readonly StoreRepair _repair;
     private bool _isSynced;
@@ -32,16 +32,16 @@ public sealed partial class EventStore
     private ulong _packFrom;
 
     internal EventStore(
-        IStoreFolder folder, StoreOptions options, StoreHead head, List<StoreSegment> segments, ILog log)
+        IStoreDirectory directory, StoreOptions options, StoreHeader head, List<StoreSegment> segments, ILog log)
     {
-        _folder = folder;
+        _directory = directory;
         _options = options;
         _head = head;
         _segments = segments;
         _log = log;
-        _chunks = new ChunkReader(folder, segments, log);
-        _index = new StoreIndex(folder);
-        _repair = new StoreRepair(folder, segments, Sums, log);
+        _chunks = new ChunkReader(directory, segments, log);
+        _index = new StoreIndex(directory);
+        _repair = new StoreRepair(directory, segments, Sums, log);
         _known = new KnownEvents(_chunks);
         TimeMax = Math.Max(Math.Max(Floor, head.Since), 1) - 1;
         foreach (StoreSegment segment in segments)
@@ -53,8 +53,8 @@ public sealed partial class EventStore
             }
         }
 
-        Sums.DropBefore(BlockSums.BlockOf(head.Floor));
-        _ages = new StoreAges(options.AgeMax, End);
+        Sums.DropBefore(BlockChecksums.BlockOf(head.Floor));
+        _ages = new AgeRetention(options.AgeMax, End);
 
         // An agent that was killed may have left events that are not synced yet.
         _isSynced = segments[^1].Size == 0;
@@ -68,7 +68,7 @@ public sealed partial class EventStore
     }
 
     /// <summary>The directory, which the work queue's journal shares.</summary>
-    internal IStoreFolder Folder => _folder;
+    internal IStoreDirectory Directory => _directory;
 
     /// <inheritdoc cref="StoreOptions.SizeMax"/>
     internal long SizeMax => _options.SizeMax;
@@ -86,7 +86,7 @@ public sealed partial class EventStore
     public bool HasPast =>
         _head.Since > 0 || Histories.Count > 0 || (End > 0 && _head.Unsent?.From != 0);
 
-    /// <inheritdoc cref="StoreHead.Since"/>
+    /// <inheritdoc cref="StoreHeader.Since"/>
     public ulong Since => _head.Since;
 
     /// <summary>The highest Lamport time of all events, including dropped events.</summary>
@@ -95,10 +95,10 @@ public sealed partial class EventStore
     /// <summary>Earlier events are not accepted: they may have been dropped already.</summary>
     public ulong Floor => _head.Floor;
 
-    public IReadOnlyList<History> Histories => _head.Histories;
+    public IReadOnlyList<StoreLineage> Histories => _head.Histories;
 
     /// <summary>Sums of all events, for comparison with other stores.</summary>
-    public BlockSums Sums { get; } = new() { Changes = new BlockSums() };
+    public BlockChecksums Sums { get; } = new() { Changes = new BlockChecksums() };
 
     /// <summary>Bytes of all segments, and of the files with their identities.</summary>
     public long Size
@@ -128,44 +128,44 @@ public sealed partial class EventStore
         _output.Clear();
         ulong position = End;
         bool syncs = false;
-        foreach (UserEvent happened in events)
+        foreach (UserEvent userEvent in events)
         {
-            syncs |= happened.IsOwn;
+            syncs |= userEvent.IsOwn;
             int start = _output.Length;
-            if (!(areNew || IsInRange(happened)) || !_known.TryAdd(happened.Id))
+            if (!(areNew || IsInRange(userEvent)) || !_known.TryAdd(userEvent.Id))
             {
                 continue;
             }
 
-            if (!happened.IsOwn && AsStored(happened) is { } stored
+            if (!userEvent.IsOwn && AsStored(userEvent) is { } stored
                 && (OfferForRepair(stored) || _known.Has(stored.Id)))
             {
                 // The records that exclude this copy were lost with a file.
-                WriteRenamed(stored, happened);
+                WriteRenamed(stored, userEvent);
                 continue;
             }
 
-            EventRecord.Write(happened, happened.AcceptedAt == 0 ? now : happened.AcceptedAt, _output);
-            if (_repair.TryTake(happened.Id, _output.Written[start..]))
+            EventRecord.Write(userEvent, userEvent.AcceptedAt == 0 ? now : userEvent.AcceptedAt, _output);
+            if (_repair.TryTake(userEvent.Id, _output.Written[start..]))
             {
                 _output.Truncate(start);
                 continue;
             }
 
-            happened.Position = position++;
+            userEvent.Position = position++;
         }
 
-        string? fault = WriteOutput(syncs);
-        if (fault is not null)
+        string? error = WriteOutput(syncs);
+        if (error is not null)
         {
-            foreach (UserEvent happened in events)
+            foreach (UserEvent userEvent in events)
             {
-                happened.Position = NoPosition;
+                userEvent.Position = NoPosition;
             }
         }
 
         EndRepair();
-        return fault;
+        return error;
     }
 
     /// <summary>
@@ -175,7 +175,7 @@ public sealed partial class EventStore
     public UserEvent[] SelectNew(UserEvent[] events)
     {
         UserEvent[] found = Array.FindAll(
-            events, happened => IsInRange(happened) && _known.TryAdd(happened.Id));
+            events, userEvent => IsInRange(userEvent) && _known.TryAdd(userEvent.Id));
         _known.Forget();
         return found;
     }
@@ -186,7 +186,7 @@ public sealed partial class EventStore
     public bool HasRoomForQueries =>
         _segments[^1].Count > 0 || _segments[^1].Size < _options.FileSize * 3 / 4;
 
-    /// <summary>Adds what <see cref="StoreNotes"/> has written.</summary>
+    /// <summary>Adds what <see cref="AuxiliaryRecords"/> has written.</summary>
     /// <returns>Null, or the reason why it was not written.</returns>
     /// <param name="areMarks">They are done marks, which an earlier release needs after a rollback.</param>
     public string? AddNotes(ReadOnlySpan<byte> records, bool areMarks = false)
@@ -228,14 +228,14 @@ public sealed partial class EventStore
         ulong next = segment.First + (ulong)segment.Chunks[index].FirstIndex;
         while (StoreRecord.TryRead(ref records, out StoreRecord record))
         {
-            if (!EventRecord.TryRead(record, out EventRecord happened))
+            if (!EventRecord.TryRead(record, out EventRecord eventRecord))
             {
                 continue;
             }
 
             if (next >= position)
             {
-                events.Add(happened.ToEvent(next, events.Count > 0 ? events[^1] : null));
+                events.Add(eventRecord.ToEvent(next, events.Count > 0 ? events[^1] : null));
             }
 
             next++;
@@ -279,10 +279,10 @@ public sealed partial class EventStore
         using ByteBuffer records = new();
         int start = output.Length;
         from = Math.Max(from, Floor);
-        for (int index = Sums.IndexFrom(BlockSums.BlockOf(from)); index < Sums.Count; index++)
+        for (int index = Sums.IndexFrom(BlockChecksums.BlockOf(from)); index < Sums.Count; index++)
         {
             ulong block = Sums.At(index).Block;
-            if (block * BlockSums.BlockSize >= to)
+            if (block * BlockChecksums.BlockSize >= to)
             {
                 break;
             }
@@ -318,7 +318,7 @@ public sealed partial class EventStore
 
     /// <summary>Replaces the histories that the store belongs to.</summary>
     /// <returns>Null, or the reason why they were not written.</returns>
-    public string? SetHistories(IReadOnlyList<History> histories)
+    public string? SetHistories(IReadOnlyList<StoreLineage> histories)
     {
         _head.Histories.Clear();
         _head.Histories.AddRange(histories);
@@ -339,15 +339,15 @@ public sealed partial class EventStore
         HashSet<EventId> withdrawn = [];
         _chunks.Visit(block, block, (in StoreRecord record, ulong _) =>
         {
-            bool isSent = EventRecord.TryRead(record, out EventRecord happened, StoreRecord.SentKind);
-            if ((isSent || EventRecord.TryRead(record, out happened))
-                && BlockSums.BlockOf(happened.Time) == block && happened.Time >= times.From
-                && happened.Time < (isSent ? times.To : Math.Min(times.To, times.HiddenFrom)))
+            bool isSent = EventRecord.TryRead(record, out EventRecord eventRecord, StoreRecord.SentKind);
+            if ((isSent || EventRecord.TryRead(record, out eventRecord))
+                && BlockChecksums.BlockOf(eventRecord.Time) == block && eventRecord.Time >= times.From
+                && eventRecord.Time < (isSent ? times.To : Math.Min(times.To, times.HiddenFrom)))
             {
                 int start = output.Length;
                 record.CopyAs(isSent ? StoreRecord.EventKind : record.Kind, output);
-                EventRecord.WriteSender(happened.Time, happened.Sender, output);
-                found.Add((happened.Time, start, output.Length - start));
+                EventRecord.WriteSender(eventRecord.Time, eventRecord.Sender, output);
+                found.Add((eventRecord.Time, start, output.Length - start));
             }
             else if (RecordContent.Of(record) is { IsWithdrawn: true } content)
             {
@@ -362,7 +362,7 @@ public sealed partial class EventStore
 
     private static EventId IdAt(ReadOnlySpan<byte> records) =>
         StoreRecord.TryRead(ref records, out StoreRecord record)
-        && EventRecord.TryRead(record, out EventRecord happened) ? happened.Id : default;
+        && EventRecord.TryRead(record, out EventRecord eventRecord) ? eventRecord.Id : default;
 
     // Appends the records in the output buffer to the last segment.
     private string? WriteOutput(bool syncs = false)
@@ -390,10 +390,10 @@ public sealed partial class EventStore
         }
 
         StoreSegment last = _segments[^1];
-        if (AppendToFile(_output.Written, syncs) is { } fault)
+        if (AppendToFile(_output.Written, syncs) is { } error)
         {
             _known.Forget();
-            return fault;
+            return error;
         }
 
         ReadOnlySpan<byte> records = _output.Written;
@@ -412,7 +412,7 @@ public sealed partial class EventStore
             }
             else if (content is { IsWithdrawn: true } withdrawn)
             {
-                Sums.Add(BlockSums.BlockOf(withdrawn.Id.Time), withdrawn.Sum);
+                Sums.Add(BlockChecksums.BlockOf(withdrawn.Id.Time), withdrawn.Sum);
             }
         }
 
@@ -421,8 +421,8 @@ public sealed partial class EventStore
         return null;
     }
 
-    private string? WriteHead() => _head.Write(_folder);
+    private string? WriteHead() => _head.Write(_directory);
 
-    private bool IsInRange(UserEvent happened) =>
-        happened.LamportTime >= Floor && happened.LamportTime < Limits.LamportTimeMax;
+    private bool IsInRange(UserEvent userEvent) =>
+        userEvent.LamportTime >= Floor && userEvent.LamportTime < Limits.LamportTimeMax;
 }

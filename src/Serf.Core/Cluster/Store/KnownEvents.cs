@@ -36,7 +36,7 @@ internal sealed class KnownEvents(ChunkReader chunks)
 
     private HashSet<ulong> BlockOf(EventId id)
     {
-        ulong block = BlockSums.BlockOf(id.Time);
+        ulong block = BlockChecksums.BlockOf(id.Time);
         if (!_blocks.TryGetValue(block, out HashSet<ulong>? events))
         {
             events = Read(block);
@@ -52,7 +52,7 @@ internal sealed class KnownEvents(ChunkReader chunks)
         chunks.VisitWithDamaged(block, (in StoreRecord record, ulong _) =>
         {
             if (RecordContent.Of(record) is { IsKnown: true } content
-                && BlockSums.BlockOf(content.Id.Time) == block)
+                && BlockChecksums.BlockOf(content.Id.Time) == block)
             {
                 events.Add(content.Id.Mixed);
             }

@@ -25,9 +25,9 @@ internal readonly record struct RecordContent(
     /// <returns>Null for a record that is not about an event.</returns>
     public static RecordContent? Of(in StoreRecord record)
     {
-        if (EventRecord.TryRead(record, out EventRecord happened))
+        if (EventRecord.TryRead(record, out EventRecord eventRecord))
         {
-            return new RecordContent(happened.Id, happened.AcceptedAt, IsEvent: true);
+            return new RecordContent(eventRecord.Id, eventRecord.AcceptedAt, IsEvent: true);
         }
 
         if (EventRecord.TryRead(record, out EventRecord sent, StoreRecord.SentKind))
@@ -35,12 +35,12 @@ internal readonly record struct RecordContent(
             return new RecordContent(sent.Id, AcceptedAt: 0, IsEvent: false, IsKnown: false);
         }
 
-        if (StoreNotes.TryRead(record, out EventId noted, out _))
+        if (AuxiliaryRecords.TryRead(record, out EventId noted, out _))
         {
             return new RecordContent(noted, AcceptedAt: 0, IsEvent: false, IsKnown: false);
         }
 
-        if (record.Kind == StoreRecord.DoneKind && StoreNotes.ReadMark(record, out _) is { } mark)
+        if (record.Kind == StoreRecord.DoneKind && AuxiliaryRecords.ReadMark(record, out _) is { } mark)
         {
             return new RecordContent(mark.Id, AcceptedAt: 0, IsEvent: false, IsKnown: false);
         }

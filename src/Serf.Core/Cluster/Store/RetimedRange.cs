@@ -7,7 +7,7 @@ namespace Serf.Cluster;
 /// <param name="Sender">This node at that time, as in <see cref="EventOrigin.Sender"/>.</param>
 /// <param name="From">The first time, as other nodes know it.</param>
 /// <param name="End">The first time after the range.</param>
-/// <param name="Shift">See <see cref="UnsentPlace.Shift"/>. At most <paramref name="From"/>.</param>
+/// <param name="Shift">See <see cref="UnsentRange.Shift"/>. At most <paramref name="From"/>.</param>
 internal readonly record struct RetimedRange(uint Sender, ulong From, ulong End, ulong Shift)
 {
     /// <returns>The event as this node has stored it; null if it is not in the range.</returns>

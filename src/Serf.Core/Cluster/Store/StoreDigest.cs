@@ -17,7 +17,7 @@ internal sealed class StoreDigest
     /// <summary>The store has no events of earlier Lamport times.</summary>
     public required ulong Floor { get; init; }
 
-    public List<History> Histories { get; } = [];
+    public List<StoreLineage> Histories { get; } = [];
 
     /// <summary>The sums of all blocks that have events, in their order.</summary>
     public List<(ulong Block, ulong Sum)> Sums { get; } = [];
@@ -29,17 +29,17 @@ internal sealed class StoreDigest
         get
         {
             ulong time = Floor;
-            foreach (History history in Histories)
+            foreach (StoreLineage lineage in Histories)
             {
-                time = Math.Max(time, history.Since);
+                time = Math.Max(time, lineage.Since);
             }
 
-            return Sums.Count == 0 ? time : Math.Max(time, Sums[^1].Block * BlockSums.BlockSize);
+            return Sums.Count == 0 ? time : Math.Max(time, Sums[^1].Block * BlockChecksums.BlockSize);
         }
     }
 
     /// <summary>The store has all events of its cluster from this Lamport time on.</summary>
-    public ulong WholeFrom => Math.Max(History.FirstOf(Histories), Floor);
+    public ulong WholeFrom => Math.Max(StoreLineage.FirstOf(Histories), Floor);
 
     public void Write(ByteBuffer output)
     {
@@ -47,10 +47,10 @@ internal sealed class StoreDigest
         Varint.WriteText(Node.Span, output);
         Varint.Write(Floor, output);
         Varint.Write((ulong)Histories.Count, output);
-        foreach (History history in Histories)
+        foreach (StoreLineage lineage in Histories)
         {
-            Varint.WriteFixed(history.Id, sizeof(ulong), output);
-            Varint.Write(history.Since, output);
+            Varint.WriteFixed(lineage.Id, sizeof(ulong), output);
+            Varint.Write(lineage.Since, output);
         }
 
         Varint.Write((ulong)Sums.Count, output);
@@ -76,7 +76,7 @@ internal sealed class StoreDigest
         ulong historyCount = parts.Number(Limits.StoreHistoryCountMax);
         for (ulong index = 0; index < historyCount; index++)
         {
-            digest.Histories.Add(new History(parts.Fixed(sizeof(ulong)), parts.Number()));
+            digest.Histories.Add(new StoreLineage(parts.Fixed(sizeof(ulong)), parts.Number()));
         }
 
         // Each sum takes at least nine bytes, so the count cannot make this allocate more memory than the
@@ -85,7 +85,7 @@ internal sealed class StoreDigest
         ulong block = 0;
         for (ulong index = 0; index < sumCount && !parts.IsDamaged; index++)
         {
-            ulong step = parts.Number(BlockSums.BlockOf(ulong.MaxValue) - block);
+            ulong step = parts.Number(BlockChecksums.BlockOf(ulong.MaxValue) - block);
             if (step == 0 && index > 0)
             {
                 return null;

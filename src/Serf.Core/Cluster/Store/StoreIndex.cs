@@ -10,7 +10,7 @@ namespace Serf.Cluster;
 /// (<c>docs/protocol/event-store.md#identities-of-a-file</c>). If the segment is damaged, they show which
 /// events are missing, and which positions they have.
 /// </summary>
-internal sealed class StoreIndex(IStoreFolder folder)
+internal sealed class StoreIndex(IStoreDirectory directory)
 {
     private const string Suffix = ".ids";
 
@@ -50,8 +50,8 @@ internal sealed class StoreIndex(IStoreFolder folder)
     public void Write(ulong first)
     {
         if (_unwritten.Length > 0
-            && (_isAnew ? folder.Replace(FileOf(first), _unwritten.Written)
-                : folder.Append(FileOf(first), _unwritten.Written)) is null)
+            && (_isAnew ? directory.Replace(FileOf(first), _unwritten.Written)
+                : directory.Append(FileOf(first), _unwritten.Written)) is null)
         {
             _unwritten.Clear();
             _isAnew = false;
@@ -67,7 +67,7 @@ internal sealed class StoreIndex(IStoreFolder folder)
 
     /// <summary>Puts the identities and the table of a packed segment in one file.</summary>
     public static string? Replace(
-        IStoreFolder folder, ulong first, IReadOnlyList<EventId> ids, StoreSegment? packed)
+        IStoreDirectory directory, ulong first, IReadOnlyList<EventId> ids, StoreSegment? packed)
     {
         using ByteBuffer output = new();
         foreach (EventId id in ids)
@@ -76,26 +76,26 @@ internal sealed class StoreIndex(IStoreFolder folder)
         }
 
         int size = output.Length;
-        if (packed is not null && !StorePacker.TryWriteTable(packed, output))
+        if (packed is not null && !SegmentPacker.TryWriteTable(packed, output))
         {
             output.Truncate(size);
         }
 
-        return folder.Replace(FileOf(first), output.Written);
+        return directory.Replace(FileOf(first), output.Written);
     }
 
     /// <param name="table">Receives the table of the packed segment, if there is one.</param>
     /// <returns>Empty if the file cannot be read.</returns>
-    public static List<EventId> Read(IStoreFolder folder, StoreFile file, StoreSegment? table)
+    public static List<EventId> Read(IStoreDirectory directory, StoreFile file, StoreSegment? table)
     {
         using ByteBuffer content = new();
-        StoreSalvage.Read(folder, file, content);
+        StoreSalvage.Read(directory, file, content);
         ReadOnlySpan<byte> entries = content.Written;
-        int end = entries.Length - StorePacker.TrailerSize;
-        if (end > 0 && StorePacker.TryReadTrailer(entries[end..], out int size, out uint check)
+        int end = entries.Length - SegmentPacker.TrailerSize;
+        if (end > 0 && SegmentPacker.TryReadTrailer(entries[end..], out int size, out uint check)
             && size <= end)
         {
-            if (table is not null && !StorePacker.TryReadTable(entries[(end - size)..end], check, table))
+            if (table is not null && !SegmentPacker.TryReadTable(entries[(end - size)..end], check, table))
             {
                 table.Clear();
             }

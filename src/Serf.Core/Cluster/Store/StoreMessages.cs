@@ -41,7 +41,7 @@ public readonly ref struct StoreRequest
 }
 
 /// <summary>The answer to a <see cref="StoreRequest"/>: a compressed piece of the events.</summary>
-public readonly ref struct StorePiece
+public readonly ref struct StoreResponse
 {
     public ulong Token { get; init; }
 
@@ -64,10 +64,10 @@ public readonly ref struct StorePiece
         }
     }
 
-    public static bool TryRead(ReadOnlySpan<byte> source, out StorePiece piece)
+    public static bool TryRead(ReadOnlySpan<byte> source, out StoreResponse piece)
     {
         VarintReader parts = new(source);
-        piece = new StorePiece
+        piece = new StoreResponse
         {
             Token = parts.Number(),
             Next = parts.Number(),

@@ -10,7 +10,7 @@ namespace Serf.Cluster;
 /// file stays until the repair is complete, and after a crash the repair starts over.
 /// </summary>
 internal sealed class StoreRepair(
-    IStoreFolder folder, List<StoreSegment> segments, BlockSums sums, ILog log)
+    IStoreDirectory directory, List<StoreSegment> segments, BlockChecksums sums, ILog log)
 {
     private const string DamagedPrefix = "damaged-";
     private const string WholePrefix = "whole-";
@@ -37,14 +37,14 @@ internal sealed class StoreRepair(
     }
 
     /// <summary>Finishes a repair that a crash interrupted after the repaired file was written.</summary>
-    public static void Resume(IStoreFolder folder)
+    public static void Resume(IStoreDirectory directory)
     {
-        foreach (StoreFile file in folder.List())
+        foreach (StoreFile file in directory.List())
         {
             if (file.Name.StartsWith(WholePrefix, StringComparison.Ordinal)
                 && StoreSegment.TryParseName(file.Name[WholePrefix.Length..], out ulong first, out _))
             {
-                _ = Exchange(folder, first);
+                _ = Exchange(directory, first);
             }
         }
     }
@@ -107,20 +107,20 @@ internal sealed class StoreRepair(
         StoreSegment segment = segments[index];
         StoreFile file = new(segment.File, segment.Size);
         if (segment.Damage is not null || segment.IsExamined || !segment.HasIndex
-            || StoreSalvage.Find(folder, StoreIndex.FileOf(segment.First)) is not { } ids)
+            || StoreSalvage.Find(directory, StoreIndex.FileOf(segment.First)) is not { } ids)
         {
             return false;
         }
 
         segment.IsExamined = true;
         DamagedSegment damage = new(
-            folder, file, segment.IsPacked ? segment : null, StoreIndex.Read(folder, ids, table: null));
+            directory, file, segment.IsPacked ? segment : null, StoreIndex.Read(directory, ids, table: null));
         if (damage.MissingCount == 0 || damage.Ids.Count != segment.Count)
         {
             return false;
         }
 
-        _ = folder.Sync(StoreIndex.FileOf(segment.First));
+        _ = directory.Sync(StoreIndex.FileOf(segment.First));
         _mayHaveDamage = true;
         Exchange(index, Place(segment.First, damage, log));
         Changed?.Invoke();
@@ -163,17 +163,17 @@ internal sealed class StoreRepair(
         using ByteBuffer records = new();
         using ByteBuffer output = new();
         damage.Write(whole, records);
-        StoreSegment packed = StorePacker.Pack(whole, ReadChunk, output)!;
+        StoreSegment packed = SegmentPacker.Pack(whole, ReadChunk, output)!;
         packed.IsLossLogged = true;
-        string? fault = folder.Replace(WholePrefix + packed.File, output.Written)
-            ?? Exchange(folder, place.First);
-        if (fault is not null)
+        string? error = directory.Replace(WholePrefix + packed.File, output.Written)
+            ?? Exchange(directory, place.First);
+        if (error is not null)
         {
-            log.Write(LogLevel.Err, $"serf: Event store: {fault}");
+            log.Write(LogLevel.Err, $"serf: Event store: {error}");
             return false;
         }
 
-        _ = StoreIndex.Replace(folder, packed.First, damage.Ids, packed);
+        _ = StoreIndex.Replace(directory, packed.First, damage.Ids, packed);
         Exchange(index, packed);
         (LogLevel level, string text) = damage.MissingCount == 0
             ? (LogLevel.Info, $"{packed.File} has been repaired")
@@ -187,16 +187,16 @@ internal sealed class StoreRepair(
     }
 
     // Replaces the damaged file with the repaired file, and keeps a copy of the damaged file.
-    private static string? Exchange(IStoreFolder folder, ulong first)
+    private static string? Exchange(IStoreDirectory directory, ulong first)
     {
         string packed = StoreSegment.NameOf(first, isPacked: true);
         List<string> copies = [];
-        foreach (StoreFile file in folder.List())
+        foreach (StoreFile file in directory.List())
         {
             if (StoreSegment.TryParseName(file.Name, out ulong other, out _) && other == first
-                && folder.Move(file.Name, DamagedPrefix + file.Name) is { } fault)
+                && directory.Move(file.Name, DamagedPrefix + file.Name) is { } error)
             {
-                return fault;
+                return error;
             }
 
             if (file.Name.StartsWith(DamagedPrefix, StringComparison.Ordinal))
@@ -208,10 +208,10 @@ internal sealed class StoreRepair(
         copies.Sort(StringComparer.Ordinal);
         for (int index = 0; index < copies.Count - CopyCountMax; index++)
         {
-            folder.Remove(copies[index]);
+            directory.Remove(copies[index]);
         }
 
-        return folder.Move(WholePrefix + packed, packed);
+        return directory.Move(WholePrefix + packed, packed);
     }
 
     private void Exchange(int index, StoreSegment segment)

@@ -13,9 +13,9 @@ internal static class StoreSalvage
     public delegate void Visitor(in StoreRecord record);
 
     /// <returns>Null if there is no such file.</returns>
-    public static StoreFile? Find(IStoreFolder folder, string name)
+    public static StoreFile? Find(IStoreDirectory directory, string name)
     {
-        foreach (StoreFile file in folder.List())
+        foreach (StoreFile file in directory.List())
         {
             if (file.Name == name)
             {
@@ -27,10 +27,10 @@ internal static class StoreSalvage
     }
 
     /// <summary>Reads a whole file. Pages that the disk cannot read become zeros.</summary>
-    public static void Read(IStoreFolder folder, StoreFile file, ByteBuffer output)
+    public static void Read(IStoreDirectory directory, StoreFile file, ByteBuffer output)
     {
         int size = (int)Math.Min(file.Size, Limits.StoreFileSizeMax);
-        if (folder.Read(file.Name, 0, size, output) is null)
+        if (directory.Read(file.Name, 0, size, output) is null)
         {
             return;
         }
@@ -39,7 +39,7 @@ internal static class StoreSalvage
         for (int start = 0; start < size; start += PageSize)
         {
             int end = Math.Min(start + PageSize, size);
-            if (folder.Read(file.Name, start, end - start, output) is not null || output.Length < end)
+            if (directory.Read(file.Name, start, end - start, output) is not null || output.Length < end)
             {
                 output.Truncate(start);
                 output.GetSpan(end - start)[..(end - start)].Clear();
@@ -67,11 +67,11 @@ internal static class StoreSalvage
 
     /// <summary>Visits all records that can be read.</summary>
     /// <param name="table">The chunks of a packed file; null for one that is not packed.</param>
-    public static void Visit(IStoreFolder folder, StoreFile file, StoreSegment? table, Visitor visit)
+    public static void Visit(IStoreDirectory directory, StoreFile file, StoreSegment? table, Visitor visit)
     {
         using ByteBuffer content = new();
         using ByteBuffer unpacked = new();
-        Read(folder, file, content);
+        Read(directory, file, content);
         foreach (ref readonly StoreSegment.Chunk chunk in table is null ? default : table.Chunks)
         {
             if (chunk.Offset + chunk.Size <= content.Length)

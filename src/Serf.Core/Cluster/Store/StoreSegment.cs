@@ -108,7 +108,7 @@ internal sealed class StoreSegment(ulong first, bool isPacked)
             Count += known.IsEvent ? 1 : 0;
             NewestAt = Math.Max(NewestAt, known.AcceptedAt);
             TimeMax = Math.Max(TimeMax, known.IsKnown ? known.Id.Time : 0);
-            AddPart(_chunks.Count - 1, BlockSums.BlockOf(known.Id.Time), known.Sum);
+            AddPart(_chunks.Count - 1, BlockChecksums.BlockOf(known.Id.Time), known.Sum);
         }
     }
 

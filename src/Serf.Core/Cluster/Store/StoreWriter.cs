@@ -17,28 +17,28 @@ namespace Serf.Cluster;
 internal sealed class StoreWriter : NodePart
 {
     // How often the files are synced and tidied while events come.
-    private static readonly TimeSpan TidyInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _tidyInterval = TimeSpan.FromSeconds(1);
 
     // The same interval while the store exceeds its size limit or has a file to pack.
-    private static readonly TimeSpan BusyTidyInterval = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _busyTidyInterval = TimeSpan.FromMilliseconds(100);
 
     // How often the files are tidied while no events arrive, so that old files are dropped.
-    private static readonly TimeSpan IdleInterval = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _idleInterval = TimeSpan.FromMinutes(1);
 
     // How long a disk must be full before the oldest events are dropped to make room. Until then, something
     // else may free up space.
-    private static readonly TimeSpan RoomPatience = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _roomTimeout = TimeSpan.FromSeconds(10);
 
     // The same delay for events that a handler still needs. Other members keep the new events until then.
-    private static readonly TimeSpan LongRoomPatience = TimeSpan.FromMinutes(10);
+    private static readonly TimeSpan _longRoomTimeout = TimeSpan.FromMinutes(10);
 
     // Events from other nodes that could not be written are retried after this time. Later events wait for
     // them.
-    private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(1);
 
     private readonly IStoreRunner _runner;
-    private readonly EventHistory _history;
-    private readonly EventOutlet _outlet;
+    private readonly UserEventState _eventState;
+    private readonly EventDispatcher _dispatcher;
 
     // Waiting calls, each with the number of events that were kept before it and must be written first.
     private readonly Queue<(ulong Count, Action<string?, Instant> Written)> _followers = new();
@@ -51,7 +51,7 @@ internal sealed class StoreWriter : NodePart
     private Instant _retryAt = Instant.Never;
 
     // Since when writes have been failing.
-    private Instant _faultSince = Instant.Never;
+    private Instant _errorSince = Instant.Never;
 
     // The disk has been full for a long time. From now on, drop old events at once to make room.
     private bool _makesRoom;
@@ -60,26 +60,26 @@ internal sealed class StoreWriter : NodePart
     /// <param name="store">This thread reads it here for the last time. Afterwards only the work of
     /// <paramref name="runner"/> uses it.</param>
     public StoreWriter(
-        NodeContext node, EventStore store, IStoreRunner runner, EventHistory history, EventOutlet outlet)
+        NodeContext node, EventStore store, IStoreRunner runner, UserEventState eventState, EventDispatcher dispatcher)
         : base(node)
     {
         _runner = runner;
-        _history = history;
-        _outlet = outlet;
+        _eventState = eventState;
+        _dispatcher = dispatcher;
         TimeMax = store.TimeMax;
         HasPast = store.HasPast;
         KnowsAllSenders = store.End - store.Start <= Limits.EventTimeCount;
         Histories = [.. store.Histories];
         Recall(store);
-        store.NoteLastTimes(LastTimes);
+        store.RecordLastTimes(LastTimes);
 
         // Reading the events may have revealed damage.
-        Take(store.TakeNews());
+        HandleStatus(store.TakeStatus());
         store.Repaired = () => Run(static _ => { });
     }
 
     /// <summary>Sums of the store. Events that still wait for the disk are not in it.</summary>
-    public BlockSums Sums { get; } = new();
+    public BlockChecksums Sums { get; } = new();
 
     /// <summary>The store accepts no event of an earlier Lamport time.</summary>
     public ulong Floor { get; private set; }
@@ -94,7 +94,7 @@ internal sealed class StoreWriter : NodePart
     public ulong TimeMax { get; private set; }
 
     /// <summary>Writes are failing. The events wait until a write succeeds.</summary>
-    public bool IsRefused => _faultSince != Instant.Never;
+    public bool IsRejected => _errorSince != Instant.Never;
 
     /// <summary>The number of events fetched from other stores.</summary>
     public ulong FetchedCount { get; private set; }
@@ -102,14 +102,14 @@ internal sealed class StoreWriter : NodePart
     /// <summary>The node has been in a cluster before.</summary>
     public bool HasPast { get; }
 
-    public List<History> Histories { get; private set; }
+    public List<StoreLineage> Histories { get; private set; }
 
     /// <summary>The store does not accept events with an earlier Lamport time from other nodes.</summary>
-    public ulong Since => Histories.Count == 0 ? 0 : History.FirstOf(Histories);
+    public ulong Since => Histories.Count == 0 ? 0 : StoreLineage.FirstOf(Histories);
 
     /// <summary>
     /// The Lamport time of each sender's last event. It is read from the store at the start, and
-    /// <see cref="SenderOrder"/> keeps it up to date.
+    /// <see cref="ReorderBuffer"/> keeps it up to date.
     /// </summary>
     public Dictionary<uint, ulong> LastTimes { get; } = [];
 
@@ -119,22 +119,22 @@ internal sealed class StoreWriter : NodePart
     public bool KnowsAllSenders { get; }
 
     /// <summary>Called with an event of another node that could not be written.</summary>
-    public Action<UserEvent>? Refused { get; set; }
+    public Action<UserEvent>? Rejected { get; set; }
 
     public override Instant Deadline => Instant.Min(_tidyAt, _retryAt);
 
-    public void Start(Instant now) => _tidyAt = now + TidyInterval;
+    public void Start(Instant now) => _tidyAt = now + _tidyInterval;
 
     /// <summary>Keeps an event, then delivers it.</summary>
     /// <param name="written">For an event of this node: runs before the delivery, with null or the reason why
     /// the event was not written.</param>
-    public void Keep(UserEvent happened, Action<string?, Instant>? written = null)
+    public void Keep(UserEvent userEvent, Action<string?, Instant>? written = null)
     {
         if (_waiting.Count >= Limits.StoreWaitingCountMax)
         {
             if (written is null)
             {
-                Node.Later(_ => Refused?.Invoke(happened));
+                Node.Later(_ => Rejected?.Invoke(userEvent));
             }
             else
             {
@@ -145,7 +145,7 @@ internal sealed class StoreWriter : NodePart
             return;
         }
 
-        _waiting.Add(new Kept(happened, written));
+        _waiting.Add(new Kept(userEvent, written));
         _keptCount++;
         if (!_isWriting && (_retryAt == Instant.Never || written is not null))
         {
@@ -174,12 +174,12 @@ internal sealed class StoreWriter : NodePart
     /// </summary>
     public void Run(StoreWork work) => _runner.Run((store, wallTime) =>
     {
-        Action<Instant>? answer = work(store, wallTime);
-        StoreNews? news = store.TakeNews();
-        return news is null ? answer : now =>
+        Action<Instant>? response = work(store, wallTime);
+        StoreStatus? status = store.TakeStatus();
+        return status is null ? response : now =>
         {
-            Take(news);
-            answer?.Invoke(now);
+            HandleStatus(status);
+            response?.Invoke(now);
         };
     });
 
@@ -195,21 +195,21 @@ internal sealed class StoreWriter : NodePart
     /// time.
     /// </summary>
     public void Arrive(ulong since) =>
-        Run((store, _) => store.Arrive(since) is { } fault ? _ => Report(fault) : null);
+        Run((store, _) => store.Arrive(since) is { } error ? _ => Report(error) : null);
 
     /// <summary>
     /// Writes records of done marks, for the history. The work queue's journal reports a disk that fails.
     /// </summary>
     public void AddMarks(byte[] records, Instant now)
     {
-        _tidyAt = Instant.Min(_tidyAt, now + TidyInterval);
+        _tidyAt = Instant.Min(_tidyAt, now + _tidyInterval);
         Run(store => _ = store.AddNotes(records, areMarks: true));
     }
 
-    public void SetHistories(List<History> histories)
+    public void SetHistories(List<StoreLineage> histories)
     {
         Histories = histories;
-        Run((store, _) => store.SetHistories(histories) is { } fault ? _ => Report(fault) : null);
+        Run((store, _) => store.SetHistories(histories) is { } error ? _ => Report(error) : null);
     }
 
     public override void Advance(Instant now)
@@ -225,7 +225,7 @@ internal sealed class StoreWriter : NodePart
 
         if (_tidyAt <= now)
         {
-            _tidyAt = now + IdleInterval;
+            _tidyAt = now + _idleInterval;
             Tidy(now);
         }
     }
@@ -235,18 +235,18 @@ internal sealed class StoreWriter : NodePart
         bool wasFailing = _isSyncFailing;
         Run((store, wallTime) =>
         {
-            string? fault = store.Sync();
+            string? error = store.Sync();
             store.Tidy(wallTime, at);
-            return fault is null && !wasFailing ? null : now =>
+            return error is null && !wasFailing ? null : now =>
             {
-                if (fault is not null && !_isSyncFailing)
+                if (error is not null && !_isSyncFailing)
                 {
-                    Report(fault);
+                    Report(error);
                 }
 
                 // The next call writes the unsynced events again.
-                _isSyncFailing = fault is not null;
-                _tidyAt = _isSyncFailing ? Instant.Min(_tidyAt, now + TidyInterval) : _tidyAt;
+                _isSyncFailing = error is not null;
+                _tidyAt = _isSyncFailing ? Instant.Min(_tidyAt, now + _tidyInterval) : _tidyAt;
             };
         });
     }
@@ -260,14 +260,14 @@ internal sealed class StoreWriter : NodePart
         Run((store, wallTime) =>
         {
             UserEvent[] found = makesRoom ? store.SelectNew(events) : events;
-            string? fault;
+            string? error;
             do
             {
-                fault = store.Append(found, wallTime, areNew: makesRoom);
+                error = store.Append(found, wallTime, areNew: makesRoom);
             }
-            while (fault is not null && makesRoom && store.MakeRoom(dropsNeeded));
+            while (error is not null && makesRoom && store.MakeRoom(dropsNeeded));
             bool isTidyDue = store.IsTidyDue;
-            return now => EndWrite(batch, fault, isTidyDue, now);
+            return now => EndWrite(batch, error, isTidyDue, now);
         });
     }
 
@@ -289,24 +289,24 @@ internal sealed class StoreWriter : NodePart
         return batch;
     }
 
-    private void EndWrite(List<Kept> batch, string? fault, bool isTidyDue, Instant now)
+    private void EndWrite(List<Kept> batch, string? error, bool isTidyDue, Instant now)
     {
-        _tidyAt = Instant.Min(_tidyAt, now + (isTidyDue ? BusyTidyInterval : TidyInterval));
-        _faultSince = fault is null ? Instant.Never : Instant.Min(_faultSince, now);
-        TimeSpan time = _faultSince == Instant.Never ? default : now - _faultSince;
-        _makesRoom |= time >= RoomPatience;
-        _dropsNeeded |= time >= LongRoomPatience;
+        _tidyAt = Instant.Min(_tidyAt, now + (isTidyDue ? _busyTidyInterval : _tidyInterval));
+        _errorSince = error is null ? Instant.Never : Instant.Min(_errorSince, now);
+        TimeSpan time = _errorSince == Instant.Never ? default : now - _errorSince;
+        _makesRoom |= time >= _roomTimeout;
+        _dropsNeeded |= time >= _longRoomTimeout;
         List<Kept> unwritten = [];
         foreach (Kept kept in batch)
         {
-            kept.Written?.Invoke(fault, now);
-            if (fault is null && kept.Event.Position != EventStore.NoPosition)
+            kept.Written?.Invoke(error, now);
+            if (error is null && kept.Event.Position != EventStore.NoPosition)
             {
                 TimeMax = Math.Max(TimeMax, kept.Event.LamportTime);
                 FetchedCount += kept.Event.IsFetched ? 1UL : 0;
-                _outlet.Emit(kept.Event, now);
+                _dispatcher.Emit(kept.Event, now);
             }
-            else if (fault is not null && kept.Written is null)
+            else if (error is not null && kept.Written is null)
             {
                 unwritten.Add(kept);
             }
@@ -314,21 +314,21 @@ internal sealed class StoreWriter : NodePart
 
         _endedCount += (ulong)(batch.Count - unwritten.Count);
         while (_followers.TryPeek(out (ulong Count, Action<string?, Instant> Written) first)
-            && (fault is not null || first.Count <= _endedCount))
+            && (error is not null || first.Count <= _endedCount))
         {
             _followers.Dequeue();
-            first.Written(fault, now);
+            first.Written(error, now);
         }
 
         _isWriting = false;
-        if (fault is not null)
+        if (error is not null)
         {
-            Node.Refusals.Write(
-                now, LogLevel.Err, $"serf: Event store: {batch.Count} events not written: {fault}");
+            Node.ThrottledLog.Write(
+                now, LogLevel.Err, $"serf: Event store: {batch.Count} events not written: {error}");
             _waiting.InsertRange(0, unwritten);
 
             // Events of this node must not postpone the retry: it may succeed without them, and their sync.
-            _retryAt = Instant.Min(_retryAt, now + RetryInterval);
+            _retryAt = Instant.Min(_retryAt, now + _retryInterval);
         }
         else if (_waiting.Count > 0)
         {
@@ -336,19 +336,19 @@ internal sealed class StoreWriter : NodePart
         }
     }
 
-    private void Take(StoreNews? news)
+    private void HandleStatus(StoreStatus? status)
     {
-        if (news is not null)
+        if (status is not null)
         {
-            Floor = news.Floor;
-            HasDamage = news.HasDamage;
-            MissingCount = news.MissingCount;
-            Sums.Add(news.Changes);
-            Sums.DropBefore(BlockSums.BlockOf(Floor));
+            Floor = status.Floor;
+            HasDamage = status.HasDamage;
+            MissingCount = status.MissingCount;
+            Sums.Add(status.Changes);
+            Sums.DropBefore(BlockChecksums.BlockOf(Floor));
         }
     }
 
-    private void Report(string fault) => Node.Log.Write(LogLevel.Err, $"serf: Event store: {fault}");
+    private void Report(string error) => Node.Log.Write(LogLevel.Err, $"serf: Event store: {error}");
 
     // After a restart gossip may bring events again that are in the store.
     private void Recall(EventStore store)
@@ -357,35 +357,35 @@ internal sealed class StoreWriter : NodePart
         ulong position = store.End - Math.Min(store.End - store.Start, Limits.EventTimeCount);
         List<UserEvent> events = [];
         HashSet<EventId> withdrawn = store.Withdrawn(from);
-        _history.Clock.Witness(store.TimeMax);
+        _eventState.Clock.Witness(store.TimeMax);
 
         ulong first = ulong.MaxValue;
-        _history.Buffer.Shrink(_history.PeerFloor);
+        _eventState.Buffer.Shrink(_eventState.PeerFloor);
         while (position < store.End)
         {
             store.Read(ref position, events);
-            foreach (UserEvent happened in events)
+            foreach (UserEvent userEvent in events)
             {
-                bool isUnsent = happened.Position >= store.Unsent?.From;
-                if (happened.LamportTime >= from && !isUnsent && !withdrawn.Contains(happened.Id))
+                bool isUnsent = userEvent.Position >= store.Unsent?.From;
+                if (userEvent.LamportTime >= from && !isUnsent && !withdrawn.Contains(userEvent.Id))
                 {
-                    first = Math.Min(first, happened.LamportTime);
-                    _history.Offer(happened);
+                    first = Math.Min(first, userEvent.LamportTime);
+                    _eventState.Offer(userEvent);
                 }
 
-                if (happened.Origin.IsKnown)
+                if (userEvent.Origin.IsKnown)
                 {
-                    uint sender = happened.Origin.Sender;
+                    uint sender = userEvent.Origin.Sender;
                     LastTimes[sender] =
-                        Math.Max(LastTimes.GetValueOrDefault(sender), happened.LamportTime);
+                        Math.Max(LastTimes.GetValueOrDefault(sender), userEvent.LamportTime);
                 }
             }
         }
 
-        _history.Clock.WitnessClock(store.Unsent?.End ?? 0);
+        _eventState.Clock.WitnessClock(store.Unsent?.End ?? 0);
 
         // Events that the store has dropped have been delivered.
-        _history.TimeMin = Math.Max(_history.TimeMin, Math.Max(store.Floor, ArrivalOf(store, first)));
+        _eventState.TimeMin = Math.Max(_eventState.TimeMin, Math.Max(store.Floor, ArrivalOf(store, first)));
     }
 
     // Events from before the node joined its cluster are not delivered after a restart either. Stores of the

@@ -11,9 +11,9 @@ namespace Serf.Cluster;
 internal sealed class StoredDelivery
 {
     private readonly NodeContext _node;
-    private readonly EventHistory _history;
-    private readonly EqualEvents _equal;
-    private readonly SenderOrder _order;
+    private readonly UserEventState _eventState;
+    private readonly EventCollisionResolver _collisions;
+    private readonly ReorderBuffer _reorderBuffer;
     private readonly uint _sender;
 
     // Times of this node's events that wait for the disk.
@@ -24,31 +24,31 @@ internal sealed class StoredDelivery
     public StoredDelivery(
         NodeContext node,
         (EventStore Store, IStoreRunner Runner) store,
-        EventHistory history,
-        EqualEvents equal,
-        EventOutlet outlet,
+        UserEventState eventState,
+        EventCollisionResolver collisions,
+        EventDispatcher dispatcher,
         IMemberView members,
-        PeerCalls peers,
-        Outbox outbox)
+        PeerClient peers,
+        BroadcastQueues broadcasts)
     {
         _node = node;
-        _history = history;
-        _equal = equal;
+        _eventState = eventState;
+        _collisions = collisions;
         _sender = EventOrigin.HashOf(node.Name.Span);
-        Writer = new StoreWriter(node, store.Store, store.Runner, history, outlet);
+        Writer = new StoreWriter(node, store.Store, store.Runner, eventState, dispatcher);
         _lastTime = Writer.LastTimes.GetValueOrDefault(_sender);
-        _order = new SenderOrder(history, Writer);
-        EventFetcher fetcher = new(node, history, Writer, _order, peers, outbox);
-        PredecessorSearch search = new(node, history, Writer, _order, fetcher, members, peers);
-        Writer.Refused = refused =>
+        _reorderBuffer = new ReorderBuffer(eventState, Writer);
+        EventFetcher fetcher = new(node, eventState, Writer, _reorderBuffer, peers, broadcasts);
+        GapRecovery search = new(node, eventState, Writer, _reorderBuffer, fetcher, members, peers);
+        Writer.Rejected = rejected =>
         {
-            _order.Forget(refused);
+            _reorderBuffer.Forget(rejected);
             search.Restart();
         };
         Unsent = new UnsentEvents(
-            node, store.Store, history, Writer, equal, members, outbox, _sender, _unwritten);
-        CatchUp = new CatchUp(node, history, Writer, _order, fetcher, search, Unsent, members, peers);
-        MissingEvents missing = new(node, Writer, CatchUp, members, peers);
+            node, store.Store, eventState, Writer, collisions, members, broadcasts, _sender, _unwritten);
+        CatchUp = new CatchUp(node, eventState, Writer, _reorderBuffer, fetcher, search, Unsent, members, peers);
+        SegmentRecovery missing = new(node, Writer, CatchUp, members, peers);
         Parts = [Writer, search, CatchUp, missing, Unsent];
     }
 
@@ -80,7 +80,7 @@ internal sealed class StoredDelivery
     {
         if (!Writer.HasPast)
         {
-            Writer.Arrive(Math.Max(_history.TimeMin, 1));
+            Writer.Arrive(Math.Max(_eventState.TimeMin, 1));
         }
 
         bool sharesPast = digest is not null && CatchUp.SharesPastWith(digest);
@@ -88,20 +88,20 @@ internal sealed class StoredDelivery
     }
 
     /// <summary>Accepts an event from another node.</summary>
-    public void Accept(UserEvent happened, Instant now)
+    public void Accept(UserEvent userEvent, Instant now)
     {
         if (CatchUp.IsReplaying)
         {
-            CatchUp.ReleaseUntil(happened.LamportTime, now);
-            _order.Add(happened, now);
+            CatchUp.ReleaseUntil(userEvent.LamportTime, now);
+            _reorderBuffer.Add(userEvent, now);
         }
         else if (CatchUp.IsBehind)
         {
-            CatchUp.Hold(happened);
+            CatchUp.Hold(userEvent);
         }
         else
         {
-            _order.Add(happened, now);
+            _reorderBuffer.Add(userEvent, now);
         }
     }
 
@@ -124,28 +124,28 @@ internal sealed class StoredDelivery
             _ =>
             {
                 ulong previous = LastTime();
-                _history.Clock.WitnessClock(timeMin);
-                ulong time = _history.Clock.Take();
+                _eventState.Clock.WitnessClock(timeMin);
+                ulong time = _eventState.Clock.Increment();
                 UserEvent sent = new(time, name, payload, coalesce)
                 {
                     Origin = new EventOrigin(_sender, _node.Effects.WallTime, previous, lifetime),
                     Sender = _node.Name,
                     IsOwn = true,
                 };
-                _equal.NoteOwn(sent.Id);
-                Unsent.Note(time);
+                _collisions.RecordOwn(sent.Id);
+                Unsent.Record(time);
                 _unwritten.Add(time);
-                Writer.Keep(sent, (fault, _) =>
+                Writer.Keep(sent, (error, _) =>
                 {
                     _unwritten.Remove(time);
-                    if (fault is not null)
+                    if (error is not null)
                     {
-                        written(null, fault);
+                        written(null, error);
                         return;
                     }
 
                     UserEvent told = WithWrittenPrevious(sent);
-                    _order.Note(sent);
+                    _reorderBuffer.Record(sent);
                     written(told, null);
                 });
             },
@@ -185,7 +185,7 @@ internal sealed class StoredDelivery
     private ulong LastTime() => Math.Max(_unwritten.Count > 0 ? _unwritten.Max : 0, LastWrittenTime());
 
     // If its store was damaged or restored, this node may have fetched events of its own from other members.
-    private ulong LastWrittenTime() => Math.Max(_lastTime, Math.Max(Unsent.LastTime, _order.LastOf(_sender)));
+    private ulong LastWrittenTime() => Math.Max(_lastTime, Math.Max(Unsent.LastTime, _reorderBuffer.LastOf(_sender)));
 
     // An event that was sent while its predecessor was being written names that predecessor. If the
     // predecessor's write failed, other nodes would wait for it in vain, so they receive the event with the

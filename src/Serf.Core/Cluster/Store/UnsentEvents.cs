@@ -16,25 +16,25 @@ namespace Serf.Cluster;
 internal sealed class UnsentEvents(
     NodeContext node,
     EventStore store,
-    EventHistory history,
+    UserEventState eventState,
     StoreWriter writer,
-    EqualEvents equal,
+    EventCollisionResolver collisions,
     IMemberView members,
-    Outbox outbox,
+    BroadcastQueues broadcasts,
     uint sender,
     SortedSet<ulong> unwritten)
     : NodePart(node)
 {
     // 5,000 events a second, a rate at which gossip still repeats each event a few times.
     private const int CountMax = 50;
-    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(10);
 
     // How long the node waits for the disk or for a member. Gossip has also sent an event by then.
-    private static readonly TimeSpan LongPause = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _longDelay = TimeSpan.FromSeconds(1);
 
     // Events of one chunk, as they are in the store and as other nodes receive them.
     private readonly Queue<(UserEvent Stored, UserEvent Sent)> _read = new();
-    private UnsentPlace _place = store.Unsent ?? new UnsentPlace(store.End);
+    private UnsentRange _place = store.Unsent ?? new UnsentRange(store.End);
     private ulong _position = store.Unsent?.From ?? store.End;
 
     // No unsent event has a lower Lamport time in the store. Null if there is none.
@@ -58,7 +58,7 @@ internal sealed class UnsentEvents(
     /// The event clock without the unsent events. A new node that received the clock with them would refuse
     /// them as old.
     /// </summary>
-    public ulong ClockWithout => First is { } next ? _place.SentTime(next) : history.Clock.Time;
+    public ulong ClockWithout => First is { } next ? _place.SentTime(next) : eventState.Clock.Time;
 
     /// <summary>
     /// Peers must not fetch events from this Lamport time on: they may receive the events under another time.
@@ -70,7 +70,7 @@ internal sealed class UnsentEvents(
     private ulong? First => ArePast && _place.Shift == 0 ? null : _next;
 
     /// <summary>An event of this node has been assigned its Lamport time, and is being written.</summary>
-    public void Note(ulong time)
+    public void Record(ulong time)
     {
         if (IsHolding)
         {
@@ -78,7 +78,7 @@ internal sealed class UnsentEvents(
         }
     }
 
-    /// <inheritdoc cref="UnsentPlace.StoredId"/>
+    /// <inheritdoc cref="UnsentRange.StoredId"/>
     public EventId StoredId(EventId sent) => _place.StoredId(sent);
 
     /// <summary>The node has met a peer for the first time since its start.</summary>
@@ -93,7 +93,7 @@ internal sealed class UnsentEvents(
         {
             // Later events are sent when they are written, which fixes their times. If the agent is killed
             // soon, the next agent must know that. The store does this work before it writes any of them.
-            UnsentPlace met = _place.Until > 0 ? _place : _place with { Until = Math.Max(before, 1) };
+            UnsentRange met = _place.Until > 0 ? _place : _place with { Until = Math.Max(before, 1) };
             writer.Run(store => _ = store.SetUnsent(met with { From = store.End }));
             End(now);
             return;
@@ -103,8 +103,8 @@ internal sealed class UnsentEvents(
         if (_place.Until == 0)
         {
             bool isBehind = !keepsTimes && next < clusterTime;
-            _place = _place with { Until = before, Shift = isBehind ? history.Clock.Time - next : 0 };
-            history.Clock.WitnessClock(_place.End);
+            _place = _place with { Until = before, Shift = isBehind ? eventState.Clock.Time - next : 0 };
+            eventState.Clock.WitnessClock(_place.End);
         }
 
         DueAt = now;
@@ -116,7 +116,7 @@ internal sealed class UnsentEvents(
         if (!IsHolding)
         {
             writer.Run((store, _) =>
-                store.SetUnsent(null) is null ? null : at => DueAt = at + LongPause);
+                store.SetUnsent(null) is null ? null : at => DueAt = at + _longDelay);
             return;
         }
 
@@ -129,7 +129,7 @@ internal sealed class UnsentEvents(
 
         if (_read.Count > 0 || !hasOther)
         {
-            DueAt = now + (hasOther ? Pause : LongPause);
+            DueAt = now + (hasOther ? Delay : _longDelay);
         }
         else
         {
@@ -137,18 +137,18 @@ internal sealed class UnsentEvents(
         }
     }
 
-    private bool HasRoom => !outbox.IsFullOfUnsentEvents(0) && !outbox.IsFullOfUnsentEvents(int.MaxValue);
+    private bool HasRoom => !broadcasts.IsFullOfUnsentEvents(0) && !broadcasts.IsFullOfUnsentEvents(int.MaxValue);
 
     private void Read()
     {
-        UnsentPlace place = _place;
+        UnsentRange place = _place;
         ulong position = _position;
         ulong previous = LastTime;
         List<(UserEvent Stored, UserEvent Sent)> events = [];
         writer.Run((store, _) =>
         {
-            string? fault = store.SetUnsent(place);
-            if (fault is null)
+            string? error = store.SetUnsent(place);
+            if (error is null)
             {
                 List<UserEvent> found = [];
                 store.ReadFrom(sender, ref position, found);
@@ -163,20 +163,20 @@ internal sealed class UnsentEvents(
                 // Other nodes will receive these events in a moment. After a power failure, this node must
                 // not mistake them for new events.
                 bool hasRenamed = renamed.Count > 0;
-                fault = store.Rename(renamed) ?? (hasRenamed ? store.Sync() : null);
+                error = store.Rename(renamed) ?? (hasRenamed ? store.Sync() : null);
             }
 
-            return now => Take(fault, events, position, now);
+            return now => HandleWriteResult(error, events, position, now);
         });
     }
 
-    private void Take(
-        string? fault, List<(UserEvent Stored, UserEvent Sent)> events, ulong position, Instant now)
+    private void HandleWriteResult(
+        string? error, List<(UserEvent Stored, UserEvent Sent)> events, ulong position, Instant now)
     {
-        if (fault is not null)
+        if (error is not null)
         {
-            Node.Refusals.Write(now, LogLevel.Err, $"serf: Event store: {fault}");
-            DueAt = now + LongPause;
+            Node.ThrottledLog.Write(now, LogLevel.Err, $"serf: Event store: {error}");
+            DueAt = now + _longDelay;
             return;
         }
 
@@ -190,21 +190,21 @@ internal sealed class UnsentEvents(
         _place = _place with { From = _position };
         _position = position;
         events.ForEach(_read.Enqueue);
-        DueAt = now + Pause;
+        DueAt = now + Delay;
     }
 
     private void Send(UserEvent stored, UserEvent sent, Instant now)
     {
         if (IsRenamed((stored, sent)))
         {
-            equal.NoteOwn(sent.Id);
+            collisions.RecordOwn(sent.Id);
             Retimed?.Invoke(stored.Id, sent.Id, now);
         }
 
         LastTime = sent.LamportTime;
         _next = stored.LamportTime + 1;
-        history.Offer(sent);
-        outbox.AddEvent(sent);
+        eventState.Offer(sent);
+        broadcasts.AddEvent(sent);
     }
 
     private static ulong? FirstTime(EventStore store, uint sender)
@@ -236,6 +236,6 @@ internal sealed class UnsentEvents(
     {
         IsHolding = false;
         _next = null;
-        DueAt = now + LongPause;
+        DueAt = now + _longDelay;
     }
 }

@@ -8,23 +8,23 @@ namespace Serf.Swim;
 /// memory has tables for. Each table keeps only the members that it has changed.</summary>
 internal sealed class BaseMembers
 {
-    private readonly Dictionary<ByteString, Member> _names = new(ByteString.Comparer);
+    private readonly Dictionary<ByteString, SwimMember> _names = new(ByteString.Comparer);
 
     /// <param name="members">
     /// Alive, and with different names. The array must not be modified afterwards.
     /// </param>
-    public BaseMembers(Member[] members)
+    public BaseMembers(SwimMember[] members)
     {
         List = members;
-        foreach (Member member in members)
+        foreach (SwimMember member in members)
         {
             _names.Add(member.Name, member);
             member.CountedHash = MemberHash.Of(member);
         }
     }
 
-    public Member[] List { get; }
+    public SwimMember[] List { get; }
 
-    public Member? Find(ReadOnlySpan<byte> name) =>
-        _names.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out Member? member) ? member : null;
+    public SwimMember? Find(ReadOnlySpan<byte> name) =>
+        _names.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out SwimMember? member) ? member : null;
 }

@@ -23,7 +23,7 @@ internal static class MemberHash
     /// 0 for a member that is gone. Its record is not news to a peer that does not know the member. A peer
     /// that considers the member alive has a different hash, and notices the difference.
     /// </returns>
-    public static ulong Of(Member member)
+    public static ulong Of(SwimMember member)
     {
         if (member.IsGone)
         {
@@ -32,7 +32,7 @@ internal static class MemberHash
 
         Span<byte> facts = stackalloc byte[Size];
         facts.Clear();
-        ulong text = HashSums.HashOf(member.Name.Span, member.Meta);
+        ulong text = BucketChecksums.HashOf(member.Name.Span, member.Meta);
         BinaryPrimitives.WriteUInt64LittleEndian(facts[TextPlace..], text);
 
         // Both forms of an IPv4 address are equal.
@@ -41,6 +41,6 @@ internal static class MemberHash
         BinaryPrimitives.WriteUInt32LittleEndian(facts[IncarnationPlace..], member.Incarnation);
         member.Versions.Write(facts[VersionsPlace..]);
         facts[SuspectPlace] = (byte)(member.State == MemberState.Suspect ? 1 : 0);
-        return HashSums.HashOf(facts);
+        return BucketChecksums.HashOf(facts);
     }
 }

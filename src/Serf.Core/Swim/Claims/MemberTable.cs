@@ -12,26 +12,26 @@ internal sealed class MemberTable
     /// <summary>Bits in the record of the members that were sent a message.</summary>
     public const int SentBitCount = 64;
 
-    private readonly List<Member> _list = [];
+    private readonly List<SwimMember> _list = [];
 
     // Null marks a shared member that was forgotten here.
-    private readonly Dictionary<ByteString, Member?> _names = new(ByteString.Comparer);
-    private readonly Dictionary<ByteString, Member?>.AlternateLookup<ReadOnlySpan<byte>> _spans;
+    private readonly Dictionary<ByteString, SwimMember?> _names = new(ByteString.Comparer);
+    private readonly Dictionary<ByteString, SwimMember?>.AlternateLookup<ReadOnlySpan<byte>> _spans;
     private readonly int[] _sentBitUses = new int[SentBitCount];
     private readonly int[] _stateCounts = new int[(int)MemberState.Left + 1];
     private readonly bool _knowsEager;
     private BaseMembers? _base;
 
-    /// <param name="knowsEager">Members with the <see cref="EagerMark"/> are considered eager.</param>
+    /// <param name="knowsEager">Members with the <see cref="EagerFlag"/> are considered eager.</param>
     public MemberTable(bool knowsEager)
     {
         _knowsEager = knowsEager;
         _spans = _names.GetAlternateLookup<ReadOnlySpan<byte>>();
     }
 
-    public IReadOnlyList<Member> List => _list;
+    public IReadOnlyList<SwimMember> List => _list;
 
-    public Tombstones Tombstones { get; } = new(Limits.TombstoneCountMax);
+    public MemberTombstones Tombstones { get; } = new(Limits.TombstoneCountMax);
 
     public int Count => _list.Count;
 
@@ -46,15 +46,15 @@ internal sealed class MemberTable
     public int OtherCount => AliveCount - EagerCount;
 
     /// <summary>There are too many eager members to look at all of them in each round.</summary>
-    public bool IsEagerCrowd => EagerCount > SentBitCount;
+    public bool IsLargeEagerCluster => EagerCount > SentBitCount;
 
     /// <summary>When the last eager member died.</summary>
-    public Instant EagerDeath { get; private set; } = Member.LongAgo;
+    public Instant EagerDeath { get; private set; } = SwimMember.LongAgo;
 
-    public Instant OtherDeath { get; private set; } = Member.LongAgo;
+    public Instant OtherDeath { get; private set; } = SwimMember.LongAgo;
 
     /// <summary>Equal on two nodes that have the same knowledge of members.</summary>
-    public HashSums Sums { get; } = new();
+    public BucketChecksums Sums { get; } = new();
 
     /// <summary>Changes whenever the eager or the living members may have changed.</summary>
     public long Version { get; private set; }
@@ -62,15 +62,15 @@ internal sealed class MemberTable
     /// <summary>Claims that were accepted.</summary>
     public long ClaimCount { get; private set; }
 
-    public Member this[int index] => _list[index];
+    public SwimMember this[int index] => _list[index];
 
-    public Member? Find(ReadOnlySpan<byte> name) =>
-        _spans.TryGetValue(name, out Member? member) ? member : _base?.Find(name);
+    public SwimMember? Find(ReadOnlySpan<byte> name) =>
+        _spans.TryGetValue(name, out SwimMember? member) ? member : _base?.Find(name);
 
     /// <returns>The first member at the address that is not gone, or null.</returns>
-    public Member? FindAt(in NodeAddress address)
+    public SwimMember? FindAt(in NodeAddress address)
     {
-        foreach (Member member in _list)
+        foreach (SwimMember member in _list)
         {
             if (member.Address == address && !member.IsGone)
             {
@@ -88,7 +88,7 @@ internal sealed class MemberTable
         _base = members;
         _list.Capacity = members.List.Length;
         _list.AddRange(members.List);
-        foreach (Member member in members.List)
+        foreach (SwimMember member in members.List)
         {
             CountIn(member, 1);
             Sums.Replace(member.Bucket, 0, member.CountedHash);
@@ -99,18 +99,18 @@ internal sealed class MemberTable
 
     /// <summary>Replaces a shared member by a copy. Call this before a member is changed.</summary>
     /// <returns>The member of this table.</returns>
-    public Member EnsureWritable(Member shared)
+    public SwimMember EnsureWritable(SwimMember shared)
     {
         if (!shared.IsShared)
         {
             return shared;
         }
 
-        Member own = shared.Clone();
+        SwimMember own = shared.Clone();
         _names.Add(own.Name, own);
 
         // Few members ever change in a simulation, so the search costs less than an index by name.
-        Span<Member> list = CollectionsMarshal.AsSpan(_list);
+        Span<SwimMember> list = CollectionsMarshal.AsSpan(_list);
         int index = 0;
         while (!ReferenceEquals(list[index], shared))
         {
@@ -123,13 +123,13 @@ internal sealed class MemberTable
     }
 
     /// <summary>Inserts a new member at a random position in the list.</summary>
-    public void Add(Member member, ref Prng prng)
+    public void Add(SwimMember member, ref Prng prng)
     {
         Invariant.Holds(member.IsGone);
-        ref Member? place = ref CollectionsMarshal.GetValueRefOrAddDefault(_names, member.Name, out _);
+        ref SwimMember? place = ref CollectionsMarshal.GetValueRefOrAddDefault(_names, member.Name, out _);
         Invariant.Holds(place is null);
         place = member;
-        member.IsEager = _knowsEager && EagerMark.IsIn(member.Meta);
+        member.IsEager = _knowsEager && EagerFlag.IsIn(member.Meta);
         member.SentBitNumber = (byte)LeastUsedSentBit();
         CountIn(member, 1);
         _list.Add(member);
@@ -141,7 +141,7 @@ internal sealed class MemberTable
         }
     }
 
-    public void SetState(Member member, MemberState state, Instant now)
+    public void SetState(SwimMember member, MemberState state, Instant now)
     {
         CountIn(member, -1);
         member.State = state;
@@ -158,22 +158,22 @@ internal sealed class MemberTable
     }
 
     /// <summary>A claim about the member was accepted.</summary>
-    public void NoteClaim(Member member, Instant now)
+    public void RecordClaim(SwimMember member, Instant now)
     {
         member.ClaimedAt = now;
         member.ClaimNumber = ++ClaimCount;
     }
 
-    public void SetMeta(Member member, ReadOnlySpan<byte> meta)
+    public void SetMeta(SwimMember member, ReadOnlySpan<byte> meta)
     {
         CountIn(member, -1);
         member.Meta = meta.ToArray();
-        member.IsEager = _knowsEager && EagerMark.IsIn(meta);
+        member.IsEager = _knowsEager && EagerFlag.IsIn(meta);
         CountIn(member, 1);
     }
 
     /// <summary>Call this after any change to what peers learn about a member.</summary>
-    public void CountChange(Member member)
+    public void CountChange(SwimMember member)
     {
         ulong hash = MemberHash.Of(member);
         Sums.Replace(member.Bucket, member.CountedHash, hash);
@@ -184,12 +184,12 @@ internal sealed class MemberTable
 
     /// <summary>Forgets the members that are gone for longer than <paramref name="age"/>, but never <paramref
     /// name="self"/>.</summary>
-    public void Reap(Member self, TimeSpan age, Instant now)
+    public void Reap(SwimMember self, TimeSpan age, Instant now)
     {
         int kept = 0;
         for (int index = 0; index < _list.Count; index++)
         {
-            Member member = _list[index];
+            SwimMember member = _list[index];
             if (member.IsGone && !ReferenceEquals(member, self) && now - member.StateChange > age)
             {
                 Forget(member.Name);
@@ -214,9 +214,9 @@ internal sealed class MemberTable
     private int LeastUsedSentBit()
     {
         int least = 0;
-        for (int place = 1; place < SentBitCount; place++)
+        for (int index = 1; index < SentBitCount; index++)
         {
-            least = _sentBitUses[place] < _sentBitUses[least] ? place : least;
+            least = _sentBitUses[index] < _sentBitUses[least] ? index : least;
         }
 
         return least;
@@ -225,7 +225,7 @@ internal sealed class MemberTable
     // Members had to share bits while the cluster was larger.
     private void SpreadSentBits()
     {
-        foreach (Member member in _list)
+        foreach (SwimMember member in _list)
         {
             if (_sentBitUses[member.SentBitNumber] > 1 && !member.IsShared)
             {
@@ -239,7 +239,7 @@ internal sealed class MemberTable
     /// <param name="change">
     /// 1 for an added member, -1 for a removed member. A changed member is counted with both.
     /// </param>
-    private void CountIn(Member member, int change)
+    private void CountIn(SwimMember member, int change)
     {
         _sentBitUses[member.SentBitNumber] += change;
         RecordSize += change * (Limits.MemberRecordOverhead + member.Name.Length + member.Meta.Length);

@@ -14,10 +14,10 @@ internal sealed class Suspicion : DeadlineEntry
     private readonly TimeSpan _max;
     private readonly TimeSpan _noticeTime;
     private Instant _start;
-    private LagAllowance _allowance;
+    private LagExtension _allowance;
 
     public Suspicion(
-        Member member, ReadOnlySpan<byte> from, int nodeCount, SwimOptions options, Lag lag, Instant now)
+        SwimMember member, ReadOnlySpan<byte> from, int nodeCount, SwimOptions options, LocalLag lag, Instant now)
     {
         Member = member;
         _confirmationCountMax = ConfirmationsExpected(options.SuspicionMultiplier, nodeCount);
@@ -26,11 +26,11 @@ internal sealed class Suspicion : DeadlineEntry
         _noticeTime = options.WatchesNeighbour ? options.ProbeTimeout : TimeSpan.Zero;
         NoticeEnd = _noticeTime > TimeSpan.Zero ? null : now;
         _start = now;
-        _allowance = new LagAllowance(lag, _max);
+        _allowance = new LagExtension(lag, _max);
         _accusers.Add(ByteString.Copy(from));
     }
 
-    public Member Member { get; }
+    public SwimMember Member { get; }
 
     public int ConfirmationCount => _accusers.Count - 1;
 

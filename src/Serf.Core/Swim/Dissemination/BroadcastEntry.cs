@@ -18,20 +18,20 @@ internal sealed class BroadcastEntry : IResettable
     public long Id { get; private set; }
 
     /// <summary>Called once at the end of the message; null for none.</summary>
-    public Action<bool>? Ended { get; set; }
+    public Action<bool>? OnCompleted { get; set; }
 
     public ByteString Name { get; private set; }
 
-    /// <summary>Eager gossip: the <see cref="Member.SentBit"/>s of members that have it.</summary>
+    /// <summary>Eager gossip: the <see cref="SwimMember.SentBit"/>s of members that have it.</summary>
     public ulong SentTo { get; set; }
 
     /// <summary>
-    /// Eager gossip: the <see cref="Member.SentBit"/>s of the members that this node sends to first;
+    /// Eager gossip: the <see cref="SwimMember.SentBit"/>s of the members that this node sends to first;
     /// <see cref="EagerRing.Anyone"/> if they are drawn.
     /// </summary>
-    public ulong Duty { get; set; }
+    public ulong FirstHop { get; set; }
 
-    /// <summary>Eager gossip: the <see cref="Member.RingPosition"/> of the last <see cref="Neighbour"/> that
+    /// <summary>Eager gossip: the <see cref="SwimMember.RingPosition"/> of the last <see cref="EagerNeighbour"/> that
     /// was sent the message.</summary>
     public ulong NeighbourPlace { get; set; }
 
@@ -49,7 +49,7 @@ internal sealed class BroadcastEntry : IResettable
 
     public ReadOnlySpan<byte> Message => _bytes.AsSpan(0, Length);
 
-    public void Set(ReadOnlySpan<byte> message, ByteString name, Action<bool>? ended, long id)
+    public void Set(ReadOnlySpan<byte> message, ByteString name, Action<bool>? onCompleted, long id)
     {
         if (_bytes.Length < message.Length)
         {
@@ -60,10 +60,10 @@ internal sealed class BroadcastEntry : IResettable
         Transmissions = 0;
         Length = message.Length;
         Id = id;
-        Ended = ended;
+        OnCompleted = onCompleted;
         Name = name;
         SentTo = 0;
-        Duty = EagerRing.Anyone;
+        FirstHop = EagerRing.Anyone;
         NeighbourPlace = 0;
         Stage = 0;
         Due = default;
@@ -100,10 +100,10 @@ internal sealed class BroadcastEntries
         && _names.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out BroadcastEntry? entry)
             ? entry : null;
 
-    public BroadcastEntry Create(ReadOnlySpan<byte> message, ByteString name, Action<bool>? ended)
+    public BroadcastEntry Create(ReadOnlySpan<byte> message, ByteString name, Action<bool>? onCompleted)
     {
         BroadcastEntry entry = _pool.Get();
-        entry.Set(message, name, ended, ++_lastId);
+        entry.Set(message, name, onCompleted, ++_lastId);
         if (!name.IsEmpty)
         {
             _names[name] = entry;
@@ -116,9 +116,9 @@ internal sealed class BroadcastEntries
     /// <param name="transmitted">As for <see cref="GossipQueue.Add"/>.</param>
     public static void Report(BroadcastEntry entry, bool transmitted)
     {
-        Action<bool>? ended = entry.Ended;
-        entry.Ended = null;
-        ended?.Invoke(transmitted);
+        Action<bool>? onCompleted = entry.OnCompleted;
+        entry.OnCompleted = null;
+        onCompleted?.Invoke(transmitted);
     }
 
     /// <summary>The message has left the queue.</summary>

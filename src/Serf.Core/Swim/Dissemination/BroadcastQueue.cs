@@ -10,7 +10,7 @@ public sealed class BroadcastQueue
 {
     // The first message is stored last. New messages are then near the end, so inserting them moves few
     // entries.
-    private readonly BroadcastLine _line = new();
+    private readonly BroadcastList _line = new();
     private readonly List<BroadcastEntry> _taken = [];
     private readonly BroadcastEntries _entries = new();
     private readonly int _sizeMax;
@@ -52,9 +52,9 @@ public sealed class BroadcastQueue
     }
 
     /// <summary>As <see cref="GossipQueue.Add"/>.</summary>
-    public void Add(ReadOnlySpan<byte> message, ByteString name = default, Action<bool>? ended = null)
+    public void Add(ReadOnlySpan<byte> message, ByteString name = default, Action<bool>? onCompleted = null)
     {
-        if (message.Length > _sizeMax && ended is null)
+        if (message.Length > _sizeMax && onCompleted is null)
         {
             DroppedCount++;
             return;
@@ -71,7 +71,7 @@ public sealed class BroadcastQueue
             RemoveAt(0);
         }
 
-        Insert(_entries.Create(message, name, ended));
+        Insert(_entries.Create(message, name, onCompleted));
     }
 
     /// <summary>Takes messages while (length + overhead) fits into the rest of <paramref

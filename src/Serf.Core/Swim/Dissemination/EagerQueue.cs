@@ -18,10 +18,10 @@ internal sealed class EagerQueue
     // The message then spreads without them.
     private const int EchoCountMax = 2;
 
-    private readonly BroadcastLine[] _lines = [new(), new(), new(), new()];
+    private readonly BroadcastList[] _lines = [new(), new(), new(), new()];
 
     // Messages that this node must send to certain members first.
-    private readonly BroadcastLine _owed = new();
+    private readonly BroadcastList _unsent = new();
     private readonly BroadcastEntries _entries = new();
     private readonly int _countMax;
     private readonly int _sizeMax;
@@ -55,7 +55,7 @@ internal sealed class EagerQueue
     public bool IsFullOfUnsent => UnsentCount >= _countMax;
 
     /// <summary>Some messages wait for members that this node must send to first.</summary>
-    public bool HasOwed => _owed.Count > 0;
+    public bool HasUnsent => _unsent.Count > 0;
 
     /// <summary>When another message is next due; <see cref="Instant.Never"/> for none.</summary>
     public Instant Due
@@ -63,7 +63,7 @@ internal sealed class EagerQueue
         get
         {
             Instant due = Instant.Never;
-            foreach (BroadcastLine line in _lines)
+            foreach (BroadcastList line in _lines)
             {
                 due = line.Count > 0 ? Instant.Min(due, line[0].Due) : due;
             }
@@ -72,26 +72,26 @@ internal sealed class EagerQueue
         }
     }
 
-    private int UnsentCount => _lines[0].Count + _owed.Count;
+    private int UnsentCount => _lines[0].Count + _unsent.Count;
 
     // The first round has one line.
     private int LastStage => _isFirstRound ? 0 : TickStage;
 
     /// <summary>Adds a message.</summary>
-    /// <param name="ended">Called when the eager rounds of the message are over.</param>
-    /// <param name="sentTo">The <see cref="Member.SentBit"/>s of members that have it.</param>
-    /// <param name="duty">
+    /// <param name="onCompleted">Called when the eager rounds of the message are over.</param>
+    /// <param name="sentTo">The <see cref="SwimMember.SentBit"/>s of members that have it.</param>
+    /// <param name="firstHop">
     /// The bits of the members that this node sends to first. If there are none, the message waits for its
     /// repetition.
     /// </param>
     public void Add(
-        ReadOnlySpan<byte> message, ByteString name, Action<bool>? ended, ulong sentTo,
-        ulong duty = EagerRing.Anyone, Instant now = default)
+        ReadOnlySpan<byte> message, ByteString name, Action<bool>? onCompleted, ulong sentTo,
+        ulong firstHop = EagerRing.Anyone, Instant now = default)
     {
         if (message.Length > _sizeMax)
         {
             DroppedCount++;
-            ended?.Invoke(false);
+            onCompleted?.Invoke(false);
             return;
         }
 
@@ -101,9 +101,9 @@ internal sealed class EagerQueue
             {
                 // The new message takes the place of the older message, which no member has received.
                 BroadcastEntries.Report(older, transmitted: false);
-                older.Set(message, name, ended, older.Id);
+                older.Set(message, name, onCompleted, older.Id);
                 older.SentTo = sentTo;
-                older.Duty = duty;
+                older.FirstHop = firstHop;
                 return;
             }
 
@@ -116,14 +116,14 @@ internal sealed class EagerQueue
             Drop();
         }
 
-        BroadcastEntry entry = _entries.Create(message, name, ended);
+        BroadcastEntry entry = _entries.Create(message, name, onCompleted);
         entry.SentTo = sentTo;
-        entry.Duty = duty;
-        if (duty == 0)
+        entry.FirstHop = firstHop;
+        if (firstHop == 0)
         {
             entry.Stage = 1;
-            entry.Duty = EagerRing.Anyone;
-            entry.Due = now + EagerRound.SecondPause;
+            entry.FirstHop = EagerRing.Anyone;
+            entry.Due = now + EagerRound.SecondDelay;
         }
 
         LineOf(entry).Add(entry);
@@ -140,8 +140,8 @@ internal sealed class EagerQueue
         }
     }
 
-    /// <inheritdoc cref="GossipQueue.NoteEcho"/>
-    public void NoteEcho(ReadOnlySpan<byte> message, ReadOnlySpan<byte> name)
+    /// <inheritdoc cref="GossipQueue.RecordEcho"/>
+    public void RecordEcho(ReadOnlySpan<byte> message, ReadOnlySpan<byte> name)
     {
         if (!name.IsEmpty)
         {
@@ -156,7 +156,7 @@ internal sealed class EagerQueue
 
         for (int stage = 1; stage <= TickStage; stage++)
         {
-            BroadcastLine line = _lines[stage];
+            BroadcastList line = _lines[stage];
             for (int index = 0; index < line.Count; index++)
             {
                 if (line[index].Message.SequenceEqual(message))
@@ -173,7 +173,7 @@ internal sealed class EagerQueue
     {
         for (int stage = 1; stage <= TickStage; stage++)
         {
-            BroadcastLine line = _lines[stage];
+            BroadcastList line = _lines[stage];
             int kept = 0;
             for (int index = 0; index < line.Count; index++)
             {
@@ -196,7 +196,7 @@ internal sealed class EagerQueue
     /// <summary>The first message that is due; null for none.</summary>
     public BroadcastEntry? FirstDue(Instant now)
     {
-        foreach (BroadcastLine line in _lines)
+        foreach (BroadcastList line in _lines)
         {
             if (line.Count > 0 && line[0].Due <= now)
             {
@@ -208,18 +208,18 @@ internal sealed class EagerQueue
     }
 
     /// <returns>
-    /// The <see cref="Member.SentBit"/>s of the members in <paramref name="ready"/> that this node owes a
+    /// The <see cref="SwimMember.SentBit"/>s of the members in <paramref name="ready"/> that this node owes a
     /// first transmission of the earliest message that any of them lacks; 0 for none.
     /// </returns>
-    public ulong FirstOwed(ulong ready)
+    public ulong FirstUnsent(ulong ready)
     {
-        ulong owed = 0;
-        for (int index = 0; owed == 0 && index < _owed.Count; index++)
+        ulong unsent = 0;
+        for (int index = 0; unsent == 0 && index < _unsent.Count; index++)
         {
-            owed = _owed[index].Duty & ~_owed[index].SentTo & ready;
+            unsent = _unsent[index].FirstHop & ~_unsent[index].SentTo & ready;
         }
 
-        return owed;
+        return unsent;
     }
 
     /// <param name="isFirst">
@@ -251,7 +251,7 @@ internal sealed class EagerQueue
         int count = 0;
         for (int stage = 0; stage <= LastStage; stage++)
         {
-            BroadcastLine line = LineAt(stage);
+            BroadcastList line = LineAt(stage);
             ref int cursor = ref _cursors[stage];
             int transmitLimit = _isFirstRound ? int.MaxValue
                 : stage == TickStage ? _round.TransmitLimit : _round.EagerLimit;
@@ -259,7 +259,7 @@ internal sealed class EagerQueue
             {
                 BroadcastEntry entry = line[cursor];
                 ulong sentTo = _round.SentTo(entry);
-                bool hasIt = ((sentTo | ~entry.Duty) & target.SentBits) != 0
+                bool hasIt = ((sentTo | ~entry.FirstHop) & target.SentBits) != 0
                     && (target.NeighbourPlace == 0 || target.NeighbourPlace == entry.NeighbourPlace);
                 if (hasIt || entry.Transmissions >= transmitLimit)
                 {
@@ -290,7 +290,7 @@ internal sealed class EagerQueue
     /// messages move on to their repetitions, unless they wait for a member.
     /// </summary>
     /// <param name="living">
-    /// The <see cref="Member.SentBit"/>s of living members. A message that has not been sent yet waits for
+    /// The <see cref="SwimMember.SentBit"/>s of living members. A message that has not been sent yet waits for
     /// any of them.
     /// </param>
     /// <param name="awaited">The bits of the members that every message waits for.</param>
@@ -301,13 +301,13 @@ internal sealed class EagerQueue
         // The last stage comes first, so that no message moves twice.
         for (int stage = LastStage; stage >= 0; stage--)
         {
-            BroadcastLine line = LineAt(stage);
+            BroadcastList line = LineAt(stage);
             int end = _isFirstRound ? line.Count : _reached[stage];
             int kept = 0;
             for (int index = 0; index < end; index++)
             {
                 BroadcastEntry entry = line[index];
-                ulong missing = entry.Duty & ~entry.SentTo & (entry.Transmissions == 0 ? living : awaited);
+                ulong missing = entry.FirstHop & ~entry.SentTo & (entry.Transmissions == 0 ? living : awaited);
                 if (_isFirstRound ? missing != 0 : !MovesOn(entry))
                 {
                     line[kept++] = entry;
@@ -344,10 +344,10 @@ internal sealed class EagerQueue
         DroppedCount = dropped;
     }
 
-    private BroadcastLine LineOf(BroadcastEntry entry) =>
-        entry.Stage == 0 && entry.Duty != EagerRing.Anyone ? _owed : _lines[entry.Stage];
+    private BroadcastList LineOf(BroadcastEntry entry) =>
+        entry.Stage == 0 && entry.FirstHop != EagerRing.Anyone ? _unsent : _lines[entry.Stage];
 
-    private BroadcastLine LineAt(int stage) => _isFirstRound ? _owed : _lines[stage];
+    private BroadcastList LineAt(int stage) => _isFirstRound ? _unsent : _lines[stage];
 
     // The limits fall when members go, or when members that wait for ticks join.
     private bool MovesOn(BroadcastEntry entry) => entry.IsSent || entry.Transmissions >= _round.TransmitLimit
@@ -358,7 +358,7 @@ internal sealed class EagerQueue
         bool isEagerOver = entry.Transmissions >= _round.EagerLimit;
         bool isOver = entry.Transmissions >= _round.TransmitLimit;
         entry.IsSent = false;
-        entry.Duty = EagerRing.Anyone;
+        entry.FirstHop = EagerRing.Anyone;
         entry.Stage = isEagerOver ? TickStage : Math.Min(entry.Stage + 1, TickStage);
         if (isOver || entry.Stage == TickStage)
         {
@@ -396,7 +396,7 @@ internal sealed class EagerQueue
             stage--;
         }
 
-        BroadcastLine line = _lines[stage].Count > 0 ? _lines[stage] : _owed;
+        BroadcastList line = _lines[stage].Count > 0 ? _lines[stage] : _unsent;
         BroadcastEntry entry = line[0];
         bool wasSent = entry.Transmissions > 0 || stage > 0;
         DroppedCount += wasSent ? 0 : 1;

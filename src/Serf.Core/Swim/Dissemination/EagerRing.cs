@@ -23,14 +23,14 @@ internal sealed class EagerRing
     // quickest way for a single event. In a larger ring, many events would take too much of that node's rate.
     private const int WholeStretchMax = 32;
 
-    private static readonly Comparer<Member> ByName = Comparer<Member>.Create(
+    private static readonly Comparer<SwimMember> _byName = Comparer<SwimMember>.Create(
         static (left, right) => left.Name.Span.SequenceCompareTo(right.Name.Span));
 
-    private readonly List<Member> _ring = [];
+    private readonly List<SwimMember> _ring = [];
 
     // By the SentBitNumber of the member that the message came from.
-    private readonly ulong[] _duties = new ulong[MemberTable.SentBitCount];
-    private ulong _ownDuty;
+    private readonly ulong[] _firstHops = new ulong[MemberTable.SentBitCount];
+    private ulong _ownFirstHop;
     private long _version = -1;
     private int _self;
 
@@ -39,13 +39,13 @@ internal sealed class EagerRing
         _ring.Count < 2 ? 0 : 32 - BitOperations.LeadingZeroCount((uint)_ring.Count - 1);
 
     /// <summary>This node and all living eager members, or empty in a large cluster.</summary>
-    public List<Member> Members => _ring;
+    public List<SwimMember> Members => _ring;
 
-    /// <summary>The <see cref="Member.SentBit"/>s of all members but this node.</summary>
+    /// <summary>The <see cref="SwimMember.SentBit"/>s of all members but this node.</summary>
     public ulong Others { get; private set; }
 
     /// <summary>Builds the ring again if members have changed.</summary>
-    public void Update(MemberTable members, Member self)
+    public void Update(MemberTable members, SwimMember self)
     {
         if (_version == members.Version)
         {
@@ -62,35 +62,35 @@ internal sealed class EagerRing
 
         for (int index = 0; index < members.Count; index++)
         {
-            Member member = members[index];
+            SwimMember member = members[index];
             if (ReferenceEquals(member, self) || (member.IsEager && !member.IsGone))
             {
                 _ring.Add(member);
             }
         }
 
-        _ring.Sort(ByName);
+        _ring.Sort(_byName);
         _self = _ring.IndexOf(self);
-        AssignDuties();
+        AssignFirstHops();
     }
 
     /// <summary>
-    /// The <see cref="Member.SentBit"/>s of the members that this node sends an event or a query to first.
+    /// The <see cref="SwimMember.SentBit"/>s of the members that this node sends an event or a query to first.
     /// </summary>
     /// <param name="source">The bit of the member that it came from; 0 for none.</param>
-    public ulong DutyAfter(ulong source) =>
-        _ring.Count < 2 ? Anyone : source == 0 ? _ownDuty : _duties[BitOperations.TrailingZeroCount(source)];
+    public ulong FirstHopAfter(ulong source) =>
+        _ring.Count < 2 ? Anyone : source == 0 ? _ownFirstHop : _firstHops[BitOperations.TrailingZeroCount(source)];
 
     /// <summary>Adds the members that are not in <paramref name="sentTo"/>, the farthest first, until there
     /// are <paramref name="count"/>.</summary>
-    public void Pick(int count, ulong sentTo, List<Member> picked)
+    public void Pick(int count, ulong sentTo, List<SwimMember> picked)
     {
         // Rounded up, so that the last one is always the next member.
         int distance = _ring.Count;
         for (int finger = 0; finger < FingerCount && picked.Count < count; finger++)
         {
             distance = (distance + 1) / 2;
-            Member member = _ring[(_self + distance) % _ring.Count];
+            SwimMember member = _ring[(_self + distance) % _ring.Count];
             if ((member.SentBit & sentTo) == 0)
             {
                 picked.Add(member);
@@ -98,22 +98,22 @@ internal sealed class EagerRing
         }
     }
 
-    private void AssignDuties()
+    private void AssignFirstHops()
     {
         int count = _ring.Count;
         int stretch = count <= WholeStretchMax ? count : (int)Math.Ceiling(Math.Sqrt(count));
         ulong near = BitsAt(1, 1, Math.Min(stretch, count));
-        _ownDuty = near | BitsAt(stretch, stretch, count);
+        _ownFirstHop = near | BitsAt(stretch, stretch, count);
         Others = BitsAt(1, 1, count);
 
         // A member outside the ring has not sent the message to any other member.
-        Array.Fill(_duties, _ownDuty);
+        Array.Fill(_firstHops, _ownFirstHop);
         for (int distance = 1; distance < count; distance++)
         {
-            Member source = _ring[(_self + count - distance) % count];
-            _duties[source.SentBitNumber] = distance < stretch ? 0
+            SwimMember source = _ring[(_self + count - distance) % count];
+            _firstHops[source.SentBitNumber] = distance < stretch ? 0
                 : distance % stretch == 0 ? BitsAt(1, 1, Math.Min(stretch, count - distance))
-                : _ownDuty & ~source.SentBit;
+                : _ownFirstHop & ~source.SentBit;
         }
     }
 

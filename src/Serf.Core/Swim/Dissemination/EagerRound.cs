@@ -5,7 +5,7 @@ namespace Serf.Swim;
 
 /// <summary>The rules for all messages of one round of eager gossip.</summary>
 /// <param name="Horizon">Messages that are due by then take part.</param>
-/// <param name="Everybody">The <see cref="Member.SentBit"/>s of all members that can be sent something. Once
+/// <param name="Everybody">The <see cref="SwimMember.SentBit"/>s of all members that can be sent something. Once
 /// a message was sent to all of them, it may be sent to any of them again.</param>
 /// <param name="TransmitLimit">How often a message is sent in total.</param>
 /// <param name="EagerLimit">How many of these transmissions come before the ticks.</param>
@@ -19,9 +19,9 @@ internal readonly record struct EagerRound(
     /// <summary>
     /// The time until a message is sent again, to members that this node has not sent it to.
     /// </summary>
-    public static readonly TimeSpan SecondPause = TimeSpan.FromMilliseconds(10);
+    public static readonly TimeSpan SecondDelay = TimeSpan.FromMilliseconds(10);
 
-    private static readonly TimeSpan ThirdPause = TimeSpan.FromMilliseconds(40);
+    private static readonly TimeSpan _thirdDelay = TimeSpan.FromMilliseconds(40);
 
     /// <summary>
     /// The members that have the message, or none if it starts over because all members have it.
@@ -31,8 +31,8 @@ internal readonly record struct EagerRound(
     /// <summary>When a message that enters the stage is due.</summary>
     public Instant DueAt(int stage) => stage switch
     {
-        1 => Now + SecondPause,
-        2 => Now + ThirdPause,
+        1 => Now + SecondDelay,
+        2 => Now + _thirdDelay,
         _ => TickAt,
     };
 }

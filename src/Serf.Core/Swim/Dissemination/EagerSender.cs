@@ -11,26 +11,27 @@ namespace Serf.Swim;
 /// </summary>
 /// <param name="pace">Decides how long messages are gathered; null for those that never wait.</param>
 internal sealed class EagerSender(
-    SwimContext node, Audience audience, Neighbour neighbour, GossipRates rates, List<GossipQueue> queues,
-    NewsPace? pace)
+    SwimContext node, GossipPeerSet gossipPeers, EagerNeighbour neighbour, GossipRateLimiter rates,
+    List<GossipQueue> queues,
+    GossipBatchDelay? pace)
     : SwimPart(node)
 {
-    private static readonly TimeSpan RoundInterval = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan _roundInterval = TimeSpan.FromMilliseconds(1);
 
     // Repetitions that are later than this wait once more, for their lateness times the factor.
-    private static readonly TimeSpan LatenessMin = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan _latenessMin = TimeSpan.FromMilliseconds(5);
     private const int PostponeFactor = 4;
 
-    private readonly List<Member> _picked = [];
+    private readonly List<SwimMember> _picked = [];
 
     // The member that packets are being sent to.
-    private readonly List<Member> _target = [];
+    private readonly List<SwimMember> _target = [];
     private bool _isPostponed;
     private Instant _nextAt;
 
     // Until then no member can take any of the waiting messages, unless Audience.ReadyVersion has changed.
-    private Instant _pauseEnd;
-    private long _pauseVersion;
+    private Instant _delayEnd;
+    private long _delayVersion;
 
     // The deadline as it was after the last round. The node lags if the next round comes later.
     private Instant _wakeAt = Instant.Never;
@@ -45,13 +46,13 @@ internal sealed class EagerSender(
                 due = queue.IsEmpty ? due : Instant.Min(due, queue.Eager.Due);
             }
 
-            return due == Instant.Never || !audience.HasEager || audience.FirstTick == Instant.Never
+            return due == Instant.Never || !gossipPeers.HasEager || gossipPeers.FirstTick == Instant.Never
                 ? Instant.Never
-                : Instant.Max(due, Instant.Max(_nextAt, PauseEnd));
+                : Instant.Max(due, Instant.Max(_nextAt, DelayEnd));
         }
     }
 
-    private Instant PauseEnd => _pauseVersion == audience.ReadyVersion ? _pauseEnd : default;
+    private Instant DelayEnd => _delayVersion == gossipPeers.ReadyVersion ? _delayEnd : default;
 
     public override void Advance(Instant now)
     {
@@ -60,14 +61,14 @@ internal sealed class EagerSender(
         TimeSpan lateness = now > _wakeAt ? now - _wakeAt : TimeSpan.Zero;
         lateness = lateness < Node.Options.GossipInterval ? lateness : Node.Options.GossipInterval;
         pace?.Lose(lateness);
-        if (lateness > LatenessMin || pace?.IsBusy(now) == true)
+        if (lateness > _latenessMin || pace?.IsBusy(now) == true)
         {
             // Each packet costs CPU time that other processes are waiting for. State exchanges deliver any
             // news that a member misses.
             queues.ForEach(static queue => queue.Eager.DropEchoed());
         }
 
-        if (lateness > LatenessMin && !_isPostponed && FirstDue(now) is { Stage: > 0 })
+        if (lateness > _latenessMin && !_isPostponed && FirstDue(now) is { Stage: > 0 })
         {
             // New messages go first, and repetitions follow later.
             _isPostponed = true;
@@ -90,7 +91,7 @@ internal sealed class EagerSender(
     /// <param name="horizon">Messages that are due by then take part.</param>
     private void Run(Instant now, Instant horizon)
     {
-        _nextAt = now + RoundInterval;
+        _nextAt = now + _roundInterval;
         BroadcastEntry? first = FirstDue(horizon);
         if (first is null)
         {
@@ -122,13 +123,13 @@ internal sealed class EagerSender(
         {
             // The members that lack the first message cannot accept more for a while. Other members need not
             // wait for them.
-            Instant pauseEnd = rates.FirstFree(_picked, now + Node.Options.GossipInterval, Member.LongAgo);
-            ulong full = GossipRates.SentBitsOf(_picked);
+            Instant delayEnd = rates.FirstFree(_picked, now + Node.Options.GossipInterval, SwimMember.LongAgo);
+            ulong full = GossipRateLimiter.SentBitsOf(_picked);
             _picked.Clear();
             PickEager(full, stage: 1, now);
             sent = SendToPicked(room, now);
-            _pauseEnd = sent == 0 ? rates.FirstFree(_picked, pauseEnd, now) : default;
-            _pauseVersion = audience.ReadyVersion;
+            _delayEnd = sent == 0 ? rates.FirstFree(_picked, delayEnd, now) : default;
+            _delayVersion = gossipPeers.ReadyVersion;
         }
 
         rates.Spend(sent, now);
@@ -154,7 +155,7 @@ internal sealed class EagerSender(
     }
 
     /// <summary>Picks the members that the message is sent to.</summary>
-    /// <returns>The <see cref="Member.SentBit"/>s of all members that can be sent something.</returns>
+    /// <returns>The <see cref="SwimMember.SentBit"/>s of all members that can be sent something.</returns>
     private ulong PickFor(BroadcastEntry message, Instant now)
     {
         _picked.Clear();
@@ -175,7 +176,7 @@ internal sealed class EagerSender(
 
         // In a large cluster the picked members represent all members. Otherwise a message that all members
         // have would never be sent again.
-        return Node.Members.IsEagerCrowd ? GossipRates.SentBitsOf(_picked) : everybody;
+        return Node.Members.IsLargeEagerCluster ? GossipRateLimiter.SentBitsOf(_picked) : everybody;
     }
 
     private ulong PickEager(ulong sentTo, int stage, Instant now)
@@ -183,19 +184,19 @@ internal sealed class EagerSender(
         int count = Node.Options.GossipNodes;
         if (stage == 0)
         {
-            EagerRing ring = audience.Ring;
+            EagerRing ring = gossipPeers.Ring;
             count = Math.Max(count, ring.FingerCount);
             ring.Pick(count, sentTo, _picked);
         }
 
-        sentTo |= GossipRates.SentBitsOf(_picked);
+        sentTo |= GossipRateLimiter.SentBitsOf(_picked);
         PickRule rule = stage < EagerQueue.TickStage ? PickRule.Eager : PickRule.EagerOrDead;
-        return Node.Draws.PickEager(count, sentTo, rule, now, _picked);
+        return Node.Sampler.PickEager(count, sentTo, rule, now, _picked);
     }
 
     private void BeginRound(Instant now, Instant horizon, ulong everybody)
     {
-        int limit = audience.EagerTransmitLimit;
+        int limit = gossipPeers.EagerTransmitLimit;
         if (Node.Members.Count > MemberTable.SentBitCount && pace is not null && pace.IsBusy(now))
         {
             // New messages need the room more than the repetitions of other messages. A smaller cluster has
@@ -203,7 +204,7 @@ internal sealed class EagerSender(
             limit = (limit + 1) / 2;
         }
 
-        EagerRound round = audience.RoundAt(now, horizon, everybody, limit);
+        EagerRound round = gossipPeers.RoundAt(now, horizon, everybody, limit);
         foreach (GossipQueue queue in queues)
         {
             queue.Eager.BeginRound(round);
@@ -214,7 +215,7 @@ internal sealed class EagerSender(
     private int SendToPicked(long packetCountMax, Instant now)
     {
         int sent = 0;
-        foreach (Member target in _picked)
+        foreach (SwimMember target in _picked)
         {
             queues.ForEach(static queue => queue.Eager.BeginTarget());
             ulong neighbourPlace = ReferenceEquals(target, neighbour.Member) ? target.RingPosition : 0;

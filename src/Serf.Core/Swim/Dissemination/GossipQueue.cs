@@ -10,16 +10,16 @@ namespace Serf.Swim;
 public sealed class GossipQueue
 {
     private readonly SwimContext _node;
-    private readonly Audience _audience;
-    private readonly bool _isNews;
+    private readonly GossipPeerSet _gossipPeers;
+    private readonly bool _isNew;
     private bool _mayHold;
 
     internal GossipQueue(
-        SwimContext node, Audience audience, int countMax, int sizeMax, bool isNews, int repeatCountMax)
+        SwimContext node, GossipPeerSet gossipPeers, int countMax, int sizeMax, bool isNew, int repeatCountMax)
     {
         _node = node;
-        _audience = audience;
-        _isNews = isNews;
+        _gossipPeers = gossipPeers;
+        _isNew = isNew;
         Eager = new EagerQueue(countMax, sizeMax) { RepeatCountMax = repeatCountMax };
         Others = new BroadcastQueue(countMax, sizeMax);
     }
@@ -39,7 +39,7 @@ public sealed class GossipQueue
     public long DroppedCount => Math.Max(Eager.DroppedCount, Others.DroppedCount);
 
     /// <summary>The next message would push out another that no member has received yet.</summary>
-    public bool IsFullOfUnsent => _audience.HasEager ? Eager.IsFullOfUnsent : Others.IsFullOfUnsent;
+    public bool IsFullOfUnsent => _gossipPeers.HasEager ? Eager.IsFullOfUnsent : Others.IsFullOfUnsent;
 
     internal EagerQueue Eager { get; }
 
@@ -47,28 +47,28 @@ public sealed class GossipQueue
 
     /// <param name="message">Copied.</param>
     /// <param name="name">A queued message of the same name is replaced; empty for none.</param>
-    /// <param name="ended">
+    /// <param name="onCompleted">
     /// Called with true at the end if the message was sent often enough, and false if it was replaced or
     /// dropped. It is called in the middle of work, and must not call the node.
     /// </param>
-    public void Add(ReadOnlySpan<byte> message, ByteString name = default, Action<bool>? ended = null)
+    public void Add(ReadOnlySpan<byte> message, ByteString name = default, Action<bool>? onCompleted = null)
     {
         _mayHold = true;
 
         // The end of a message depends on the slower members, but not on dead ones.
-        bool isAlone = !_audience.HasLiveEager && !_audience.HasLiveOthers;
-        bool isEagerAwaited = _audience.HasLiveEager && !_audience.HasLiveOthers;
-        if (_audience.HasEager || _audience.ExpectsEager || (isAlone && _node.Options.EagerGossip))
+        bool isAlone = !_gossipPeers.HasLiveEager && !_gossipPeers.HasLiveOthers;
+        bool isEagerAwaited = _gossipPeers.HasLiveEager && !_gossipPeers.HasLiveOthers;
+        if (_gossipPeers.HasEager || _gossipPeers.ExpectsEager || (isAlone && _node.Options.EagerGossip))
         {
-            _audience.ReadyVersion++;
+            _gossipPeers.ReadyVersion++;
             ulong source = _node.Packet.SourceBit;
-            ulong duty = _isNews ? EagerRing.Anyone : _audience.Ring.DutyAfter(source);
-            Eager.Add(message, name, isEagerAwaited ? ended : null, source, duty, _node.Now);
+            ulong firstHop = _isNew ? EagerRing.Anyone : _gossipPeers.Ring.FirstHopAfter(source);
+            Eager.Add(message, name, isEagerAwaited ? onCompleted : null, source, firstHop, _node.Now);
         }
 
-        if (_audience.HasOthers || _audience.ExpectsOthers || isAlone)
+        if (_gossipPeers.HasOthers || _gossipPeers.ExpectsOthers || isAlone)
         {
-            Others.Add(message, name, isEagerAwaited ? null : ended);
+            Others.Add(message, name, isEagerAwaited ? null : onCompleted);
         }
     }
 
@@ -80,11 +80,11 @@ public sealed class GossipQueue
     /// <param name="message">Empty if the caller knows that the waiting message of the name is the
     /// same.</param>
     /// <param name="name">The name with which the message was added.</param>
-    public void NoteEcho(ReadOnlySpan<byte> message, ReadOnlySpan<byte> name = default)
+    public void RecordEcho(ReadOnlySpan<byte> message, ReadOnlySpan<byte> name = default)
     {
-        if (_node.Members.IsEagerCrowd)
+        if (_node.Members.IsLargeEagerCluster)
         {
-            Eager.NoteEcho(message, name);
+            Eager.RecordEcho(message, name);
         }
     }
 
@@ -94,7 +94,7 @@ public sealed class GossipQueue
     public int Take(GossipTarget target, int overhead, int limit, int partCountMax, IBroadcastSink sink) =>
         target.IsEager
             ? Eager.Take(target, overhead, limit, partCountMax, sink)
-            : Others.Take(overhead, limit, partCountMax, _audience.TransmitLimit, sink);
+            : Others.Take(overhead, limit, partCountMax, _gossipPeers.TransmitLimit, sink);
 
     /// <summary>Drops the oldest messages until <paramref name="countMax"/> remain.</summary>
     public void Prune(int countMax)

@@ -1,10 +1,10 @@
 namespace Serf.Swim;
 
 /// <summary>The members that the packet being filled is for.</summary>
-/// <param name="SentBits">The <see cref="Member.SentBit"/>s of one or more eager members. By default 0, for
+/// <param name="SentBits">The <see cref="SwimMember.SentBit"/>s of one or more eager members. By default 0, for
 /// any other member: it gets what the original would send.</param>
-/// <param name="NeighbourPlace">The <see cref="Member.RingPosition"/> if the member is this node's <see
-/// cref="Neighbour"/>, and else 0.</param>
+/// <param name="NeighbourPlace">The <see cref="SwimMember.RingPosition"/> if the member is this node's <see
+/// cref="EagerNeighbour"/>, and else 0.</param>
 public readonly record struct GossipTarget(ulong SentBits, ulong NeighbourPlace = 0)
 {
     public bool IsEager => SentBits != 0;

@@ -7,7 +7,8 @@ namespace Serf.Swim;
 /// <summary>Merges the state of another node
 /// (<c>docs/protocol/membership.md#merging-a-received-state</c>).</summary>
 internal sealed class StateMerge(
-    SwimContext node, Audience audience, AliveClaims claims, Accusations accusations, Moves moves)
+    SwimContext node, GossipPeerSet gossipPeers, AliveClaimHandler claims, FailureClaimHandler failureClaims,
+    LocalAddressChange moves)
 {
     public const string Undecodable = "failed to decode the message";
 
@@ -18,41 +19,41 @@ internal sealed class StateMerge(
     public string? Merge(ReadOnlySpan<byte> state, SwimStream stream, bool isJoin, Instant now)
     {
         MsgpackReader reader = new(state);
-        if (WireCodec.TryRead(ref reader, out PushPullHeader header) != ReadStatus.Ok)
+        if (WireCodec.Read(ref reader, out PushPullHeader header) != ReadStatus.Ok)
         {
             return Undecodable;
         }
 
         // Two compared states without a difference have no versions to check.
         bool isEmpty = stream.IsCompared && header.NodeCount == 0;
-        string? fault = isEmpty ? null : FindFault(reader, header.NodeCount, isJoin);
-        for (long index = 0; index < header.NodeCount && fault is null; index++)
+        string? error = isEmpty ? null : FindError(reader, header.NodeCount, isJoin);
+        for (long index = 0; index < header.NodeCount && error is null; index++)
         {
             NodeRecord record = Next(ref reader);
-            moves.NoteOldRecord(record, stream.Peer, now);
+            moves.RecordOldRecord(record, stream.Peer, now);
             Merge(record, stream.IsAccepted ? default : stream.Peer, now);
         }
 
-        audience.ExpectsEager = false;
-        audience.ExpectsOthers = false;
-        if (fault is null && header.UserStateSize > 0 && header.UserStateSize <= reader.Remaining.Length)
+        gossipPeers.ExpectsEager = false;
+        gossipPeers.ExpectsOthers = false;
+        if (error is null && header.UserStateSize > 0 && header.UserStateSize <= reader.Remaining.Length)
         {
             node.Observer.MergeRemoteState(
                 reader.Remaining[..(int)header.UserStateSize], isJoin, stream.Id, now);
         }
 
-        return fault;
+        return error;
     }
 
     // FindFault has read all records before.
     private static NodeRecord Next(ref MsgpackReader reader)
     {
-        Invariant.Holds(WireCodec.TryRead(ref reader, out NodeRecord record) == ReadStatus.Ok);
+        Invariant.Holds(WireCodec.Read(ref reader, out NodeRecord record) == ReadStatus.Ok);
         return record;
     }
 
-    /// <param name="speaker">The peer if this node has dialled it, or none.</param>
-    private void Merge(in NodeRecord record, in NodeAddress speaker, Instant now)
+    /// <param name="source">The peer if this node has dialled it, or none.</param>
+    private void Merge(in NodeRecord record, in NodeAddress source, Instant now)
     {
         switch (record.State)
         {
@@ -66,17 +67,17 @@ internal sealed class StateMerge(
                     Meta = record.Meta,
                     Versions = record.Versions,
                 };
-                claims.Hear(alive, now, speaker);
+                claims.HandleAlive(alive, now, source);
                 break;
             case (long)MemberState.Left:
                 ReadOnlySpan<byte> name = record.Name;
                 Dead left = new() { Incarnation = record.Incarnation, Node = name, From = name };
-                accusations.Hear(left, now);
+                failureClaims.HandleDead(left, now);
                 break;
             case (long)MemberState.Dead:
             case (long)MemberState.Suspect:
                 // A dead member becomes suspect at first, and has a chance to refute.
-                accusations.Hear(node.Accuse(record.Name, record.Incarnation), now);
+                failureClaims.HandleSuspect(node.Accuse(record.Name, record.Incarnation), now);
                 break;
         }
     }
@@ -86,13 +87,13 @@ internal sealed class StateMerge(
     /// (<c>docs/protocol/membership.md#version-check</c>), and in a join the layer above must agree.
     /// </summary>
     /// <returns>Null, or the reason why the state is refused.</returns>
-    private string? FindFault(MsgpackReader records, long count, bool isJoin)
+    private string? FindError(MsgpackReader records, long count, bool isJoin)
     {
         VersionRange range = VersionRange.Widest;
         MsgpackReader reader = records;
         for (long index = 0; index < count; index++)
         {
-            if (WireCodec.TryRead(ref reader, out NodeRecord record) != ReadStatus.Ok)
+            if (WireCodec.Read(ref reader, out NodeRecord record) != ReadStatus.Ok)
             {
                 return Undecodable;
             }
@@ -104,7 +105,7 @@ internal sealed class StateMerge(
             }
         }
 
-        foreach (Member member in node.Members.List)
+        foreach (SwimMember member in node.Members.List)
         {
             if (member.State == MemberState.Alive)
             {
@@ -112,30 +113,30 @@ internal sealed class StateMerge(
             }
         }
 
-        string? fault = null;
-        for (long index = 0; index < count && fault is null; index++)
+        string? error = null;
+        for (long index = 0; index < count && error is null; index++)
         {
             NodeRecord record = Next(ref records);
             NodeVersions.TryRead(record.Versions, out NodeVersions versions);
-            fault = range.Violation(record.Name, versions) ?? (isJoin ? AskLayerAbove(record) : null);
+            error = range.Violation(record.Name, versions) ?? (isJoin ? AskLayerAbove(record) : null);
             if (record.State == (long)MemberState.Alive && !node.IsSelf(record.Name))
             {
-                bool isEager = node.Options.EagerGossip && EagerMark.IsIn(record.Meta);
-                audience.ExpectsEager |= isEager;
-                audience.ExpectsOthers |= !isEager;
+                bool isEager = node.Options.EagerGossip && EagerFlag.IsIn(record.Meta);
+                gossipPeers.ExpectsEager |= isEager;
+                gossipPeers.ExpectsOthers |= !isEager;
             }
         }
 
-        foreach (Member member in node.Members.List)
+        foreach (SwimMember member in node.Members.List)
         {
-            fault ??= range.Violation(member.Name.Span, member.Versions);
+            error ??= range.Violation(member.Name.Span, member.Versions);
         }
 
-        return fault;
+        return error;
     }
 
     private string? AskLayerAbove(in NodeRecord record) =>
         record.State is >= (long)MemberState.Alive and <= (long)MemberState.Left
         && NodeAddress.TryFromBytes(record.Address, node.PortOrOwn(record.Port), out NodeAddress address)
-            ? node.Observer.RefuseMerge(record.Name, address, record.Meta, (MemberState)record.State) : null;
+            ? node.Observer.RejectMerge(record.Name, address, record.Meta, (MemberState)record.State) : null;
 }

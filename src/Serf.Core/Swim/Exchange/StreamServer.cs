@@ -5,12 +5,12 @@ namespace Serf.Swim;
 
 /// <summary>Answers the messages that peers send over streams.</summary>
 internal sealed class StreamServer(
-    SwimContext node, Streams streams, StateExchange exchange, StateComparison comparison, PingAnswers pings)
-    : IStreamUser
+    SwimContext node, StreamTable streams, PushPullExchange exchange, DeltaExchange comparison, PingResponder pings)
+    : IStreamHandler
 {
     public const string UnknownTypeText = "Received invalid msgType";
 
-    void IStreamUser.Complete(SwimStream stream, Instant now)
+    void IStreamHandler.Complete(SwimStream stream, Instant now)
     {
         string? error = null;
         switch (stream.Reader.Type)
@@ -42,21 +42,21 @@ internal sealed class StreamServer(
         streams.Close(stream, error, now);
     }
 
-    void IStreamUser.Ended(SwimStream stream, string? error, Instant now)
+    void IStreamHandler.Ended(SwimStream stream, string? error, Instant now)
     {
         if (error is not null)
         {
-            string prefix = stream.Reader.Fault == StreamFault.UnknownType ? "" : "failed to receive: ";
+            string prefix = stream.Reader.Error == StreamError.UnknownType ? "" : "failed to receive: ";
             Report(stream, prefix + error, now);
         }
     }
 
     private void Report(SwimStream stream, string text, Instant now) =>
-        node.Refusals.Write(now, LogLevel.Err, $"memberlist: {text} from={stream.Peer}");
+        node.ThrottledLog.Write(now, LogLevel.Err, $"memberlist: {text} from={stream.Peer}");
 
     private void ServePing(SwimStream stream, Instant now)
     {
-        if (WireCodec.TryRead(stream.Reader.Body, out Ping ping) == ReadStatus.Ok
+        if (WireCodec.Read(stream.Reader.Body, out Ping ping) == ReadStatus.Ok
             && pings.IsForThisNode(ping, stream.Peer, now))
         {
             streams.Send(stream, node.Encode(new Ack { SequenceNumber = ping.SequenceNumber }));
@@ -66,7 +66,7 @@ internal sealed class StreamServer(
     private void ServeUserMessage(SwimStream stream, Instant now)
     {
         MsgpackReader reader = new(stream.Reader.Body);
-        if (WireCodec.TryRead(ref reader, out UserStreamHeader header) == ReadStatus.Ok
+        if (WireCodec.Read(ref reader, out UserStreamHeader header) == ReadStatus.Ok
             && header.MessageSize > 0)
         {
             node.Observer.UserMessage(reader.Remaining, now);

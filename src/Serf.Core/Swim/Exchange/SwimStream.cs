@@ -4,7 +4,7 @@ using Serf.Wire;
 
 namespace Serf.Swim;
 
-/// <summary>The purpose of a stream, and the index of its part in <see cref="Streams.Users"/>.</summary>
+/// <summary>The purpose of a stream, and the index of its part in <see cref="StreamTable.Users"/>.</summary>
 internal enum StreamKind : byte
 {
     /// <summary>A peer has dialled this node.</summary>
@@ -79,7 +79,7 @@ internal sealed class SwimStream : DeadlineEntry
     public bool IsJoin { get; init; }
 
     /// <summary>Called at the end if the layer above has asked for the stream, else null.</summary>
-    public Action<PeerOutcome>? Ended { get; init; }
+    public Action<PeerOutcome>? OnCompleted { get; init; }
 
     /// <summary>Own exchange: this node's end of the connection, if the host knows it.</summary>
     public NodeAddress Local { get; set; }

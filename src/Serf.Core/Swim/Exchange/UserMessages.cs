@@ -5,7 +5,7 @@ using Serf.Wire;
 namespace Serf.Swim;
 
 /// <summary>Sends messages of the layer above to one node each, in a packet or over a stream.</summary>
-internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Streams streams) : IStreamUser
+internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, StreamTable streams) : IStreamHandler
 {
     /// <returns>
     /// False if the system refused the packet, or if the message does not fit into a packet.
@@ -25,7 +25,7 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
     /// <returns><see cref="StreamId.None"/> if peers would refuse the message, or too many streams are
     /// open.</returns>
     public StreamId SendStream(
-        in NodeAddress target, ReadOnlySpan<byte> message, Instant now, Action<PeerOutcome> ended)
+        in NodeAddress target, ReadOnlySpan<byte> message, Instant now, Action<PeerOutcome> onCompleted)
     {
         if (message.Length > Limits.StreamSizeMax || !streams.CanDial)
         {
@@ -34,12 +34,12 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
 
         SwimStream stream = new(StreamKind.UserMessage, target, node.Options)
         {
-            Message = message.ToArray(), Ended = ended,
+            Message = message.ToArray(), OnCompleted = onCompleted,
         };
         return streams.Dial(stream, now + node.Options.TcpTimeout);
     }
 
-    void IStreamUser.Connected(SwimStream stream, Instant now)
+    void IStreamHandler.Connected(SwimStream stream, Instant now)
     {
         // No answer comes back. The message is considered sent when the host has its bytes, and the host
         // limits the time for writing them.
@@ -52,6 +52,6 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
         streams.Close(stream, null, now);
     }
 
-    void IStreamUser.Ended(SwimStream stream, string? error, Instant now) =>
-        stream.Ended!(new PeerOutcome(error));
+    void IStreamHandler.Ended(SwimStream stream, string? error, Instant now) =>
+        stream.OnCompleted!(new PeerOutcome(error));
 }

@@ -6,13 +6,13 @@ namespace Serf.Swim;
 
 /// <summary>Sends pings, indirect pings, acks and nacks, with gossip in the rest of the packet where that is
 /// allowed.</summary>
-internal sealed class PingSender(SwimContext node, Audience audience, OutgoingPacket packet)
+internal sealed class PingSender(SwimContext node, GossipPeerSet gossipPeers, OutgoingPacket packet)
 {
     /// <summary>
     /// The number of the next ping: random, so that nobody can predict it, and never 0. If two open pings
     /// have the same number, which is very rare, one is treated as lost.
     /// </summary>
-    public uint NextNumber() => Math.Max(1, (uint)node.Chance.NextUInt64());
+    public uint NextNumber() => Math.Max(1, (uint)node.Random.NextUInt64());
 
     /// <returns>The bytes of a ping, valid until the next message is encoded.</returns>
     public ReadOnlySpan<byte> Encode(ReadOnlySpan<byte> name, uint number)
@@ -30,10 +30,10 @@ internal sealed class PingSender(SwimContext node, Audience audience, OutgoingPa
 
     /// <returns>False if the system refused the packet.</returns>
     public bool SendPing(in NodeAddress target, ReadOnlySpan<byte> name, uint number) =>
-        Send(target, Encode(name, number), audience.WaitsForTicks(name, target));
+        Send(target, Encode(name, number), gossipPeers.WaitsForTicks(name, target));
 
     /// <summary>Sends a ping together with the suspicion, so that the member can refute at once.</summary>
-    public bool SendPingToSuspect(Member target, uint number)
+    public bool SendPingToSuspect(SwimMember target, uint number)
     {
         packet.Begin(target);
         packet.Add(Encode(target.Name.Span, number));
@@ -44,7 +44,7 @@ internal sealed class PingSender(SwimContext node, Audience audience, OutgoingPa
     /// <summary>Asks another member to ping the target for this node.</summary>
     /// <param name="wantsNack">The relay should send a nack if the target does not answer.</param>
     public void SendIndirectPing(
-        Member relay, ReadOnlySpan<byte> name, in NodeAddress target, uint number, bool wantsNack)
+        SwimMember relay, ReadOnlySpan<byte> name, in NodeAddress target, uint number, bool wantsNack)
     {
         Span<byte> own = stackalloc byte[16];
         Span<byte> ip = stackalloc byte[16];
@@ -67,7 +67,7 @@ internal sealed class PingSender(SwimContext node, Audience audience, OutgoingPa
         Send(target, node.Encode(new Ack { SequenceNumber = number, Payload = payload }), withGossip);
 
     public void SendNack(in NodeAddress target, uint number, bool withGossip, bool isRefused) =>
-        Send(target, node.Encode(new Nack { SequenceNumber = number, IsRefused = isRefused }), withGossip);
+        Send(target, node.Encode(new Nack { SequenceNumber = number, IsRejected = isRefused }), withGossip);
 
     private bool Send(in NodeAddress target, ReadOnlySpan<byte> message, bool withGossip)
     {

@@ -10,7 +10,7 @@ internal enum ProbeEnd : byte
     /// <summary>The member is alive.</summary>
     Answered,
 
-    /// <summary>The member's host has refused the ping. <see cref="SecondLooks"/> will ask it
+    /// <summary>The member's host has refused the ping. <see cref="ConfirmationProbes"/> will ask it
     /// again.</summary>
     Refused,
 
@@ -19,7 +19,7 @@ internal enum ProbeEnd : byte
 }
 
 /// <summary>The part that has begun a probe.</summary>
-internal interface IProbeUser
+internal interface IProbeOwner
 {
     void Ended(Probe probe, ProbeEnd end, Instant now);
 }
@@ -40,9 +40,9 @@ internal sealed class Probe : DeadlineEntry
         Verdict,
     }
 
-    private LagAllowance _allowance;
+    private LagExtension _allowance;
 
-    public IProbeUser User { get; private set; } = null!;
+    public IProbeOwner User { get; private set; } = null!;
 
     public ByteString Name { get; private set; }
 
@@ -109,7 +109,7 @@ internal sealed class Probe : DeadlineEntry
     public bool HasAccused { get; set; }
 
     public void Begin(
-        IProbeUser user, Member target, uint number, bool isSecondLook, LagAllowance allowance, Instant now)
+        IProbeOwner user, SwimMember target, uint number, bool isSecondLook, LagExtension allowance, Instant now)
     {
         _allowance = allowance;
         User = user;

@@ -27,7 +27,7 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
     {
         _server = server;
         AcceptedAt = now;
-        _driver = StreamDriver.Adopt(socket, this, server.Inbox, server.Pending);
+        _driver = StreamDriver.Adopt(socket, this, server.Mailbox, server.Pending);
         ClientText = ClientListener.Describe(socket);
         Session = server.NewSession(this, now);
     }

@@ -91,14 +91,14 @@ internal sealed class ClientListener
         bind = default;
         if (UnixEndPoint.HasScheme(address))
         {
-            if (UnixEndPoint.TryParse(address, out endPoint) is { } refusal)
+            if (UnixEndPoint.Parse(address, out endPoint) is { } rejection)
             {
-                throw new SerfException("listen " + refusal);
+                throw new SerfException("listen " + rejection);
             }
         }
-        else if (BindAddress.TryParseWithPort(address, out bind) is { } fault)
+        else if (BindAddress.ParseWithPort(address, out bind) is { } error)
         {
-            throw new SerfException("listen tcp: " + fault);
+            throw new SerfException("listen tcp: " + error);
         }
     }
 }
@@ -116,7 +116,7 @@ internal static class OpenPort
     /// <summary>The same for an address from the settings, which is not bound yet.</summary>
     public static string? WarningOf(AgentOptions options, string address, string rights) =>
         UnixEndPoint.HasScheme(address)
-            || BindAddress.TryParseWithPort(address, out NodeAddress bind) is not null
+            || BindAddress.ParseWithPort(address, out NodeAddress bind) is not null
             ? null
             : WarningOf(options, bind, rights);
 }

@@ -16,7 +16,7 @@ namespace Serf.Agent.Clients;
 internal abstract class ClientServer : IAcceptOwner, ILoopTimer
 {
     // Records that are sent within this time share one write to the socket.
-    private static readonly TimeSpan Gathering = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan _gathering = TimeSpan.FromMilliseconds(1);
 
     private readonly ILog _log;
     private readonly ClientListener _listener;
@@ -33,16 +33,16 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     private bool _stopped;
 
     /// <param name="listener">The server owns it.</param>
-    protected ClientServer(ClientListener listener, ILog log, Inbox inbox)
+    protected ClientServer(ClientListener listener, ILog log, NodeMailbox mailbox)
     {
         _log = log;
         _listener = listener;
-        Inbox = inbox;
+        Mailbox = mailbox;
         Address = SocketText.Address(listener.Socket.LocalEndPoint);
-        _acceptLoop = new AcceptLoop(listener.Socket, inbox, this);
+        _acceptLoop = new AcceptLoop(listener.Socket, mailbox, this);
     }
 
-    public Inbox Inbox { get; }
+    public NodeMailbox Mailbox { get; }
 
     /// <summary>Output of all connections that clients have not read yet.</summary>
     public StreamTotal Pending { get; } = new(Limits.RpcPendingTotalSizeEnd);
@@ -73,7 +73,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     protected virtual TimeSpan SweepInterval => TimeSpan.Zero;
 
     /// <summary>Sent to a client for which there is no room.</summary>
-    protected virtual ReadOnlySpan<byte> Refusal => default;
+    protected virtual ReadOnlySpan<byte> Rejection => default;
 
     /// <summary>Starts to accept clients.</summary>
     public void Start() => _acceptLoop.Start();
@@ -134,7 +134,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
             _log.Write(
                 LogLevel.Warn,
                 LogPrefix + "Too many clients, refused: " + ClientListener.Describe(socket));
-            Refuse(socket);
+            Reject(socket);
             return;
         }
 
@@ -161,7 +161,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
         _restingEnd = Instant.Min(_restingEnd, connection.Session.NextDeadline);
     }
 
-    /// <summary>Flushes the connection within <see cref="Gathering"/>.</summary>
+    /// <summary>Flushes the connection within <see cref="_gathering"/>.</summary>
     internal void SendLater(ClientConnection connection) => _unsent.Add(connection);
 
     /// <summary>Flushes connections after this batch, because a client waits for an answer.</summary>
@@ -190,14 +190,14 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     }
 
     // The refusal is so short that the kernel accepts it immediately. It is sent before the connection ends.
-    private void Refuse(Socket socket)
+    private void Reject(Socket socket)
     {
         try
         {
-            if (!Refusal.IsEmpty)
+            if (!Rejection.IsEmpty)
             {
                 socket.Blocking = false;
-                _ = socket.Send(Refusal, SocketFlags.None, out _);
+                _ = socket.Send(Rejection, SocketFlags.None, out _);
                 socket.Shutdown(SocketShutdown.Send);
             }
         }
@@ -216,7 +216,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
             return;
         }
 
-        _sendAt = now + Gathering;
+        _sendAt = now + _gathering;
         _unsent.ForEach(static connection => connection.Flush());
         _unsent.Clear();
     }

@@ -10,7 +10,7 @@ namespace Serf.Agent.Handlers;
 /// The file is written before the next run begins. If the agent is killed, the handler therefore repeats only
 /// the interrupted run. A copy is used if the file is damaged.
 /// </summary>
-internal sealed class CheckpointFile(CheckpointFolder folder, HandlerKey key) : HandlerCheckpoint(key)
+internal sealed class CheckpointFile(CheckpointDirectory directory, HandlerKey key) : HandlerCheckpoint(key)
 {
     private readonly byte[] _written = new byte[HandlerProgress.StoredSize];
     private HandlerKey? _writtenKey;
@@ -49,7 +49,7 @@ internal sealed class CheckpointFile(CheckpointFolder folder, HandlerKey key) : 
         _isSynced = false;
         if (error != 0)
         {
-            return Fault(error);
+            return Error(error);
         }
 
         present.CopyTo(_written);
@@ -77,7 +77,7 @@ internal sealed class CheckpointFile(CheckpointFolder folder, HandlerKey key) : 
             }
 
             _isSynced = false;
-            return Fault(error);
+            return Error(error);
         }
         catch (ObjectDisposedException)
         {
@@ -96,8 +96,8 @@ internal sealed class CheckpointFile(CheckpointFolder folder, HandlerKey key) : 
     /// <summary>The event store recreates the directory if it was deleted.</summary>
     public override void Restore()
     {
-        if (_file is { } file && Libc.TryGetFacts(DescriptorOf(file), out FileFacts facts)
-            && facts.LinkCount == 0 && Open(_path) is { } fresh)
+        if (_file is { } file && Libc.TryStat(DescriptorOf(file), out FileStat stat)
+            && stat.LinkCount == 0 && Open(_path) is { } fresh)
         {
             file.Dispose();
             _copy?.Dispose();
@@ -119,11 +119,11 @@ internal sealed class CheckpointFile(CheckpointFolder folder, HandlerKey key) : 
 
     private static SafeFileHandle? Open(string path)
     {
-        int descriptor = CheckpointFolder.OpenFile(path);
+        int descriptor = CheckpointDirectory.OpenFile(path);
         return descriptor < 0 ? null : new SafeFileHandle(descriptor, ownsHandle: true);
     }
 
-    private string Fault(int error) => $"write {_path}: {Spawn.ErrorText(error)}";
+    private string Error(int error) => $"write {_path}: {Spawn.ErrorText(error)}";
 
     // The name of the file comes from the key, and the key as text follows the progress. The file is renamed
     // first: after a crash between the two steps, the handler finds the file by name.
@@ -134,14 +134,14 @@ internal sealed class CheckpointFile(CheckpointFolder folder, HandlerKey key) : 
             return;
         }
 
-        string path = folder.PathOf(Key, IsRemoved);
+        string path = directory.PathOf(Key, IsRemoved);
         if (path != _path)
         {
             _ = Libc.MoveFile(_path, path);
             _path = path;
         }
 
-        string copyPath = folder.CopyOf(Key);
+        string copyPath = directory.CopyOf(Key);
         if (copyPath != _copyPath)
         {
             _ = Libc.MoveFile(_copyPath, copyPath);

@@ -22,7 +22,7 @@ internal sealed unsafe class HandlerEnvironment
 
     // A handler does not inherit these variables: they describe another event, name the agent's own event
     // store, or let a process report to the service manager in the agent's name.
-    private static readonly byte[][] OwnedNames =
+    private static readonly byte[][] _ownedNames =
     [
         "SERF_EVENT"u8.ToArray(), "SERF_SELF_NAME"u8.ToArray(), "SERF_SELF_ROLE"u8.ToArray(),
         "SERF_USER_EVENT"u8.ToArray(), "SERF_USER_LTIME"u8.ToArray(),
@@ -153,7 +153,7 @@ internal sealed unsafe class HandlerEnvironment
 
     private static bool IsOwned(ReadOnlySpan<byte> name)
     {
-        foreach (byte[] owned in OwnedNames)
+        foreach (byte[] owned in _ownedNames)
         {
             if (name.SequenceEqual(owned))
             {

@@ -22,7 +22,7 @@ internal sealed unsafe class HandlerInbox : IDisposable
     // consumed. Other threads add them at the end.
     private Link _first = new(default);
     private Link _last;
-    private int _bell;
+    private int _wakeup;
     private int _button;
     private long _size;
     private long _lostCount;
@@ -39,7 +39,7 @@ internal sealed unsafe class HandlerInbox : IDisposable
     public HandlerInbox()
     {
         _last = _first;
-        int error = Libc.OpenBell(out _bell, out _button);
+        int error = Libc.OpenWakeup(out _wakeup, out _button);
         if (error != 0)
         {
             throw new SerfException("Failed to set up event handlers: eventfd: " + Spawn.ErrorText(error));
@@ -47,7 +47,7 @@ internal sealed unsafe class HandlerInbox : IDisposable
     }
 
     /// <summary>Readable when there is something new.</summary>
-    public int Descriptor => _bell;
+    public int Descriptor => _wakeup;
 
     /// <summary>Stored events from here on were not delivered yet.</summary>
     public ulong End
@@ -68,9 +68,9 @@ internal sealed unsafe class HandlerInbox : IDisposable
     /// <summary>Posts an event, unless the inbox is full. On the node's thread.</summary>
     public void Post(in HandlerMessage message)
     {
-        SerfEvent happened = message.Invocation!.Event;
+        SerfEvent serfEvent = message.Invocation!.Event;
         bool isStored = false;
-        if (happened is UserEvent { Position: not EventStore.NoPosition } stored)
+        if (serfEvent is UserEvent { Position: not EventStore.NoPosition } stored)
         {
             isStored = true;
             End = Math.Max(End, stored.Position + 1);
@@ -81,12 +81,12 @@ internal sealed unsafe class HandlerInbox : IDisposable
             }
         }
 
-        int size = HandlerQueue.Weigh(happened);
+        int size = HandlerQueue.Weigh(serfEvent);
         if (Volatile.Read(ref _size) + size > Limits.HandlerQueueSizeMax)
         {
             if (isStored)
             {
-                Volatile.Write(ref _missed, ((UserEvent)happened).Position + 1);
+                Volatile.Write(ref _missed, ((UserEvent)serfEvent).Position + 1);
                 Wake();
                 return;
             }
@@ -149,14 +149,14 @@ internal sealed unsafe class HandlerInbox : IDisposable
         if (isRung)
         {
             ulong count;
-            _ = Libc.ReadDescriptor(_bell, (byte*)&count, sizeof(ulong));
+            _ = Libc.ReadDescriptor(_wakeup, (byte*)&count, sizeof(ulong));
         }
     }
 
     public void Dispose()
     {
         Spawn.Close(ref _button);
-        Spawn.Close(ref _bell);
+        Spawn.Close(ref _wakeup);
     }
 
     private void Add(in HandlerMessage message)

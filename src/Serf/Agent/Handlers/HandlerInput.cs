@@ -10,9 +10,9 @@ namespace Serf.Agent.Handlers;
 internal static class HandlerInput
 {
     /// <summary>Appends the input for an event: its members, or its payload.</summary>
-    public static void Write(SerfEvent happened, ByteBuffer output)
+    public static void Write(SerfEvent serfEvent, ByteBuffer output)
     {
-        switch (happened)
+        switch (serfEvent)
         {
             case MemberEvent members:
                 foreach (MemberInfo member in members.Members)

@@ -24,7 +24,7 @@ internal sealed partial class HandlerLoop
     private volatile bool _isRunning;
     private long _droppedCount;
     private ulong _firstNeeded;
-    private bool _hasNews;
+    private bool _hasUpdates;
     private long _shownChangeCount;
     private long _shownAt = long.MinValue / 2;
     private long _reportedLossCount;
@@ -52,7 +52,7 @@ internal sealed partial class HandlerLoop
         set => _isClosed = value;
     }
 
-    private bool IsChanged => _hasNews || Runs.ChangeCount != _shownChangeCount;
+    private bool IsChanged => _hasUpdates || Scheduler.ChangeCount != _shownChangeCount;
 
     /// <summary>The thread ends. Any thread.</summary>
     public bool IsStopping
@@ -65,12 +65,12 @@ internal sealed partial class HandlerLoop
     /// Describes all configured handlers, in the order of the configuration. A handler has a further entry
     /// for each further job that it runs, and a removed handler stays until its job has ended.
     /// </summary>
-    public static List<HandlerState> Describe(HandlerRuns runs)
+    public static List<HandlerState> Describe(HandlerScheduler scheduler)
     {
-        List<HandlerQueue> shown = [.. runs.Table.Queues];
+        List<HandlerQueue> shown = [.. scheduler.Table.Queues];
         shown.RemoveAll(static queue =>
             (queue.Filters.Count == 0 || queue.SlotNumber > 0)
-                && queue is not { TakesItems: true, Running: not null });
+                && queue is not { TakesJobs: true, Running: not null });
         return shown.ConvertAll(queue => new HandlerState(
             queue is { Filters.Count: 0, Running: UserEvent job } ? $"one:{job.Name}"
                 : queue.IsOnce ? $"{queue.FilterText},{HandlerRule.OnceWord}"
@@ -78,11 +78,11 @@ internal sealed partial class HandlerLoop
             queue.Command,
             queue.IsWorker,
             queue.Running is not null,
-            queue.CountWaiting(runs.StoredEnd),
-            queue.Source is null ? -1 : (long)(queue.Stored?.Checkpoint.Progress.Next ?? runs.StoredEnd),
+            queue.CountWaiting(scheduler.StoredEnd),
+            queue.Source is null ? -1 : (long)(queue.Stored?.Checkpoint.Progress.Next ?? scheduler.StoredEnd),
             queue.LastStatus,
             queue.Source?.Pause ?? "",
-            queue is { TakesItems: true, Running: UserEvent item } ? item.Id.ToString() : "")
+            queue is { TakesJobs: true, Running: UserEvent heldJob } ? heldJob.Id.ToString() : "")
         {
             BegunAt = queue.BegunAt,
             Queues = queue.SlotNumber == 0 ? queue.Slot?.Names : null,
@@ -92,20 +92,20 @@ internal sealed partial class HandlerLoop
     /// <inheritdoc cref="HandlerRunner.BeginDrain"/>
     public void BeginDrain(bool toTheEnd)
     {
-        Runs.LeavesStored = true;
+        Scheduler.LeavesStored = true;
         _isDraining = true;
         _drainsToTheEnd = toTheEnd;
     }
 
-    /// <inheritdoc cref="HandlerRunner.EndItems"/>
-    public void EndItems()
+    /// <inheritdoc cref="HandlerRunner.EndJobs"/>
+    public void EndJobs()
     {
-        Runs.EndsItems = true;
-        _running.FindAll(static process => process.Queue.TakesItems)
+        Scheduler.EndsJobs = true;
+        _running.FindAll(static process => process.Queue.TakesJobs)
             .ForEach(static process => process.Expire(Environment.TickCount64));
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (queue is { TakesItems: true, Running: not null })
+            if (queue is { TakesJobs: true, Running: not null })
             {
                 WorkerOf(queue)?.Close();
             }
@@ -133,24 +133,24 @@ internal sealed partial class HandlerLoop
             }
         }
 
-        return Runs.IsSyncing;
+        return Scheduler.IsSyncing;
     }
 
     private void Show(long now)
     {
         Volatile.Write(ref _firstNeeded, Table.FirstNeeded);
         Volatile.Write(ref _droppedCount, LossCount);
-        _isRunning = Runs.Count > 0;
+        _isRunning = Scheduler.Count > 0;
         if (IsChanged && now >= _shownAt + ShownMilliseconds)
         {
-            _states = Describe(Runs);
-            _hasNews = false;
-            _shownChangeCount = Runs.ChangeCount;
+            _states = Describe(Scheduler);
+            _hasUpdates = false;
+            _shownChangeCount = Scheduler.ChangeCount;
             _shownAt = now;
         }
     }
 
-    private long LossCount => Runs.DroppedCount + _inbox.LostCount;
+    private long LossCount => Scheduler.DroppedCount + _inbox.LostCount;
 
     private void ReportLosses(long now)
     {
@@ -189,12 +189,12 @@ internal sealed partial class HandlerLoop
     private void End()
     {
         // Checkpoints are written for all events that were delivered.
-        Runs.LeavesStored = true;
+        Scheduler.LeavesStored = true;
         while (TakeMessages())
         {
         }
 
-        Runs.End();
+        Scheduler.End();
         _running.ForEach(process => process.Release());
         _running.Clear();
         EndWorkers();
@@ -226,7 +226,7 @@ internal sealed partial class HandlerLoop
                     left.RemoveAt(index);
                     if (queue.RunningInvocation is { } invocation)
                     {
-                        NoteWorker(queue, invocation);
+                        RecordWorker(queue, invocation);
                     }
                 }
             }

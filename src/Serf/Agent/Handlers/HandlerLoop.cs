@@ -23,7 +23,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     private const int MessageCountMax = 1024;
 
     // Ctrl-C signals the handlers and the agent together. The agent's thread notices within this time.
-    private const int StopPatienceMilliseconds = 200;
+    private const int StopTimeoutMilliseconds = 200;
 
     // Polling interval for the exit of a process that has no descriptor.
     private const int PollMilliseconds = 10;
@@ -46,12 +46,12 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         _observer = observer;
         _inbox = inbox;
         _pool = new(new ProcessPolicy(this), PooledCountMax);
-        Runs = new HandlerRuns(observer, this, queueDepthMax);
+        Scheduler = new HandlerScheduler(observer, this, queueDepthMax);
     }
 
-    public HandlerRuns Runs { get; }
+    public HandlerScheduler Scheduler { get; }
 
-    public HandlerTable Table => Runs.Table;
+    public HandlerTable Table => Scheduler.Table;
 
     /// <summary>
     /// Whether to wait for the end of processes by descriptor, if the kernel can do that (since Linux 5.3).
@@ -93,7 +93,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
             }
 
             long now = Environment.TickCount64;
-            bool hasMore = Runs.StartReady() | StartWorkers(now);
+            bool hasMore = Scheduler.StartReady() | StartWorkers(now);
             ReportLosses(now);
             ReportDrained();
             Show(now);
@@ -117,25 +117,25 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
             }
             else if (message.IsMerging)
             {
-                Runs.Merging(invocation);
+                Scheduler.Merging(invocation);
             }
             else
             {
-                Runs.Accept(invocation);
+                Scheduler.Accept(invocation);
             }
 
-            _hasNews = true;
+            _hasUpdates = true;
         }
 
         if (_inbox.TryTakeMissed(out ulong from))
         {
-            Runs.FallBehind(from, _inbox.End);
+            Scheduler.FallBehind(from, _inbox.End);
         }
 
         return count == MessageCountMax;
     }
 
-    /// <inheritdoc cref="HandlerRuns.StartReady"/>
+    /// <inheritdoc cref="HandlerScheduler.StartReady"/>
     private bool StartWorkers(long now)
     {
         bool hasMore = false;
@@ -147,12 +147,12 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
                 continue;
             }
 
-            if (!IsClosed && queue.IsReady(now, !Runs.LeavesStored))
+            if (!IsClosed && queue.IsReady(now, !Scheduler.LeavesStored))
             {
                 queue.Worker ??= new Worker(
                     queue.Command, _observer, _environment!, SilentMilliseconds, WatchesByDescriptor);
                 queue.IsActive = true;
-                Runs.Begin(queue);
+                Scheduler.Begin(queue);
                 hasMore |= !queue.IsActive;
             }
             else if (queue.Filters.Count == 0 && WorkerOf(queue)?.TryLeave(now) != false)
@@ -175,7 +175,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         if (WorkerOf(queue) is { } worker)
         {
             worker.Begin(invocation, now, TimeoutOf(invocation.Options));
-            NoteWorker(queue, invocation);
+            RecordWorker(queue, invocation);
         }
         else
         {
@@ -185,8 +185,8 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
 
     void IHandlerHost.Post(Action work) => _inbox.Post(work);
 
-    IHandlerSurvivor? IHandlerHost.FindSurvivor(int process, ulong start, bool isWorker) =>
-        Survivor.Find(process, start, isWorker);
+    IOrphanedHandler? IHandlerHost.FindOrphan(int process, ulong start, bool isWorker) =>
+        OrphanedHandler.Find(process, start, isWorker);
 
     private long TimeoutOf(HandlerOptions options) =>
         options.Timeout is { } own ? (long)Math.Ceiling(own.TotalMilliseconds) : TimeoutMilliseconds;
@@ -197,47 +197,47 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     {
         HandlerProcess process = _pool.Get();
         long timeout = TimeoutOf(invocation.Options);
-        RunOutcome? fault =
+        RunOutcome? error =
             process.Start(queue, invocation, _environment!, now, WatchesByDescriptor, timeout);
-        if (fault is null)
+        if (error is null)
         {
             _running.Add(process);
-            NoteProcess(invocation, process.Process);
+            RecordProcess(invocation, process.Process);
         }
         else
         {
             _pool.Return(process);
-            Runs.Complete(queue, invocation, fault.Value);
+            Scheduler.Complete(queue, invocation, error.Value);
         }
     }
 
     // A restarted agent waits for the end of the process.
-    private void NoteProcess(HandlerInvocation invocation, int process)
+    private void RecordProcess(HandlerInvocation invocation, int process)
     {
         if (invocation.Source is { } source)
         {
-            Runs.NoteProcess(source, process, ProcessTable.StartOf(process));
+            Scheduler.RecordProcess(source, process, ProcessTable.StartOf(process));
         }
     }
 
     // The worker has started another program, or has an outcome.
-    private void NoteWorker(HandlerQueue queue, HandlerInvocation invocation)
+    private void RecordWorker(HandlerQueue queue, HandlerInvocation invocation)
     {
         Worker worker = WorkerOf(queue)!;
         if (worker.Process != 0 && worker.Process != queue.Process)
         {
             queue.Process = worker.Process;
-            NoteProcess(invocation, queue.Process);
+            RecordProcess(invocation, queue.Process);
         }
 
         if (worker.TryTakeOutcome(out RunOutcome outcome))
         {
-            if (outcome is { IsSuccess: true, Output: { } answer } && invocation.Event is QueryEvent query)
+            if (outcome is { IsSuccess: true, Output: { } response } && invocation.Event is QueryEvent query)
             {
-                _observer.Respond(query, answer);
+                _observer.Respond(query, response);
             }
 
-            Runs.Complete(queue, invocation, outcome);
+            Scheduler.Complete(queue, invocation, outcome);
         }
     }
 
@@ -258,8 +258,8 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
             deadline = Math.Min(deadline, WorkerOf(queue)?.Deadline ?? deadline);
         }
 
-        deadline = Math.Min(deadline, Runs.ActivateDue());
-        deadline = Math.Min(deadline, WatchSurvivors(now));
+        deadline = Math.Min(deadline, Scheduler.ActivateDue());
+        deadline = Math.Min(deadline, WatchOrphans(now));
         return deadline == long.MaxValue ? -1 : (int)Math.Clamp(deadline - now, 0, int.MaxValue);
     }
 
@@ -267,25 +267,25 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     /// Checks processes that have outlived an earlier agent. The next run of their handler waits for them.
     /// </summary>
     /// <returns>When to check again.</returns>
-    private long WatchSurvivors(long now)
+    private long WatchOrphans(long now)
     {
         long next = long.MaxValue;
         foreach (HandlerQueue queue in Table.Queues)
         {
-            if (queue.Source is not { Survivor: Survivor survivor } stored)
+            if (queue.Source is not { Orphan: OrphanedHandler orphan } stored)
             {
                 continue;
             }
 
-            long timeout = TimeoutOf(queue.OptionsFor(happened: null));
-            if (survivor.Watch(queue.Command, _observer, now, timeout, GraceMilliseconds))
+            long timeout = TimeoutOf(queue.OptionsFor(serfEvent: null));
+            if (orphan.Watch(queue.Command, _observer, now, timeout, GraceMilliseconds))
             {
-                next = Math.Min(next, survivor.LookAt);
+                next = Math.Min(next, orphan.LookAt);
             }
             else
             {
-                stored.EndSurvivor(survivor.Failure);
-                Runs.Activate(queue);
+                stored.EndOrphan(orphan.Failure);
+                Scheduler.Activate(queue);
                 next = now;
             }
         }
@@ -352,7 +352,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
             WorkerOf(queue)!.Serve(_entries.AsSpan(first, Worker.PollCount), _scratch, now);
             if (queue.RunningInvocation is { } invocation)
             {
-                NoteWorker(queue, invocation);
+                RecordWorker(queue, invocation);
             }
         }
 
@@ -365,19 +365,19 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
             process.ReportSlow(now);
             process.EnforceLimit(now);
             bool isStopped = process.IsFinished && process.IsStopped;
-            bool isAwaited = isStopped && !Runs.LeavesStored
-                && now - process.EndedMilliseconds <= StopPatienceMilliseconds;
+            bool isAwaited = isStopped && !Scheduler.LeavesStored
+                && now - process.EndedMilliseconds <= StopTimeoutMilliseconds;
             if (process.IsFinished && !isAwaited)
             {
                 HandlerQueue queue = process.Queue;
                 HandlerInvocation invocation = process.Invocation;
                 RunOutcome outcome = process.Finish();
-                outcome = isStopped && Runs.LeavesStored
-                    ? RunOutcome.Cut with { Duration = outcome.Duration, Output = outcome.Output }
+                outcome = isStopped && Scheduler.LeavesStored
+                    ? RunOutcome.Interrupted with { Duration = outcome.Duration, Output = outcome.Output }
                     : outcome;
                 _running.RemoveAt(index);
                 _pool.Return(process);
-                Runs.Complete(queue, invocation, outcome);
+                Scheduler.Complete(queue, invocation, outcome);
             }
         }
     }

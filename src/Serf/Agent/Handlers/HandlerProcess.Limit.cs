@@ -34,7 +34,7 @@ internal sealed unsafe partial class HandlerProcess
     public bool IsPastLimit => _stage != LimitStage.Within;
 
     // A timeout is set on the run of an item when the agent leaves.
-    private bool IsLimited => _timeoutMilliseconds > 0 || Queue.TakesItems;
+    private bool IsLimited => _timeoutMilliseconds > 0 || Queue.TakesJobs;
 
     // A run that timed out has failed, regardless of its exit code.
     private string? LimitError => IsPastLimit ? LimitText(_timeoutMilliseconds) : null;
@@ -107,7 +107,7 @@ internal sealed unsafe partial class HandlerProcess
         _hasEnded = false;
     }
 
-    private void NoteEnd()
+    private void OnEnded()
     {
         _hasEnded = Libc.HasEnded(_process);
         if (_hasEnded)

@@ -73,7 +73,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         _waitError = null;
         _status = default;
         _output.Clear(invocation.Event is QueryEvent { WantsReport: true }
-            ? Limits.LongAnswerSizeMax
+            ? Limits.LongResponseSizeMax
             : Limits.HandlerOutputSizeMax);
         string? mistake = !environment.TryBuild(invocation) ? "exec: environment variable contains NUL"
             // A shell would run only the part before the NUL byte.
@@ -270,7 +270,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         {
             // The process is not reaped before its group has closed the output: afterwards the kernel may
             // reuse the group ID for other processes.
-            NoteEnd();
+            OnEnded();
             return;
         }
 

@@ -32,7 +32,7 @@ internal sealed class HandlerRunner : IDisposable
     {
         _observer = observer;
         Loop = new HandlerLoop(observer, _inbox, queueDepthMax);
-        Loop.Runs.ProcessCountMax = processCountMax;
+        Loop.Scheduler.ProcessCountMax = processCountMax;
     }
 
     /// <summary>The thread that owns the handlers, and its settings.</summary>
@@ -53,10 +53,10 @@ internal sealed class HandlerRunner : IDisposable
     /// <summary>
     /// Gives each handler a checkpoint in the event store. Before the first <see cref="Configure"/>.
     /// </summary>
-    public void UseStore(CheckpointFolder checkpoints)
+    public void UseStore(CheckpointDirectory checkpoints)
     {
         Loop.Table.Checkpoints = checkpoints;
-        Loop.Runs.StoredEnd = checkpoints.End;
+        Loop.Scheduler.StoredEnd = checkpoints.End;
         _inbox.End = checkpoints.End;
         _hasStore = true;
     }
@@ -72,10 +72,10 @@ internal sealed class HandlerRunner : IDisposable
         {
             if (unseen is { } first)
             {
-                Loop.Runs.FallBehind(first, end);
+                Loop.Scheduler.FallBehind(first, end);
             }
 
-            Loop.Runs.Configure(handlers, end);
+            Loop.Scheduler.Configure(handlers, end);
         });
         if (handlers.Count > 0 || _hasStore)
         {
@@ -84,7 +84,7 @@ internal sealed class HandlerRunner : IDisposable
     }
 
     /// <summary>Changes how many times future failed runs are retried. Any thread.</summary>
-    public void SetRetries(HandlerRetries retries) => _inbox.Post(() => Loop.Runs.Retries = retries);
+    public void SetRetries(HandlerRetryPolicy retries) => _inbox.Post(() => Loop.Scheduler.Retries = retries);
 
     /// <summary>Changes the limits of later runs. Any thread.</summary>
     /// <param name="timeout">Longest run; zero for no limit.</param>
@@ -92,7 +92,7 @@ internal sealed class HandlerRunner : IDisposable
     public void SetLimits(TimeSpan timeout, int concurrency = Limits.HandlerCountMax) => _inbox.Post(() =>
     {
         Loop.TimeoutMilliseconds = (long)Math.Ceiling(timeout.TotalMilliseconds);
-        Loop.Runs.ProcessCountMax = concurrency;
+        Loop.Scheduler.ProcessCountMax = concurrency;
     });
 
     /// <summary>Passes an event to all handlers that match. On the node's thread.</summary>
@@ -111,19 +111,19 @@ internal sealed class HandlerRunner : IDisposable
         Pass(new HandlerMessage(invocation, IsMerging: true));
 
     /// <summary>Accepts events that were read for a handler. Any thread.</summary>
-    /// <inheritdoc cref="HandlerRuns.Fill"/>
+    /// <inheritdoc cref="HandlerScheduler.Fill"/>
     public void Fill(
-        StoredQueue stored, IReadOnlyList<HandlerInvocation> invocations, ulong next, ulong lostCount) =>
-        _inbox.Post(() => Loop.Runs.Fill(stored, invocations, next, lostCount));
+        StoredEventQueue stored, IReadOnlyList<HandlerInvocation> invocations, ulong next, ulong lostCount) =>
+        _inbox.Post(() => Loop.Scheduler.Fill(stored, invocations, next, lostCount));
 
     /// <summary>All configured handlers, as they were up to <see cref="HandlerLoop.ShownMilliseconds"/> ago.
     /// Any thread.</summary>
     public IReadOnlyList<HandlerState> List() => Loop.States;
 
     /// <summary>Runs an action on the handler thread. Any thread.</summary>
-    public void Do(Action<HandlerRuns> work)
+    public void Do(Action<HandlerScheduler> work)
     {
-        _inbox.Post(() => work(Loop.Runs));
+        _inbox.Post(() => work(Loop.Scheduler));
         Start();
     }
 
@@ -147,13 +147,13 @@ internal sealed class HandlerRunner : IDisposable
     /// The agent is about to exit. Handlers receive no more events from the store, and runs killed by the
     /// same signal are treated as stopped with the agent. Any thread.
     /// </summary>
-    public void LeaveStored() => _inbox.Post(() => Loop.Runs.LeavesStored = true);
+    public void LeaveStored() => _inbox.Post(() => Loop.Scheduler.LeavesStored = true);
 
     /// <summary>
     /// Ends the runs of items as their timeout would, so that no run overlaps with its retry on another node.
     /// Any thread.
     /// </summary>
-    public void EndItems() => _inbox.Post(Loop.EndItems);
+    public void EndJobs() => _inbox.Post(Loop.EndJobs);
 
     /// <summary>
     /// Starts no more handlers. The output of running ones is read until <see cref="Dispose"/>. Any thread.

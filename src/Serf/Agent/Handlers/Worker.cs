@@ -19,8 +19,8 @@ internal sealed class Worker(
     public const int PollCount = 3;
 
     // A program that keeps failing is restarted with backoff.
-    private const int PauseMillisecondsMin = 100;
-    private const int PauseMillisecondsMax = 30_000;
+    private const int DelayMillisecondsMin = 100;
+    private const int DelayMillisecondsMax = 30_000;
 
     // How long the program has to exit after its stdin is closed.
     private const int EndMilliseconds = 2000;
@@ -31,7 +31,7 @@ internal sealed class Worker(
     // Output to a pipe stays in the buffer of most languages. That is the usual mistake in a new worker.
     private const string FlushHint = "; does it flush its output after each line?";
 
-    private readonly JsonBytes _json = new();
+    private readonly JsonWriter _json = new();
     private WorkerProcess? _process;
     private HandlerInvocation? _invocation;
     private RunOutcome? _outcome;
@@ -45,8 +45,8 @@ internal sealed class Worker(
     private long _silentAt = long.MaxValue;
 
     // The next step when the program has ended.
-    private Action<ExitStatus, long>? _ended;
-    private int _pause = PauseMillisecondsMin;
+    private Action<ExitStatus, long>? _onCompleted;
+    private int _pause = DelayMillisecondsMin;
 
     private enum Step : byte
     {
@@ -209,19 +209,19 @@ internal sealed class Worker(
         return true;
     }
 
-    private static string Describe(SerfEvent happened) =>
-        happened is UserEvent user ? $"event {user.Name} {user.Id}" : happened.ToString();
+    private static string Describe(SerfEvent serfEvent) =>
+        serfEvent is UserEvent user ? $"event {user.Name} {user.Id}" : serfEvent.ToString();
 
     private void Ask(long now)
     {
         if (_process is null)
         {
-            string? fault = WorkerProcess.Start(
+            string? error = WorkerProcess.Start(
                 command, environment, _invocation!, watchesByDescriptor, out _process);
             if (_process is null)
             {
-                observer.Report(LogLevel.Err, $"agent: Error starting worker '{command}': {fault}");
-                Finish(new RunOutcome(fault, IsAttempt: false));
+                observer.Report(LogLevel.Err, $"agent: Error starting worker '{command}': {error}");
+                Finish(new RunOutcome(error, IsAttempt: false));
                 return;
             }
         }
@@ -245,13 +245,13 @@ internal sealed class Worker(
         }
         else if (entries[2].Returned != 0)
         {
-            if (!_process!.TryRead(scratch, out string? answer))
+            if (!_process!.TryRead(scratch, out string? response))
             {
                 Fail(isLate: false, now);
             }
-            else if (answer is not null)
+            else if (response is not null)
             {
-                Take(answer, now);
+                HandleResponse(response, now);
             }
         }
         else if (now >= _endsAt)
@@ -270,19 +270,19 @@ internal sealed class Worker(
         }
     }
 
-    private void Take(string answer, long now)
+    private void HandleResponse(string response, long now)
     {
-        if (answer == "ok" || answer.StartsWith("ok ", StringComparison.Ordinal))
+        if (response == "ok" || response.StartsWith("ok ", StringComparison.Ordinal))
         {
-            byte[]? output = answer.Length > 3 ? ByteText.ToBytes(answer[3..]) : null;
+            byte[]? output = response.Length > 3 ? ByteText.ToBytes(response[3..]) : null;
             Finish(new RunOutcome(null) { Output = output });
         }
-        else if (answer == "error" || answer.StartsWith("error ", StringComparison.Ordinal))
+        else if (response == "error" || response.StartsWith("error ", StringComparison.Ordinal))
         {
             observer.Report(
                 LogLevel.Err,
-                $"agent: Worker '{command}' failed for {Describe(_invocation!.Event)}: {answer}");
-            Finish(new RunOutcome(answer));
+                $"agent: Worker '{command}' failed for {Describe(_invocation!.Event)}: {response}");
+            Finish(new RunOutcome(response));
         }
         else
         {
@@ -291,7 +291,7 @@ internal sealed class Worker(
             End(
                 $"did not answer ok or error for {Describe(_invocation!.Event)}",
                 now,
-                (_, _) => Finish(new RunOutcome(answer)));
+                (_, _) => Finish(new RunOutcome(response)));
         }
     }
 
@@ -311,14 +311,14 @@ internal sealed class Worker(
     private void Judge(bool isLate, long now)
     {
         bool hasAnswered = _process!.HasAnswered;
-        string happened = Describe(_invocation!.Event);
+        string serfEvent = Describe(_invocation!.Event);
         if (!_process.HasNotRead)
         {
             _wasRead = true;
             string hint = isLate && !hasAnswered ? FlushHint : "";
             string? late = isLate ? HandlerProcess.LimitText(_timeout) : null;
             End(
-                $"did not answer for {happened}{hint}",
+                $"did not answer for {serfEvent}{hint}",
                 now,
                 (status, _) => Finish(new RunOutcome(late ?? status.ToString())));
             return;
@@ -327,7 +327,7 @@ internal sealed class Worker(
         // It must not read the event now: another program will receive it.
         _process.Kill();
         End(
-            $"exited before reading {happened}",
+            $"exited before reading {serfEvent}",
             now,
             (status, at) =>
             {
@@ -345,14 +345,14 @@ internal sealed class Worker(
     }
 
     /// <param name="reason">For the log; null to log nothing.</param>
-    /// <param name="ended">Receives how the program exited, and the time.</param>
+    /// <param name="onCompleted">Receives how the program exited, and the time.</param>
     /// <param name="mayEnd">A program may end by itself between two events.</param>
-    private void End(string? reason, long now, Action<ExitStatus, long> ended, bool mayEnd = false)
+    private void End(string? reason, long now, Action<ExitStatus, long> onCompleted, bool mayEnd = false)
     {
         _process!.CloseInput();
         _step = Step.Ending;
         _endsAt = now + EndMilliseconds;
-        _ended = (status, at) =>
+        _onCompleted = (status, at) =>
         {
             if (reason is not null)
             {
@@ -361,7 +361,7 @@ internal sealed class Worker(
                     $"agent: Worker '{command}' {reason}: {status}");
             }
 
-            ended(status, at);
+            onCompleted(status, at);
         };
         Reap(now);
     }
@@ -373,7 +373,7 @@ internal sealed class Worker(
             _process = null;
             _step = Step.Idle;
             _endsAt = 0;
-            _ended!(status, now);
+            _onCompleted!(status, now);
         }
         else if (now >= _endsAt)
         {
@@ -390,12 +390,12 @@ internal sealed class Worker(
         _endsAt = 0;
         if (outcome.IsSuccess || _process is not null)
         {
-            _pause = PauseMillisecondsMin;
+            _pause = DelayMillisecondsMin;
             return;
         }
 
         // A program that ended or did not start is not started again immediately.
         _endsAt = Environment.TickCount64 + _pause;
-        _pause = Math.Min(2 * _pause, PauseMillisecondsMax);
+        _pause = Math.Min(2 * _pause, DelayMillisecondsMax);
     }
 }

@@ -12,7 +12,7 @@ namespace Serf.Agent.Handlers;
 /// </summary>
 internal static class WorkerLine
 {
-    public static void Write(HandlerInvocation invocation, JsonBytes json)
+    public static void Write(HandlerInvocation invocation, JsonWriter json)
     {
         json.Clear();
         json.BeginObject();
@@ -44,10 +44,10 @@ internal static class WorkerLine
         json.EndObject();
     }
 
-    public static void WriteSigner(Admission? admission, JsonBytes json)
+    public static void WriteSigner(Admission? admission, JsonWriter json)
     {
         _ = admission?.Signer is { } signer ? json.Text("signer"u8, signer.Name) : json;
-        _ = admission?.Refusal is { } refusal ? json.Text("refused"u8, refusal) : json;
+        _ = admission?.Rejection is { } rejection ? json.Text("refused"u8, rejection) : json;
     }
 
     /// <param name="milliseconds">Since 1970.</param>
@@ -60,7 +60,7 @@ internal static class WorkerLine
         Math.Clamp(milliseconds, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 
     /// <summary>The fields that user events and queries share.</summary>
-    public static void WriteMessage(ByteString name, ulong time, byte[]? payload, JsonBytes json)
+    public static void WriteMessage(ByteString name, ulong time, byte[]? payload, JsonWriter json)
     {
         json.Text("name"u8, name.Span);
         json.Number("ltime"u8, time);
@@ -77,7 +77,7 @@ internal static class WorkerLine
     }
 
     /// <param name="name">Empty if it is not known.</param>
-    public static void WriteSender(ByteString name, JsonBytes json)
+    public static void WriteSender(ByteString name, JsonWriter json)
     {
         if (!name.IsEmpty)
         {
@@ -85,7 +85,7 @@ internal static class WorkerLine
         }
     }
 
-    private static void WriteMembers(IReadOnlyList<MemberInfo> members, JsonBytes json)
+    private static void WriteMembers(IReadOnlyList<MemberInfo> members, JsonWriter json)
     {
         json.Key("members"u8);
         json.BeginArray();

@@ -10,7 +10,7 @@ namespace Serf.Agent.Handlers;
 internal sealed unsafe class WorkerProcess
 {
     private readonly ByteBuffer _line = new();
-    private readonly ByteBuffer _answer = new();
+    private readonly ByteBuffer _response = new();
     private int _process;
     private int _input;
     private int _output;
@@ -85,7 +85,7 @@ internal sealed unsafe class WorkerProcess
         get
         {
             PollEntry entry = new() { Descriptor = _output, Events = Libc.PollIn };
-            return _answer.Length == 0 && Libc.Poll(&entry, 1, 0) <= 0;
+            return _response.Length == 0 && Libc.Poll(&entry, 1, 0) <= 0;
         }
     }
 
@@ -119,12 +119,12 @@ internal sealed unsafe class WorkerProcess
         return error is 0 or Libc.ErrorTryAgain;
     }
 
-    /// <param name="answer">The line, without its end; null if there is none yet.</param>
+    /// <param name="response">The line, without its end; null if there is none yet.</param>
     /// <returns>False at the end of the output, or if a line is too long.</returns>
-    public bool TryRead(Span<byte> scratch, out string? answer)
+    public bool TryRead(Span<byte> scratch, out string? response)
     {
-        answer = null;
-        while (_answer.Written.IndexOf((byte)'\n') < 0)
+        response = null;
+        while (_response.Written.IndexOf((byte)'\n') < 0)
         {
             int error = Libc.Read(_output, scratch, out int size);
             if (error == Libc.ErrorTryAgain)
@@ -132,20 +132,20 @@ internal sealed unsafe class WorkerProcess
                 return true;
             }
 
-            if (size == 0 || _answer.Length + size > Limits.HandlerOutputSizeMax)
+            if (size == 0 || _response.Length + size > Limits.HandlerOutputSizeMax)
             {
                 return false;
             }
 
-            _answer.Write(scratch[..size]);
+            _response.Write(scratch[..size]);
         }
 
         // The program cannot answer an event before it has received all of it.
         if (_line.Length == 0)
         {
-            int end = _answer.Written.IndexOf((byte)'\n');
-            answer = ByteText.FromBytes(_answer.Written[..end].TrimEnd((byte)'\r'));
-            _answer.Consume(end + 1);
+            int end = _response.Written.IndexOf((byte)'\n');
+            response = ByteText.FromBytes(_response.Written[..end].TrimEnd((byte)'\r'));
+            _response.Consume(end + 1);
             HasAnswered = true;
         }
 
@@ -170,7 +170,7 @@ internal sealed unsafe class WorkerProcess
             Spawn.Close(ref _input);
             Spawn.Close(ref _output);
             Spawn.Close(ref _exit);
-            _answer.Dispose();
+            _response.Dispose();
             _line.Dispose();
         }
 

@@ -83,7 +83,7 @@ internal sealed class EventFeed(
         }
     }
 
-    public void Take(UserEvent happened, ulong position)
+    public void Publish(UserEvent userEvent, ulong position)
     {
         if (!_isCurrent || position < _next)
         {
@@ -93,7 +93,7 @@ internal sealed class EventFeed(
         if (session.HasRoom)
         {
             _next = position + 1;
-            Send(happened, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            Send(userEvent, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
         }
         else
         {
@@ -103,7 +103,7 @@ internal sealed class EventFeed(
         }
     }
 
-    public void Take(SerfEventKind kind, MemberInfo member)
+    public void Publish(SerfEventKind kind, MemberInfo member)
     {
         if (_needsMembers || !(WantsKind("*") || WantsKind(kind.Label())))
         {
@@ -121,7 +121,7 @@ internal sealed class EventFeed(
         }
     }
 
-    public void Take(HistoryEntry run)
+    public void Publish(HistoryEntry run)
     {
         if (!results.Contains(run.Kind))
         {
@@ -210,19 +210,19 @@ internal sealed class EventFeed(
     }
 
     /// <summary>Finds the first of the last <paramref name="count"/> events that pass the filters.</summary>
-    private void FindRecent(int count, Action<ulong> ended) => feeds.Past.FindLast(
-        Limits.HistoryCountMax, start => FindRecent(start, start + Limits.HistoryCountMax, count, [], ended));
+    private void FindRecent(int count, Action<ulong> onCompleted) => feeds.Past.FindLast(
+        Limits.HistoryCountMax, start => FindRecent(start, start + Limits.HistoryCountMax, count, [], onCompleted));
 
     /// <param name="end">The search stops at this position, even if new events keep arriving.</param>
     /// <param name="found">Positions of the matching events before <paramref name="start"/>.</param>
-    private void FindRecent(ulong start, ulong end, int count, Queue<ulong> found, Action<ulong> ended) =>
+    private void FindRecent(ulong start, ulong end, int count, Queue<ulong> found, Action<ulong> onCompleted) =>
         feeds.Past.Read(start, (events, next, _) =>
         {
             ulong position = next - (ulong)events.Count;
-            foreach (UserEvent happened in events)
+            foreach (UserEvent userEvent in events)
             {
-                ulong own = Math.Min(happened.Position, position++);
-                if (Wants(happened))
+                ulong own = Math.Min(userEvent.Position, position++);
+                if (Wants(userEvent))
                 {
                     found.Enqueue(own);
                 }
@@ -235,11 +235,11 @@ internal sealed class EventFeed(
 
             if (start < next && next < end && !_isGone)
             {
-                FindRecent(next, end, count, found, ended);
+                FindRecent(next, end, count, found, onCompleted);
             }
             else
             {
-                ended(found.TryPeek(out ulong first) ? first : next);
+                onCompleted(found.TryPeek(out ulong first) ? first : next);
             }
         });
 
@@ -255,10 +255,10 @@ internal sealed class EventFeed(
     private void ReadOn()
     {
         _isReading = true;
-        feeds.Past.Read(_next, TakeRead);
+        feeds.Past.Read(_next, HandleRead);
     }
 
-    private void TakeRead(IReadOnlyList<UserEvent> events, ulong next, ulong lostCount)
+    private void HandleRead(IReadOnlyList<UserEvent> events, ulong next, ulong lostCount)
     {
         _isReading = false;
         if (_isGone)
@@ -277,11 +277,11 @@ internal sealed class EventFeed(
 
         // Without an event store an event does not know its position, and there are no gaps.
         ulong position = next - (ulong)events.Count;
-        foreach (UserEvent happened in events)
+        foreach (UserEvent userEvent in events)
         {
-            if (IsMissed(happened, Math.Min(happened.Position, position++)))
+            if (IsMissed(userEvent, Math.Min(userEvent.Position, position++)))
             {
-                Send(happened, cameAt: 0);
+                Send(userEvent, cameAt: 0);
             }
         }
 
@@ -303,23 +303,23 @@ internal sealed class EventFeed(
 
     // An event that this node received before the client's last event may have arrived after it on another
     // node. It is sent even if the client may have it: the client detects duplicates by its ID.
-    private bool IsMissed(UserEvent happened, ulong position) => _last is not { } last
+    private bool IsMissed(UserEvent userEvent, ulong position) => _last is not { } last
         || position > _lastPosition
-        || (happened.LamportTime >= last.Time && happened.Id != last);
+        || (userEvent.LamportTime >= last.Time && userEvent.Id != last);
 
-    private void Send(UserEvent happened, long cameAt)
+    private void Send(UserEvent userEvent, long cameAt)
     {
-        if (Wants(happened))
+        if (Wants(userEvent))
         {
-            session.Send(feeds.PieceOf(happened, cameAt));
+            session.Send(feeds.PieceOf(userEvent, cameAt));
         }
     }
 
-    private bool Wants(UserEvent happened)
+    private bool Wants(UserEvent userEvent)
     {
         for (int index = 0; index < filters.Count; index++)
         {
-            if (filters[index].Names(happened))
+            if (filters[index].Names(userEvent))
             {
                 return true;
             }

@@ -20,7 +20,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
 {
     private readonly List<EventFeed> _feeds = [];
     private readonly Dictionary<uint, ByteString> _senders = [];
-    private readonly JsonBytes _json = new();
+    private readonly JsonWriter _json = new();
     private readonly ByteBuffer _piece = new();
     private UserEvent? _written;
 
@@ -52,20 +52,20 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
     public void Remove(EventFeed feed) => _feeds.Remove(feed);
 
     /// <param name="position">The position of the event in <see cref="Past"/>.</param>
-    public void Take(UserEvent happened, ulong position)
+    public void Publish(UserEvent userEvent, ulong position)
     {
         End = position + 1;
-        LastId = happened.Id;
-        ByName.Take(happened, position);
+        LastId = userEvent.Id;
+        ByName.Record(userEvent, position);
 
         // By index, because a feed may end during the call.
         for (int index = _feeds.Count - 1; index >= 0; index--)
         {
-            _feeds[index].Take(happened, position);
+            _feeds[index].Publish(userEvent, position);
         }
     }
 
-    public void Take(SerfEventKind kind, MemberInfo member)
+    public void Publish(SerfEventKind kind, MemberInfo member)
     {
         // The member may have sent events before this node knew it.
         uint sender = EventOrigin.HashOf(member.Name.Span);
@@ -76,17 +76,17 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
 
         for (int index = _feeds.Count - 1; index >= 0; index--)
         {
-            _feeds[index].Take(kind, member);
+            _feeds[index].Publish(kind, member);
         }
 
         Others.ForEach(static other => other.MembersChanged());
     }
 
-    public void Take(HistoryEntry run)
+    public void Publish(HistoryEntry run)
     {
         for (int index = _feeds.Count - 1; index >= 0; index--)
         {
-            _feeds[index].Take(run);
+            _feeds[index].Publish(run);
         }
     }
 
@@ -159,28 +159,28 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
 
     /// <summary>A record with a user event. Valid until the next call.</summary>
     /// <param name="cameAt">Time of arrival if the event has no time: milliseconds since 1970, or 0.</param>
-    public ReadOnlySpan<byte> PieceOf(UserEvent happened, long cameAt)
+    public ReadOnlySpan<byte> PieceOf(UserEvent userEvent, long cameAt)
     {
         // A past event is described anew, because its signature may no longer be valid.
-        if (cameAt != 0 && ReferenceEquals(happened, _written))
+        if (cameAt != 0 && ReferenceEquals(userEvent, _written))
         {
             return _piece.Written;
         }
 
-        string id = happened.Id.ToString();
-        BeginPiece("user", happened.SentAt != 0 ? happened.SentAt : cameAt);
+        string id = userEvent.Id.ToString();
+        BeginPiece("user", userEvent.SentAt != 0 ? userEvent.SentAt : cameAt);
         _json.Text("id"u8, id);
-        WorkerLine.WriteMessage(happened.Name, happened.LamportTime, happened.Payload, _json);
-        ByteString sender = happened.Sender.IsEmpty ? NameOf(happened.Origin.Sender) : happened.Sender;
+        WorkerLine.WriteMessage(userEvent.Name, userEvent.LamportTime, userEvent.Payload, _json);
+        ByteString sender = userEvent.Sender.IsEmpty ? NameOf(userEvent.Origin.Sender) : userEvent.Sender;
         WorkerLine.WriteSender(sender, _json);
-        WorkerLine.WriteSigner(Gate?.Review(happened, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), _json);
-        if (happened.Target is { } target)
+        WorkerLine.WriteSigner(Gate?.Review(userEvent, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), _json);
+        if (userEvent.Target is { } target)
         {
             _json.Text("target"u8, target.ToString());
         }
 
         EndPiece(Encoding.ASCII.GetBytes(id));
-        _written = happened;
+        _written = userEvent;
         return _piece.Written;
     }
 

@@ -15,28 +15,28 @@ internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, Event
 
     public bool HasRoom => session.HasRoom;
 
-    public static HttpRefusal? Begin(HttpRequest request, IClientAgent agent, EventFeeds feeds)
+    public static HttpError? Begin(HttpRequest request, IClientAgent agent, EventFeeds feeds)
     {
         TimeSpan since = TimeSpan.FromHours(1);
         bool follow = false;
         string name = request.Parameters.Take("name").ToString();
         string node = request.Parameters.Take("node").ToString();
         HistoryView view = new(new RpcMembers(agent.Members()), node, feeds.Node.ToString());
-        HttpRefusal? refusal = request.Parameters.Take("since", ref since)
+        HttpError? rejection = request.Parameters.Take("since", ref since)
             ?? request.Parameters.Take("follow", ref follow)
             ?? request.Parameters.Rest()
-            ?? (follow && view.Fault is { } fault ? new HttpRefusal(400, fault)
+            ?? (follow && view.Error is { } error ? new HttpError(400, error)
                 : feeds.HasRoom ? null
-                : new HttpRefusal(503, "too many clients follow events"));
-        if (refusal is not null)
+                : new HttpError(503, "too many clients follow events"));
+        if (rejection is not null)
         {
-            return refusal;
+            return rejection;
         }
 
         // For a node that is not a member, the answer begins with its first entry.
         HistoryFeed feed = new(request.Session, agent, feeds, view);
         request.Session.Hold(feed);
-        if (view.Fault is not null || feed.TryBegin())
+        if (view.Error is not null || feed.TryBegin())
         {
             feeds.Others.Add(feed);
             agent.ReadHistory(view.Request(since, name, follow), feed);
@@ -45,7 +45,7 @@ internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, Event
         return null;
     }
 
-    public void Take(HistoryEntry entry)
+    public void Add(HistoryEntry entry)
     {
         if (view.Takes(entry) && TryBegin())
         {
@@ -58,7 +58,7 @@ internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, Event
         feeds.Others.Remove(this);
         if (!_hasBegun && !_isOver)
         {
-            session.Refuse(new HttpRefusal(400, view.Fault ?? error));
+            session.Reject(new HttpError(400, view.Error ?? error));
         }
         else if (!_isOver)
         {
@@ -79,7 +79,7 @@ internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, Event
         if (!_hasBegun && !_isOver)
         {
             _hasBegun = true;
-            _isOver = !session.Begin(HttpSite.LinesType, this);
+            _isOver = !session.Begin(HttpRouter.LinesType, this);
         }
 
         return !_isOver;

@@ -33,15 +33,15 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
 
     /// <param name="subject">The feature that needs the setting.</param>
     /// <returns>Null if clients may control the agent.</returns>
-    public HttpRefusal? CheckControl(string subject) =>
-        AllowsControl ? null : new HttpRefusal(403, subject + " needs the setting http_control of the agent");
+    public HttpError? CheckControl(string subject) =>
+        AllowsControl ? null : new HttpError(403, subject + " needs the setting http_control of the agent");
 
     /// <returns>Null if the request was sent to this node by its own dashboard or by a program.</returns>
-    public HttpRefusal? CheckPlace(in HttpHead head)
+    public HttpError? CheckPlace(in HttpHead head)
     {
         if (!isFile && !head.Host.IsNil() && !IsOwn(head.Host))
         {
-            return new HttpRefusal(
+            return new HttpError(
                 421, "this node does not have the name in the header Host: add it to http_hosts");
         }
 
@@ -55,9 +55,9 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
         // A proxy may have replaced Host. The dashboard's header then shows that Origin has the replaced
         // name.
         return scheme <= 0 || head.Page.IsNil()
-            ? new HttpRefusal(403, "pages of other sites may not use this port")
+            ? new HttpError(403, "pages of other sites may not use this port")
             : IsOwn(site) ? null
-            : new HttpRefusal(403, "this node does not have the name of the page: add it to http_hosts");
+            : new HttpError(403, "this node does not have the name of the page: add it to http_hosts");
     }
 
     public static bool HasBearer(ReadOnlySpan<byte> authorization) =>
@@ -81,17 +81,17 @@ internal sealed class HttpGate(ByteString token, IReadOnlyCollection<string> hos
 /// <param name="Status">The status code, such as 404.</param>
 /// <param name="Text">A human-readable message.</param>
 /// <param name="Headers">More headers, each with its line ending.</param>
-internal sealed record HttpRefusal(int Status, string Text, string Headers = "")
+internal sealed record HttpError(int Status, string Text, string Headers = "")
 {
     /// <summary>The answer to an event or a query that was refused.</summary>
-    public static HttpRefusal Of(EventRefusal refusal) => new(
-        refusal.Kind switch
+    public static HttpError Of(EventRejection rejection) => new(
+        rejection.Kind switch
         {
-            EventRefusalKind.Invalid => 400,
-            EventRefusalKind.Unwritten => 507,
+            EventRejectionKind.Invalid => 400,
+            EventRejectionKind.Unwritten => 507,
             _ => 503,
         },
-        refusal.Text);
+        rejection.Text);
 
     /// <summary>The reason phrase of the status line.</summary>
     public static string ReasonOf(int status) => status switch

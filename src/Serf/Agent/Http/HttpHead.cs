@@ -12,7 +12,7 @@ namespace Serf.Agent.Http;
 /// </summary>
 internal ref struct HttpHead
 {
-    private static readonly SearchValues<byte> NameBytes = SearchValues.Create(
+    private static readonly SearchValues<byte> _nameBytes = SearchValues.Create(
         "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"u8);
 
     /// <summary>A header that is missing is nil (<see cref="NilSpan"/>), not empty.</summary>
@@ -64,56 +64,56 @@ internal ref struct HttpHead
     public int BodySize { get; private set; }
 
     /// <summary>Reads the head at the beginning of the input.</summary>
-    /// <param name="refusal">Why the head is refused; null while more bytes are needed.</param>
-    public static bool TryRead(ReadOnlySpan<byte> input, out HttpHead head, out HttpRefusal? refusal)
+    /// <param name="error">Why the head is refused; null while more bytes are needed.</param>
+    public static bool TryRead(ReadOnlySpan<byte> input, out HttpHead head, out HttpError? error)
     {
         head = default;
-        refusal = FaultInBeginning(input);
+        error = ErrorInBeginning(input);
         int end = input.IndexOf("\r\n\r\n"u8);
         bool isTooLong = (end < 0 ? input.Length - 3 : end) > Limits.HttpHeadSizeMax;
-        if (refusal is not null || end < 0 || isTooLong)
+        if (error is not null || end < 0 || isTooLong)
         {
-            refusal ??= isTooLong ? new HttpRefusal(431, "the headers are too long") : null;
+            error ??= isTooLong ? new HttpError(431, "the headers are too long") : null;
             return false;
         }
 
         int lineEnd = input.IndexOf("\r\n"u8);
         head.Size = end + 4;
-        refusal = head.ReadLine(input[..lineEnd]);
+        error = head.ReadLine(input[..lineEnd]);
         ReadOnlySpan<byte> rest = lineEnd == end ? default : input[(lineEnd + 2)..(end + 2)];
-        while (refusal is null && !rest.IsEmpty)
+        while (error is null && !rest.IsEmpty)
         {
             int size = rest.IndexOf("\r\n"u8);
-            refusal = head.ReadHeader(rest[..size]);
+            error = head.ReadHeader(rest[..size]);
             rest = rest[(size + 2)..];
         }
 
-        if (refusal is null && head.Host.IsNil() && !head.IsOld)
+        if (error is null && head.Host.IsNil() && !head.IsOld)
         {
-            refusal = new HttpRefusal(400, "the header Host is missing");
+            error = new HttpError(400, "the header Host is missing");
         }
 
         // RFC 9112, 3.2.2: the host in the target overrides the header.
         head.Host = head._authority.IsEmpty ? head.Host : head._authority;
-        return refusal is null;
+        return error is null;
     }
 
     // A client of another protocol must not wait for an end that never comes.
-    private static HttpRefusal? FaultInBeginning(ReadOnlySpan<byte> input)
+    private static HttpError? ErrorInBeginning(ReadOnlySpan<byte> input)
     {
         int size = input.IndexOfAnyExceptInRange((byte)'A', (byte)'Z');
         bool isMethod = size < 0 ? input.Length <= 16 : size is > 0 and <= 16 && input[size] == ' ';
-        return isMethod ? null : new HttpRefusal(400, "this port speaks HTTP/1.1");
+        return isMethod ? null : new HttpError(400, "this port speaks HTTP/1.1");
     }
 
     // GET /path?query HTTP/1.1
-    private HttpRefusal? ReadLine(ReadOnlySpan<byte> line)
+    private HttpError? ReadLine(ReadOnlySpan<byte> line)
     {
         int first = line.IndexOf((byte)' ');
         int last = line.LastIndexOf((byte)' ');
         if (first <= 0 || last == first || line[..first].ContainsAnyExceptInRange((byte)'A', (byte)'Z'))
         {
-            return new HttpRefusal(400, "the request line is malformed");
+            return new HttpError(400, "the request line is malformed");
         }
 
         ReadOnlySpan<byte> target = line[(first + 1)..last];
@@ -122,8 +122,8 @@ internal ref struct HttpHead
         if (!IsOld && !version.SequenceEqual("HTTP/1.1"u8))
         {
             return version.StartsWith("HTTP/"u8)
-                ? new HttpRefusal(505, "this port speaks HTTP/1.1")
-                : new HttpRefusal(400, "the request line is malformed");
+                ? new HttpError(505, "this port speaks HTTP/1.1")
+                : new HttpError(400, "the request line is malformed");
         }
 
         bool isPrintable = !target.ContainsAnyExceptInRange((byte)'!', (byte)'~');
@@ -133,7 +133,7 @@ internal ref struct HttpHead
         Query = mark < 0 ? default : target[(mark + 1)..];
         return isPrintable && (Path.StartsWith("/"u8) || IsForServer)
             ? null
-            : new HttpRefusal(400, "the path must begin with / and contain only printable ASCII");
+            : new HttpError(400, "the path must begin with / and contain only printable ASCII");
     }
 
     // Clients send an absolute URL if they treat the port as a proxy. A URL with a user name is left
@@ -154,12 +154,12 @@ internal ref struct HttpHead
             : rest[slash..];
     }
 
-    private HttpRefusal? ReadHeader(ReadOnlySpan<byte> line)
+    private HttpError? ReadHeader(ReadOnlySpan<byte> line)
     {
         int colon = line.IndexOf((byte)':');
-        if (colon <= 0 || line[..colon].ContainsAnyExcept(NameBytes))
+        if (colon <= 0 || line[..colon].ContainsAnyExcept(_nameBytes))
         {
-            return new HttpRefusal(400, "a header has no proper name");
+            return new HttpError(400, "a header has no proper name");
         }
 
         ReadOnlySpan<byte> name = line[..colon];
@@ -167,7 +167,7 @@ internal ref struct HttpHead
         if (value.ContainsAnyInRange((byte)0, (byte)8) || value.ContainsAnyInRange((byte)10, (byte)31)
             || value.Contains((byte)0x7F))
         {
-            return new HttpRefusal(400, "a header contains control characters");
+            return new HttpError(400, "a header contains control characters");
         }
 
         return name.Length switch
@@ -181,7 +181,7 @@ internal ref struct HttpHead
             13 when Is(name, "last-event-id"u8) => TakeLastEvent(value),
             14 when Is(name, "content-length"u8) => TakeLength(value),
             17 when Is(name, "transfer-encoding"u8) =>
-                new HttpRefusal(411, "a body needs the header Content-Length"),
+                new HttpError(411, "a body needs the header Content-Length"),
             _ => null,
         };
     }
@@ -189,32 +189,32 @@ internal ref struct HttpHead
     private static bool Is(ReadOnlySpan<byte> name, ReadOnlySpan<byte> lower) =>
         Ascii.EqualsIgnoreCase(name, lower);
 
-    private static HttpRefusal Twice(string name) => new(400, $"the header {name} comes twice");
+    private static HttpError Twice(string name) => new(400, $"the header {name} comes twice");
 
-    private static HttpRefusal? TakeOnce(
+    private static HttpError? TakeOnce(
         string name, ReadOnlySpan<byte> value, ref ReadOnlySpan<byte> header)
     {
-        HttpRefusal? refusal = header.IsNil() ? null : Twice(name);
+        HttpError? error = header.IsNil() ? null : Twice(name);
         header = value;
-        return refusal;
+        return error;
     }
 
-    private HttpRefusal? TakeLastEvent(ReadOnlySpan<byte> value)
+    private HttpError? TakeLastEvent(ReadOnlySpan<byte> value)
     {
         LastEventId = value;
         return null;
     }
 
-    private HttpRefusal? TakeExpect(ReadOnlySpan<byte> value)
+    private HttpError? TakeExpect(ReadOnlySpan<byte> value)
     {
         // HTTP/1.0 has no such header, and its clients would mistake "100 Continue" for the response.
         AwaitsContinue = !IsOld && Is(value, "100-continue"u8);
         return AwaitsContinue || IsOld
             ? null
-            : new HttpRefusal(417, "the header Expect asks for something unknown");
+            : new HttpError(417, "the header Expect asks for something unknown");
     }
 
-    private HttpRefusal? TakeConnection(ReadOnlySpan<byte> value)
+    private HttpError? TakeConnection(ReadOnlySpan<byte> value)
     {
         foreach (Range part in value.Split((byte)','))
         {
@@ -226,19 +226,19 @@ internal ref struct HttpHead
         return null;
     }
 
-    private HttpRefusal? TakeLength(ReadOnlySpan<byte> value)
+    private HttpError? TakeLength(ReadOnlySpan<byte> value)
     {
         bool isNumber = !value.IsEmpty && !value.ContainsAnyExceptInRange((byte)'0', (byte)'9');
         if (_hasLength || !isNumber)
         {
             return _hasLength
                 ? Twice("Content-Length")
-                : new HttpRefusal(400, "Content-Length is not a number");
+                : new HttpError(400, "Content-Length is not a number");
         }
 
         _hasLength = true;
         bool fits = Utf8Parser.TryParse(value, out int size, out _) && size <= Limits.HttpBodySizeMax;
         BodySize = fits ? size : 0;
-        return fits ? null : new HttpRefusal(413, "the body is too long");
+        return fits ? null : new HttpError(413, "the body is too long");
     }
 }

@@ -20,7 +20,7 @@ internal sealed class HttpParameters
     }
 
     /// <param name="query">The part after the question mark.</param>
-    public static HttpRefusal? TryRead(ReadOnlySpan<byte> query, out HttpParameters parameters)
+    public static HttpError? Read(ReadOnlySpan<byte> query, out HttpParameters parameters)
     {
         parameters = new HttpParameters();
         foreach (Range part in query.Split((byte)'&'))
@@ -35,7 +35,7 @@ internal sealed class HttpParameters
             if (!TryDecode(sign < 0 ? pair : pair[..sign], isForm: true, out ByteString name)
                 || !TryDecode(sign < 0 ? default : pair[(sign + 1)..], isForm: true, out ByteString value))
             {
-                return new HttpRefusal(400, "a percent sign must come before two hexadecimal digits");
+                return new HttpError(400, "a percent sign must come before two hexadecimal digits");
             }
 
             parameters._left.Add(new(name.ToString(), value));
@@ -97,11 +97,11 @@ internal sealed class HttpParameters
     }
 
     /// <param name="value">Keeps the default if the parameter is missing.</param>
-    public HttpRefusal? Take(string name, ref bool value) => Take(
+    public HttpError? Take(string name, ref bool value) => Take(
         name, "true or false", static text => text is "true" or "false" ? text == "true" : null, ref value);
 
     /// <inheritdoc cref="Take(string, ref bool)"/>
-    public HttpRefusal? Take(string name, int most, ref int value) => Take(
+    public HttpError? Take(string name, int most, ref int value) => Take(
         name,
         $"a number up to {most}",
         text => int.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out int number)
@@ -109,7 +109,7 @@ internal sealed class HttpParameters
         ref value);
 
     /// <inheritdoc cref="Take(string, ref bool)"/>
-    public HttpRefusal? Take(string name, ref TimeSpan value) => Take(
+    public HttpError? Take(string name, ref TimeSpan value) => Take(
         name,
         "a time such as 30s",
         static text => GoDuration.TryParse(text, out TimeSpan time, out _) && time >= TimeSpan.Zero
@@ -119,7 +119,7 @@ internal sealed class HttpParameters
 
     /// <summary>All values of the form <c>KEY=EXPRESSION</c> of a parameter.</summary>
     /// <param name="form">Names the form in an error.</param>
-    public HttpRefusal? Take(string name, out Tags expressions, string form = "KEY=EXPRESSION")
+    public HttpError? Take(string name, out Tags expressions, string form = "KEY=EXPRESSION")
     {
         List<KeyValuePair<ByteString, ByteString>> pairs = [];
         bool isPair = true;
@@ -132,27 +132,27 @@ internal sealed class HttpParameters
         }
 
         expressions = Tags.From(pairs);
-        return !isPair ? new HttpRefusal(400, $"{name} must be {form}")
-            : expressions.Count < pairs.Count ? new HttpRefusal(400, $"{name} names a key twice")
+        return !isPair ? new HttpError(400, $"{name} must be {form}")
+            : expressions.Count < pairs.Count ? new HttpError(400, $"{name} names a key twice")
             : null;
     }
 
     /// <returns>Null if every parameter was consumed, and none was repeated too often.</returns>
-    public HttpRefusal? Rest() => _repeated is not null
-        ? new HttpRefusal(400, $"{_repeated} comes twice")
+    public HttpError? Rest() => _repeated is not null
+        ? new HttpError(400, $"{_repeated} comes twice")
         : _left is [KeyValuePair<string, ByteString> first, ..]
-        ? new HttpRefusal(400, IsSecret(first.Key)
+        ? new HttpError(400, IsSecret(first.Key)
             ? "a token in an address ends up in logs: send the header Authorization: Bearer TOKEN"
             : "unknown parameter: " + first.Key)
         : null;
 
-    private HttpRefusal? Take<T>(string name, string expected, Func<string, T?> read, ref T value)
+    private HttpError? Take<T>(string name, string expected, Func<string, T?> read, ref T value)
         where T : struct
     {
         string text = Take(name).ToString();
         T? given = text.Length == 0 ? value : read(text);
         value = given ?? value;
-        return given is null ? new HttpRefusal(400, $"{name} must be {expected}") : null;
+        return given is null ? new HttpError(400, $"{name} must be {expected}") : null;
     }
 
     private static bool IsSecret(string name) =>

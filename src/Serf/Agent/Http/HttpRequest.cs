@@ -33,9 +33,9 @@ internal sealed class HttpRequest(HttpSession session, HttpParameters parameters
 
     /// <summary>Answers with a whole JSON value, and frees it.</summary>
     /// <returns>Null, for a route to return.</returns>
-    public HttpRefusal? Reply(JsonBytes json, int status = 200)
+    public HttpError? Reply(JsonWriter json, int status = 200)
     {
-        session.Reply(status, HttpSite.JsonType, [.. json.Written, (byte)'\n']);
+        session.Reply(status, HttpRouter.JsonType, [.. json.Written, (byte)'\n']);
         json.Dispose();
         return null;
     }

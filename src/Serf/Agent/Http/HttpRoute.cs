@@ -20,8 +20,8 @@ internal enum HttpRight : byte
 
 /// <summary>One path of the HTTP port.</summary>
 /// <param name="line">Method and path. An asterisk matches one path segment, which is a name.</param>
-/// <param name="answer">Returns null if it has answered, or will answer.</param>
-internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, HttpRefusal?> answer)
+/// <param name="response">Returns null if it has answered, or will answer.</param>
+internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, HttpError?> response)
 {
     private readonly byte[] _path = Encoding.ASCII.GetBytes(line[line.IndexOf('/')..]);
     private readonly bool _isPost = line.StartsWith("POST", StringComparison.Ordinal);
@@ -52,22 +52,22 @@ internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, 
     }
 
     /// <returns>Null if the path supports this request.</returns>
-    public HttpRefusal? CheckMethod(in HttpHead head)
+    public HttpError? CheckMethod(in HttpHead head)
     {
         bool isKnown = head.IsOptions || (_isPost
             ? head.Method.SequenceEqual("POST"u8)
             : head.Method.SequenceEqual("GET"u8) || head.Method.SequenceEqual("HEAD"u8));
         if (!isKnown)
         {
-            return new HttpRefusal(
+            return new HttpError(
                 405, _isPost ? "send it with POST" : "this path is read-only: use GET", Allow);
         }
 
         // Parameters in the body would be silently ignored.
         return _isPost && !TakesBody && head.BodySize > 0
-            ? new HttpRefusal(400, "this takes no body: parameters belong in the address")
+            ? new HttpError(400, "this takes no body: parameters belong in the address")
             : null;
     }
 
-    public HttpRefusal? Answer(HttpRequest request) => answer(request);
+    public HttpError? Respond(HttpRequest request) => response(request);
 }

@@ -17,8 +17,8 @@ namespace Serf.Agent.Http;
 /// <param name="feeds">Receives all events of the node.</param>
 /// <param name="runs">Receives all runs of handlers.</param>
 internal sealed class HttpServer(
-    ClientListener listener, HttpSite site, EventFeeds feeds, RunTotals runs, ILog log, Inbox inbox)
-    : ClientServer(listener, log, inbox)
+    ClientListener listener, HttpRouter site, EventFeeds feeds, RunTotals runs, ILog log, NodeMailbox mailbox)
+    : ClientServer(listener, log, mailbox)
 {
     private const int Octal = 8;
 
@@ -30,7 +30,7 @@ internal sealed class HttpServer(
 
     protected override TimeSpan SweepInterval => TimeSpan.FromSeconds(1);
 
-    protected override ReadOnlySpan<byte> Refusal =>
+    protected override ReadOnlySpan<byte> Rejection =>
         "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 21\r\nRetry-After: 1\r\n"u8
         + "Connection: close\r\n\r\ntoo many connections\n"u8;
 
@@ -39,7 +39,7 @@ internal sealed class HttpServer(
     /// <exception cref="SerfException">The port cannot be opened.</exception>
     public static HttpServer Open(
         AgentOptions options, IClientAgent agent, TokenGuard guard, IPastEvents past, AgentMetrics metrics,
-        Inbox inbox)
+        NodeMailbox mailbox)
     {
         string address = options.Get(Settings.HttpAddress);
         ClientListener listener = ClientListener.Open(address, ModeOf(options));
@@ -61,8 +61,8 @@ internal sealed class HttpServer(
         EventFeeds feeds = new(past, node, agent.Members);
         RunTotals runs = new();
         MetricsPage page = new(agent, node, metrics, runs);
-        HttpSite site = new(agent, gate, guard, feeds, page, new SystemEntropy());
-        return new HttpServer(listener, site, feeds, runs, agent.Log, inbox)
+        HttpRouter site = new(agent, gate, guard, feeds, page, new SystemEntropy());
+        return new HttpServer(listener, site, feeds, runs, agent.Log, mailbox)
         {
             ConnectionCountMax = Limits.HttpConnectionCountMax,
         };

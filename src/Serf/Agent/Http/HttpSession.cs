@@ -10,7 +10,7 @@ namespace Serf.Agent.Http;
 /// One connection of the HTTP port: reads requests, one after another, and writes the answers
 /// (<c>docs/http.md</c>). Node thread only.
 /// </summary>
-internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now) : IClientSession
+internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant now) : IClientSession
 {
     private static readonly TimeSpan _requestTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan _idleTime = TimeSpan.FromMinutes(2);
@@ -94,7 +94,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
         }
         else if (_input.Length > 0 && now - _since > _requestTime && output.HasRoom)
         {
-            Refuse(new HttpRefusal(408, "the request has not arrived within 10 seconds"));
+            Reject(new HttpError(408, "the request has not arrived within 10 seconds"));
         }
         else if (now - _since > _idleTime)
         {
@@ -134,20 +134,20 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
             return;
         }
 
-        ByteBuffer answer = site.Scratch;
-        WriteHead(answer, status, type, $"Content-Length: {body.Length}\r\n{headers}");
-        answer.Write(IsHead ? default : body);
-        output.Send(answer.Written, record: false);
-        EndAnswer();
+        ByteBuffer response = site.Scratch;
+        WriteHead(response, status, type, $"Content-Length: {body.Length}\r\n{headers}");
+        response.Write(IsHead ? default : body);
+        output.Send(response.Written, record: false);
+        EndResponse();
     }
 
-    /// <summary>The answer comes later: by <see cref="Reply"/> or <see cref="Refuse"/>.</summary>
+    /// <summary>The answer comes later: by <see cref="Reply"/> or <see cref="Reject"/>.</summary>
     public void Hold(IHttpFeed feed) => _feed = feed;
 
-    public void Refuse(HttpRefusal refusal)
+    public void Reject(HttpError error)
     {
-        string text = new JsonBytes().BeginObject().Text("error"u8, refusal.Text).EndObject() + "\n";
-        Reply(refusal.Status, HttpSite.JsonType, Encoding.UTF8.GetBytes(text), refusal.Headers);
+        string text = new JsonWriter().BeginObject().Text("error"u8, error.Text).EndObject() + "\n";
+        Reply(error.Status, HttpRouter.JsonType, Encoding.UTF8.GetBytes(text), error.Headers);
     }
 
     /// <summary>Begins a streaming response, until <see cref="End"/>.</summary>
@@ -155,26 +155,26 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
     /// <returns>False if the client wants the head only.</returns>
     public bool Begin(string type, IHttpFeed feed, string headers = "")
     {
-        ByteBuffer answer = site.Scratch;
+        ByteBuffer response = site.Scratch;
         _keepsOpen &= !_isOld;
 
         // Otherwise nginx buffers several kilobytes first.
         WriteHead(
-            answer,
+            response,
             200,
             type,
             "X-Accel-Buffering: no\r\n" + headers + (_isOld ? "" : "Transfer-Encoding: chunked\r\n"));
-        output.Send(answer.Written, record: false);
+        output.Send(response.Written, record: false);
         if (IsHead)
         {
-            EndAnswer();
+            EndResponse();
             return false;
         }
 
         _feed = feed;
 
         // A comment in a stream of events. Readers of JSON skip a space before the next value.
-        _filler = type is HttpSite.JsonType or HttpSite.LinesType ? " " : ": \n\n";
+        _filler = type is HttpRouter.JsonType or HttpRouter.LinesType ? " " : ": \n\n";
         _hasSent = true;
         return true;
     }
@@ -218,7 +218,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
         if (!IsOver && _feed is not null)
         {
             output.Send(_isOld ? default : "0\r\n\r\n"u8, record: false);
-            EndAnswer();
+            EndResponse();
         }
     }
 
@@ -256,12 +256,12 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
 
     private bool TryTakeNext(Instant now)
     {
-        if (!HttpHead.TryRead(_input.Written, out HttpHead head, out HttpRefusal? refusal))
+        if (!HttpHead.TryRead(_input.Written, out HttpHead head, out HttpError? error))
         {
-            if (refusal is not null)
+            if (error is not null)
             {
                 _keepsOpen = false;
-                Refuse(refusal);
+                Reject(error);
             }
 
             return false;
@@ -273,7 +273,7 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
         }
 
         int size = head.Size + head.BodySize;
-        Take(head, now);
+        HandleHead(head, now);
         if (IsOver || _input.Length < size)
         {
             return false;
@@ -301,21 +301,21 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
         return admission <= now;
     }
 
-    private void Take(in HttpHead head, Instant now)
+    private void HandleHead(in HttpHead head, Instant now)
     {
         IsHead = head.Method.SequenceEqual("HEAD"u8);
         _isOld = head.IsOld;
         _keepsOpen = head.KeepsOpen;
         bool isWhole = _input.Length >= head.Size + head.BodySize;
-        if (site.Check(head, output.ClientText, now) is { } refusal)
+        if (site.Check(head, output.ClientText, now) is { } error)
         {
             // The rest of a body would be read as the next request.
             _keepsOpen &= head.BodySize == 0;
-            Refuse(refusal);
+            Reject(error);
         }
         else if (isWhole)
         {
-            site.Answer(this, head, _input.Written.Slice(head.Size, head.BodySize), now);
+            site.Respond(this, head, _input.Written.Slice(head.Size, head.BodySize), now);
         }
         else if (head.AwaitsContinue && !_hasContinued)
         {
@@ -324,17 +324,17 @@ internal sealed class HttpSession(HttpSite site, IRpcOutput output, Instant now)
         }
     }
 
-    private void WriteHead(ByteBuffer answer, int status, string type, string headers)
+    private void WriteHead(ByteBuffer response, int status, string type, string headers)
     {
-        answer.Clear();
+        response.Clear();
         string close = _keepsOpen ? _isOld ? "Connection: keep-alive\r\n" : "" : "Connection: close\r\n";
-        answer.Write(ByteText.ToBytes(
-            $"HTTP/1.1 {status.ToString(CultureInfo.InvariantCulture)} {HttpRefusal.ReasonOf(status)}\r\n"
+        response.Write(ByteText.ToBytes(
+            $"HTTP/1.1 {status.ToString(CultureInfo.InvariantCulture)} {HttpError.ReasonOf(status)}\r\n"
             + $"Date: {DateTimeOffset.UtcNow:R}\r\nContent-Type: {type}\r\nCache-Control: no-store\r\n"
             + $"X-Content-Type-Options: nosniff\r\n{close}{headers}\r\n"));
     }
 
-    private void EndAnswer()
+    private void EndResponse()
     {
         _feed = null;
         _filler = "";

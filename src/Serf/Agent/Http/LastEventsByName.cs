@@ -17,11 +17,11 @@ internal sealed class LastEventsByName(IPastEvents past)
     // The position of the first event that has not been looked at.
     private ulong _next;
 
-    public void Take(UserEvent happened, ulong position)
+    public void Record(UserEvent userEvent, ulong position)
     {
         if (position == _next)
         {
-            Add(new Entry(happened, position, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
+            Add(new Entry(userEvent, position, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()));
         }
     }
 
@@ -39,25 +39,25 @@ internal sealed class LastEventsByName(IPastEvents past)
         found(all);
     }));
 
-    private void ReadUntil(ulong end, Action ended)
+    private void ReadUntil(ulong end, Action onCompleted)
     {
         ulong start = _next;
         if (start >= end)
         {
-            ended();
+            onCompleted();
             return;
         }
 
         past.Read(start, (events, next, _) =>
         {
             ulong position = next - (ulong)events.Count;
-            foreach (UserEvent happened in events)
+            foreach (UserEvent userEvent in events)
             {
-                Add(new Entry(happened, Math.Min(happened.Position, position++), CameAt: 0));
+                Add(new Entry(userEvent, Math.Min(userEvent.Position, position++), CameAt: 0));
             }
 
             _next = Math.Max(_next, next);
-            ReadUntil(next > start ? end : 0, ended);
+            ReadUntil(next > start ? end : 0, onCompleted);
         });
     }
 

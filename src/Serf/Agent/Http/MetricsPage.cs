@@ -54,7 +54,7 @@ internal sealed class MetricsPage(
         Begin("serf_build_info", Gauge, "Build information for this agent.");
         Add("serf_build_info", 1, ("node", node.ToString()), ("version", ProgramVersion.Text));
         Begin("serf_ready", Gauge, "1 if the node is ready, as reported by /readyz.");
-        Add("serf_ready", agent.Obstacle is null ? 1 : 0);
+        Add("serf_ready", agent.NotReadyReason is null ? 1 : 0);
         SortedDictionary<string, int> counts = new(StringComparer.Ordinal)
         {
             [MemberStatus.Alive.Label()] = 0,
@@ -187,21 +187,21 @@ internal sealed class MetricsPage(
             (Metric.MemberUpdated, "update"),
         ])
         {
-            Add("serf_member_changes_total", totals[metric.Place].Count, ("change", change));
+            Add("serf_member_changes_total", totals[metric.Index].Count, ("change", change));
         }
 
         WriteNamed("serf_events_total", "User events by name.", Metric.UserEventsByName, totals, names);
         WriteNamed("serf_queries_total", "Queries by name.", Metric.QueriesByName, totals, names);
         Begin("serf_probe_seconds", Summary, "Ping round-trip time. Lost pings record the timeout.");
-        MetricTotals probes = totals[Metric.ProbeTime.Place];
+        MetricTotals probes = totals[Metric.ProbeTime.Index];
         Add("serf_probe_seconds_sum", probes.Sum / 1000);
         Add("serf_probe_seconds_count", probes.Count);
         Begin("serf_lost_pings_total", Counter, "Pings that timed out.");
-        Add("serf_lost_pings_total", totals[Metric.PingLost.Place].Count);
+        Add("serf_lost_pings_total", totals[Metric.PingLost.Index].Count);
         Begin("serf_udp_received_bytes_total", Counter, "Gossip bytes received over UDP.");
-        Add("serf_udp_received_bytes_total", totals[Metric.PacketReceived.Place].Sum);
+        Add("serf_udp_received_bytes_total", totals[Metric.PacketReceived.Index].Sum);
         Begin("serf_udp_sent_bytes_total", Counter, "Gossip bytes sent over UDP.");
-        Add("serf_udp_sent_bytes_total", totals[Metric.PacketSent.Place].Sum);
+        Add("serf_udp_sent_bytes_total", totals[Metric.PacketSent.Index].Sum);
     }
 
     private void WriteNamed(
@@ -210,12 +210,12 @@ internal sealed class MetricsPage(
     {
         // Names that look alike share one series.
         Dictionary<string, long> counts = [];
-        for (int place = Metric.All.Count; place < names.Length; place++)
+        for (int index = Metric.All.Count; index < names.Length; index++)
         {
-            if (names[place].Metric == named)
+            if (names[index].Metric == named)
             {
-                string name = VisibleText.Of(names[place].Name.ToString());
-                counts[name] = counts.GetValueOrDefault(name) + totals[place].Count;
+                string name = VisibleText.Of(names[index].Name.ToString());
+                counts[name] = counts.GetValueOrDefault(name) + totals[index].Count;
             }
         }
 
@@ -345,7 +345,7 @@ internal sealed class MetricsPage(
     {
         double threads = 0;
         double resident = 0;
-        new RuntimeGauges().Take((metric, value) =>
+        new RuntimeGauges().Sample((metric, value) =>
         {
             threads = metric == Metric.RuntimeThreads ? value : threads;
             resident = metric == Metric.RuntimeResidentSize ? value : resident;

@@ -10,18 +10,18 @@ namespace Serf.Agent.Http;
 /// <summary>One client that receives a line for each answer to its query.</summary>
 internal sealed class QueryFeed(HttpSession session, IClientAgent agent) : IQuerySink, IHttpFeed
 {
-    private readonly JsonBytes _json = new();
+    private readonly JsonWriter _json = new();
 
-    public static HttpRefusal? Begin(HttpSession session, IClientAgent agent, QueryParameters parameters)
+    public static HttpError? Begin(HttpSession session, IClientAgent agent, QueryParameters parameters)
     {
         // Answers come after this call only.
         QueryFeed feed = new(session, agent);
-        if (agent.Query(parameters, feed) is { } refusal)
+        if (agent.Query(parameters, feed) is { } rejection)
         {
-            return HttpRefusal.Of(refusal);
+            return HttpError.Of(rejection);
         }
 
-        session.Begin(HttpSite.LinesType, feed);
+        session.Begin(HttpRouter.LinesType, feed);
         return null;
     }
 
@@ -70,7 +70,7 @@ internal sealed class QueryFeed(HttpSession session, IClientAgent agent) : IQuer
         _json.BeginObject();
         _json.Text("kind"u8, kind);
         _json.Text("node"u8, node.Span);
-        _ = AnswerReport.Of(kind).IsCounted ? _json : _json.Key("counted"u8).Bool(false);
+        _ = QueryOutcome.Of(kind).IsCounted ? _json : _json.Key("counted"u8).Bool(false);
         if (payload is not null && Utf8.IsValid(payload))
         {
             _json.Text(key, payload);

@@ -15,7 +15,7 @@ namespace Serf.Agent.Http;
 /// <param name="expectation">Null, or the condition for success in a last line with counts.</param>
 internal sealed class RunFeed(
     HttpSession session, IClientAgent agent, TimeSpan wait, Expectation? expectation)
-    : IRunSink, IHttpFeed
+    : IResultSink, IHttpFeed
 {
     // Time that nodes have to report their present state.
     private static readonly TimeSpan _lookTime = TimeSpan.FromSeconds(2);
@@ -51,9 +51,9 @@ internal sealed class RunFeed(
         _lookEnd = agent.Clock + _lookTime;
 
         // The first report comes after this call.
-        if (agent.FollowRuns(id, request, follows ? wait : _lookTime, this) is { } refusal)
+        if (agent.FollowRuns(id, request, follows ? wait : _lookTime, this) is { } rejection)
         {
-            session.Refuse(new HttpRefusal(503, refusal));
+            session.Reject(new HttpError(503, rejection));
         }
         else if (isKnown)
         {
@@ -80,7 +80,7 @@ internal sealed class RunFeed(
     {
         if (!_hasBegun && !_isOver)
         {
-            session.Refuse(new HttpRefusal(404, "no live node knows this event"));
+            session.Reject(new HttpError(404, "no live node knows this event"));
         }
         else if (!_isOver)
         {
@@ -118,7 +118,7 @@ internal sealed class RunFeed(
         }
 
         _hasBegun = true;
-        _isOver = !session.Begin(HttpSite.LinesType, this);
+        _isOver = !session.Begin(HttpRouter.LinesType, this);
         foreach (string node in _outcome.Reports.Keys)
         {
             SendReport(node);
@@ -139,7 +139,7 @@ internal sealed class RunFeed(
 
     private string Counts()
     {
-        using JsonBytes json = new();
+        using JsonWriter json = new();
         json.BeginObject().Text("kind"u8, RpcNames.Done).Number("counted"u8, _outcome.CountedCount);
         json.Number("succeeded"u8, _outcome.SucceededCount);
         json.Number("failed"u8, _outcome.Count(NodeOutcome.Failed));

@@ -37,10 +37,10 @@ internal static class JsonLine
             CultureInfo.InvariantCulture,
             $"{{\"time\":\"{new DateTimeOffset(time):yyyy-MM-dd'T'HH:mm:ss.fffzzz}\"");
         line.Append(",\"level\":\"").Append(LogLevels.NameOf(level)).Append("\",\"subsystem\":");
-        line.Append(JsonBytes.Quote(subsystem));
+        line.Append(JsonWriter.Quote(subsystem));
         line.Append(",\"message\":");
-        line.Append(JsonBytes.Quote(message.TrimEnd('\n')));
-        return JsonBytes.EscapeControls(line.Append('}').ToString());
+        line.Append(JsonWriter.Quote(message.TrimEnd('\n')));
+        return JsonWriter.EscapeControls(line.Append('}').ToString());
     }
 }
 

@@ -90,7 +90,7 @@ internal static class LogLevels
 
     /// <param name="name">In upper or lower case.</param>
     /// <returns>Null, or the error.</returns>
-    public static string? TryParse(string name, out LogLevel level)
+    public static string? Parse(string name, out LogLevel level)
     {
         string upper = name.ToUpperInvariant();
         int index = Array.IndexOf(_names, upper);

@@ -8,11 +8,11 @@ namespace Serf.Agent.Rpc;
 /// Passes log lines from any thread to the session of a monitor on the node thread. If the node thread is so
 /// busy that its inbox is full, the monitor loses lines.
 /// </summary>
-internal sealed class LogFollower(RpcSession session, Inbox inbox)
+internal sealed class LogFollower(RpcSession session, NodeMailbox mailbox)
 {
     private bool _isStopped;
 
-    public void Accept(LogLevel level, string line) => inbox.PostAtOnce(
+    public void Accept(LogLevel level, string line) => mailbox.PostAtOnce(
         _ =>
         {
             if (!_isStopped)

@@ -12,7 +12,7 @@ namespace Serf.Agent.Rpc;
 /// </summary>
 internal sealed class RpcPort
 {
-    private readonly SerfException? _fault;
+    private readonly SerfException? _error;
     private ClientListener? _listener;
 
     /// <param name="address">See <see cref="ClientListener.Open"/>.</param>
@@ -24,7 +24,7 @@ internal sealed class RpcPort
         }
         catch (SerfException exception)
         {
-            _fault = exception;
+            _error = exception;
         }
 
         NodeAddress bound = SocketText.Address(_listener?.Socket.LocalEndPoint);
@@ -41,7 +41,7 @@ internal sealed class RpcPort
     /// <exception cref="SerfException">It could not be opened.</exception>
     public ClientListener Take()
     {
-        ClientListener listener = _listener ?? throw _fault!;
+        ClientListener listener = _listener ?? throw _error!;
         _listener = null;
         return listener;
     }
@@ -57,7 +57,7 @@ internal sealed class RpcPort
     private static string WithFullPath(string address)
     {
         if (!UnixEndPoint.HasScheme(address)
-            || UnixEndPoint.TryParse(address, out UnixEndPoint file) is not null
+            || UnixEndPoint.Parse(address, out UnixEndPoint file) is not null
             || Path.IsPathRooted(file.Path))
         {
             return address;
@@ -66,7 +66,7 @@ internal sealed class RpcPort
         try
         {
             string full = "unix://" + Path.Join(Directory.GetCurrentDirectory(), file.Path);
-            return UnixEndPoint.TryParse(full, out _) is null ? full : address;
+            return UnixEndPoint.Parse(full, out _) is null ? full : address;
         }
         catch (IOException)
         {

@@ -7,8 +7,8 @@ namespace Serf.Agent.Rpc;
 
 /// <summary>The RPC port.</summary>
 /// <param name="listener">The server owns it.</param>
-internal sealed class RpcServer(ClientListener listener, IClientAgent agent, Inbox inbox)
-    : ClientServer(listener, agent.Log, inbox)
+internal sealed class RpcServer(ClientListener listener, IClientAgent agent, NodeMailbox mailbox)
+    : ClientServer(listener, agent.Log, mailbox)
 {
     /// <summary>The rights of clients, for <see cref="OpenPort"/>.</summary>
     public const string Rights = "control this agent and the cluster";

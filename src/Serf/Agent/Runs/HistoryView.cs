@@ -38,7 +38,7 @@ internal sealed class HistoryView
     /// <summary>
     /// The error for a node that is not a member, and has not appeared in any entry so far; else null.
     /// </summary>
-    public string? Fault => _isKnown ? null : $"no member is named '{_node}'";
+    public string? Error => _isKnown ? null : $"no member is named '{_node}'";
 
     /// <param name="since">How far to go back.</param>
     public HistoryRequest Request(TimeSpan since, string name, bool follow) => new(
@@ -71,7 +71,7 @@ internal sealed class HistoryView
     /// <summary>One JSON object on a single line.</summary>
     public string Json(HistoryEntry entry)
     {
-        using JsonBytes json = new();
+        using JsonWriter json = new();
         json.BeginObject();
         json.Text("time"u8, WorkerLine.TimeText(entry.At));
         json.Text("kind"u8, entry.Kind);

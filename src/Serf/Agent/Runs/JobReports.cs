@@ -21,7 +21,7 @@ internal sealed class JobReports(SerfNode node)
 
     /// <summary>Retries the event if it is a failed job. Every node that is asked does that.</summary>
     /// <returns>Null, or the reason for a refusal.</returns>
-    public string? Retry(EventId id, RetryOrder retry) =>
+    public string? Retry(EventId id, RetryRequest retry) =>
         retry.Number != 0 && Find(id) is { Phase: JobPhase.Failed, HasEarlierWorker: false }
         ? Jobs.Retry(id, retry, MonotonicClock.Now)
         : null;
@@ -37,7 +37,7 @@ internal sealed class JobReports(SerfNode node)
         {
             // Without an end, a release before 1.14 has given up the job, and only this node retries it.
             bool isOwn = runs is [.., { IsOver: true } last]
-                && (last.IsSuccess || Jobs.FindEnd(id) is null or { Outcome: ItemOutcome.Expired });
+                && (last.IsSuccess || Jobs.FindEnd(id) is null or { Outcome: JobOutcome.Expired });
             return isOwn ? runs : null;
         }
 

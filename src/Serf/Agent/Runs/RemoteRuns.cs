@@ -16,7 +16,7 @@ namespace Serf.Agent.Runs;
 /// <param name="collected">Receives the runs in chronological order.</param>
 internal sealed class RemoteRuns(
     SerfNode node, string member, Action<Action> post, Action<List<HistoryEntry>> collected)
-    : IHistorySink, IRunSink
+    : IHistorySink, IResultSink
 {
     // Each event costs a round trip, and the client waits for all of them.
     private const int EventCountMax = 200;
@@ -33,7 +33,7 @@ internal sealed class RemoteRuns(
 
     bool IHistorySink.HasRoom => true;
 
-    void IHistorySink.Take(HistoryEntry entry)
+    void IHistorySink.Add(HistoryEntry entry)
     {
         if (entry.Kind != HistoryEntry.Event)
         {
@@ -54,9 +54,9 @@ internal sealed class RemoteRuns(
         post(AskNext);
     }
 
-    void IRunSink.Reported(ByteString name, EventReport report) => _report = report;
+    void IResultSink.Reported(ByteString name, EventReport report) => _report = report;
 
-    void IRunSink.Ended()
+    void IResultSink.Ended()
     {
         // A node that the event does not target is not asked, so there is no report.
         if (_report?.State is RunState.Silent or RunState.Down or RunState.Foreign)
@@ -66,11 +66,11 @@ internal sealed class RemoteRuns(
             return;
         }
 
-        HistoryEntry happened = _events.Last!.Value;
+        HistoryEntry serfEvent = _events.Last!.Value;
         _events.RemoveLast();
         foreach (HandlerResult result in _report is { ReplacedBy: null } ? _report.Results : [])
         {
-            _runs.Add(HistoryEntry.Of(happened.Id, result, happened.Name) with { SenderName = member });
+            _runs.Add(HistoryEntry.Of(serfEvent.Id, result, serfEvent.Name) with { SenderName = member });
         }
 
         post(AskNext);
@@ -86,9 +86,9 @@ internal sealed class RemoteRuns(
         }
         else if (node.BeginRunWatch(
             _events.Last!.Value.Id, false, default, 0, _end - now, this, now, ByteString.FromText(member))
-            is { } refusal)
+            is { } rejection)
         {
-            Finish(refusal);
+            Finish(rejection);
         }
     }
 

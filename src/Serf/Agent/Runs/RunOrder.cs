@@ -16,21 +16,21 @@ internal sealed class RunOrder
     private readonly Dictionary<ByteString, List<Place>> _byName = new(ByteString.Comparer);
 
     /// <summary>Handlers have received an event.</summary>
-    public Place Add(UserEvent happened)
+    public Place Add(UserEvent userEvent)
     {
-        if (!_byName.TryGetValue(happened.Name, out List<Place>? places))
+        if (!_byName.TryGetValue(userEvent.Name, out List<Place>? places))
         {
-            _byName.Add(happened.Name, places = []);
+            _byName.Add(userEvent.Name, places = []);
         }
 
-        Place place = new(happened);
+        Place place = new(userEvent);
         int index = places.Count;
-        while (index > 0 && IsBefore(happened, places[index - 1].Event))
+        while (index > 0 && IsBefore(userEvent, places[index - 1].Event))
         {
             index--;
         }
 
-        place.OutOfOrderWith = index < places.Count ? MarkNewer(happened) : null;
+        place.OutOfOrderWith = index < places.Count ? MarkNewer(userEvent) : null;
         places.Insert(index, place);
         if (places.Count > Limits.RunOrderCountMax)
         {
@@ -42,17 +42,17 @@ internal sealed class RunOrder
 
     /// <summary>An event will run after the newer ones that handlers have received.</summary>
     /// <returns>The newest of them; null for none.</returns>
-    public EventId? MarkNewer(UserEvent happened)
+    public EventId? MarkNewer(UserEvent userEvent)
     {
-        List<Place> newer = NewerThan(happened);
-        newer.ForEach(place => place.OutOfOrderWith ??= happened.Id);
+        List<Place> newer = NewerThan(userEvent);
+        newer.ForEach(place => place.OutOfOrderWith ??= userEvent.Id);
         return newer.Count > 0 ? newer[^1].Event.Id : null;
     }
 
     /// <summary>The newer events with another payload. The order of equal ones makes no difference.</summary>
-    public List<Place> NewerThan(UserEvent happened) =>
-        _byName.GetValueOrDefault(happened.Name, []).FindAll(other => IsBefore(happened, other.Event)
-            && !happened.Payload.AsSpan().SequenceEqual(other.Event.Payload));
+    public List<Place> NewerThan(UserEvent userEvent) =>
+        _byName.GetValueOrDefault(userEvent.Name, []).FindAll(other => IsBefore(userEvent, other.Event)
+            && !userEvent.Payload.AsSpan().SequenceEqual(other.Event.Payload));
 
     public void Forget(Place? place)
     {
@@ -68,9 +68,9 @@ internal sealed class RunOrder
         : left.LamportTime < right.LamportTime;
 
     /// <summary>One event in the order of its name.</summary>
-    public sealed class Place(UserEvent happened)
+    public sealed class Place(UserEvent userEvent)
     {
-        public UserEvent Event { get; } = happened;
+        public UserEvent Event { get; } = userEvent;
 
         /// <inheritdoc cref="EventReport.OutOfOrderWith"/>
         public EventId? OutOfOrderWith { get; set; }

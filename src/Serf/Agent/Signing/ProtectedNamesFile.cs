@@ -28,11 +28,11 @@ internal sealed class ProtectedNamesFile(AgentConfig config, ILog log)
             {
                 names.UnionWith(Read(path));
             }
-            catch (SerfException fault)
+            catch (SerfException exception)
             {
                 log.Write(
                     LogLevel.Warn,
-                    $"agent: Cannot tell from {path} whether names have lost protection: {fault.Message}");
+                    $"agent: Cannot tell from {path} whether names have lost protection: {exception.Message}");
             }
         }
 
@@ -43,7 +43,7 @@ internal sealed class ProtectedNamesFile(AgentConfig config, ILog log)
     public void Save(AgentOptions options)
     {
         List<string> names = [.. options.Get(Settings.Signers).Keys];
-        using JsonBytes json = new();
+        using JsonWriter json = new();
         byte[] content = ByteText.ToBytes($"{Header}{json.Texts(names)}\n");
         foreach (string path in Paths())
         {
@@ -51,9 +51,9 @@ internal sealed class ProtectedNamesFile(AgentConfig config, ILog log)
             {
                 Libc.RemoveFile(path);
             }
-            else if (AtomicFile.Fault(path, AtomicFile.TryWrite(path, content)) is { } fault)
+            else if (AtomicFile.Error(path, AtomicFile.WriteOrErrno(path, content)) is { } error)
             {
-                log.Write(LogLevel.Warn, "agent: The next start may not notice lost protection: " + fault);
+                log.Write(LogLevel.Warn, "agent: The next start may not notice lost protection: " + error);
             }
         }
     }

@@ -27,7 +27,7 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
     private readonly ByteBuffer _content = new();
     private int _savedSize;
     private long _savedCount;
-    private string? _lastFault;
+    private string? _lastError;
 
     public long SavedCount => Volatile.Read(ref _savedCount);
 
@@ -61,9 +61,9 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
             UsedSignatures used = new(content, file, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
             return new SignatureGate(Sodium.Verify, used, file) { Signers = options.Signers };
         }
-        catch (SerfException fault)
+        catch (SerfException exception)
         {
-            throw new SerfException($"read {path}: {fault.Message}");
+            throw new SerfException($"read {path}: {exception.Message}");
         }
     }
 
@@ -98,17 +98,17 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
             }
 
             int error = _savedSize == 0
-                ? AtomicFile.TryWrite(path, _content.Written)
+                ? AtomicFile.WriteOrErrno(path, _content.Written)
                 : RecordFile.Append(path, _content.Written[_savedSize..]);
             _savedSize = error == 0 ? _content.Length : 0;
             Volatile.Write(ref _savedCount, error == 0 ? count : _savedCount);
-            string? fault = error == 0 ? null : $"write {path}: {Spawn.ErrorText(error)}";
-            if (fault is not null && fault != _lastFault)
+            string? failure = error == 0 ? null : $"write {path}: {Spawn.ErrorText(error)}";
+            if (failure is not null && failure != _lastError)
             {
-                log.Write(LogLevel.Err, "agent: Handlers for signed events cannot run: " + fault);
+                log.Write(LogLevel.Err, "agent: Handlers for signed events cannot run: " + failure);
             }
 
-            return _lastFault = fault;
+            return _lastError = failure;
         }
     }
 

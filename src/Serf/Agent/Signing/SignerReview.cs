@@ -35,9 +35,9 @@ internal sealed class SignerReview(AgentOptions options)
         review.ReviewNames();
         review.ReviewRepeatedKeys();
         review.ReviewHandlers();
-        int more = review._warnings.Count - Limits.ConfigFaultCountMax;
+        int more = review._warnings.Count - Limits.ConfigErrorCountMax;
         return more > 0
-            ? [.. review._warnings[..Limits.ConfigFaultCountMax], $"and {more} more about signers"]
+            ? [.. review._warnings[..Limits.ConfigErrorCountMax], $"and {more} more about signers"]
             : review._warnings;
     }
 

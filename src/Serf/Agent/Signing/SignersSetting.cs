@@ -20,25 +20,25 @@ internal sealed class SignersSetting(string key, string topic)
             string place = $"'{Key}[{entry.Name}]'";
             if (entry.Name.Length == 0 || entry.Name[..^1].Contains('*', StringComparison.Ordinal))
             {
-                decoding.AddFault($"{place}: expected a name, which may end with *", entry.Line);
+                decoding.AddError($"{place}: expected a name, which may end with *", entry.Line);
             }
 
             if (entry.Kind != JsonKind.List)
             {
-                decoding.AddFault($"{place}: expected a list, got {entry.KindName}", entry.Line);
+                decoding.AddError($"{place}: expected a list, got {entry.KindName}", entry.Line);
                 continue;
             }
 
-            decoding.NotePlace(this, entry, entry.Name);
+            decoding.RecordPlace(this, entry, entry.Name);
             foreach (JsonValue item in entry.Items)
             {
-                if (Signer.Parse(item.Kind == JsonKind.Text ? item.Text : "", out string fault) is not null)
+                if (Signer.Parse(item.Kind == JsonKind.Text ? item.Text : "", out string error) is not null)
                 {
                     signers.Add(item.Text);
                 }
                 else
                 {
-                    decoding.AddFault($"{place}: {fault}", item.Line);
+                    decoding.AddError($"{place}: {error}", item.Line);
                 }
             }
         }
@@ -59,7 +59,7 @@ internal sealed class SignersSetting(string key, string topic)
     }
 
     protected override void Write(
-        SortedDictionary<string, List<string>> value, JsonBytes json, bool showsSecrets)
+        SortedDictionary<string, List<string>> value, JsonWriter json, bool showsSecrets)
     {
         json.BeginObject();
         foreach ((string name, List<string> signers) in value)

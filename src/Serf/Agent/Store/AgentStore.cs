@@ -21,7 +21,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     private const int GatherMilliseconds = 2;
 
     private readonly BatchQueue<StoreWork> _waiting = new(int.MaxValue);
-    private readonly StoreFolder _folder;
+    private readonly StoreDirectory _directory;
     private readonly Thread _thread;
     private NodeLoop? _loop;
     private volatile bool _takesQueries = true;
@@ -30,21 +30,21 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     private readonly ByteBuffer _notes = new();
     private bool _isGathering;
 
-    private AgentStore(StoreFolder folder, EventStore store, CheckpointFolder checkpoints, ILog log)
+    private AgentStore(StoreDirectory directory, EventStore store, CheckpointDirectory checkpoints, ILog log)
     {
-        _folder = folder;
+        _directory = directory;
         Events = store;
         _thread = new Thread(Work) { Name = "events", IsBackground = true };
         Checkpoints = checkpoints;
-        Votes = VoteFile.Open(folder.PathOf("votes"), this, log);
+        Votes = VoteFile.Open(directory.PathOf("votes"), this, log);
     }
 
     /// <summary>Used by the thread only, once <see cref="Start"/> was called.</summary>
     public EventStore Events { get; }
 
-    public CheckpointFolder Checkpoints { get; }
+    public CheckpointDirectory Checkpoints { get; }
 
-    public VoteBook Votes { get; }
+    public VoteStore Votes { get; }
 
     public bool IsDurable => true;
 
@@ -58,12 +58,12 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
             return null;
         }
 
-        StoreFolder? folder = null;
+        StoreDirectory? directory = null;
         try
         {
-            folder = new StoreFolder(path);
-            EventStore store = StoreOpening.Open(
-                folder,
+            directory = new StoreDirectory(path);
+            EventStore store = StoreLoader.Open(
+                directory,
                 new StoreOptions
                 {
                     Node = ByteString.FromText(options.Get(Settings.NodeName)),
@@ -71,17 +71,17 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
                     AgeMax = options.Get(Settings.EventStoreAge),
                 },
                 log);
-            folder.Restored = file =>
+            directory.Restored = file =>
             {
                 log.Write(LogLevel.Err, $"serf: Event store: {file} was deleted and has been rewritten");
                 store.RestoreHead();
             };
-            return new AgentStore(folder, store, new CheckpointFolder(path, store.End, log), log);
+            return new AgentStore(directory, store, new CheckpointDirectory(path, store.End, log), log);
         }
         catch (SerfException exception)
         {
-            folder?.Dispose();
-            throw Settings.EventStore.Refuse(Prefix + exception.Message);
+            directory?.Dispose();
+            throw Settings.EventStore.Reject(Prefix + exception.Message);
         }
     }
 
@@ -97,19 +97,19 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     public void Run(StoreWork work) => _waiting.Add(work);
 
     /// <summary>The node has written the event before it delivers it.</summary>
-    public ulong Add(UserEvent happened, long now) => happened.Position;
+    public ulong Add(UserEvent userEvent, long now) => userEvent.Position;
 
     public void Add(HistoryEntry entry)
     {
         // Runs are written with their output, by the other method. The node writes done marks itself.
         if (entry.IsOfQuery ? _takesQueries : entry.Kind is not (HistoryEntry.Run or HistoryEntry.Done))
         {
-            Note(record => StoreNotes.Write(entry, record));
+            Record(record => AuxiliaryRecords.Write(entry, record));
         }
     }
 
     /// <summary>Writes the result of a handler after the last event. Any thread.</summary>
-    public void Add(EventId id, HandlerResult result) => Note(record => StoreNotes.Write(id, result, record));
+    public void Add(EventId id, HandlerResult result) => Record(record => AuxiliaryRecords.Write(id, result, record));
 
     public void Read(ulong position, Action<IReadOnlyList<UserEvent>, ulong, ulong> read) =>
         ((IStoreRunner)this).ReadFrom(position, read);
@@ -121,14 +121,14 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     });
 
     public void FindPosition(EventId id, Action<ulong?> found) =>
-        FindRuns(id, (happened, _) => found(happened?.Position));
+        FindRuns(id, (userEvent, _) => found(userEvent?.Position));
 
     public void FindRuns(
         EventId id, Action<UserEvent?, List<HandlerResult>> found) => Run((store, _) =>
     {
         List<HandlerResult> results = [];
-        UserEvent? happened = store.Find(id, results);
-        return _ => found(happened, results);
+        UserEvent? userEvent = store.Find(id, results);
+        return _ => found(userEvent, results);
     });
 
     public void ReadHistory(
@@ -173,7 +173,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
         _ = !_thread.IsAlive || _thread.Join(millisecondsMax);
     }
 
-    private void Note(Action<ByteBuffer> write)
+    private void Record(Action<ByteBuffer> write)
     {
         bool mustWake;
         lock (_notes)
@@ -231,6 +231,6 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
         }
 
         _ = Events.Sync();
-        _folder.Dispose();
+        _directory.Dispose();
     }
 }

@@ -17,7 +17,7 @@ internal interface IPastEvents
     /// <summary>Records a user event that the node delivers.</summary>
     /// <param name="now">Milliseconds since 1970.</param>
     /// <returns>The position of the event.</returns>
-    ulong Add(UserEvent happened, long now);
+    ulong Add(UserEvent userEvent, long now);
 
     /// <summary>Records the run of a handler, or the change of a member.</summary>
     void Add(HistoryEntry entry);

@@ -22,10 +22,10 @@ internal sealed class RecentEvents : IPastEvents
 
     public bool IsDurable => false;
 
-    public ulong Add(UserEvent happened, long now)
+    public ulong Add(UserEvent userEvent, long now)
     {
-        Keep(_events, (happened, now));
-        Keep(_history, (happened, now, null));
+        Keep(_events, (userEvent, now));
+        Keep(_history, (userEvent, now, null));
         return _end++;
     }
 
@@ -46,17 +46,17 @@ internal sealed class RecentEvents : IPastEvents
         List<UserEvent> events = [];
         ulong start = _end - (ulong)_events.Count;
         ulong next = start;
-        foreach ((UserEvent happened, long at) in _events)
+        foreach ((UserEvent userEvent, long at) in _events)
         {
             if (next++ >= position)
             {
                 events.Add(new UserEvent(
-                    happened.LamportTime, happened.WireName, happened.Payload, happened.Coalesce)
+                    userEvent.LamportTime, userEvent.WireName, userEvent.Payload, userEvent.Coalesce)
                 {
-                    Origin = happened.Origin,
-                    Sender = happened.Sender,
+                    Origin = userEvent.Origin,
+                    Sender = userEvent.Sender,
                     AcceptedAt = at,
-                    Admission = happened.Admission,
+                    Admission = userEvent.Admission,
                 });
             }
         }
@@ -71,9 +71,9 @@ internal sealed class RecentEvents : IPastEvents
     {
         ulong? position = null;
         ulong next = _end - (ulong)_events.Count;
-        foreach ((UserEvent happened, _) in _events)
+        foreach ((UserEvent userEvent, _) in _events)
         {
-            position = happened.Id == id ? next : position;
+            position = userEvent.Id == id ? next : position;
             next++;
         }
 
@@ -90,14 +90,14 @@ internal sealed class RecentEvents : IPastEvents
         {
             entries = new(_history.Count + _queries.Count);
             Queue<HistoryEntry> queries = new(_queries);
-            foreach ((UserEvent? happened, long at, HistoryEntry? entry) in _history)
+            foreach ((UserEvent? userEvent, long at, HistoryEntry? entry) in _history)
             {
                 while (queries.TryPeek(out HistoryEntry? query) && query.At < at)
                 {
                     entries.Add(queries.Dequeue());
                 }
 
-                entries.Add(entry ?? HistoryEntry.Of(happened!, at));
+                entries.Add(entry ?? HistoryEntry.Of(userEvent!, at));
             }
 
             entries.AddRange(queries);

@@ -15,7 +15,7 @@ internal sealed class AgentMetrics : IMetrics
     // With the interval in progress, this makes a minute.
     private const int FinishedCountMax = 5;
 
-    private static readonly double MillisecondsPerCount = 1000.0 / Stopwatch.Frequency;
+    private static readonly double _millisecondsPerCount = 1000.0 / Stopwatch.Frequency;
 
     private readonly Lock _lock = new();
     private readonly MetricClock _clock;
@@ -48,7 +48,7 @@ internal sealed class AgentMetrics : IMetrics
     {
         lock (_lock)
         {
-            Add(metric.Place, value);
+            Add(metric.Index, value);
         }
     }
 
@@ -63,14 +63,14 @@ internal sealed class AgentMetrics : IMetrics
     public long Start() => Stopwatch.GetTimestamp();
 
     public void Stop(Metric metric, long start) =>
-        Add(metric, (Stopwatch.GetTimestamp() - start) * MillisecondsPerCount);
+        Add(metric, (Stopwatch.GetTimestamp() - start) * _millisecondsPerCount);
 
     /// <summary>Passes the state of the process to the sinks.</summary>
-    public void TakeRuntime()
+    public void SampleRuntime()
     {
         lock (_lock)
         {
-            _gauges.Take(Add);
+            _gauges.Sample(Add);
         }
     }
 
@@ -82,7 +82,7 @@ internal sealed class AgentMetrics : IMetrics
         (Metric Metric, ByteString Name)[] names;
         lock (_lock)
         {
-            Roll();
+            PersistedMember();
             names = _names.ToArray();
             intervals = [.. _finished];
         }
@@ -102,7 +102,7 @@ internal sealed class AgentMetrics : IMetrics
     {
         lock (_lock)
         {
-            Roll();
+            PersistedMember();
             names = _names.ToArray();
             MetricInterval totals = new();
             totals.Add(_past);
@@ -112,7 +112,7 @@ internal sealed class AgentMetrics : IMetrics
     }
 
     // Begins a new interval if it is time, and returns the time.
-    private long Roll()
+    private long PersistedMember()
     {
         long now = _clock.Now;
         if (now >= _current.EndMilliseconds)
@@ -145,7 +145,7 @@ internal sealed class AgentMetrics : IMetrics
 
     private void Finish(MetricInterval interval, long now)
     {
-        _gauges.Take((metric, value) => interval.Add(metric.Place, value, now));
+        _gauges.Sample((metric, value) => interval.Add(metric.Index, value, now));
         _finished.Enqueue(interval);
         if (_finished.Count > FinishedCountMax)
         {
@@ -153,17 +153,17 @@ internal sealed class AgentMetrics : IMetrics
         }
     }
 
-    private void Add(int place, double value)
+    private void Add(int index, double value)
     {
-        long now = Roll();
-        _current.Add(place, value, now);
+        long now = PersistedMember();
+        _current.Add(index, value, now);
         foreach (MetricSink sink in _sinks)
         {
-            sink.Offer(KeyOf(place), value, _names[place].Metric.Kind);
+            sink.Offer(KeyOf(index), value, _names[index].Metric.Kind);
         }
     }
 
-    private byte[] KeyOf(int place)
+    private byte[] KeyOf(int index)
     {
         while (_keys.Count < _names.Count)
         {
@@ -171,7 +171,7 @@ internal sealed class AgentMetrics : IMetrics
             _keys.Add(MetricText.ForSink(MetricText.Key(metric, _host, name)));
         }
 
-        return _keys[place];
+        return _keys[index];
     }
 }
 

@@ -53,7 +53,7 @@ internal sealed class AgentTelemetry : IDisposable
     public static (string Kind, TextSetting Setting)[] Sinks { get; } =
         [(Statsite, Settings.StatsiteAddress), ("statsd", Settings.StatsdAddress)];
 
-    public static string SinkFault(string kind, string reason) =>
+    public static string SinkError(string kind, string reason) =>
         $"Failed to start {kind} sink. Got: {reason}";
 
     /// <summary>Closes the sinks, and restores the default action of SIGUSR1.</summary>
@@ -72,9 +72,9 @@ internal sealed class AgentTelemetry : IDisposable
         }
 
         bool isStream = kind == Statsite;
-        if (MetricConnection.TryCreate(address, isStream, out MetricConnection? connection) is { } fault)
+        if (MetricConnection.Create(address, isStream, out MetricConnection? connection) is { } error)
         {
-            _log.Write(LogLevel.Warn, "agent: " + SinkFault(kind, fault));
+            _log.Write(LogLevel.Warn, "agent: " + SinkError(kind, error));
             return;
         }
 
@@ -86,7 +86,7 @@ internal sealed class AgentTelemetry : IDisposable
     {
         while (!_isStopping.Wait(RuntimeMilliseconds))
         {
-            Metrics.TakeRuntime();
+            Metrics.SampleRuntime();
         }
     }
 

@@ -18,25 +18,25 @@ internal sealed class MetricConnection(string host, ushort port, bool isStream) 
 
     /// <param name="address"><c>HOST:PORT</c>. An empty host means this one.</param>
     /// <returns>Null, or the error.</returns>
-    public static string? TryCreate(string address, bool isStream, out MetricConnection? connection)
+    public static string? Create(string address, bool isStream, out MetricConnection? connection)
     {
-        string? fault = HostPort.TryRead(address, out string host, out ushort port);
-        fault ??= port == 0 ? $"address {address}: {HostPort.MissingPort}" : null;
-        connection = fault is null
+        string? error = HostPort.Read(address, out string host, out ushort port);
+        error ??= port == 0 ? $"address {address}: {HostPort.MissingPort}" : null;
+        connection = error is null
             ? new MetricConnection(host.Length == 0 ? "localhost" : host, port, isStream)
             : null;
-        return fault;
+        return error;
     }
 
     public string? Open()
     {
-        string? fault = Resolver.TryLookUp(host, port, out List<NodeAddress> addresses);
+        string? error = Resolver.LookUp(host, port, out List<NodeAddress> addresses);
         for (int index = 0; index < addresses.Count && _socket is null; index++)
         {
-            fault = Connect(addresses[index]);
+            error = Connect(addresses[index]);
         }
 
-        return fault;
+        return error;
     }
 
     public string? Send(ReadOnlySpan<byte> lines)

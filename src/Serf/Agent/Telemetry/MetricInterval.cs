@@ -16,17 +16,17 @@ internal sealed class MetricInterval(long number = 0)
 
     public long EndMilliseconds => StartMilliseconds + Milliseconds;
 
-    /// <param name="place">From <see cref="MetricNames"/>.</param>
-    public MetricTotals this[int place] => place < _totals.Length ? _totals[place] : default;
+    /// <param name="index">From <see cref="MetricNames"/>.</param>
+    public MetricTotals this[int index] => index < _totals.Length ? _totals[index] : default;
 
-    public void Add(int place, double value, long nowMilliseconds)
+    public void Add(int index, double value, long nowMilliseconds)
     {
-        if (place >= _totals.Length)
+        if (index >= _totals.Length)
         {
-            Array.Resize(ref _totals, Math.Max(place + 1, 2 * _totals.Length));
+            Array.Resize(ref _totals, Math.Max(index + 1, 2 * _totals.Length));
         }
 
-        _totals[place].Add(value, nowMilliseconds);
+        _totals[index].Add(value, nowMilliseconds);
     }
 
     /// <summary>Adds the counts and sums of a later interval.</summary>
@@ -37,9 +37,9 @@ internal sealed class MetricInterval(long number = 0)
             Array.Resize(ref _totals, later._totals.Length);
         }
 
-        for (int place = 0; place < later._totals.Length; place++)
+        for (int index = 0; index < later._totals.Length; index++)
         {
-            _totals[place].Add(later._totals[place]);
+            _totals[index].Add(later._totals[index]);
         }
     }
 }
@@ -115,16 +115,16 @@ internal sealed class MetricNames
 
     public int Count => _places.Count;
 
-    public (Metric Metric, ByteString Name) this[int place] => _places[place];
+    public (Metric Metric, ByteString Name) this[int index] => _places[index];
 
     public (Metric Metric, ByteString Name)[] ToArray() => [.. _places];
 
     public int PlaceOf(Metric metric, ReadOnlySpan<byte> name)
     {
-        Family known = _families[metric.Place] ??= new Family();
-        if (known.Lookup.TryGetValue(name, out int place))
+        Family known = _families[metric.Index] ??= new Family();
+        if (known.Lookup.TryGetValue(name, out int index))
         {
-            return place;
+            return index;
         }
 
         if (name.Length > Limits.MetricNameSizeMax || known.Places.Count >= Limits.MetricNameCountMax)
@@ -134,9 +134,9 @@ internal sealed class MetricNames
         }
 
         ByteString own = ByteString.Copy(name);
-        place = Add(metric, own);
-        known.Places.Add(own, place);
-        return place;
+        index = Add(metric, own);
+        known.Places.Add(own, index);
+        return index;
     }
 
     private int Add(Metric metric, ByteString name)

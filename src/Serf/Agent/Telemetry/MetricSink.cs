@@ -13,7 +13,7 @@ namespace Serf.Agent.Telemetry;
 internal sealed class MetricSink : IDisposable
 {
     private const int FlushMilliseconds = 100;
-    private const int PauseMilliseconds = 5000;
+    private const int DelayMilliseconds = 5000;
     private const int StopMilliseconds = 300;
     private const int StackSize = 128 * 1024;
 
@@ -23,7 +23,7 @@ internal sealed class MetricSink : IDisposable
     private readonly BatchQueue<Value> _values;
     private readonly IMetricTransport _transport;
     private readonly Action<string> _report;
-    private readonly int _pauseMilliseconds;
+    private readonly int _delayMilliseconds;
     private readonly Thread _thread;
 
     // Used by the thread only.
@@ -36,11 +36,11 @@ internal sealed class MetricSink : IDisposable
     /// <param name="report">Receives failures, on the sink's thread.</param>
     public MetricSink(
         IMetricTransport transport, Action<string> report, int countMax = Limits.MetricQueueCountMax,
-        int pauseMilliseconds = PauseMilliseconds)
+        int delayMilliseconds = DelayMilliseconds)
     {
         _transport = transport;
         _report = report;
-        _pauseMilliseconds = pauseMilliseconds;
+        _delayMilliseconds = delayMilliseconds;
         _values = new BatchQueue<Value>(countMax);
         _thread = new Thread(Run, StackSize) { IsBackground = true, Name = "metrics" };
         _thread.Start();
@@ -66,7 +66,7 @@ internal sealed class MetricSink : IDisposable
             if (failure is not null && !_values.HasEnded)
             {
                 Report(failure);
-                _values.Pause(_pauseMilliseconds);
+                _values.Pause(_delayMilliseconds);
             }
         }
     }

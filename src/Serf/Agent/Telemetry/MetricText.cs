@@ -80,11 +80,11 @@ internal sealed class MetricDump(string host, IReadOnlyList<(Metric Metric, Byte
     {
         string head = "[" + Libc.LocalTimeText(interval.StartMilliseconds) + "]";
         List<(MetricKind Kind, string Key, MetricTotals Totals)> lines = [];
-        for (int place = 0; place < names.Count; place++)
+        for (int index = 0; index < names.Count; index++)
         {
-            if (interval[place] is { Count: > 0 } totals)
+            if (interval[index] is { Count: > 0 } totals)
             {
-                (Metric metric, ByteString name) = names[place];
+                (Metric metric, ByteString name) = names[index];
                 lines.Add((metric.Kind, MetricText.ForDump(MetricText.Key(metric, host, name)), totals));
             }
         }

@@ -18,7 +18,7 @@ internal sealed class RuntimeGauges
     private TimeSpan _pauses;
 
     /// <param name="add">Called for each gauge, and for each garbage collection since the last call.</param>
-    public void Take(Action<Metric, double> add)
+    public void Sample(Action<Metric, double> add)
     {
         long heap = GC.GetTotalMemory(forceFullCollection: false);
         long allocated = GC.GetTotalAllocatedBytes(precise: false);
@@ -34,13 +34,13 @@ internal sealed class RuntimeGauges
         add(Metric.RuntimeAllocated, allocated);
         add(Metric.RuntimeFreed, Math.Max(0, allocated - heap));
         add(Metric.RuntimeLive, Math.Min(allocated, heap));
-        add(Metric.RuntimePauseTotal, pauses.TotalNanoseconds);
+        add(Metric.RuntimeDelayTotal, pauses.TotalNanoseconds);
         add(Metric.RuntimeCollections, collections);
 
         // The runtime has the total of the pauses only. Each pause is reported as the mean.
         for (int index = 0; index < count; index++)
         {
-            add(Metric.RuntimePause, pause / count);
+            add(Metric.RuntimeDelay, pause / count);
         }
     }
 

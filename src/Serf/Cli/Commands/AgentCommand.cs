@@ -112,9 +112,9 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
         }
     }
 
-    public static void LogHint(SerfException refusal, AgentLog log)
+    public static void LogHint(SerfException rejection, AgentLog log)
     {
-        if (refusal.Hint is { } hint)
+        if (rejection.Hint is { } hint)
         {
             log.Write(LogLevel.Err, "agent: " + hint);
         }
@@ -122,8 +122,8 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
 
     private int Run(ReadOnlySpan<string> words, CliContext context, AgentLog log)
     {
-        Orphans? orphans = Orphans.OfThisProcess();
-        using Signals signals = new(isFirst: orphans is { IsFirst: true });
+        ZombieReaper? reaper = ZombieReaper.OfThisProcess();
+        using Signals signals = new(isFirst: reaper is { IsFirst: true });
         AgentFlags flags = new();
         string? flagError = flags.Set.Parse(words);
 
@@ -131,7 +131,7 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
         log.Console.IsJson = LogFormats.IsJson(flags.LogFormat);
         if (flagError is not null)
         {
-            return RefuseFlag(flagError, log.Console.IsJson, context);
+            return RejectFlag(flagError, log.Console.IsJson, context);
         }
 
         if (!flags.Set.Arguments.IsEmpty)
@@ -142,14 +142,14 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
         AgentArguments arguments = flags.Read();
         return arguments.IsCheck
             ? Check(arguments, context)
-            : new AgentLifecycle(arguments, context, log, signals, orphans).Run();
+            : new AgentLifecycle(arguments, context, log, signals, reaper).Run();
     }
 
-    private int RefuseFlag(string flagError, bool isJson, CliContext context)
+    private int RejectFlag(string flagError, bool isJson, CliContext context)
     {
         if (!isJson)
         {
-            return FlagSet.Refuse(flagError, Help, context);
+            return FlagSet.Reject(flagError, Help, context);
         }
 
         foreach (string text in (string[])[Help, flagError])

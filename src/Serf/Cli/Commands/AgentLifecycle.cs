@@ -9,15 +9,15 @@ using Serf.Primitives;
 namespace Serf.Cli.Commands;
 
 /// <summary>Runs an agent from startup to exit, handling signals, reloads and leaves. Main thread.</summary>
-/// <param name="orphans">Null if the process does not adopt any.</param>
+/// <param name="reaper">Null if the process does not adopt any.</param>
 internal sealed class AgentLifecycle(
-    AgentArguments arguments, CliContext context, AgentLog log, Signals signals, Orphans? orphans)
+    AgentArguments arguments, CliContext context, AgentLog log, Signals signals, ZombieReaper? reaper)
 {
     private const int Failure = 1;
 
     // How long to wait before looking for exited orphans again, after finding some and after finding none.
-    private static readonly TimeSpan _orphanPause = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan _orphanLongPause = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan _orphanDelay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _orphanLongDelay = TimeSpan.FromSeconds(5);
 
     // Startup is considered complete after this long without a notice.
     private static readonly TimeSpan _settleTime = TimeSpan.FromSeconds(1);
@@ -43,9 +43,9 @@ internal sealed class AgentLifecycle(
         {
             return Run(options, wait);
         }
-        catch (SerfException refusal)
+        catch (SerfException exception)
         {
-            throw SettingFault.Explain(refusal, options.Config);
+            throw SettingErrors.Explain(exception, options.Config);
         }
     }
 
@@ -97,7 +97,7 @@ internal sealed class AgentLifecycle(
         {
             signals.Withdraw();
             _manager?.Stopping("Shutting down");
-            agent.Shutdown(orphans);
+            agent.Shutdown(reaper);
         }
     }
 
@@ -150,7 +150,7 @@ internal sealed class AgentLifecycle(
             {
                 agent.ReloadRequests.Close();
                 agent.Handlers.LeaveStored();
-                if (!TryFinishItems(agent))
+                if (!TryFinishJobs(agent))
                 {
                     return Failure;
                 }
@@ -221,7 +221,7 @@ internal sealed class AgentLifecycle(
     private void StopAndDrain(SerfAgent agent)
     {
         agent.StopNode();
-        bool isFirst = orphans is { IsFirst: true };
+        bool isFirst = reaper is { IsFirst: true };
 
         // The other handlers were also running during the wait for items, so that time counts.
         Instant end = Instant.Max(
@@ -242,7 +242,7 @@ internal sealed class AgentLifecycle(
     /// would restart their items.
     /// </summary>
     /// <returns>False if another signal has ended the wait.</returns>
-    private bool TryFinishItems(SerfAgent agent)
+    private bool TryFinishJobs(SerfAgent agent)
     {
         if (!agent.HasStore)
         {
@@ -250,7 +250,7 @@ internal sealed class AgentLifecycle(
         }
 
         _handlersEndAt = MonotonicClock.Now + HandlerEndTime(agent);
-        agent.FinishItems(HandlerEndTime(agent));
+        agent.FinishJobs(HandlerEndTime(agent));
         while (true)
         {
             if (!_notices.TryTake(ServiceNotifier.ExtensionPeriod, out AgentNotice notice))
@@ -262,11 +262,11 @@ internal sealed class AgentLifecycle(
 
             switch (notice.Kind)
             {
-                case AgentNoticeKind.ItemsFinished or AgentNoticeKind.Shutdown:
+                case AgentNoticeKind.JobsFinished or AgentNoticeKind.Shutdown:
                     return true;
                 case AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate:
                     // Other workers will start these jobs again.
-                    agent.Handlers.EndItems();
+                    agent.Handlers.EndJobs();
                     return false;
             }
         }
@@ -275,7 +275,7 @@ internal sealed class AgentLifecycle(
     // Container engines kill PID 1, and every other process with it, after ten seconds. The agent exits and
     // signals its handlers before then.
     private TimeSpan HandlerEndTime(SerfAgent agent) => TimeSpan.FromMilliseconds(
-        agent.HasStore && orphans is not { IsFirst: true }
+        agent.HasStore && reaper is not { IsFirst: true }
             ? Limits.StoredHandlerEndMillisecondsMax
             : Limits.HandlerDrainMillisecondsMax);
 
@@ -295,12 +295,12 @@ internal sealed class AgentLifecycle(
             ProgramImage.Release();
         }
 
-        if (orphans is null)
+        if (reaper is null)
         {
             return _notices.Take();
         }
 
-        while (!_notices.TryTake(Orphans.Reap() ? _orphanPause : _orphanLongPause, out notice))
+        while (!_notices.TryTake(ZombieReaper.Reap() ? _orphanDelay : _orphanLongDelay, out notice))
         {
         }
 

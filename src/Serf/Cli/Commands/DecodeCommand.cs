@@ -83,9 +83,9 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
             VerifyIncoming = false,
         };
         Dissector dissector = new(wanted, encryption);
-        ReadingPrinter printer = isJson
-            ? new JsonReading(context.Output, _expand.Value)
-            : new TextReading(context.Output);
+        DecodePrinter printer = isJson
+            ? new JsonDecodePrinter(context.Output, _expand.Value)
+            : new TextDecodePrinter(context.Output);
         return Decode(
             _stream.Value ? dissector.ReadStream : dissector.ReadPacket, _stream.Value, printer, context);
     }
@@ -99,18 +99,18 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
             string base64 = text is ['@', .. string path]
                 ? SecretText.ReadFile("encryption key", path, context.Error)
                 : text.Trim();
-            string? fault = Base64Text.TryDecode(base64, out byte[] key)
+            string? error = Base64Text.Decode(base64, out byte[] key)
                 ?? (ring.Add(key) ? null : "key size must be 16, 24 or 32 bytes");
-            if (fault is not null)
+            if (error is not null)
             {
-                throw new CommandException($"Error: Invalid encryption key: {fault}");
+                throw new CommandException($"Error: Invalid encryption key: {error}");
             }
         }
 
         return ring;
     }
 
-    private static int Decode(Dissect dissect, bool isStream, ReadingPrinter printer, CliContext context)
+    private static int Decode(Dissect dissect, bool isStream, DecodePrinter printer, CliContext context)
     {
         int sizeMax = isStream ? Limits.DecodeStreamSizeMax : Limits.PacketSizeMax;
         using LineDecoder decoder = new(dissect, printer, sizeMax);
@@ -125,7 +125,7 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
                 failure = ReadFailure;
                 size = context.Input.Read(input);
                 failure = WriteFailure;
-                lines.Take(input.AsSpan(0, size));
+                lines.Feed(input.AsSpan(0, size));
 
                 // Before the next read blocks, because the packets may come from a live capture.
                 printer.Flush();

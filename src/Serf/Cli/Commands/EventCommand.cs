@@ -94,7 +94,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         Expectation? expectation = ExpectFlag.Parse(_expect);
-        TimeSpan patience = PatienceOf(_wait);
+        TimeSpan timeout = TimeoutOf(_wait);
         EventTarget target = new(_nodes.Value.ConvertAll(ByteString.FromText), Tags.From(ReadPairs(_tags)));
         bool isRollout = _rollout.IsWanted();
         if (isRetry && (isRollout || !target.IsEverybody))
@@ -116,11 +116,11 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         using RpcClient client =
             Connect(context, isRetry ? "Error retrying event: " : "Error sending event: ");
         using Interrupt interrupt = new(client.Interrupt, onAnySignal: true);
-        ClusterSelection.AwaitJoin(context, client, patience, PollInterval);
+        ClusterSelection.AwaitJoin(context, client, timeout, PollInterval);
         ClusterSelection selection = new(context, client, target);
         FollowRunsRequest follow = new(
-            _retry.Value, Follow: true, isRetry, patience.Ticks * TimeSpan.NanosecondsPerTick,
-            RunPrinter.OutputSizeMax, isRetry ? _sign.SignRetry(_retry.Value) : null);
+            _retry.Value, Follow: true, isRetry, timeout.Ticks * TimeSpan.NanosecondsPerTick,
+            ResultPrinter.OutputSizeMax, isRetry ? _sign.SignRetry(_retry.Value) : null);
         if (isRollout)
         {
             using NewerEvents newer = new(() => Connect(context, Failure), Flags.Arguments[0]);
@@ -136,7 +136,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         MentionLeft(context, members.FindAll(member => !selection.IsRequired(member)));
         follow.Id = isRetry ? follow.Id : client.Publish(_sign.Sign(Request(target)));
         Failure = isRetry ? Failure : "Error waiting for event: ";
-        RunPrinter printer = new(context, isJson, isRetry, expectation ?? Expectation.All)
+        ResultPrinter printer = new(context, isJson, isRetry, expectation ?? Expectation.All)
         {
             Expected = members.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => $"{one.Name}"),
         };
@@ -186,8 +186,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                 : IsQueue(client, request.Name) ? $"to see the state of the job, run: serf queue -id={id}"
                 : $"to see the results, run: serf history -id={id}";
         }
-        catch (RpcClientException refusal)
-            when (refusal.Message == RpcNames.UnsupportedCommand && request.Target is null)
+        catch (RpcClientException exception)
+            when (exception.Message == RpcNames.UnsupportedCommand && request.Target is null)
         {
             // An agent of HashiCorp Serf has sent nothing, and has closed the connection.
             return _printsId.Value

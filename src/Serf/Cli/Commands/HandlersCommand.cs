@@ -49,14 +49,14 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
         {
             long count = client.SkipHandler(_skip.Value);
             context.Output.Write(isJson
-                ? new JsonBytes(isIndented: true).BeginObject().Number("skipped"u8, count).EndObject() + "\n"
+                ? new JsonWriter(isIndented: true).BeginObject().Number("skipped"u8, count).EndObject() + "\n"
                 : $"Events passed over: {count}\n");
             return 0;
         }
 
         IReadOnlyList<HandlerState> handlers = client.Handlers().Handlers;
         context.Output.Write(
-            isJson ? ReportJson.Handlers(new JsonBytes(isIndented: true), handlers) + "\n" : Text(handlers));
+            isJson ? ReportJson.Handlers(new JsonWriter(isIndented: true), handlers) + "\n" : Text(handlers));
         return 0;
     }
 
@@ -72,13 +72,13 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
                 handler.Command,
                 handler.Waiting.ToString(CultureInfo.InvariantCulture),
                 handler.Position < 0 ? "-" : handler.Position.ToString(CultureInfo.InvariantCulture),
-                handler.Item.Length > 0 ? $"{last}, running now: {handler.Item}"
+                handler.Job.Length > 0 ? $"{last}, running now: {handler.Job}"
                     : handler.IsRunning ? last + ", running now"
                     : handler.Pause.Length > 0 ? $"{last}, waits {handler.Pause}"
                     : last,
             ]);
         }
 
-        return handlers.Count == 0 ? "" : Output.Columns(rows) + "\n";
+        return handlers.Count == 0 ? "" : OutputFormat.Columns(rows) + "\n";
     }
 }

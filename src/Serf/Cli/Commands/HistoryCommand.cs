@@ -75,7 +75,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         {
             FollowRunsRequest request = new() { Id = _id.Value, OutputSize = Limits.RunOutputSizeMax };
             client.Call(RpcCommands.Runs, request);
-            client.Follow<RunsRecord>(record => TakeRun(record, context));
+            client.Follow<RunsRecord>(record => HandleRun(record, context));
             foreach ((string node, EventReport report) in _outcome.Reports)
             {
                 context.Output.Write(RunJson.ComesLast(report) ? RunJson.Line(node, _outcome) : "");
@@ -86,16 +86,16 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
 
         HistoryView view =
             new(client.Members(), _node.Value, (_node.IsSet ? client.OwnName() : null) ?? "");
-        if (!_follow.Value || view.Fault is null)
+        if (!_follow.Value || view.Error is null)
         {
             client.Call(RpcCommands.History, view.Request(_since.Value, _name.Value, _follow.Value));
-            client.Follow<HistoryRecord>(record => TakeEntry(record, view, context));
+            client.Follow<HistoryRecord>(record => HandleEntry(record, view, context));
         }
 
-        return view.Fault is { } fault ? throw new CommandException(Failure + VisibleText.Of(fault)) : 0;
+        return view.Error is { } error ? throw new CommandException(Failure + VisibleText.Of(error)) : 0;
     }
 
-    private bool TakeRun(RunsRecord record, CliContext context)
+    private bool HandleRun(RunsRecord record, CliContext context)
     {
         if (record.ToReport() is not { } report)
         {
@@ -116,7 +116,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             context.Output.Write(VisibleText.Of($"{node}: {state}") + "\n");
         }
 
-        foreach (string line in RunPrinter.Lines(node, report))
+        foreach (string line in ResultPrinter.Lines(node, report))
         {
             context.Output.Write(VisibleText.Of(line) + "\n");
         }
@@ -135,14 +135,14 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         return true;
     }
 
-    private bool TakeEntry(HistoryRecord record, HistoryView view, CliContext context)
+    private bool HandleEntry(HistoryRecord record, HistoryView view, CliContext context)
     {
         if (record.IsEnd)
         {
             return false;
         }
 
-        _jobs.Note(record.Entry);
+        _jobs.Record(record.Entry);
         if (view.Takes(record.Entry))
         {
             context.Output.Write(_isJson ? view.Json(record.Entry) : Text(record.Entry, view) + "\n");
@@ -160,7 +160,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         string sender = name.Length > 0 ? $", from {name}" : "";
         sender += entry.Signer.Length > 0 ? $", signed by {entry.Signer}" : "";
         string target = entry.Target.Length > 0 ? $", for {entry.Target}" : "";
-        string status = RunPrinter.Status(entry.Detail, entry.Duration);
+        string status = ResultPrinter.Status(entry.Detail, entry.Duration);
         string text = entry.Kind switch
         {
             HistoryEntry.Event => $"{entry.Name}{payload}{sender}{target} ({entry.Id})",

@@ -41,8 +41,8 @@ internal sealed class InfoCommand(FlagSet flags) : ClientCommand(flags)
         Sections sections =
             ReportJson.Sections(client.Stats(), client.FilterMembers(new() { Release = true }, out _));
         context.Output.Write(IsJson(_format)
-            ? ReportJson.Info(new JsonBytes(isIndented: true), sections) + "\n"
-            : Output.Trimmed(Text(sections)));
+            ? ReportJson.Info(new JsonWriter(isIndented: true), sections) + "\n"
+            : OutputFormat.Trimmed(Text(sections)));
         return 0;
     }
 

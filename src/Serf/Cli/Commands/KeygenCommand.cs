@@ -105,7 +105,7 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
             Libc.RemoveFile(path);
         }
 
-        Libc.SyncFolderOf(path);
+        Libc.SyncDirectoryOf(path);
         return error;
     }
 

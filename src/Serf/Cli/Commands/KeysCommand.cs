@@ -118,11 +118,11 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
     private int Rotate(RpcClient client, bool isJson, CliContext context)
     {
         RotateKeysRequest request = new(_force.Value, _allow.Value.ConvertAll(ByteString.FromText));
-        string? fault = client.RotateKeys(request, out List<string> lines);
+        string? error = client.RotateKeys(request, out List<string> lines);
         if (isJson)
         {
-            context.Output.Write(ReportJson.Rotation(new JsonBytes(isIndented: true), lines, fault) + "\n");
-            return fault is null ? 0 : 1;
+            context.Output.Write(ReportJson.Rotation(new JsonWriter(isIndented: true), lines, error) + "\n");
+            return error is null ? 0 : 1;
         }
 
         foreach (string line in lines)
@@ -130,14 +130,14 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
             context.Output.Write($"==> {VisibleText.Of(line)}\n");
         }
 
-        context.Output.Write(fault is null ? "" : $"Error rotating keys: {VisibleText.Of(fault)}\n");
-        return fault is null ? 0 : 1;
+        context.Output.Write(error is null ? "" : $"Error rotating keys: {VisibleText.Of(error)}\n");
+        return error is null ? 0 : 1;
     }
 
     // A member that is down may have no other key.
     private static void WarnOfRemoval(RpcClient client, CliContext context)
     {
-        List<RpcMember> away = (MemberHints.TryMembers(client) ?? [])
+        List<RpcMember> away = (MemberHints.MembersOrNull(client) ?? [])
             .FindAll(static member => member.Status == "failed");
         if (away.Count > 0)
         {
@@ -157,9 +157,9 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
         {
             error = client.ChangeKeys(operation, key, out report);
         }
-        catch (RpcClientException refusal)
+        catch (RpcClientException exception)
         {
-            error = refusal.Message;
+            error = exception.Message;
         }
 
         context.Output.Write(isJson ? Json(operation, report, error) : Text(operation, report, error));
@@ -183,7 +183,7 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
                 rows.Add(["failed:", node.ToString(), message.ToString()]);
             }
 
-            string nodes = rows.Count == 0 ? "" : Output.Columns(rows) + "\n";
+            string nodes = rows.Count == 0 ? "" : OutputFormat.Columns(rows) + "\n";
             return nodes + "\n" + failure + ": " + VisibleText.Of(error, hasLines: true) + "\n";
         }
 
@@ -197,7 +197,7 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
             rows.Add([listed, $"[{count}/{report.NodeCount}]"]);
         }
 
-        return "==> " + success + "\n\n" + Output.Columns(rows) + "\n" + Warnings(report);
+        return "==> " + success + "\n\n" + OutputFormat.Columns(rows) + "\n" + Warnings(report);
     }
 
     // Warnings from nodes that succeeded, for example that their key list was truncated.
@@ -214,7 +214,7 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
 
     // HashiCorp Serf has no JSON here.
     private static string Json(KeyOperation operation, KeyReport report, string? error) =>
-        ReportJson.Keys(new JsonBytes(isIndented: true), report, operation == KeyOperation.List, error)
+        ReportJson.Keys(new JsonWriter(isIndented: true), report, operation == KeyOperation.List, error)
         + "\n";
 
     private static (string Begin, string Success, string Failure) Texts(KeyOperation operation) =>

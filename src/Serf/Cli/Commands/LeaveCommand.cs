@@ -55,7 +55,7 @@ internal sealed class LeaveCommand(FlagSet flags) : ClientCommand(flags)
 
             return true;
         }
-        catch (Exception refusal) when (refusal is RpcClientException or SerfException)
+        catch (Exception exception) when (exception is RpcClientException or SerfException)
         {
             // Also an agent without the command, which does not wait long for jobs.
             Failure = failure;

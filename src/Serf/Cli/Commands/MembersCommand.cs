@@ -79,17 +79,17 @@ internal sealed class MembersCommand(FlagSet flags) : ClientCommand(flags)
         {
             members = client.FilterMembers(request, out _);
         }
-        catch (RpcClientException refusal) when (refusal.IsAway)
+        catch (RpcClientException exception) when (exception.IsAway)
         {
             // HashiCorp Serf ends the connection for a bad expression.
-            context.Output.Write(Failure + refusal.Message + "\n");
+            context.Output.Write(Failure + exception.Message + "\n");
             ByteString[] tagExpressions =
                 Array.ConvertAll(request.Tags.Entries.ToArray(), static tag => tag.Value);
             foreach (ByteString expression in (ByteString[])[request.Name, request.Status, .. tagExpressions])
             {
-                if (!Expression.TryCreate(expression.Span, anchored: true, out _, out string? fault))
+                if (!Re2Regex.TryCreate(expression.Span, anchored: true, out _, out string? error))
                 {
-                    Hint.Write(context, fault);
+                    Hint.Write(context, error);
                 }
             }
 

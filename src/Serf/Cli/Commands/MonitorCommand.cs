@@ -64,14 +64,14 @@ internal sealed class MonitorCommand(FlagSet flags) : ClientCommand(flags)
     {
         try
         {
-            while (client.TryTakeRecord(out RpcAnswer? record))
+            while (client.TryTakeRecord(out RpcResponse? record))
             {
                 if (record.Sequence != monitor)
                 {
                     context.Output.Write(
                         isJson ? EventText.FormatJson(record.Body) : EventText.Format(record.Body));
                 }
-                else if (WireCodec.TryRead(record.Body, out LogRecord entry) == ReadStatus.Ok)
+                else if (WireCodec.Read(record.Body, out LogRecord entry) == ReadStatus.Ok)
                 {
                     context.Output.Write(
                         isJson ? EventText.LogJson(entry.Line) : Visible(entry.Line) + "\n");

@@ -100,25 +100,25 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
         ReadOnlySpan<string> words = Flags.Arguments[2..];
 
         // A machine without the program must not take the key from those that have it.
-        if (ForegroundProgram.Check(words[0], context.Environment("PATH"), out string file) is { } obstacle)
+        if (ForegroundProgram.Check(words[0], context.Environment("PATH"), out string file) is { } notReadyReason)
         {
-            return Fail(context, 1, $"Error: {words[0]} {obstacle}");
+            return Fail(context, 1, $"Error: {words[0]} {notReadyReason}");
         }
 
         RpcClient? client = null;
         OnceReply reply;
         try
         {
-            TimeSpan patience = TimeSpan.FromSeconds(
+            TimeSpan timeout = TimeSpan.FromSeconds(
                 Math.Clamp(_timeout.Value.TotalSeconds, 0, Limits.OnceWaitSecondsMax));
-            client = Connect(context, "Error: ", patience + PollTimeout);
+            client = Connect(context, "Error: ", timeout + PollTimeout);
             reply = client.Once(request);
         }
-        catch (Exception refusal) when (refusal is SerfException or RpcClientException)
+        catch (Exception exception) when (exception is SerfException or RpcClientException)
         {
             // stdout belongs to the command.
             client?.Dispose();
-            return Fail(context, 1, Failure + refusal.Message);
+            return Fail(context, 1, Failure + exception.Message);
         }
 
         if (reply.Outcome == RpcNames.Won)
@@ -143,13 +143,13 @@ internal sealed class OnceCommand(FlagSet flags) : ClientCommand(flags)
     private static int RunCommand(
         CliContext context, ReadOnlySpan<string> words, string file, OnceReporter reporter)
     {
-        string? fault = ForegroundProgram.Run(words, file, out bool hasStarted);
+        string? error = ForegroundProgram.Run(words, file, out bool hasStarted);
         bool isTold = reporter.End(
-            hasStarted ? OnceRunRequest.Ended : OnceRunRequest.NotStarted, fault ?? "exit status 0");
-        return fault is null ? 0
-            : hasStarted ? Fail(context, CommandFailed, $"Error: {words[0]} has failed: {fault}")
+            hasStarted ? OnceRunRequest.Ended : OnceRunRequest.NotStarted, error ?? "exit status 0");
+        return error is null ? 0
+            : hasStarted ? Fail(context, CommandFailed, $"Error: {words[0]} has failed: {error}")
             : Fail(
-                context, 1, $"Error: {words[0]} cannot start: {fault}{(isTold ? "" : "; its key is taken")}");
+                context, 1, $"Error: {words[0]} cannot start: {error}{(isTold ? "" : "; its key is taken")}");
     }
 
     private static int Fail(CliContext context, int exitCode, string text)

@@ -186,7 +186,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
     {
         QueryPrinter printer = new(context, isJson: _format.Value == "json", request.RequestAck);
         printer.Dispatched(request.Name);
-        QueryEnd end = client.FollowQuery(printer.Take);
+        QueryEnd end = client.FollowQuery(printer.HandleRecord);
         printer.Total(end);
         if (end != QueryEnd.Done)
         {
@@ -194,7 +194,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             return 1;
         }
 
-        printer.TellSilent();
+        printer.PrintSilent();
         return expectation is { } expected ? CheckExpected(context, printer, expected, selected) : 0;
     }
 
@@ -221,18 +221,18 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         {
             foreach ((string from, (string kind, _)) in _silent)
             {
-                outcome.Add(from, AnswerReport.Of(kind));
+                outcome.Add(from, QueryOutcome.Of(kind));
             }
 
             foreach (string from in _responses.Keys)
             {
-                outcome.Add(from, AnswerReport.Of(RpcNames.Response));
+                outcome.Add(from, QueryOutcome.Of(RpcNames.Response));
             }
         }
 
         public void Dispatched(ByteString name) => Line($"Query '{name}' dispatched");
 
-        public void Take(QueryRecord record)
+        public void HandleRecord(QueryRecord record)
         {
             string from = record.From.ToString();
             if (record.Kind == RpcNames.Ack)
@@ -266,7 +266,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         /// <summary>Names the nodes without an answer on stderr.</summary>
-        public void TellSilent()
+        public void PrintSilent()
         {
             if (_responseCount + _silent.Count == 0)
             {
@@ -288,10 +288,10 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
                 }
             }
 
-            TellAll(RpcNames.Missing, "No answer from");
-            TellAll(RpcNames.TooLong, "Response too long from");
-            TellAll(RpcNames.NoOutput, "The handler printed nothing on");
-            TellAll(RpcNames.NoHandler, "No handler on");
+            PrintAll(RpcNames.Missing, "No answer from");
+            PrintAll(RpcNames.TooLong, "Response too long from");
+            PrintAll(RpcNames.NoOutput, "The handler printed nothing on");
+            PrintAll(RpcNames.NoHandler, "No handler on");
         }
 
         private List<string> SilentNodes(string kind)
@@ -300,7 +300,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
             return names.FindAll(from => _silent[from].Kind == kind);
         }
 
-        private void TellAll(string kind, string text)
+        private void PrintAll(string kind, string text)
         {
             List<string> names = SilentNodes(kind).ConvertAll(static from => $"'{VisibleText.Of(from)}'");
             if (names.Count > 0)
@@ -329,7 +329,7 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
 
         private string Json()
         {
-            JsonBytes json = new(isIndented: true);
+            JsonWriter json = new(isIndented: true);
             json.BeginObject().Key("Acks"u8);
             (_acks.Count == 0 ? json.Literal("null"u8) : json.Texts(_acks)).Key("Responses"u8).BeginObject();
             foreach ((string from, string payload) in _responses)

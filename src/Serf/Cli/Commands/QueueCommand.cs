@@ -81,14 +81,14 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
         bool isJson = IsJson(_format);
         CheckActions();
         CheckValues();
-        TimeSpan? patience = _wait.IsSet ? PatienceOf(_wait) : null;
+        TimeSpan? timeout = _wait.IsSet ? TimeoutOf(_wait) : null;
         using SigningKey? key = _sign.Open(context);
         using RpcClient client = Connect(context, "Error: ");
         try
         {
-            return Run(new QueueViews(context, client, isJson), new(context, client, isJson), patience);
+            return Run(new QueueViews(context, client, isJson), new(context, client, isJson), timeout);
         }
-        catch (RpcClientException refusal) when (refusal.Message == RpcNames.UnsupportedCommand)
+        catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
         {
             throw new CommandException(
                 "Error: the agent does not support 'serf queue', because it is HashiCorp Serf or an older "
@@ -96,7 +96,7 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
         }
     }
 
-    private int Run(QueueViews views, QueueChanges changes, TimeSpan? patience)
+    private int Run(QueueViews views, QueueChanges changes, TimeSpan? timeout)
     {
         ByteString name = Flags.Arguments.IsEmpty ? default : ByteString.FromText(Flags.Arguments[0]);
         return IsList ? views.ListJobs(name, _state.Value, (int)_limit.Value)
@@ -106,7 +106,7 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
             : _cancel.IsSet ? changes.Cancel(_cancel.Value)
             : _create.Value ? changes.Create(name)
             : _delete.Value ? changes.Delete(name)
-            : _drain.Value || _wait.IsSet ? changes.Drain(_drain.Value, patience, PollInterval)
+            : _drain.Value || _wait.IsSet ? changes.Drain(_drain.Value, timeout, PollInterval)
             : _resume.Value ? changes.Resume()
             : views.ShowQueues(name);
     }
@@ -127,7 +127,7 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
         ];
         actions.RemoveAll(static action => action.Length == 0);
         bool needsName = _retryFailed.Value || _create.Value || _delete.Value;
-        string? fault = actions.Count > 1 ? $"{actions[0]} cannot be used with {actions[1]}."
+        string? error = actions.Count > 1 ? $"{actions[0]} cannot be used with {actions[1]}."
             : Flags.Arguments.Length > 1 ? "Too many command line arguments. Only one queue can be named."
             : Flags.Arguments is [""] || (needsName && Flags.Arguments.IsEmpty)
                 ? "The name of a queue must be specified."
@@ -135,9 +135,9 @@ internal sealed class QueueCommand(FlagSet flags) : ClientCommand(flags)
                 ? $"{actions[0]} cannot be used with the name of a queue."
             : _sign.IsSet && !_retry.IsSet && !_retryFailed.Value ? "-sign needs -retry or -retry-failed."
             : null;
-        if (fault is not null)
+        if (error is not null)
         {
-            throw Misuse(fault);
+            throw Misuse(error);
         }
     }
 

@@ -75,7 +75,7 @@ internal sealed class ReachabilityCommand(FlagSet flags) : ClientCommand(flags)
                 Name = ByteString.FromText("_serf_ping"), RequestAck = true, Prompt = true,
             });
             trial.Start();
-            QueryEnd end = client.FollowQuery(trial.Take);
+            QueryEnd end = client.FollowQuery(trial.HandleRecord);
             if (end != QueryEnd.Interrupted)
             {
                 context.Error.Write(end == QueryEnd.Lost ? RpcClient.QueryLost : "");
@@ -112,7 +112,7 @@ internal sealed class ReachabilityCommand(FlagSet flags) : ClientCommand(flags)
             _lastAck = _begun;
         }
 
-        public void Take(QueryRecord record)
+        public void HandleRecord(QueryRecord record)
         {
             if (record.Kind != RpcNames.Ack)
             {
@@ -154,7 +154,7 @@ internal sealed class ReachabilityCommand(FlagSet flags) : ClientCommand(flags)
             }
 
             // HashiCorp Serf has no JSON here.
-            JsonBytes json = new(isIndented: true);
+            JsonWriter json = new(isIndented: true);
             json.BeginObject().Key("reachable"u8).Bool(isGood);
             json.Number("members"u8, members.Count).Number("live"u8, _live.Count);
             json.Number("acks"u8, _ackCount);

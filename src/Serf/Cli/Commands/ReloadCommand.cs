@@ -61,15 +61,15 @@ internal sealed class ReloadCommand(FlagSet flags) : ClientCommand(flags)
         {
             return client.Reload();
         }
-        catch (RpcClientException refusal) when (refusal.Message == RpcNames.UnsupportedCommand)
+        catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
         {
             throw new RpcClientException(
                 "the agent does not support this command, because it is HashiCorp Serf or an older "
                 + "Serf.Native. Send it SIGHUP instead, and read its log");
         }
-        catch (RpcClientException refusal) when (refusal.IsAway)
+        catch (RpcClientException exception) when (exception.IsAway)
         {
-            throw new RpcClientException(refusal.Message + ". The result is unknown; see serf info");
+            throw new RpcClientException(exception.Message + ". The result is unknown; see serf info");
         }
     }
 }

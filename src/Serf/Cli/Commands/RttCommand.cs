@@ -69,7 +69,7 @@ internal sealed class RttCommand(FlagSet flags) : ClientCommand(flags)
     // HashiCorp Serf has no JSON here.
     private static string Json(string first, string second, string milliseconds)
     {
-        JsonBytes json = new(isIndented: true);
+        JsonWriter json = new(isIndented: true);
         json.BeginObject().Text("node1"u8, first).Text("node2"u8, second);
         return json.Key("rtt_ms"u8).Literal(ByteText.ToBytes(milliseconds)).EndObject() + "\n";
     }

@@ -61,19 +61,19 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         Func<RpcClient> connect = () => Connect(context);
         if (context.IsTerminal && !isJson)
         {
-            new TopSession(context, connect, LookWithEvents).Run();
+            new TopSession(context, connect, PollWithEvents).Run();
             return 0;
         }
 
         // Poll twice, because the event rate is measured between two polls.
-        using AgentPoll<TopState> poll = new(connect, Look);
+        using AgentPoll<TopState> poll = new(connect, Poll);
         _ = poll.Need();
         Thread.Sleep(_interval);
         TopState state = poll.Need();
         long now = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
         context.Output.Write(isJson
             ? Json(state) + "\n"
-            : string.Join('\n', TopPicture.Draw(state, now).ConvertAll(static row => row.Text)) + "\n");
+            : string.Join('\n', TopLayout.Draw(state, now).ConvertAll(static row => row.Text)) + "\n");
         return 0;
     }
 
@@ -91,7 +91,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
                 _ = probe.Queues();
                 _hasQueues = true;
             }
-            catch (RpcClientException refusal) when (!refusal.IsAway)
+            catch (RpcClientException exception) when (!exception.IsAway)
             {
                 // HashiCorp Serf knows neither command, and an earlier release only the first.
             }
@@ -100,18 +100,18 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         return Connect(context, Prefix, PollTimeout);
     }
 
-    private TopState LookWithEvents(RpcClient client)
+    private TopState PollWithEvents(RpcClient client)
     {
-        TopState state = Look(client);
+        TopState state = Poll(client);
         return _events is { } events && state.EventRate is { } rate
             ? state with
             {
-                Events = _last!.Look(events.Count, rate, state.Members.Count, state.Queues.Summaries),
+                Events = _last!.Poll(events.Count, rate, state.Members.Count, state.Queues.Summaries),
             }
             : state;
     }
 
-    private TopState Look(RpcClient client)
+    private TopState Poll(RpcClient client)
     {
         if (client != _client)
         {
@@ -121,7 +121,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
             _last = new TopEvents(client);
         }
 
-        List<RpcMember> members = client.FilterMembers(new() { Release = true }, out string? obstacle);
+        List<RpcMember> members = client.FilterMembers(new() { Release = true }, out string? notReadyReason);
         members.Sort(static (left, right) => left.Name.CompareTo(right.Name));
         HandlerList? handlers = _hasHandlers ? client.Handlers() : null;
         long? count = handlers?.EventCount;
@@ -132,18 +132,18 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
         _events = count is null ? null : (count.Value, now);
         return new TopState(_node, members, handlers?.Handlers, rate)
         {
-            Obstacle = obstacle,
+            NotReadyReason = notReadyReason,
             Queues = _hasQueues ? client.Queues() : default,
         };
     }
 
     private static string Json(TopState state)
     {
-        JsonBytes json = new(isIndented: true);
+        JsonWriter json = new(isIndented: true);
         json.BeginObject().Text("node"u8, state.Node);
-        if (state.Obstacle is { } obstacle)
+        if (state.NotReadyReason is { } notReadyReason)
         {
-            json.Text("not_ready"u8, obstacle);
+            json.Text("not_ready"u8, notReadyReason);
         }
 
         json.Key("members"u8).BeginObject();

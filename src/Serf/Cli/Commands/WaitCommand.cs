@@ -61,7 +61,7 @@ internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
         Hint.IgnoredArguments(context, Flags.Arguments);
 
         // However short the wait is, the agent has at least a second to answer.
-        TimeSpan patience = TimeSpan.FromTicks(Math.Clamp(
+        TimeSpan timeout = TimeSpan.FromTicks(Math.Clamp(
             _timeout.Value.Ticks, TimeSpan.TicksPerSecond, PollTimeout.Ticks));
         long end = Environment.TickCount64 + (long)_timeout.Value.TotalMilliseconds;
 
@@ -69,56 +69,56 @@ internal sealed class WaitCommand(FlagSet flags) : ClientCommand(flags)
         // cluster.
         bool isForAgent = _alive.Value == 0 || (_ready.Value && !_alive.IsSet && !_filter.IsSet);
         long wanted = isForAgent ? 0 : _alive.Value;
-        string? obstacle = null;
+        string? notReadyReason = null;
         MembersFilteredRequest request = isForAgent ? default : _filter.Request("alive");
         using AgentPoll<List<RpcMember>> poll = new(
-            () => Connect(context, "Error waiting for members: ", patience),
+            () => Connect(context, "Error waiting for members: ", timeout),
             client =>
             {
-                obstacle = _ready.Value ? ObstacleOf(client) : null;
+                notReadyReason = _ready.Value ? NotReadyReasonOf(client) : null;
                 return isForAgent ? [] : client.FilterMembers(request, out _);
             });
-        List<RpcMember>? members = poll.Look();
-        while ((members is null || members.Count < wanted || obstacle is not null)
+        List<RpcMember>? members = poll.Poll();
+        while ((members is null || members.Count < wanted || notReadyReason is not null)
             && Environment.TickCount64 < end)
         {
             Thread.Sleep(PollInterval);
-            members = poll.Look();
+            members = poll.Poll();
         }
 
         if (members is null)
         {
-            throw new RpcClientException(poll.Fault!);
+            throw new RpcClientException(poll.Error!);
         }
 
         context.Output.Write(isForAgent ? "" : MemberList.Format(members, isJson));
-        if (members.Count >= wanted && obstacle is null)
+        if (members.Count >= wanted && notReadyReason is null)
         {
             return 0;
         }
 
         string time = GoDuration.ToText(_timeout.Value);
-        context.Error.Write(obstacle is null
+        context.Error.Write(notReadyReason is null
             ? $"Error: {members.Count} of {wanted} members are alive after {time}\n"
-            : $"Error: after {time}, {obstacle}\n");
+            : $"Error: after {time}, {notReadyReason}\n");
         return 1;
     }
 
     /// <returns>Null if the node is ready.</returns>
-    private static string? ObstacleOf(RpcClient client)
+    private static string? NotReadyReasonOf(RpcClient client)
     {
         try
         {
             client.Call(RpcCommands.Ready);
             return null;
         }
-        catch (RpcClientException refusal)
-            when (refusal.Message.StartsWith(RpcNames.NotReady, StringComparison.Ordinal))
+        catch (RpcClientException exception)
+            when (exception.Message.StartsWith(RpcNames.NotReady, StringComparison.Ordinal))
         {
-            return refusal.Message;
+            return exception.Message;
         }
-        catch (RpcClientException refusal)
-            when (refusal.Message is RpcNames.UnsupportedCommand or RpcNames.AuthenticationRequired)
+        catch (RpcClientException exception)
+            when (exception.Message is RpcNames.UnsupportedCommand or RpcNames.AuthenticationRequired)
         {
             throw new CommandException(
                 "Error: the agent does not support -ready, because it is HashiCorp Serf or an older "

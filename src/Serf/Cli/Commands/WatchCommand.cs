@@ -72,29 +72,29 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
     protected override int Run(CliContext context)
     {
         bool isJson = IsJson(_format);
-        SteadyList steady = ReadRules(context);
+        MemberListDebouncer steady = ReadRules(context);
         MemberChanges? changes = WantsChanges(context, isJson) ? new MemberChanges() : null;
         List<RpcMember> known = [];
         string? lastHint = null;
         using ChildProgram? program = Flags.Arguments.IsEmpty ? null : new(Flags.Arguments, _timeout.Value);
-        ListOutlet outlet = new(list => Show(context, program, list), () => Environment.TickCount64);
-        string? obstacle = null;
+        WatchPublisher publisher = new(list => Show(context, program, list), () => Environment.TickCount64);
+        string? notReadyReason = null;
         MembersFilteredRequest request = _filter.Request(_status.Value) with { Release = true };
         using AgentPoll<List<RpcMember>> poll = new(
             () => Connect(context, "Error watching members: ", PollTimeout),
             client =>
             {
                 bool isCutOff = steady.MayBeCutOff && steady.IsCutOff(client.Members());
-                List<RpcMember> present = client.FilterMembers(request, out obstacle);
+                List<RpcMember> present = client.FilterMembers(request, out notReadyReason);
                 known = changes is null ? known : client.FilterMembers(new() { Release = true }, out _);
-                obstacle ??= isCutOff ? "it came back with no peers, keeping the old list" : null;
+                notReadyReason ??= isCutOff ? "it came back with no peers, keeping the old list" : null;
                 return present;
             });
         while (true)
         {
-            List<RpcMember>? members = poll.Look();
-            string? hint = members is null ? $"the agent is not responding, retrying: {poll.Fault}"
-                : obstacle is not null ? RpcNames.NotJoined + obstacle
+            List<RpcMember>? members = poll.Poll();
+            string? hint = members is null ? $"the agent is not responding, retrying: {poll.Error}"
+                : notReadyReason is not null ? RpcNames.NotJoined + notReadyReason
                 : null;
             if (hint is not null && hint != lastHint)
             {
@@ -111,15 +111,15 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
                 }
                 else
                 {
-                    outlet.Offer(MemberList.Format(members, isJson));
+                    publisher.Offer(MemberList.Format(members, isJson));
                 }
             }
             else
             {
-                steady.NoteGap();
+                steady.RecordGap();
             }
 
-            outlet.Advance();
+            publisher.Advance();
             Thread.Sleep(PollInterval);
         }
     }
@@ -144,7 +144,7 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
             : context.IsTerminal && !isForPrograms;
     }
 
-    private SteadyList ReadRules(CliContext context)
+    private MemberListDebouncer ReadRules(CliContext context)
     {
         if (!_keep.Value.EndsWith('%')
             || !int.TryParse(_keep.Value[..^1], NumberStyles.None, null, out int percent)
@@ -159,7 +159,7 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
             : _timeout.Value < TimeSpan.Zero ? "-timeout must be 0 or more."
             : _timeout.IsSet && Flags.Arguments.IsEmpty ? "-timeout needs a command."
             : null;
-        return mistake is not null ? throw Misuse(mistake) : new SteadyList(
+        return mistake is not null ? throw Misuse(mistake) : new MemberListDebouncer(
             (long)_settle.Value.TotalMilliseconds,
             percent,
             (long)_keepTime.Value.TotalMilliseconds,
@@ -176,12 +176,12 @@ internal sealed class WatchCommand(FlagSet flags) : ClientCommand(flags)
             return true;
         }
 
-        string? fault = program.Run(Encoding.UTF8.GetBytes(list));
-        if (fault is not null)
+        string? error = program.Run(Encoding.UTF8.GetBytes(list));
+        if (error is not null)
         {
-            Hint.Write(context, $"{Flags.Arguments[0]}: {fault}, retrying soon");
+            Hint.Write(context, $"{Flags.Arguments[0]}: {error}, retrying soon");
         }
 
-        return fault is null;
+        return error is null;
     }
 }

@@ -18,29 +18,29 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
 {
     // A reader in transition mode that has no label accepts every label.
     private readonly PacketReader _packets = new([], keys) { LabelTransition = true };
-    private LineReading _reading = new(0);
+    private DecodedLine _decoded = new(0);
 
-    public LineReading ReadPacket(ReadOnlySpan<byte> packet)
+    public DecodedLine ReadPacket(ReadOnlySpan<byte> packet)
     {
-        _reading = new LineReading(packet.Length);
+        _decoded = new DecodedLine(packet.Length);
         if (TryTakeLabel(packet, mayLack: false, out _, out _))
         {
             _packets.Read(packet, this);
         }
 
-        return _reading;
+        return _decoded;
     }
 
     /// <summary>
     /// Reads one direction of a gossip stream: the request or the reply. A reply has no label header, but its
     /// encryption still authenticates the label.
     /// </summary>
-    public LineReading ReadStream(ReadOnlySpan<byte> stream)
+    public DecodedLine ReadStream(ReadOnlySpan<byte> stream)
     {
-        _reading = new LineReading(stream.Length);
+        _decoded = new DecodedLine(stream.Length);
         if (!TryTakeLabel(stream, mayLack: true, out ReadOnlySpan<byte> known, out ReadOnlySpan<byte> rest))
         {
-            return _reading;
+            return _decoded;
         }
 
         using GossipStreamReader reader = new(known, expectLabel: false, keys);
@@ -59,26 +59,26 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
             Enter(MessageType.Compress);
         }
 
-        if (reader.Fault != StreamFault.None)
+        if (reader.Error != StreamError.None)
         {
-            _reading.Fail(Reason(reader));
-            return _reading;
+            _decoded.Fail(Reason(reader));
+            return _decoded;
         }
 
         ReadOnlySpan<byte> body = reader.Body;
         if (reader.Type is MessageType.User or MessageType.Digest or MessageType.Difference)
         {
             MsgpackReader head = new(body);
-            WireCodec.TryRead(ref head, out UserStreamHeader _);
+            WireCodec.Read(ref head, out UserStreamHeader _);
             body = head.Remaining;
         }
 
         // The members of a push/pull are shown even if its user state cannot be read.
-        Add(MessageReadings.Read(reader.Type, body), reader.Type == MessageType.PushPull);
-        return _reading;
+        Add(MessageDecoder.Read(reader.Type, body), reader.Type == MessageType.PushPull);
+        return _decoded;
     }
 
-    public void Enter(MessageType layer) => _reading.Layers.Add(layer switch
+    public void Enter(MessageType layer) => _decoded.Layers.Add(layer switch
     {
         MessageType.HasLabel => "label",
         MessageType.Encrypt => "encryption",
@@ -89,47 +89,47 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
 
     void IPacketSink.Accept(MessageType type, ReadOnlySpan<byte> body)
     {
-        ReadingObject message = MessageReadings.Read(type, body);
-        if (_reading.Layers is [] or ["label"] && LooksSealed(message, body))
+        DecodedObject message = MessageDecoder.Read(type, body);
+        if (_decoded.Layers is [] or ["label"] && LooksEncrypted(message, body))
         {
-            string reason = keys.IsOn ? Encryption.Describe(SealFault.NoKeyFits) : "there is no key to try";
-            _reading.Fail("encrypted, or damaged: " + reason);
+            string reason = keys.IsOn ? Encryption.Describe(DecryptError.NoKeyFits) : "there is no key to try";
+            _decoded.Fail("encrypted, or damaged: " + reason);
             return;
         }
 
-        message.Refused = message.Error is null ? null : [(byte)type, .. body];
+        message.Rejected = message.Error is null ? null : [(byte)type, .. body];
         Add(message, hasContent: false);
     }
 
-    void IPacketSink.Refuse(PacketFault fault, int detail, ReadOnlySpan<byte> part)
+    void IPacketSink.Reject(PacketError failure, int detail, ReadOnlySpan<byte> part)
     {
-        bool isTooMany = fault == PacketFault.TooLarge && part[0] == (byte)MessageType.Compound;
+        bool isTooMany = failure == PacketError.TooLarge && part[0] == (byte)MessageType.Compound;
         string error = isTooMany
             ? $"more than {Limits.PacketPartCountMax} messages"
-            : Reason(fault, detail, part);
-        if (isTooMany || fault is PacketFault.CrcMismatch or PacketFault.CompoundTruncated)
+            : Reason(failure, detail, part);
+        if (isTooMany || failure is PacketError.CrcMismatch or PacketError.CompoundTruncated)
         {
-            _reading.Fail(error);
+            _decoded.Fail(error);
             return;
         }
 
-        string? name = fault == PacketFault.UnknownType ? MessageReadings.NameOf((MessageType)detail) : null;
-        Add(new ReadingObject(name, []) { Error = error, Refused = part.ToArray() }, hasContent: false);
+        string? name = failure == PacketError.UnknownType ? MessageDecoder.NameOf((MessageType)detail) : null;
+        Add(new DecodedObject(name, []) { Error = error, Rejected = part.ToArray() }, hasContent: false);
     }
 
-    private static string Reason(PacketFault fault, int detail, ReadOnlySpan<byte> part) => fault switch
+    private static string Reason(PacketError error, int detail, ReadOnlySpan<byte> part) => error switch
     {
-        PacketFault.Empty => "empty message",
-        PacketFault.CrcMismatch =>
+        PacketError.Empty => "empty message",
+        PacketError.CrcMismatch =>
             $"crc: {BinaryPrimitives.ReadUInt32BigEndian(part[1..]):x8} is told, "
             + $"{Crc32.HashToUInt32(part[(1 + sizeof(uint))..]):x8} is found",
-        PacketFault.CompoundMalformed => "compound: cut short",
-        PacketFault.CompoundTruncated => $"compound: {detail} messages are cut off",
-        PacketFault.CompressMalformed when detail == (int)ReadStatus.Ok => "compression: unknown algorithm",
-        PacketFault.CompressMalformed => "compression: " + MessageReadings.Reason((ReadStatus)detail),
-        PacketFault.TooLarge => "compression: " + MessageReadings.Reason(ReadStatus.TooLarge),
-        PacketFault.TooDeep => $"nested more than {Limits.PacketDepthMax} deep",
-        _ => MessageReadings.NameOf((MessageType)detail) is null
+        PacketError.CompoundMalformed => "compound: cut short",
+        PacketError.CompoundTruncated => $"compound: {detail} messages are cut off",
+        PacketError.CompressMalformed when detail == (int)ReadStatus.Ok => "compression: unknown algorithm",
+        PacketError.CompressMalformed => "compression: " + MessageDecoder.Reason((ReadStatus)detail),
+        PacketError.TooLarge => "compression: " + MessageDecoder.Reason(ReadStatus.TooLarge),
+        PacketError.TooDeep => $"nested more than {Limits.PacketDepthMax} deep",
+        _ => MessageDecoder.NameOf((MessageType)detail) is null
             ? $"no message has type {detail}"
             : "no packet carries this message",
     };
@@ -141,24 +141,24 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
             return "cut short";
         }
 
-        bool isSealed = reader.Type == MessageType.Encrypt;
-        string reason = reader.Fault switch
+        bool isEncrypted = reader.Type == MessageType.Encrypt;
+        string reason = reader.Error switch
         {
-            StreamFault.Truncated => "cut short",
-            StreamFault.Encrypted => "there is no key to try",
-            StreamFault.SealBroken => reader.ErrReply!,
-            StreamFault.CompressMalformed => "compression: " + reader.ErrReply,
-            StreamFault.UnknownType when isSealed && !reader.IsExpanded => "encrypted twice",
-            StreamFault.UnknownType => "no stream begins with this message type",
-            StreamFault.TooLarge => MessageReadings.Reason(ReadStatus.TooLarge)!,
-            _ => MessageReadings.Reason(ReadStatus.Mismatch)!,
+            StreamError.Truncated => "cut short",
+            StreamError.Encrypted => "there is no key to try",
+            StreamError.EncryptionBroken => reader.ErrReply!,
+            StreamError.CompressMalformed => "compression: " + reader.ErrReply,
+            StreamError.UnknownType when isEncrypted && !reader.IsExpanded => "encrypted twice",
+            StreamError.UnknownType => "no stream begins with this message type",
+            StreamError.TooLarge => MessageDecoder.Reason(ReadStatus.TooLarge)!,
+            _ => MessageDecoder.Reason(ReadStatus.Mismatch)!,
         };
 
         // The message name, if the reader reached the type byte.
-        string? name = reader.Fault is StreamFault.BodyMalformed or StreamFault.TooLarge
-            ? MessageReadings.NameOf(reader.Type)
+        string? name = reader.Error is StreamError.BodyMalformed or StreamError.TooLarge
+            ? MessageDecoder.NameOf(reader.Type)
             : null;
-        name = isSealed && reader.Fault != StreamFault.UnknownType ? "encryption" : name;
+        name = isEncrypted && reader.Error != StreamError.UnknownType ? "encryption" : name;
         return name is null ? reason : name + ": " + reason;
     }
 
@@ -166,7 +166,7 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
     /// An encrypted packet starts with a version byte, 0 or 1. These are also the types of ping and indirect
     /// ping. A packet is treated as encrypted if it is long enough and does not parse as either message.
     /// </summary>
-    private static bool LooksSealed(ReadingObject message, ReadOnlySpan<byte> body)
+    private static bool LooksEncrypted(DecodedObject message, ReadOnlySpan<byte> body)
     {
         if (message.Name is not ("ping" or "indirectPing") || 1 + body.Length < Encryption.OverheadOf(1))
         {
@@ -180,24 +180,24 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
 
         // A nonce can look like the start of a ping by chance. A false ping almost never has content or ends
         // exactly at the end of the packet. Peers encode all messages as maps.
-        List<Reading> fields = ((ReadingObject)message.Fields[0].Value!).Fields;
+        List<DecodedField> fields = ((DecodedObject)message.Fields[0].Value!).Fields;
         bool isEmpty = fields.Exists(field => field is { Key: "SeqNo", Value: 0ul })
             && fields.Exists(field => field is { Key: "Node", Value: ByteString { IsEmpty: true } });
         MsgpackReader map = new(body);
-        ReadStatus status = map.TryReadMapHeader(Limits.MsgpackFieldCountMax, out int count);
+        ReadStatus status = map.ReadMapHeader(Limits.MsgpackFieldCountMax, out int count);
         bool isMap = status == ReadStatus.Ok && count > 0;
         MsgpackReader whole = new(body);
-        bool isWhole = whole.TrySkip(Limits.MsgpackDepthMax) == ReadStatus.Ok && whole.Remaining.IsEmpty;
+        bool isWhole = whole.Skip(Limits.MsgpackDepthMax) == ReadStatus.Ok && whole.Remaining.IsEmpty;
         return (isEmpty || !isMap) && !isWhole;
     }
 
-    private void Add(ReadingObject message, bool hasContent)
+    private void Add(DecodedObject message, bool hasContent)
     {
-        _reading.Messages.Add(message);
-        _reading.HasContent |= hasContent || message.Error is null;
+        _decoded.Messages.Add(message);
+        _decoded.HasContent |= hasContent || message.Error is null;
         if (message.Error is { } error)
         {
-            _reading.Fail(message.Name is null ? error : message.Name + ": " + error);
+            _decoded.Fail(message.Name is null ? error : message.Name + ": " + error);
         }
     }
 
@@ -208,10 +208,10 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
     private bool TryTakeLabel(
         ReadOnlySpan<byte> source, bool mayLack, out ReadOnlySpan<byte> found, out ReadOnlySpan<byte> rest)
     {
-        ReadStatus status = Label.TryStrip(source, out found, out rest);
+        ReadStatus status = Label.Strip(source, out found, out rest);
         if (source.IsEmpty || status != ReadStatus.Ok)
         {
-            _reading.Fail(source.IsEmpty ? "empty"
+            _decoded.Fail(source.IsEmpty ? "empty"
                 : status == ReadStatus.NeedMore ? "label header: cut short" : "label header: no label");
             return false;
         }
@@ -219,7 +219,7 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
         if (!found.IsEmpty)
         {
             Enter(MessageType.HasLabel);
-            _reading.Label = found.ToArray();
+            _decoded.Label = found.ToArray();
         }
 
         if (label is null || found.SequenceEqual(label))
@@ -233,7 +233,7 @@ internal sealed class Dissector(byte[]? label, Encryption keys) : IPacketSink
             return true;
         }
 
-        _reading.Fail(found.IsEmpty
+        _decoded.Fail(found.IsEmpty
             ? "there is no label; wanted is " + GoText.Quote(label)
             : "the label is " + GoText.Quote(found) + "; wanted is " + GoText.Quote(label));
         return false;

@@ -18,7 +18,7 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
 
     private readonly TextDecoder _text = new();
     private readonly ByteBuffer _line = new();
-    private string? _fault;
+    private string? _error;
     private int _high = None;
     private long _column;
 
@@ -30,7 +30,7 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
     private bool _isEscape;
 
     /// <param name="input">The next chunk of input; empty at the end of the input.</param>
-    public void Take(ReadOnlySpan<byte> input)
+    public void Feed(ReadOnlySpan<byte> input)
     {
         foreach (byte character in _text.Decode(input, isLast: input.IsEmpty))
         {
@@ -41,9 +41,9 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
             }
 
             _column++;
-            if (_fault is null)
+            if (_error is null)
             {
-                Take(character);
+                Feed(character);
             }
         }
 
@@ -58,18 +58,18 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
 
     private void End()
     {
-        _fault ??= _high == None ? null : "odd number of hexadecimal digits";
+        _error ??= _high == None ? null : "odd number of hexadecimal digits";
 
         // This may be the first part of a wrapped line.
-        bool mayGoOn = _isPlain && _fault is null && _line.Length == WrappedSize;
-        decoder.Take(_line.Written, _fault, mayGoOn);
+        bool mayGoOn = _isPlain && _error is null && _line.Length == WrappedSize;
+        decoder.HandleLine(_line.Written, _error, mayGoOn);
         if (_line.Length > Limits.PacketSizeMax)
         {
             _line.Dispose();
         }
 
         _line.Clear();
-        _fault = null;
+        _error = null;
         _high = None;
         _column = 0;
         _isPlain = true;
@@ -77,12 +77,12 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
         _isEscape = false;
     }
 
-    private void Take(byte character)
+    private void Feed(byte character)
     {
         uint digit = GoInteger.DigitOf((char)character);
         if (digit > 15)
         {
-            TakeOther(character);
+            FeedOther(character);
             return;
         }
 
@@ -93,7 +93,7 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
         }
         else if (_line.Length == sizeMax)
         {
-            _fault = $"longer than {sizeMax} bytes";
+            _error = $"longer than {sizeMax} bytes";
             _high = None;
         }
         else
@@ -104,7 +104,7 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
         }
     }
 
-    private void TakeOther(byte character)
+    private void FeedOther(byte character)
     {
         // The "0" of the prefix was already read as a digit.
         bool isPrefix = character is (byte)'x' or (byte)'X'
@@ -120,7 +120,7 @@ internal sealed class HexLines(LineDecoder decoder, int sizeMax) : IDisposable
         }
 
         string shown = GoText.Quote([character]);
-        _fault = $"no hexadecimal digit at column {_column}: {shown}";
+        _error = $"no hexadecimal digit at column {_column}: {shown}";
         _high = None;
     }
 }

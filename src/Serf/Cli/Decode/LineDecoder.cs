@@ -4,24 +4,24 @@ using Serf.Primitives;
 namespace Serf.Cli.Decode;
 
 /// <summary>Decodes one packet or stream.</summary>
-internal delegate LineReading Dissect(ReadOnlySpan<byte> bytes);
+internal delegate DecodedLine Dissect(ReadOnlySpan<byte> bytes);
 
 /// <summary>
 /// Decodes and prints each line, and rejoins wrapped packets. A line that does not decode alone but may be
 /// part of a packet is buffered until the following lines show whether it is.
 /// </summary>
-internal sealed class LineDecoder(Dissect dissect, ReadingPrinter printer, int sizeMax) : IDisposable
+internal sealed class LineDecoder(Dissect dissect, DecodePrinter printer, int sizeMax) : IDisposable
 {
     private readonly ByteBuffer _kept = new();
     private int _partSize;
 
-    /// <param name="fault">Why the line could not be read as hexadecimal digits, or null.</param>
+    /// <param name="error">Why the line could not be read as hexadecimal digits, or null.</param>
     /// <param name="mayGoOn">Whether the line may continue. All parts but the last have the same
     /// size.</param>
-    public void Take(ReadOnlySpan<byte> line, string? fault, bool mayGoOn)
+    public void HandleLine(ReadOnlySpan<byte> line, string? error, bool mayGoOn)
     {
-        LineReading? reading = fault is null ? dissect(line) : null;
-        bool isRead = reading is { Error: null };
+        DecodedLine? decoded = error is null ? dissect(line) : null;
+        bool isRead = decoded is { Error: null };
         if (mayGoOn && !isRead && _kept.Length + line.Length <= sizeMax)
         {
             _partSize = line.Length;
@@ -29,19 +29,19 @@ internal sealed class LineDecoder(Dissect dissect, ReadingPrinter printer, int s
             return;
         }
 
-        if (fault is null && !mayGoOn && _kept.Length > 0 && !isRead && TryComplete(line))
+        if (error is null && !mayGoOn && _kept.Length > 0 && !isRead && TryComplete(line))
         {
             return;
         }
 
         Finish();
-        if (reading is null)
+        if (decoded is null)
         {
-            reading = new LineReading(line.Length);
-            reading.Fail(fault!);
+            decoded = new DecodedLine(line.Length);
+            decoded.Fail(error!);
         }
 
-        printer.Print(reading);
+        printer.Print(decoded);
     }
 
     /// <summary>Prints the buffered lines once no later line can complete them.</summary>
@@ -74,12 +74,12 @@ internal sealed class LineDecoder(Dissect dissect, ReadingPrinter printer, int s
 
     private bool TryPrint(ReadOnlySpan<byte> bytes)
     {
-        LineReading reading = dissect(bytes);
-        if (reading.Error is null)
+        DecodedLine decoded = dissect(bytes);
+        if (decoded.Error is null)
         {
-            printer.Print(reading);
+            printer.Print(decoded);
         }
 
-        return reading.Error is null;
+        return decoded.Error is null;
     }
 }

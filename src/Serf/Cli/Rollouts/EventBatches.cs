@@ -42,10 +42,10 @@ internal sealed class EventBatches(
 
     public void Follow(EventOutcome outcome)
     {
-        newer.NoteOwn(_id);
+        newer.RecordOwn(_id);
         PrinterFor(outcome).Follow(client, follow with { Id = _id }, (node, report) =>
         {
-            NoteOrder(node, report);
+            RecordOrder(node, report);
             outcome.Add(node, report);
         });
     }
@@ -53,7 +53,7 @@ internal sealed class EventBatches(
     public void Refresh(List<string> nodes, bool waits, EventOutcome outcome)
     {
         HashSet<string> open = [.. nodes.FindAll(_idOfNode.ContainsKey)];
-        RunPrinter printer = PrinterFor(outcome);
+        ResultPrinter printer = PrinterFor(outcome);
         foreach (string id in new SortedSet<string>(new List<string>(open).ConvertAll(one => _idOfNode[one])))
         {
             FollowRunsRequest asked = waits ? follow : follow with { Follow = false, Timeout = 0 };
@@ -63,7 +63,7 @@ internal sealed class EventBatches(
                 {
                     outcome.Add(node, report);
                     printer.Print(node, report);
-                    NoteOrder(node, report);
+                    RecordOrder(node, report);
                 }
             });
         }
@@ -91,11 +91,11 @@ internal sealed class EventBatches(
         return _disorder;
     }
 
-    private RunPrinter PrinterFor(EventOutcome outcome) =>
+    private ResultPrinter PrinterFor(EventOutcome outcome) =>
         new(context, isJson, isRetry: false, Expectation.All) { Expected = Expected, Rollout = outcome };
 
     // A batch is not coalesced, so the node cannot know that its order matters.
-    private void NoteOrder(string node, EventReport report) =>
+    private void RecordOrder(string node, EventReport report) =>
         _disorder ??= report.OutOfOrderWith is { } other
             ? $"{node} ran it out of order with another '{Name}' event ({other})"
             : null;
@@ -106,5 +106,5 @@ internal sealed class EventBatches(
     // An event that its signature does not allow changes nothing.
     private static bool MayRun(EventReport report) => report.IsCounted && !(report.Results.Count > 0
         && report.LastResults.TrueForAll(
-            static result => result.Failure.StartsWith(SignatureGate.Refused, StringComparison.Ordinal)));
+            static result => result.Failure.StartsWith(SignatureGate.Rejected, StringComparison.Ordinal)));
 }

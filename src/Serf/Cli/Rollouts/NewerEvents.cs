@@ -25,7 +25,7 @@ internal sealed class NewerEvents(Func<RpcClient> connect, string name) : IDispo
     public void Dispose() => _client?.Dispose();
 
     /// <summary>Call this right after each send: a busy agent without a store soon forgets events.</summary>
-    public void NoteOwn(string id)
+    public void RecordOwn(string id)
     {
         if (_client is null)
         {

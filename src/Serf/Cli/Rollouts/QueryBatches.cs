@@ -96,7 +96,7 @@ internal sealed class QueryBatches(
     {
         if (isJson)
         {
-            using JsonBytes json = new();
+            using JsonWriter json = new();
             json.BeginObject().Text("node"u8, node).Text("kind"u8, end.Kind);
             json.Key("success"u8).Bool(ReportOf(end.Kind).IsSuccess);
             return json.Text("payload"u8, end.Text).EndObject().Take() + "\n";

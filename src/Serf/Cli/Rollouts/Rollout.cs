@@ -47,7 +47,7 @@ internal sealed class Rollout(
         {
             error = "";
         }
-        catch (Exception fault) when (fault is RpcClientException or CommandException)
+        catch (Exception exception) when (exception is RpcClientException or CommandException)
         {
             PrintSummary();
             PrintResume();
@@ -85,7 +85,7 @@ internal sealed class Rollout(
         List<RpcMember> left =
             down.FindAll(member => !selection.IsRequired(member) && !flags.Also.Contains(NameOf(member)));
         left.ForEach(member => _outcome.MakeOptional(NameOf(member)));
-        _rest.FindAll(ClusterSelection.IsAlive).ForEach(member => _outcome.NoteAlive(NameOf(member)));
+        _rest.FindAll(ClusterSelection.IsAlive).ForEach(member => _outcome.RecordAlive(NameOf(member)));
         _downAtStart.UnionWith(down.ConvertAll(NameOf));
         _nodes.UnionWith(_rest.ConvertAll(NameOf));
         CheckDown(down.FindAll(one => !left.Contains(one)).ConvertAll(NameOf), _rest.FindAll(CanRun).Count);
@@ -168,7 +168,7 @@ internal sealed class Rollout(
             {
                 sender.Send(batch);
             }
-            catch (Exception fault) when (fault is CommandException or RpcClientException { IsAway: false })
+            catch (Exception exception) when (exception is CommandException or RpcClientException { IsAway: false })
             {
                 mayHaveBegun = false;
                 throw;

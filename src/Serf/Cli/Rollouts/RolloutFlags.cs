@@ -36,14 +36,14 @@ internal sealed class RolloutFlags(FlagSet flags)
     public bool IsWanted()
     {
         bool needsBatch = _failures.IsSet || _after.IsSet || _also.IsSet;
-        string? fault = !_batch.IsSet ? (needsBatch ? "-failures, -after and -also need -batch." : null)
+        string? error = !_batch.IsSet ? (needsBatch ? "-failures, -after and -also need -batch." : null)
             : _also.IsSet && !_after.IsSet ? "-also needs -after."
             : _failures.IsSet && CountOf(_failures.Value, 100) is null
                 ? $"Invalid value for -failures: '{_failures.Value}'. Examples: 0, 2, 10%"
             : CountOf(_batch.Value, 100) is null or 0
                 ? $"Invalid value for -batch: '{_batch.Value}'. Examples: 3, 10%"
             : null;
-        return fault is null ? _batch.IsSet : throw new CommandException(fault, isUsage: true);
+        return error is null ? _batch.IsSet : throw new CommandException(error, isUsage: true);
     }
 
     public int BatchSizeOf(int nodeCount) => Math.Max(CountOf(_batch.Value, nodeCount) ?? 0, 1);

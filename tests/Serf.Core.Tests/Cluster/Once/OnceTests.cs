@@ -192,7 +192,7 @@ public sealed class OnceTests
 
         Assert.Equal(new OnceResult(OnceOutcome.Busy, "job@1 is still running on n5"), Call(machines[0], "job@2"));
         Assert.Equal(default, machines[0].Process!.Votes!.Find(ByteString.FromText("job@2")).Winner);
-        machines[5].Report("job@1", first, RunNews.Ended);
+        machines[5].Report("job@1", first, OnceRunState.Ended);
         Assert.Equal(OnceOutcome.Won, Call(machines[1], "job@2").Outcome);
         machines[1].Kill();
         Assert.Equal(OnceOutcome.Won, Call(machines[2], "job@3").Outcome);
@@ -202,7 +202,7 @@ public sealed class OnceTests
     public void A_command_that_has_not_started_leaves_its_key_to_one_other_call()
     {
         OnceMachine[] machines = Form(3);
-        machines[0].Report("key", Call(machines[0], "key"), RunNews.Released);
+        machines[0].Report("key", Call(machines[0], "key"), OnceRunState.Released);
 
         Assert.Equal(OnceOutcome.Won, Call(machines[1], "key").Outcome);
         Assert.Equal(new OnceResult(OnceOutcome.Taken, "n1"), Call(machines[2], "key"));

@@ -31,11 +31,11 @@ public sealed class SignatureGateTests : ISignatureFile
     public void A_signature_takes_at_most_80_bytes_and_leaves_name_and_target_readable()
     {
         EventTarget target = new([Text("web1")], Tags.Empty);
-        UserEvent happened = Event("deploy", target: target);
+        UserEvent userEvent = Event("deploy", target: target);
 
-        Assert.Equal(78, happened.WireName.Length - target.AddTo(Text("deploy")).Length);
-        Assert.Equal(("deploy", "web1"), (happened.Name.ToString(), happened.Target!.ToString()));
-        Assert.Equal(target.AddTo(Text("deploy")), happened.MergeName);
+        Assert.Equal(78, userEvent.WireName.Length - target.AddTo(Text("deploy")).Length);
+        Assert.Equal(("deploy", "web1"), (userEvent.Name.ToString(), userEvent.Target!.ToString()));
+        Assert.Equal(target.AddTo(Text("deploy")), userEvent.MergeName);
     }
 
     [Fact]
@@ -47,12 +47,12 @@ public sealed class SignatureGateTests : ISignatureFile
         {
             byte[] name = signed.WireName.Span.ToArray();
             name[bit / 8] ^= (byte)(1 << (bit % 8));
-            Assert.NotNull(_gate.Admit(new UserEvent(1, new ByteString(name), signed.Payload, false), Start)!.Refusal);
+            Assert.NotNull(_gate.Admit(new UserEvent(1, new ByteString(name), signed.Payload, false), Start)!.Rejection);
         }
 
         ByteString untargeted = signed.Signature!.AddTo(signed.Name);
-        Assert.NotNull(_gate.Admit(new UserEvent(1, untargeted, signed.Payload, false), Start)!.Refusal);
-        Assert.Null(_gate.Admit(signed, Start)!.Refusal);
+        Assert.NotNull(_gate.Admit(new UserEvent(1, untargeted, signed.Payload, false), Start)!.Rejection);
+        Assert.Null(_gate.Admit(signed, Start)!.Rejection);
     }
 
     [Theory]
@@ -61,9 +61,9 @@ public sealed class SignatureGateTests : ISignatureFile
     [InlineData("deploy\nx")]
     public void A_name_that_a_shell_could_take_for_another_is_refused(string name)
     {
-        Assert.NotNull(_gate.Admit(new UserEvent(1, Text(name), null, false), Start)!.Refusal);
+        Assert.NotNull(_gate.Admit(new UserEvent(1, Text(name), null, false), Start)!.Rejection);
         _gate.Signers = Of(("deploy", _bob), ("*", _anna));
-        Assert.NotNull(_gate.Admit(Event(name), Start)!.Refusal);
+        Assert.NotNull(_gate.Admit(Event(name), Start)!.Rejection);
     }
 
     [Theory]
@@ -71,14 +71,14 @@ public sealed class SignatureGateTests : ISignatureFile
     [InlineData(false)]
     public void A_client_learns_that_an_admitted_event_is_no_longer_valid(bool isInMemory)
     {
-        UserEvent happened = Event("deploy", position: 5);
-        Admission? admission = _gate.Admit(happened, Start);
-        happened.Admission = isInMemory ? admission : null;
+        UserEvent userEvent = Event("deploy", position: 5);
+        Admission? admission = _gate.Admit(userEvent, Start);
+        userEvent.Admission = isInMemory ? admission : null;
 
-        Assert.Null(_gate.Review(happened, Start)!.Refusal);
-        Assert.Equal("the signature has expired", _gate.Review(happened, Start + (8 * 24 * 60 * Minute))!.Refusal);
+        Assert.Null(_gate.Review(userEvent, Start)!.Rejection);
+        Assert.Equal("the signature has expired", _gate.Review(userEvent, Start + (8 * 24 * 60 * Minute))!.Rejection);
         _gate.Signers = Of(("deploy", _bob));
-        Assert.NotNull(_gate.Review(happened, Start)!.Refusal);
+        Assert.NotNull(_gate.Review(userEvent, Start)!.Rejection);
     }
 
     [Fact]
@@ -86,25 +86,25 @@ public sealed class SignatureGateTests : ISignatureFile
     {
         Admission? retry = _gate.Admit(Event("deploy"), Start);
         _gate.Save();
-        UserEvent happened = Event("deploy");
-        happened.Admission = _gate.Admit(happened, Start);
+        UserEvent userEvent = Event("deploy");
+        userEvent.Admission = _gate.Admit(userEvent, Start);
 
-        Assert.True(_gate.IsUnsaved(new(happened, default, Tags.Empty) { IsRepeat = true, Retry = retry }));
+        Assert.True(_gate.IsUnsaved(new(userEvent, default, Tags.Empty) { IsRepeat = true, Retry = retry }));
     }
 
     [Fact]
     public void A_client_that_reads_the_store_learns_of_an_expired_copy()
     {
         UserEvent copy = Event("deploy", position: 5);
-        Assert.Equal("the signature has expired", _gate.Review(copy, Start + (8 * 24 * 60 * Minute))!.Refusal);
+        Assert.Equal("the signature has expired", _gate.Review(copy, Start + (8 * 24 * 60 * Minute))!.Rejection);
     }
 
     [Fact]
     public void The_signature_of_an_event_is_not_valid_for_a_query()
     {
-        UserEvent happened = Event("deploy");
-        QueryEvent query = new(1, 1, happened.Name, happened.Payload, default, default, 0, default) { Signature = happened.Signature };
-        Assert.Equal("the signature is not valid", _gate.Admit(query, default, Start)!.Refusal);
+        UserEvent userEvent = Event("deploy");
+        QueryEvent query = new(1, 1, userEvent.Name, userEvent.Payload, default, default, 0, default) { Signature = userEvent.Signature };
+        Assert.Equal("the signature is not valid", _gate.Admit(query, default, Start)!.Rejection);
     }
 
     [Theory]
@@ -121,24 +121,24 @@ public sealed class SignatureGateTests : ISignatureFile
     [InlineData((7 * 24 * 60) - 1, true)]
     [InlineData((7 * 24 * 60) + 1, false)]
     public void An_event_may_arrive_from_ten_minutes_before_its_time_until_its_limit(int minutes, bool isAdmitted) =>
-        Assert.Equal(isAdmitted, _gate.Admit(Event("deploy"), Start + (minutes * Minute))!.Refusal is null);
+        Assert.Equal(isAdmitted, _gate.Admit(Event("deploy"), Start + (minutes * Minute))!.Rejection is null);
 
     [Fact]
     public void Only_the_same_stored_event_is_admitted_again_after_a_restart()
     {
         UserEvent stored = Event("deploy", position: 5);
         UserEvent live = Event("deploy");
-        Assert.All([stored, live], happened => Assert.Null(_gate.Admit(happened, Start)!.Refusal));
+        Assert.All([stored, live], userEvent => Assert.Null(_gate.Admit(userEvent, Start)!.Rejection));
 
         // A crash has cut the next record.
         _file = [.. _file, 1, 2, 3];
         _gate = Open();
-        Assert.Null(_gate.Admit(Event("deploy"), Start)!.Refusal);
+        Assert.Null(_gate.Admit(Event("deploy"), Start)!.Rejection);
         _gate = Open();
 
-        Assert.Null(_gate.Admit(stored, Start)!.Refusal);
+        Assert.Null(_gate.Admit(stored, Start)!.Rejection);
         stored.Position = 6;
-        Assert.All([stored, live], happened => Assert.Equal("the signature was used before", _gate.Admit(happened, Start)!.Refusal));
+        Assert.All([stored, live], userEvent => Assert.Equal("the signature was used before", _gate.Admit(userEvent, Start)!.Rejection));
     }
 
     [Fact]
@@ -146,27 +146,27 @@ public sealed class SignatureGateTests : ISignatureFile
     {
         _gate = Open(countMax: 8);
         UserEvent[] events = [.. Enumerable.Range(0, 50).Select(_ => Event("deploy"))];
-        Assert.All(events, happened => Assert.Null(_gate.Admit(happened, Start)!.Refusal));
+        Assert.All(events, userEvent => Assert.Null(_gate.Admit(userEvent, Start)!.Rejection));
         Assert.InRange(_file.Length, 1, 10 * UsedSignatures.RecordSize);
 
         _gate = Open(countMax: 8);
-        Assert.All(events, happened => Assert.NotNull(_gate.Admit(happened, Start)!.Refusal));
+        Assert.All(events, userEvent => Assert.NotNull(_gate.Admit(userEvent, Start)!.Rejection));
     }
 
     [Fact]
     public void A_run_waits_for_the_disk_and_is_checked_again_before_it_begins()
     {
-        UserEvent happened = Event("deploy");
-        happened.Admission = _gate.Admit(happened, Start);
-        HandlerInvocation run = new(happened, default, Tags.Empty);
+        UserEvent userEvent = Event("deploy");
+        userEvent.Admission = _gate.Admit(userEvent, Start);
+        HandlerInvocation run = new(userEvent, default, Tags.Empty);
         Assert.True(_gate.IsUnsaved(run));
         _gate.Save();
         Assert.False(_gate.IsUnsaved(run));
 
-        Assert.Null(_gate.RefusalOf(run, Start));
-        Assert.Equal("the signature has expired", _gate.RefusalOf(run, Start + (8 * 24 * 60 * Minute)));
+        Assert.Null(_gate.RejectionOf(run, Start));
+        Assert.Equal("the signature has expired", _gate.RejectionOf(run, Start + (8 * 24 * 60 * Minute)));
         _gate.Signers = Of(("deploy", _bob));
-        Assert.Equal("the key of anna was removed", _gate.RefusalOf(run, Start));
+        Assert.Equal("the key of anna was removed", _gate.RejectionOf(run, Start));
     }
 
     [Fact]

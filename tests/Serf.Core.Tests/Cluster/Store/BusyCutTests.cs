@@ -30,7 +30,7 @@ public class BusyCutTests
         _world = new ClusterWorld((ulong)((seconds * 100) + rate));
         for (int number = 0; number < 3; number++)
         {
-            SerfHost host = _world.Add($"n{number}", _options, store: new MemoryFolder());
+            SerfHost host = _world.Add($"n{number}", _options, store: new MemoryDirectory());
             if (number > 0)
             {
                 host.Join([_world.Hosts[0]]);

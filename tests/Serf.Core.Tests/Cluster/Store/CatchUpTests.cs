@@ -18,13 +18,13 @@ public class CatchUpTests
     private static readonly SwimOptions _swim = SwimOptions.Lan with { Compression = false };
 
     private readonly ClusterWorld _world = new(51);
-    private readonly MemoryFolder _folder = new();
+    private readonly MemoryDirectory _folder = new();
     private readonly SerfHost _peer;
     private SerfHost _node;
 
     public CatchUpTests()
     {
-        _peer = _world.Add("n0", _options, _swim, store: new MemoryFolder());
+        _peer = _world.Add("n0", _options, _swim, store: new MemoryDirectory());
         _node = _world.Add("n1", _options, _swim, store: _folder);
         _node.Join([_peer]);
         _world.Run(6);
@@ -84,7 +84,7 @@ public class CatchUpTests
         }
 
         _world.Run(5);
-        SerfHost added = _world.Add("n2", _options, _swim, store: new MemoryFolder());
+        SerfHost added = _world.Add("n2", _options, _swim, store: new MemoryDirectory());
         added.BeginEvent("own", "");
         _world.Run(5);
         _peer.Join([added], ignoreOld: true);
@@ -138,7 +138,7 @@ public class CatchUpTests
     [InlineData(true)]
     public void Events_of_a_damaged_block_are_fetched_again_and_delivered_to_nobody(bool isRunning)
     {
-        (SerfHost node, MemoryFolder folder) = AddWithPast();
+        (SerfHost node, MemoryDirectory folder) = AddWithPast();
         if (!isRunning)
         {
             _world.Kill(node);
@@ -179,7 +179,7 @@ public class CatchUpTests
     [InlineData("the others have failed")]
     public void Events_of_a_damaged_file_are_lost_only_if_members_were_asked(string trouble)
     {
-        (SerfHost node, MemoryFolder folder) = AddWithPast();
+        (SerfHost node, MemoryDirectory folder) = AddWithPast();
         if (trouble == "no stream arrives")
         {
             _world.Net.StreamPasses = (_, _) => false;
@@ -203,9 +203,9 @@ public class CatchUpTests
     }
 
     // A third node, with more than a thousand events in several files.
-    private (SerfHost Node, MemoryFolder Folder) AddWithPast()
+    private (SerfHost Node, MemoryDirectory Folder) AddWithPast()
     {
-        MemoryFolder folder = new() { Limits = _folder.Limits with { SegmentSize = 16 * 1024 } };
+        MemoryDirectory folder = new() { Limits = _folder.Limits with { SegmentSize = 16 * 1024 } };
         SerfHost node = _world.Add("n2", _options, _swim, store: folder);
         node.Join([_peer]);
         _world.Run(6);
@@ -225,7 +225,7 @@ public class CatchUpTests
         return (node, folder);
     }
 
-    private static void Damage(MemoryFolder folder)
+    private static void Damage(MemoryDirectory folder)
     {
         string file = folder.Files.Keys.First(name => name.EndsWith(".lz4", StringComparison.Ordinal));
         folder.Files[file][folder.Files[file].Length / 4] ^= 4;
@@ -263,8 +263,8 @@ public class CatchUpTests
 
             Assert.True(StoreRequest.TryRead(bytes.AsSpan(start + 1), out StoreRequest request));
             using ByteBuffer piece = new();
-            piece.WriteByte((byte)SerfMessageType.StorePiece);
-            StorePiece.Write(request.Token, request.From, default, piece);
+            piece.WriteByte((byte)SerfMessageType.StoreResponse);
+            StoreResponse.Write(request.Token, request.From, default, piece);
             _node.Hear(piece.Written);
             count++;
         }

@@ -18,7 +18,7 @@ public class DamagedStoreTests
     private const long Now = 1_800_000_000_000;
     private const int Count = 5000;
 
-    private readonly MemoryFolder _folder = new();
+    private readonly MemoryDirectory _folder = new();
     private readonly List<string> _lines = [];
     private readonly byte[] _peer;
     private readonly string[] _all;
@@ -177,7 +177,7 @@ public class DamagedStoreTests
     [InlineData(null)]
     public void A_damaged_head_is_taken_from_its_copy_or_from_the_other_files(string? head)
     {
-        History[] histories = [new(7, 5)];
+        StoreLineage[] histories = [new(7, 5)];
         Assert.Null(Open().SetHistories(histories));
         foreach (string name in (string[])["head", "head-copy"])
         {
@@ -226,8 +226,8 @@ public class DamagedStoreTests
         Assert.Equal(Count + 9, ReadAll(Open()).Count);
     }
 
-    private static string Show(UserEvent happened) =>
-        $"{happened.Position} {happened.LamportTime} {happened.Name} {Encoding.UTF8.GetString(happened.Payload ?? [])}";
+    private static string Show(UserEvent userEvent) =>
+        $"{userEvent.Position} {userEvent.LamportTime} {userEvent.Name} {Encoding.UTF8.GetString(userEvent.Payload ?? [])}";
 
     private static List<UserEvent> ReadAll(EventStore store)
     {
@@ -274,6 +274,6 @@ public class DamagedStoreTests
         }
     }
 
-    private EventStore Open() => StoreOpening.Open(
+    private EventStore Open() => StoreLoader.Open(
         _folder, new StoreOptions { Node = ByteString.FromText("web1"), SegmentSize = 64 * 1024 }, new ListLog(_lines));
 }

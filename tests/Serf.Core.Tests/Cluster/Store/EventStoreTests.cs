@@ -13,7 +13,7 @@ public class EventStoreTests
 {
     private const long Now = 1_800_000_000_000;
 
-    private readonly MemoryFolder _folder = new();
+    private readonly MemoryDirectory _folder = new();
     private readonly List<string> _lines = [];
 
     [Fact]
@@ -74,8 +74,8 @@ public class EventStoreTests
         };
         using ByteBuffer records = new();
         EventRecord.WriteSender(300, "web1"u8, records);
-        StoreNotes.Write(query, records);
-        StoreNotes.Write(run, records);
+        AuxiliaryRecords.Write(query, records);
+        AuxiliaryRecords.Write(run, records);
         Assert.Equal(
             "07000000a9800ba209ac0277656231"
             + "17000000a5ccec780ae8070571756572790275700007047765623100000178"
@@ -95,7 +95,7 @@ public class EventStoreTests
     {
         EventStore store = Open();
         using ByteBuffer note = new();
-        StoreNotes.Write(new HistoryEntry(Now, HistoryEntry.Query, new string('q', 200)), note);
+        AuxiliaryRecords.Write(new HistoryEntry(Now, HistoryEntry.Query, new string('q', 200)), note);
         for (int count = 0; count < 30_000 && store.HasRoomForQueries; count++)
         {
             Assert.Null(store.AddNotes(note.Written));
@@ -276,7 +276,7 @@ public class EventStoreTests
     public void A_recent_run_is_in_the_history_though_old_events_were_fetched_after_it()
     {
         const long Day = 86_400_000;
-        EventStore peer = Filled(5000, new MemoryFolder());
+        EventStore peer = Filled(5000, new MemoryDirectory());
         EventStore store = Open();
         UserEvent first = Event(9000, "first", null);
         Assert.Null(store.Append([first], Now));
@@ -322,7 +322,7 @@ public class EventStoreTests
         for (ulong hash = 0; hash < 20_000; hash++)
         {
             using ByteBuffer record = new();
-            StoreNotes.Write(new ItemMark(new EventId(1, hash), ItemOutcome.Ok, 7, Now), isAgain: false, record);
+            AuxiliaryRecords.Write(new JobCompletion(new EventId(1, hash), JobOutcome.Ok, 7, Now), isAgain: false, record);
             Assert.Null(store.AddNotes(record.Written, areMarks: true));
         }
 
@@ -401,7 +401,7 @@ public class EventStoreTests
         Assert.Equal(store.Start, left[0].Position);
         Assert.Equal(EventStore.NoPosition - store.End, EventStore.NoPosition - left[^1].Position - 1);
         List<UserEvent> added = [];
-        Assert.Null(store.Merge(Copy(Filled(10, new MemoryFolder()), 0, 100), added));
+        Assert.Null(store.Merge(Copy(Filled(10, new MemoryDirectory()), 0, 100), added));
         Assert.Empty(added);
         EventStore again = Open(options);
         Assert.Equal((store.Start, store.End, store.Floor), (again.Start, again.End, again.Floor));
@@ -427,7 +427,7 @@ public class EventStoreTests
     public void Equal_sums_mean_equal_events_in_any_order()
     {
         EventStore store = Open();
-        EventStore other = StoreOpening.Open(new MemoryFolder(), Options, new ListLog(_lines));
+        EventStore other = StoreLoader.Open(new MemoryDirectory(), Options, new ListLog(_lines));
         UserEvent[] events = [.. Enumerable.Range(1, 3000).Select(number => Event((ulong)number, "x", $"{number}"))];
         Assert.Null(store.Append(events, Now));
         Assert.Null(other.Append([.. events.Reverse().Skip(1)], Now));
@@ -440,7 +440,7 @@ public class EventStoreTests
     [Fact]
     public void An_event_that_was_withdrawn_stays_for_handlers_and_no_peer_gets_it()
     {
-        EventStore whole = Filled(20, new MemoryFolder());
+        EventStore whole = Filled(20, new MemoryDirectory());
         List<UserEvent> all = ReadAll(whole);
         EventStore rest = Open();
         Assert.Null(rest.Append([.. all.Where((_, index) => index != 7)], Now));
@@ -454,7 +454,7 @@ public class EventStoreTests
         List<UserEvent> added = [];
         Assert.Null(rest.Merge(Copy(whole, 4000, 6000), added));
         Assert.Empty(added);
-        EventStore other = StoreOpening.Open(new MemoryFolder(), Options, new ListLog(_lines));
+        EventStore other = StoreLoader.Open(new MemoryDirectory(), Options, new ListLog(_lines));
         Assert.Null(other.Merge(Copy(whole, 4000, 6000), added));
         Assert.Equal("renamed", Encoding.UTF8.GetString(Assert.Single(added).Payload!));
         Assert.Equal([all[7].Id], whole.Withdrawn(all[7].LamportTime));
@@ -463,7 +463,7 @@ public class EventStoreTests
     [Fact]
     public void A_store_takes_from_a_peer_only_the_events_that_it_lacks()
     {
-        EventStore peer = Filled(3000, new MemoryFolder());
+        EventStore peer = Filled(3000, new MemoryDirectory());
         EventStore store = Open();
         List<UserEvent> all = ReadAll(peer);
         Assert.Null(store.Append([.. all.Where((_, index) => index % 3 != 0)], Now));
@@ -518,7 +518,7 @@ public class EventStoreTests
     [Fact]
     public void Histories_are_kept()
     {
-        History[] histories = [new(0xABCDEF, 5), new(ulong.MaxValue, 77)];
+        StoreLineage[] histories = [new(0xABCDEF, 5), new(ulong.MaxValue, 77)];
         Assert.Null(Open().SetHistories(histories));
         Assert.Equal(histories, Open().Histories);
     }
@@ -550,13 +550,13 @@ public class EventStoreTests
     private static byte[] Run(EventId id, long endedAt)
     {
         using ByteBuffer record = new();
-        StoreNotes.Write(id, new HandlerResult("sh deploy.sh", 1, "", TimeSpan.Zero, endedAt, [], IsOver: true), record);
+        AuxiliaryRecords.Write(id, new HandlerResult("sh deploy.sh", 1, "", TimeSpan.Zero, endedAt, [], IsOver: true), record);
         return record.Written.ToArray();
     }
 
-    private static string Show(UserEvent happened) =>
-        $"{happened.Position} {happened.LamportTime} {happened.Name} "
-        + (happened.Payload is null ? "nil" : Encoding.UTF8.GetString(happened.Payload));
+    private static string Show(UserEvent userEvent) =>
+        $"{userEvent.Position} {userEvent.LamportTime} {userEvent.Name} "
+        + (userEvent.Payload is null ? "nil" : Encoding.UTF8.GetString(userEvent.Payload));
 
     private static List<(ulong Block, ulong Sum)> SumsOf(EventStore store) =>
         [.. Enumerable.Range(0, store.Sums.Count).Select(store.Sums.At).Where(one => one.Sum != 0)];
@@ -592,11 +592,11 @@ public class EventStoreTests
     }
 
     private EventStore Open(StoreOptions? options = null) =>
-        StoreOpening.Open(_folder, options ?? Options, new ListLog(_lines));
+        StoreLoader.Open(_folder, options ?? Options, new ListLog(_lines));
 
-    private EventStore Filled(int count, MemoryFolder? folder = null)
+    private EventStore Filled(int count, MemoryDirectory? folder = null)
     {
-        EventStore store = StoreOpening.Open(folder ?? _folder, Options, new ListLog(_lines));
+        EventStore store = StoreLoader.Open(folder ?? _folder, Options, new ListLog(_lines));
         for (int start = 0; start < count; start += 50)
         {
             int size = Math.Min(50, count - start);

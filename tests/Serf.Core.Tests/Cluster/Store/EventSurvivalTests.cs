@@ -16,7 +16,7 @@ public class EventSurvivalTests
 {
     private static readonly SerfOptions _options = ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) };
 
-    private readonly Dictionary<string, MemoryFolder> _folders = [];
+    private readonly Dictionary<string, MemoryDirectory> _folders = [];
     private readonly Dictionary<string, NodeAddress> _addresses = [];
     private readonly Dictionary<string, List<string>> _delivered = [];
     private ClusterWorld _world = null!;
@@ -79,7 +79,7 @@ public class EventSurvivalTests
         SerfHost copied = _world.Hosts[1];
         End(_world.Hosts[2], leaves: false);
         End(copied, leaves: false);
-        MemoryFolder copy = new() { Limits = _limits };
+        MemoryDirectory copy = new() { Limits = _limits };
         foreach ((string name, byte[] content) in _folders["n1"].Files)
         {
             copy.Files[name] = [.. content];
@@ -343,13 +343,13 @@ public class EventSurvivalTests
         _world.Run(5);
         Send(_world.Hosts[0], 10);
         _world.Run(5);
-        EventId[] before = [.. SimStore.ReadAll(added.Store!).Select(happened => happened.Id)];
+        EventId[] before = [.. SimStore.ReadAll(added.Store!).Select(userEvent => userEvent.Id)];
         End(added, leaves: false);
-        MemoryFolder folder = _folders["new"];
+        MemoryDirectory folder = _folders["new"];
         folder.Remove(folder.Files.Keys.Where(name => StoreSegment.TryParseName(name, out _, out _)).ElementAt(file));
         Start("new", _world.Hosts[0]);
         _world.Run(60);
-        Assert.Equal(before, SimStore.ReadAll(_world.Hosts[2].Store!).Select(happened => happened.Id));
+        Assert.Equal(before, SimStore.ReadAll(_world.Hosts[2].Store!).Select(userEvent => userEvent.Id));
         Assert.Equal(5, Delivered("new").Count(line => line.StartsWith("early", StringComparison.Ordinal)));
     }
 
@@ -408,7 +408,7 @@ public class EventSurvivalTests
 
     private void Start(string name, SerfHost? joined, bool ignoreOld = true)
     {
-        _folders.TryAdd(name, new MemoryFolder { Limits = _limits });
+        _folders.TryAdd(name, new MemoryDirectory { Limits = _limits });
         _addresses.TryAdd(name, NodeAddress.FromIPv4(0x0A010001 + (uint)_addresses.Count, 7946));
         _delivered.TryAdd(name, []);
         SerfHost host = _world.Add(name, _options, address: _addresses[name], store: _folders[name]);
@@ -447,7 +447,7 @@ public class EventSurvivalTests
     {
         List<string> lines = _delivered[host.Serf.Name.ToString()];
         lines.AddRange(host.Delivered.OfType<UserEvent>().Select(
-            happened => $"{happened.Name} {Encoding.UTF8.GetString(happened.Payload ?? [])}"));
+            userEvent => $"{userEvent.Name} {Encoding.UTF8.GetString(userEvent.Payload ?? [])}"));
         _log.AddRange(host.Lines.Select(line => host.Serf.Name + " " + line));
         host.Forget();
     }

@@ -20,7 +20,7 @@ public class HandlerProgressTests
         progress.Take(102);
         progress.Take(103);
         Assert.Equal(1, progress.Begin(100));
-        progress.NoteProcess(7, 70);
+        progress.RecordProcess(7, 70);
         HandlerProgress again = Restarted(progress);
         Assert.Equal((102UL, 7, 70UL), (again.Next, again.Process, again.ProcessStart));
         Assert.Equal([(100UL, 1)], Open(again));
@@ -116,13 +116,13 @@ public class HandlerProgressTests
         Assert.Equal(new OpenEvent(1), again.Open[0]);
         Assert.Equal(new OpenEvent(1, IsRunning: true), again.Open[1]);
 
-        again.Wait(1, cutAge: 1);
+        again.Wait(1, interruptedAge: 1);
         for (byte start = 2; start < 5; start++)
         {
             again = Restarted(again);
-            again.NoteStart();
+            again.RecordStart();
             Assert.Equal(new OpenEvent(1), again.Open[0]);
-            Assert.Equal(new OpenEvent(1, CutAge: start), again.Open[1]);
+            Assert.Equal(new OpenEvent(1, InterruptedAge: start), again.Open[1]);
         }
 
         Assert.Equal(2, again.Begin(1));

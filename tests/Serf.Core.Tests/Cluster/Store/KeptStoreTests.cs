@@ -21,7 +21,7 @@ public class KeptStoreTests
     [Fact]
     public void A_store_of_version_1_opens_whole()
     {
-        MemoryFolder folder = Load("version1");
+        MemoryDirectory folder = Load("version1");
         List<string> lines = [];
         EventStore store = Open(folder, "kept", lines);
         List<UserEvent> events = EventsOf(store);
@@ -46,7 +46,7 @@ public class KeptStoreTests
     [Fact]
     public void A_queue_of_version_1_opens_whole()
     {
-        MemoryFolder folder = Load("version1-queue");
+        MemoryDirectory folder = Load("version1-queue");
         List<string> lines = [];
         EventStore store = Open(folder, "web1", lines);
         List<UserEvent> events = EventsOf(store);
@@ -66,14 +66,14 @@ public class KeptStoreTests
 
         // The first item was an early event: its mark has moved to the new time. The last three items are open.
         (uint web1, uint web2) = (EventOrigin.HashOf("web1"u8), EventOrigin.HashOf("web2"u8));
-        List<ItemMark> marks = MarksOf(store);
+        List<JobCompletion> marks = MarksOf(store);
         Assert.Equal(
             [
-                (events[0].Id, ItemOutcome.Ok, web1), (events[0].Id with { Time = 6 }, ItemOutcome.Ok, web1),
-                (events[1].Id, ItemOutcome.Ok, web1), (events[2].Id, ItemOutcome.Failed, web1), (events[3].Id, ItemOutcome.Ok, web2),
+                (events[0].Id, JobOutcome.Ok, web1), (events[0].Id with { Time = 6 }, JobOutcome.Ok, web1),
+                (events[1].Id, JobOutcome.Ok, web1), (events[2].Id, JobOutcome.Failed, web1), (events[3].Id, JobOutcome.Ok, web2),
             ],
-            marks.Where(mark => mark.Outcome != ItemOutcome.Retimed).Select(mark => (mark.Id, mark.Outcome, mark.Node)));
-        ItemMark retimed = Assert.Single(marks, mark => mark.Outcome == ItemOutcome.Retimed);
+            marks.Where(mark => mark.Outcome != JobOutcome.Retimed).Select(mark => (mark.Id, mark.Outcome, mark.Node)));
+        JobCompletion retimed = Assert.Single(marks, mark => mark.Outcome == JobOutcome.Retimed);
         Assert.Equal((events[0].Id, 6L), (retimed.Id, retimed.At));
 
         HandlerProgress progress = ProgressOf(folder, "one:queue\nsh work.sh");
@@ -89,7 +89,7 @@ public class KeptStoreTests
     [Fact]
     public void A_store_of_revision_2_opens_whole()
     {
-        MemoryFolder folder = Load("version1-revision2");
+        MemoryDirectory folder = Load("version1-revision2");
         List<string> lines = [];
         EventStore store = Open(folder, "web1", lines);
         List<UserEvent> events = EventsOf(store);
@@ -114,12 +114,12 @@ public class KeptStoreTests
             results.Select(one => (one.Attempt, Encoding.UTF8.GetString(one.Output), one.IsOver, one.RetrySigner)));
 
         // Opening the store has rewritten the head, which must still contain the range.
-        StoreHead head = StoreHead.Parse(folder.Files[StoreHead.File])!;
+        StoreHeader head = StoreHeader.Parse(folder.Files[StoreHeader.File])!;
         Assert.Equal(new RetimedRange(EventOrigin.HashOf("web1"u8), From: 6, End: 8, Shift: 5), Assert.Single(head.Retimed));
-        Assert.Equal((6UL, new History(0x98ca78a4501b0211, 6)), (store.Since, Assert.Single(store.Histories)));
+        Assert.Equal((6UL, new StoreLineage(0x98ca78a4501b0211, 6)), (store.Since, Assert.Single(store.Histories)));
         Assert.Equal([events[0].Id, events[1].Id], store.Withdrawn(0).OrderBy(id => id.Time));
         Assert.Equal(
-            [(events[0].Id, ItemOutcome.Retimed, 6L), (events[1].Id, ItemOutcome.Retimed, 7L)],
+            [(events[0].Id, JobOutcome.Retimed, 6L), (events[1].Id, JobOutcome.Retimed, 7L)],
             MarksOf(store).Select(mark => (mark.Id, mark.Outcome, mark.At)));
 
         Assert.Equal(3UL, ProgressOf(folder, "user:deploy\nsh deploy.sh").First);
@@ -132,7 +132,7 @@ public class KeptStoreTests
     [Fact]
     public void A_journal_of_version_1_opens_whole()
     {
-        MemoryFolder folder = Load("version1-jobs");
+        MemoryDirectory folder = Load("version1-jobs");
         List<string> lines = [];
         EventStore store = Open(folder, "web1", lines);
         List<UserEvent> events = EventsOf(store);
@@ -148,7 +148,7 @@ public class KeptStoreTests
         Assert.Equal(
             [null, null, JobPhase.Failed, JobPhase.Running, null, JobPhase.Waiting],
             events.Select(one => table.Find(one.Id)?.State.Phase));
-        Assert.All([events[1], events[4]], one => Assert.Equal(ItemOutcome.Ok, table.Completions.Find(one.Id)?.Outcome));
+        Assert.All([events[1], events[4]], one => Assert.Equal(JobOutcome.Ok, table.Completions.Find(one.Id)?.Outcome));
         JobState failed = table.Find(events[2].Id)!.State;
         Assert.Equal((2, 2, "exit status 3: broken"), (failed.RunCount, failed.FailureCount, failed.Reason.ToString()));
         Assert.Equal([EventOrigin.HashOf("web1"u8)], failed.FailedOn);
@@ -159,7 +159,7 @@ public class KeptStoreTests
     [Fact]
     public void A_journal_of_a_later_version_is_refused()
     {
-        MemoryFolder folder = Load("version1-jobs");
+        MemoryDirectory folder = Load("version1-jobs");
         using ByteBuffer head = new();
         int start = StoreRecord.Begin((byte)JobRecordKind.Head, head);
         head.WriteByte(JobJournal.Version + 1);
@@ -198,7 +198,7 @@ public class KeptStoreTests
         Assert.Equal(new OpenEvent(1, IsRunning: true), again.Open[7]);
     }
 
-    private static EventStore Open(MemoryFolder folder, string node, List<string> lines) => StoreOpening.Open(
+    private static EventStore Open(MemoryDirectory folder, string node, List<string> lines) => StoreLoader.Open(
         folder, new StoreOptions { Node = ByteString.FromText(node), AgeMax = TimeSpan.FromDays(100_000) }, new ListLog(lines));
 
     private static List<UserEvent> EventsOf(EventStore store)
@@ -225,14 +225,14 @@ public class KeptStoreTests
         return entries;
     }
 
-    private static List<ItemMark> MarksOf(EventStore store)
+    private static List<JobCompletion> MarksOf(EventStore store)
     {
-        List<ItemMark> marks = [];
+        List<JobCompletion> marks = [];
         store.VisitMarks(0, marks.Add);
         return marks;
     }
 
-    private static HandlerProgress ProgressOf(MemoryFolder folder, string handler)
+    private static HandlerProgress ProgressOf(MemoryDirectory folder, string handler)
     {
         byte[] content = folder.Files.Single(file => file.Key.StartsWith("handler-", StringComparison.Ordinal)
             && Encoding.UTF8.GetString(file.Value[HandlerProgress.StoredSize..]) == handler).Value;
@@ -241,8 +241,8 @@ public class KeptStoreTests
         return progress;
     }
 
-    private static IEnumerable<string> VotersOf(MemoryFolder folder, List<string> lines) =>
-        new VoteBook(folder.Files["votes"], (_, _, _) => { }, () => 0, () => 0, new ListLog(lines)).Voters.Select(name => name.ToString());
+    private static IEnumerable<string> VotersOf(MemoryDirectory folder, List<string> lines) =>
+        new VoteStore(folder.Files["votes"], (_, _, _) => { }, () => 0, () => 0, new ListLog(lines)).Voters.Select(name => name.ToString());
 
     private static string Describe(UserEvent one) => $"{one.Name} {Encoding.UTF8.GetString(one.Payload!)}";
 
@@ -257,9 +257,9 @@ public class KeptStoreTests
         return string.Join('|', fields.Where(field => field.Length > 0));
     }
 
-    private static MemoryFolder Load(string version)
+    private static MemoryDirectory Load(string version)
     {
-        MemoryFolder folder = new();
+        MemoryDirectory folder = new();
         foreach (string path in Directory.GetFiles(Path.Combine(AppContext.BaseDirectory, "Stores", version)))
         {
             folder.Files[Path.GetFileName(path)] = File.ReadAllBytes(path);

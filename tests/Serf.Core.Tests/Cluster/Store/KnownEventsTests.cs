@@ -13,7 +13,7 @@ public class KnownEventsTests
 {
     private const long Now = 1_800_000_000_000;
 
-    private readonly MemoryFolder _folder = new();
+    private readonly MemoryDirectory _folder = new();
 
     [Theory]
     [InlineData(1)]
@@ -24,7 +24,7 @@ public class KnownEventsTests
         // The events of each sender have waited for one, and come one sender after the other.
         UserEvent[] batch = [.. from sender in Enumerable.Range(0, senders)
                                 from step in Enumerable.Range(0, 6)
-                                select Event((ulong)((step * BlockSums.BlockSize) + sender), $"{sender}")];
+                                select Event((ulong)((step * BlockChecksums.BlockSize) + sender), $"{sender}")];
         EventStore store = Open();
         for (int round = 0; round < 2; round++)
         {
@@ -58,5 +58,5 @@ public class KnownEventsTests
     private static UserEvent Copy(UserEvent one) => new(one.LamportTime, one.Name, one.Payload, one.Coalesce);
 
     private EventStore Open() =>
-        StoreOpening.Open(_folder, new StoreOptions { Node = ByteString.FromText("web1") }, new ListLog([]));
+        StoreLoader.Open(_folder, new StoreOptions { Node = ByteString.FromText("web1") }, new ListLog([]));
 }

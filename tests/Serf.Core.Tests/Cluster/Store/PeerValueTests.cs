@@ -19,7 +19,7 @@ public class PeerValueTests
     private static readonly SwimOptions _swim = SwimOptions.Lan with { Compression = false };
 
     private readonly ClusterWorld _world = new(71);
-    private readonly MemoryFolder _folder = new();
+    private readonly MemoryDirectory _folder = new();
 
     [Theory]
     [InlineData(Impossible, 10, "Refusing a message with Lamport time 9223372036854775808")]
@@ -30,7 +30,7 @@ public class PeerValueTests
     [InlineData(1000UL, 65500, "Refusing a user event of 65503 bytes")]
     public void An_impossible_event_of_a_peer_is_refused_and_the_others_are_taken(ulong time, int size, string refusal)
     {
-        SerfHost peer = _world.Add("n0", _options, _swim, store: new MemoryFolder());
+        SerfHost peer = _world.Add("n0", _options, _swim, store: new MemoryDirectory());
         SerfHost node = _world.Add("n1", _options, _swim, store: _folder);
         node.Join([peer]);
         _world.Run(6);
@@ -73,11 +73,11 @@ public class PeerValueTests
         UserEvent[] events = [Event(1, "one", 5), Event(2, "two", 5), Event(Impossible + 7, "bad", 5)];
         using ByteBuffer records = new();
         StoreSegment segment = new(0, isPacked: false);
-        foreach (UserEvent happened in events)
+        foreach (UserEvent userEvent in events)
         {
             int start = records.Length;
-            EventRecord.Write(happened, 1_800_000_000_000, records);
-            segment.Add(records.Length - start, new RecordContent(happened.Id, 1_800_000_000_000, IsEvent: true));
+            EventRecord.Write(userEvent, 1_800_000_000_000, records);
+            segment.Add(records.Length - start, new RecordContent(userEvent.Id, 1_800_000_000_000, IsEvent: true));
         }
 
         byte[] content = records.Written.ToArray();
@@ -93,7 +93,7 @@ public class PeerValueTests
                 packed.AddPart(part.Chunk, part.Block, part.Sum);
             }
 
-            Assert.True(StorePacker.TryWriteTable(packed, records));
+            Assert.True(SegmentPacker.TryWriteTable(packed, records));
             content = records.Written.ToArray();
         }
 
@@ -125,8 +125,8 @@ public class PeerValueTests
     {
         SerfHost node = _world.Add("n1", _options, _swim, store: _folder);
         StoreDigest digest = new() { Node = ByteString.FromText("n0"), Floor = floor };
-        digest.Histories.Add(new History(7, since));
-        digest.Sums.Add((BlockSums.BlockOf(time), 99));
+        digest.Histories.Add(new StoreLineage(7, since));
+        digest.Sums.Add((BlockChecksums.BlockOf(time), 99));
         using ByteBuffer summary = new();
         digest.Write(summary);
         SerfPushPull state = new() { LamportTime = 5, EventTime = 5, QueryTime = 5, Store = summary.Written };
@@ -163,14 +163,14 @@ public class PeerValueTests
 
             Assert.True(StoreRequest.TryRead(bytes.AsSpan(start + 1), out StoreRequest request));
             using ByteBuffer records = new();
-            foreach (UserEvent happened in events)
+            foreach (UserEvent userEvent in events)
             {
-                EventRecord.Write(happened, 1_800_000_000_000, records);
+                EventRecord.Write(userEvent, 1_800_000_000_000, records);
             }
 
             using ByteBuffer piece = new();
-            piece.WriteByte((byte)SerfMessageType.StorePiece);
-            StorePiece.Write(request.Token, ulong.MaxValue, records.Written, piece);
+            piece.WriteByte((byte)SerfMessageType.StoreResponse);
+            StoreResponse.Write(request.Token, ulong.MaxValue, records.Written, piece);
             node.Hear(piece.Written);
         }
     }

@@ -17,8 +17,8 @@ public class PowerFailureTests
     private static readonly SerfOptions _options = ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) };
 
     private readonly ClusterWorld _world = new(61);
-    private readonly MemoryFolder _senderDisk = new();
-    private readonly MemoryFolder _receiverDisk = new();
+    private readonly MemoryDirectory _senderDisk = new();
+    private readonly MemoryDirectory _receiverDisk = new();
     private SerfHost _sender;
     private SerfHost _receiver;
 
@@ -143,19 +143,19 @@ public class PowerFailureTests
     }
 
     private static IEnumerable<string> Heard(SerfHost host) =>
-        host.Delivered.OfType<UserEvent>().Select(happened => happened.Name.ToString());
+        host.Delivered.OfType<UserEvent>().Select(userEvent => userEvent.Name.ToString());
 
     private static IEnumerable<string> Stored(SerfHost host) =>
-        SimStore.ReadAll(host.Store!).Select(happened => happened.Name.ToString());
+        SimStore.ReadAll(host.Store!).Select(userEvent => userEvent.Name.ToString());
 
-    private static byte[] MessageOf(UserEvent happened)
+    private static byte[] MessageOf(UserEvent userEvent)
     {
         UserEventMessage message = new()
         {
-            LamportTime = happened.LamportTime,
-            Name = happened.WireName.Span,
-            Payload = happened.Payload,
-            Origin = happened.Origin.ToBytes(),
+            LamportTime = userEvent.LamportTime,
+            Name = userEvent.WireName.Span,
+            Payload = userEvent.Payload,
+            Origin = userEvent.Origin.ToBytes(),
         };
         byte[] bytes = new byte[WireCodec.SizeOf(message)];
         WireCodec.Write(message, bytes);

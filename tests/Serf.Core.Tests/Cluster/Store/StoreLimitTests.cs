@@ -17,7 +17,7 @@ public class StoreLimitTests
 
     private static readonly StoreOptions _options = new() { Node = ByteString.FromText("web1"), SegmentSize = 64 * 1024 };
 
-    private readonly MemoryFolder _folder = new();
+    private readonly MemoryDirectory _folder = new();
     private readonly List<string> _lines = [];
 
     [Theory]
@@ -68,7 +68,7 @@ public class StoreLimitTests
         EventStore store = Open();
         if (isFetched)
         {
-            EventStore peer = StoreOpening.Open(new MemoryFolder(), _options, new ListLog(_lines));
+            EventStore peer = StoreLoader.Open(new MemoryDirectory(), _options, new ListLog(_lines));
             Fill(peer, 0, 300, wrong);
             using ByteBuffer piece = new();
             peer.CopyTimes(0, 1000, int.MaxValue, piece);
@@ -168,7 +168,7 @@ public class StoreLimitTests
         _folder.Capacity = 0;
         EventStore store = Open();
         Assert.NotNull(Append(store, 0, 50, Now));
-        Assert.NotNull(store.SetHistories([new History(7, 1)]));
+        Assert.NotNull(store.SetHistories([new StoreLineage(7, 1)]));
         _folder.Capacity = long.MaxValue;
         Assert.Null(Append(store, 0, 50, Now));
         Assert.Null(store.Sync());
@@ -207,5 +207,5 @@ public class StoreLimitTests
     }
 
     private EventStore Open(StoreOptions? options = null) =>
-        StoreOpening.Open(_folder, options ?? _options, new ListLog(_lines));
+        StoreLoader.Open(_folder, options ?? _options, new ListLog(_lines));
 }

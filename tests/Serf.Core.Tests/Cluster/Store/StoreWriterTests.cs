@@ -14,7 +14,7 @@ public class StoreWriterTests
     public void A_file_that_cannot_be_synced_is_reported_also_while_old_events_are_dropped(long sizeMax)
     {
         ClusterWorld world = new(51);
-        MemoryFolder folder = new()
+        MemoryDirectory folder = new()
         {
             Limits = new StoreOptions { Node = default, SizeMax = sizeMax },
         };

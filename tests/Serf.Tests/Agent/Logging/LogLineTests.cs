@@ -49,7 +49,7 @@ public sealed class LogLineTests
     [InlineData("err", LogLevel.Err)]
     public void A_level_may_be_written_in_any_case(string name, LogLevel expected)
     {
-        Assert.Null(LogLevels.TryParse(name, out LogLevel level));
+        Assert.Null(LogLevels.Parse(name, out LogLevel level));
 
         Assert.Equal(expected, level);
         Assert.Equal(name.ToUpperInvariant(), LogLevels.NameOf(level));
@@ -64,6 +64,6 @@ public sealed class LogLineTests
     {
         Assert.Equal(
             $"Invalid log level: {name.ToUpperInvariant()}. Valid log levels are: [TRACE DEBUG INFO WARN ERR]",
-            LogLevels.TryParse(name, out _));
+            LogLevels.Parse(name, out _));
     }
 }

@@ -88,7 +88,7 @@ public sealed class MetricSinkTests
     public void After_a_failure_there_is_a_pause_and_then_a_new_connection()
     {
         FakeTransport transport = new() { Failure = "write: connection refused" };
-        using MetricSink sink = new(transport, _told.Enqueue, pauseMilliseconds: 2000);
+        using MetricSink sink = new(transport, _told.Enqueue, delayMilliseconds: 2000);
         sink.Offer(_key, 1, MetricKind.Counter);
         Assert.True(SpinWait.SpinUntil(() => !_told.IsEmpty, _soon));
         sink.Offer(_key, 2, MetricKind.Counter);
@@ -105,7 +105,7 @@ public sealed class MetricSinkTests
     public void The_same_failure_is_told_once()
     {
         FakeTransport transport = new() { OpenFailure = "lookup x: no such host" };
-        using MetricSink sink = new(transport, _told.Enqueue, pauseMilliseconds: 1);
+        using MetricSink sink = new(transport, _told.Enqueue, delayMilliseconds: 1);
         Assert.True(SpinWait.SpinUntil(() => transport.OpenCount > 20, _soon));
         transport.OpenFailure = "connect: connection refused";
 
@@ -136,7 +136,7 @@ public sealed class MetricSinkTests
         AgentMetrics metrics = new("web1", [sink]);
         metrics.Add(Metric.Queries, 1);
         metrics.Add(Metric.QueriesByName, "a b"u8, 1);
-        metrics.TakeRuntime();
+        metrics.SampleRuntime();
 
         Assert.True(SpinWait.SpinUntil(() => transport.LineCount >= 10, _soon));
         string lines = string.Concat(transport.Packets);
@@ -181,12 +181,12 @@ public sealed class MetricSinkTests
     [InlineData("a:", "address a:: missing port in address")]
     public void An_address_that_is_none_is_named(string address, string expected)
     {
-        Assert.Equal(expected, MetricConnection.TryCreate(address, isStream: false, out _));
+        Assert.Equal(expected, MetricConnection.Create(address, isStream: false, out _));
     }
 
     private static MetricConnection Connection(string address, bool isStream)
     {
-        Assert.Null(MetricConnection.TryCreate(address, isStream, out MetricConnection? connection));
+        Assert.Null(MetricConnection.Create(address, isStream, out MetricConnection? connection));
         return connection!;
     }
 

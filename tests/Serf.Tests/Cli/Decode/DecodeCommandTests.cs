@@ -90,7 +90,7 @@ public sealed class DecodeCommandTests
             (int status, string output, _) = DecodeRun.Run(input, "-key=@" + path);
 
             Assert.Equal(0, status);
-            Assert.Contains(Encryption.Describe(SealFault.NoKeyFits), output, StringComparison.Ordinal);
+            Assert.Contains(Encryption.Describe(DecryptError.NoKeyFits), output, StringComparison.Ordinal);
         }
         finally
         {

@@ -136,7 +136,7 @@ public sealed class HostileInputTests
     private static List<string> Mutated(JsonElement captured, string property, int count)
     {
         List<string> lines = [];
-        Prng chance = new(20261124);
+        Prng random = new(20261124);
         foreach (JsonElement one in captured.EnumerateArray())
         {
             byte[] source = Convert.FromHexString(one.GetProperty(property).GetString()!);
@@ -145,7 +145,7 @@ public sealed class HostileInputTests
                 List<byte> bytes = [.. source];
                 for (int change = 0; change <= turn % 3; change++)
                 {
-                    Mutate(bytes, ref chance);
+                    Mutate(bytes, ref random);
                 }
 
                 lines.Add(Convert.ToHexString([.. bytes]));
@@ -155,17 +155,17 @@ public sealed class HostileInputTests
         return lines;
     }
 
-    private static void Mutate(List<byte> bytes, ref Prng chance)
+    private static void Mutate(List<byte> bytes, ref Prng random)
     {
-        int place = chance.Next(bytes.Count + 1);
+        int place = random.Next(bytes.Count + 1);
         bool isEnd = place == bytes.Count;
-        switch (chance.Next(6))
+        switch (random.Next(6))
         {
             case 0 when !isEnd:
-                bytes[place] ^= (byte)(1 << chance.Next(8));
+                bytes[place] ^= (byte)(1 << random.Next(8));
                 break;
             case 1 when !isEnd:
-                bytes[place] = (byte)chance.Next(256);
+                bytes[place] = (byte)random.Next(256);
                 break;
             case 2 when !isEnd:
                 bytes.RemoveAt(place);
@@ -177,7 +177,7 @@ public sealed class HostileInputTests
                 bytes.InsertRange(place, bytes.GetRange(0, Math.Min(bytes.Count, 16)));
                 break;
             default:
-                bytes.Insert(place, (byte)(chance.Next(2) == 0 ? 0xdf : chance.Next(256)));
+                bytes.Insert(place, (byte)(random.Next(2) == 0 ? 0xdf : random.Next(256)));
                 break;
         }
     }

@@ -164,7 +164,7 @@ public sealed class LayerReadingTests
     public void The_label_is_part_of_what_a_seal_holds_together()
     {
         byte[] label = "eu"u8.ToArray();
-        string block = Sealed(Nack, label);
+        string block = Encrypted(Nack, label);
 
         Assert.Equal("label encryption", DecodeRun.Layers(DecodeRun.One("f4026575" + block, "-key", KeyOfZeros)));
         Assert.NotNull(DecodeRun.Error(DecodeRun.One("f4027573" + block, "-key", KeyOfZeros)));
@@ -302,7 +302,7 @@ public sealed class LayerReadingTests
         // The size of the sealed block is authenticated, too.
         int size = Encryption.HeaderSize + Encryption.BodySize(1, message.Length / 2);
         string head = "0a" + size.ToString("x8", CultureInfo.InvariantCulture);
-        string block = Sealed(message, Convert.FromHexString(head));
+        string block = Encrypted(message, Convert.FromHexString(head));
 
         JsonElement line = DecodeRun.One(head + block, "-stream", "-key", KeyOfZeros);
 
@@ -310,7 +310,7 @@ public sealed class LayerReadingTests
         Assert.StartsWith("encryption", DecodeRun.Layers(line), StringComparison.Ordinal);
     }
 
-    private static string Sealed(string message, byte[] label)
+    private static string Encrypted(string message, byte[] label)
     {
         Keyring ring = new();
         ring.Add(new byte[16]);
@@ -318,7 +318,7 @@ public sealed class LayerReadingTests
         ByteBuffer buffer = new();
         buffer.Write(new byte[Encryption.HeaderSize]);
         buffer.Write(Convert.FromHexString(message));
-        encryption.Seal(buffer, Encryption.HeaderSize, label);
+        encryption.Encrypt(buffer, Encryption.HeaderSize, label);
         return Convert.ToHexString(buffer.Written);
     }
 
@@ -342,8 +342,8 @@ public sealed class LayerReadingTests
     {
         bool isLabelled = config.GetProperty("label").GetString() is { Length: > 0 };
         Assert.True(isLabelled == layers.Contains("label", StringComparison.Ordinal), name);
-        bool isSealed = VectorFile.HexOrNull(config, "key") is not null;
-        Assert.True(isSealed == layers.Contains("encryption", StringComparison.Ordinal), name);
+        bool isEncrypted = VectorFile.HexOrNull(config, "key") is not null;
+        Assert.True(isEncrypted == layers.Contains("encryption", StringComparison.Ordinal), name);
         bool isChecked = config.GetProperty("peerProtocolMax") is { ValueKind: JsonValueKind.Number } max && max.GetInt32() >= 5;
         Assert.True(!isChecked || layers.Contains("crc", StringComparison.Ordinal), name);
         bool mayCompress = config.GetProperty("compression").GetBoolean();

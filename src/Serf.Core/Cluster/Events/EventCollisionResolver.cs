@@ -1,0 +1,173 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Wire;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Finds equal events that several nodes sent with the same Lamport time
+/// (<c>docs/protocol/extensions.md#equal-events</c>). These events share one ID, so each node runs only the
+/// first one it receives. All nodes forward the messages of all senders. The sender with the lowest hash
+/// keeps the time, and the remaining senders resend their events.
+/// </summary>
+internal sealed class EventCollisionResolver(NodeContext node) : NodePart(node)
+{
+    // Long enough for the messages of all senders to arrive.
+    private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(50);
+
+    // The delay between two senders that resend, so that the second hears the first.
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(5);
+
+    private readonly uint _self = EventOrigin.HashOf(node.Name.Span);
+
+    // Events, and events with a sender. An event is forgotten before its senders are.
+    private readonly RecentSet<ulong> _heard = new(Limits.EqualEventKeyCountMax);
+    private readonly RecentSet<ulong> _own = new(Limits.EqualEventKeyCountMax);
+    private readonly List<Rivals> _rivals = [];
+
+    // The sender of the first event of each recent Lamport time. A node sends one event at each time, so most
+    // messages need nothing else, not even their hash. Empty until an event names its sender.
+    private First[] _firsts = [];
+    private ByteString _lastName;
+    private uint _lastHash;
+
+    /// <summary>
+    /// Resends this node's event that equals the given event, with at least the given Lamport time.
+    /// </summary>
+    public Action<UserEvent, ulong, Instant>? SendAgain { get; set; }
+
+    public override Instant Deadline => Earliest(_rivals, static rivals => rivals.DueAt);
+
+    /// <summary>This node sends an event.</summary>
+    public void RecordOwn(EventId id)
+    {
+        _own.Add(id.Mixed);
+        ref First first = ref FirstOf(id.Time);
+        first = first.Time > id.Time ? first : new First { Time = id.Time, Sender = _self, IsInSet = true };
+    }
+
+    /// <summary>An event has arrived by gossip.</summary>
+    /// <param name="sender">The hash in its origin; 0 for none.</param>
+    /// <returns>The node had an equal event of that time, but not from this sender.</returns>
+    public bool HandleEvent(in UserEventMessage message, uint sender, EventVerdict verdict, Instant now)
+    {
+        sender = sender != 0 || message.Sender.IsEmpty ? sender : HashOf(message.Sender);
+        if (sender == 0 || verdict is EventVerdict.TooOld or EventVerdict.Full)
+        {
+            return false;
+        }
+
+        ref First first = ref FirstOf(message.LamportTime);
+        if (verdict == EventVerdict.New && first.Time < message.LamportTime)
+        {
+            first = new First { Time = message.LamportTime, Sender = sender };
+        }
+
+        if (first.Time == message.LamportTime && first.Sender == sender)
+        {
+            return false;
+        }
+
+        EventId id = EventId.Of(message.LamportTime, message.Name, message.Payload);
+        bool isOwn = _own.Contains(id.Mixed);
+        if (isOwn && sender == _self)
+        {
+            return false;
+        }
+
+        if (isOwn || verdict == EventVerdict.New)
+        {
+            _heard.Add(id.Mixed);
+        }
+        else if (first.Time == id.Time && !first.IsInSet)
+        {
+            // A duplicate that is not in the set equals the first event.
+            first.IsInSet = _heard.Add(id.Mixed);
+        }
+
+        // Wait until a rival shows up: most events have no rival.
+        if (isOwn)
+        {
+            _heard.Add(KeyOf(id, _self));
+        }
+
+        if (!_heard.Contains(id.Mixed) || !_heard.Add(KeyOf(id, sender)))
+        {
+            return false;
+        }
+
+        if (isOwn && sender < _self)
+        {
+            RecordRival(id, message, now);
+        }
+
+        return verdict == EventVerdict.Duplicate;
+    }
+
+    public override void Advance(Instant now)
+    {
+        List<Rivals> dues = _rivals.FindAll(rivals => rivals.DueAt <= now);
+        _rivals.RemoveAll(rivals => rivals.DueAt <= now);
+        foreach (Rivals due in dues)
+        {
+            // A message that comes later must not make it a third event.
+            _own.Remove(due.Id.Mixed);
+            SendAgain?.Invoke(due.Collision, due.Id.Time + due.Count, now);
+        }
+    }
+
+    private static ulong KeyOf(EventId id, uint sender) => id.Mixed ^ (sender * 0x9E3779B97F4A7C15);
+
+    private uint HashOf(ReadOnlySpan<byte> name)
+    {
+        if (!_lastName.Equals(name))
+        {
+            (_lastName, _lastHash) = (ByteString.Copy(name), EventOrigin.HashOf(name));
+        }
+
+        return _lastHash;
+    }
+
+    private ref First FirstOf(ulong time)
+    {
+        if (_firsts.Length == 0)
+        {
+            _firsts = new First[Limits.EqualEventKeyCountMax / 2];
+        }
+
+        return ref _firsts[time % (Limits.EqualEventKeyCountMax / 2)];
+    }
+
+    // Resending nodes pick different times: each node skips one time for every sender with a lower hash.
+    private void RecordRival(EventId id, in UserEventMessage message, Instant now)
+    {
+        int index = _rivals.FindIndex(rivals => rivals.Id == id);
+        if (index >= 0)
+        {
+            Rivals last = _rivals[index];
+            _rivals[index] = last with { Count = last.Count + 1, DueAt = last.DueAt + _interval };
+        }
+        else if (_rivals.Count < Limits.EqualEventKeyCountMax)
+        {
+            byte[]? payload = message.Payload.IsNil() ? null : message.Payload.ToArray();
+            UserEvent collision = new(id.Time, ByteString.Copy(message.Name), payload, message.Coalesce);
+            _rivals.Add(new Rivals(id, collision, 1, now + _timeout));
+        }
+    }
+
+    private struct First
+    {
+        public ulong Time;
+        public uint Sender;
+
+        /// <summary>The event was added to one of the sets.</summary>
+        public bool IsInSet;
+    }
+
+    /// <param name="Id">An event of this node.</param>
+    /// <param name="Collision">The equal event of another node.</param>
+    /// <param name="Count">The number of senders of equal events that have a lower hash.</param>
+    /// <param name="DueAt">When this node sends its event again.</param>
+    private readonly record struct Rivals(EventId Id, UserEvent Collision, ulong Count, Instant DueAt);
+}

@@ -1,0 +1,215 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Wire;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Finds user events that exist and have not arrived (<c>docs/protocol/extensions.md#missing-events</c>).
+/// Each event uses one Lamport time, so a time without an event is a gap. In a burst gossip misses an event
+/// here and there, and by the next state exchange it is older than the 512 times that an exchange carries.
+/// While there is a gap, the node therefore asks other members for all events since the gap.
+/// </summary>
+internal sealed class EventGapDetector(
+    NodeContext node, UserEventState eventState, EventBufferRetention trim, IMemberView members)
+    : NodePart(node)
+{
+    // How often missing events are asked for. Several members are asked before Patience ends, and whole
+    // events are kept for longer than this.
+    private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
+
+    // A missing event is considered lost after this time.
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(30);
+
+    private readonly Queue<(ulong Clock, Instant At)> _marks = new();
+
+    // For every earlier time, an event has arrived, no event exists, or the loss has been counted.
+    private ulong _completeTo = 1;
+    private Instant _answeredAt = new(long.MinValue);
+    private int _lastAsked = -1;
+
+    /// <summary>Events that existed and never arrived.</summary>
+    public ulong MissedCount { get; private set; }
+
+    /// <summary>
+    /// Call this when the event clock may have moved, after the event that moved it was kept.
+    /// </summary>
+    public void Check(Instant now)
+    {
+        // A node that has not met a peer misses nothing, unless a snapshot records where its last run ended.
+        if (!eventState.IsContacted && eventState.TimeMin <= 1)
+        {
+            return;
+        }
+
+        if (eventState.IsCatchingUp)
+        {
+            Reset();
+            return;
+        }
+
+        SkipComplete();
+        if (DueAt == Instant.Never && _completeTo < eventState.Clock.Time)
+        {
+            Mark(now);
+        }
+    }
+
+    /// <summary>
+    /// Stops treating events before a time as missing, because the node has just joined the cluster.
+    /// </summary>
+    /// <param name="time">Null for the current time.</param>
+    public void Reset(ulong? time = null) => _completeTo = time ?? eventState.Clock.Time;
+
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        SkipComplete();
+        while (_marks.TryPeek(out (ulong Clock, Instant At) oldest)
+            && (oldest.Clock <= _completeTo || now - oldest.At >= _timeout))
+        {
+            _marks.Dequeue();
+            GiveUp(oldest.Clock, oldest.At + (_timeout / 2));
+        }
+
+        if (_completeTo == eventState.Clock.Time)
+        {
+            return;
+        }
+
+        if (_marks.Count > 0)
+        {
+            Ask(now);
+        }
+
+        Mark(now);
+    }
+
+    /// <summary>
+    /// Adds a request for missed events to a state of this node, if it wants more than every state carries.
+    /// The request is a time without events, which the original ignores.
+    /// </summary>
+    /// <param name="carriedFrom">The earliest time that every state carries.</param>
+    public void AddRequest(List<EventBucket?> buckets, ulong carriedFrom)
+    {
+        if (_marks.Count > 0 && _completeTo < carriedFrom)
+        {
+            buckets.Add(new EventBucket(_completeTo));
+        }
+    }
+
+    /// <summary>Reads the request in a peer's state.</summary>
+    /// <returns>The earliest time that the peer wants; <see cref="ulong.MaxValue"/> for no request.</returns>
+    public ulong ReadRequest(ReadOnlySpan<byte> state)
+    {
+        if (WireCodec.TryReadState(state, out SerfPushPullView view))
+        {
+            ListReader<EventBucketElement> buckets = new(view.Events);
+            if (buckets.TryNext(out EventBucketElement bucket)
+                && !new ListReader<EventEntryElement>(bucket.Entries).TryNext(out _))
+            {
+                trim.Postpone();
+                return bucket.Time;
+            }
+        }
+
+        return ulong.MaxValue;
+    }
+
+    /// <summary>A state exchange has brought events, and they have been accepted.</summary>
+    /// <param name="earliest">The earliest time with an event in it.</param>
+    /// <param name="before">The event clock before the exchange.</param>
+    public void RecordReplay(ulong earliest, ulong before, Instant now)
+    {
+        if (earliest < _completeTo)
+        {
+            _answeredAt = now;
+        }
+
+        SkipComplete();
+        if (_completeTo == before && !HasEventSince(before))
+        {
+            // The peer sent a later clock, but no event of that time. The clock dates from an earlier life of
+            // the cluster, and no current member has events from then.
+            Reset();
+        }
+
+        Check(now);
+    }
+
+    private void Mark(Instant now)
+    {
+        _marks.Enqueue((eventState.Clock.Time, now));
+        DueAt = now + _interval;
+    }
+
+    private void SkipComplete()
+    {
+        // If a join skips old events, they are not missing.
+        ulong clock = eventState.Clock.Time;
+        _completeTo = Math.Max(_completeTo, Math.Min(eventState.TimeMin, clock));
+        while (_completeTo < clock && eventState.Buffer.Holds(_completeTo))
+        {
+            _completeTo++;
+        }
+    }
+
+    /// <param name="end">Stop expecting missing events before this time.</param>
+    /// <param name="settled">When gossip about these events had ended. An answer after that is
+    /// complete.</param>
+    private void GiveUp(ulong end, Instant settled)
+    {
+        if (end <= _completeTo)
+        {
+            return;
+        }
+
+        // If another member had no event of that time either, no event existed: the original skips a time
+        // when two events begin at once.
+        ulong from = _completeTo;
+        if (_answeredAt < settled)
+        {
+            ulong floor = Math.Clamp(eventState.Floor, from, end);
+            ulong missed = floor - from;
+            for (ulong time = floor; time < end; time++)
+            {
+                missed += eventState.Buffer.Holds(time) ? 0UL : 1UL;
+            }
+
+            MissedCount += missed;
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: user events were missed: {missed} Lamport times between {from} and {end}");
+        }
+
+        _completeTo = end;
+        SkipComplete();
+    }
+
+    // Ask members in turn, because not all of them keep that many events. Each node starts with a different
+    // member.
+    private void Ask(Instant now)
+    {
+        trim.Postpone();
+        List<ClusterMember> others = members.FindOthers(static member => member.Status == MemberStatus.Alive);
+        if (others.Count > 0)
+        {
+            _lastAsked = _lastAsked < 0 ? Node.Random.Next(others.Count) : _lastAsked + 1;
+            Node.Swim.PushPull(others[_lastAsked % others.Count].Address, join: false, now);
+        }
+    }
+
+    private bool HasEventSince(ulong from)
+    {
+        for (ulong time = Math.Max(from, eventState.Floor); time < eventState.Clock.Time; time++)
+        {
+            if (eventState.Buffer.Holds(time))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+}

@@ -1,0 +1,356 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Wire;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Sends and accepts user events (<c>docs/protocol/cluster.md#user-events</c>). An event that was seen before
+/// is a duplicate, and is dropped.
+/// </summary>
+internal sealed class UserEventProcessor(
+    NodeContext node, UserEventState eventState, EarlyEvents early, EventGapDetector gaps, EventBufferRetention trim,
+    IMemberView members, BroadcastQueues broadcasts, EventDispatcher dispatcher, EventCollisionResolver collisions,
+    StoredDelivery? stored,
+    WorkQueueCoordinator workQueue)
+{
+    // A stored event is assigned its time and origin after its size is checked. These values have the largest
+    // encoding.
+    private static readonly byte[] _longestOrigin =
+        new EventOrigin(uint.MaxValue, long.MaxValue, ulong.MaxValue, uint.MaxValue).ToBytes();
+
+    // Senders put the newest event first into a packet. The events of one packet wait here, to be delivered
+    // in the order of their times.
+    private readonly List<Arrival> _arrivals = [];
+    private readonly ByteBuffer _arrivalBytes = new();
+
+    // Many events have the same sender as the previous event.
+    private ByteString _lastSender;
+
+    /// <summary>Events that were too old for the buffer.</summary>
+    public ulong LateCount { get; private set; }
+
+    /// <summary>Events that the buffer had no room for.</summary>
+    public ulong RejectedCount { get; private set; }
+
+    /// <summary>Sends an event to the cluster, this node included.</summary>
+    /// <param name="payload">Null for none.</param>
+    /// <param name="lifetime">
+    /// Seconds after which handlers no longer run for the event; 0 for no limit.
+    /// </param>
+    /// <param name="onCompleted">See <see cref="SerfNode.SendUserEvent"/>.</param>
+    public void Send(
+        ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime,
+        Action<ulong, EventRejection?> onCompleted, Instant now)
+    {
+        UserEventMessage message = new()
+        {
+            LamportTime = eventState.Clock.Time,
+            Name = name,
+            Payload = payload,
+            Coalesce = coalesce,
+        };
+        EventRejection? rejection = stored is null && lifetime > 0
+            ? EventRejection.Invalid("an event that expires needs an agent with an event store")
+            : Error(message) ?? workQueue.RejectionOf(name);
+        if (rejection is null && stored is not null)
+        {
+            stored.Send(
+                ByteString.Copy(name),
+                payload,
+                coalesce,
+                lifetime,
+                (sent, unwritten) =>
+                {
+                    Spread(sent, now);
+                    node.Later(_ => onCompleted(
+                        sent?.LamportTime ?? 0,
+                        unwritten is null ? null : new EventRejection(EventRejectionKind.Unwritten, unwritten)));
+                },
+                now);
+        }
+        else
+        {
+            onCompleted(message.LamportTime, rejection ?? SendNow(message, payload, now));
+        }
+    }
+
+    /// <summary>
+    /// Resends an event of this node under a new ID, because the first ID is attributed to another node's
+    /// event.
+    /// </summary>
+    /// <param name="collision">The other node's event.</param>
+    /// <param name="timeMin">The lowest Lamport time to assign.</param>
+    /// <param name="renamed">Receives the new identity.</param>
+    public void SendAgain(UserEvent collision, ulong timeMin, Action<EventId, Instant> renamed, Instant now)
+    {
+        EventId id = collision.Id;
+        if (stored is null)
+        {
+            eventState.Clock.WitnessClock(timeMin);
+            UserEventMessage message = new()
+            {
+                LamportTime = eventState.Clock.Time,
+                Name = collision.WireName.Span,
+                Payload = collision.Payload,
+                Coalesce = collision.Coalesce,
+            };
+            EventRejection? rejection = SendNow(message, collision.Payload, now);
+            End(id with { Time = message.LamportTime }, rejection?.Text);
+            return;
+        }
+
+        stored.SendAgain(
+            id,
+            timeMin,
+            (sent, error) =>
+            {
+                Spread(sent, now);
+                if (sent is not null)
+                {
+                    workQueue.Collisions.OnResent(id, sent.Id, (int)(timeMin - id.Time), now);
+                }
+
+                End(sent?.Id ?? id, error);
+            },
+            now);
+
+        void End(EventId again, string? error)
+        {
+            if (error is null)
+            {
+                node.Later(at => renamed(again, at));
+            }
+            else
+            {
+                node.Log.Write(LogLevel.Err, $"serf: Event {id} could not be sent again: {error}");
+            }
+        }
+    }
+
+    // Used on a node without an event store. The sender's name does not count towards the size limit.
+    private EventRejection? SendNow(UserEventMessage message, byte[]? payload, Instant now)
+    {
+        if (!eventState.IsContacted)
+        {
+            UserEvent sent = new(
+                eventState.Clock.Increment(), ByteString.Copy(message.Name), payload, message.Coalesce)
+            {
+                Sender = node.Name,
+            };
+            early.Hold(sent);
+            trim.Schedule(now);
+            dispatcher.Emit(sent, now);
+            return null;
+        }
+
+        message.Sender = node.Name.Span;
+        collisions.RecordOwn(EventId.Of(eventState.Clock.Increment(), message.Name, message.Payload));
+        if (!Accept(message, now))
+        {
+            return new EventRejection(
+                EventRejectionKind.Overload, "event buffer is full: too many bytes of recent events");
+        }
+
+        broadcasts.AddEvent(message);
+        return null;
+    }
+
+    /// <summary>Collects a message from a packet. <see cref="EndPacket"/> handles it.</summary>
+    /// <param name="message">The whole message, its type byte included.</param>
+    /// <returns>False if the message cannot be decoded.</returns>
+    public bool HandleEvent(ReadOnlySpan<byte> message, Instant now)
+    {
+        if (WireCodec.Read(message[1..], out UserEventMessage serfEvent) != ReadStatus.Ok)
+        {
+            return false;
+        }
+
+        if (node.IsEventSize(message.Length, now))
+        {
+            _arrivals.Add(new Arrival(serfEvent.LamportTime, _arrivalBytes.Length, message.Length));
+            _arrivalBytes.Write(message);
+        }
+
+        return true;
+    }
+
+    public void EndPacket(Instant now)
+    {
+        if (_arrivals.Count > 1)
+        {
+            _arrivals.Sort(Arrival.ByTime);
+        }
+
+        foreach (Arrival arrival in _arrivals)
+        {
+            ReadOnlySpan<byte> message = _arrivalBytes.Written.Slice(arrival.Start, arrival.Size);
+            ReadStatus status = WireCodec.Read(message[1..], out UserEventMessage serfEvent);
+            Invariant.Holds(status == ReadStatus.Ok);
+            broadcasts.PassOn(message, isNew: Accept(serfEvent, now));
+        }
+
+        _arrivals.Clear();
+        _arrivalBytes.Clear();
+    }
+
+    /// <summary>Delivers the event if it is new.</summary>
+    /// <returns>Whether it was new, in which case other members need it too.</returns>
+    public bool Accept(in UserEventMessage message, Instant now)
+    {
+        if (!node.IsPlausible(message.LamportTime, eventState.Clock.Time, now))
+        {
+            return false;
+        }
+
+        eventState.Clock.Witness(message.LamportTime);
+        if (message.LamportTime < eventState.TimeMin
+            || !node.IsEventSize(message.Name.Length + message.Payload.Length, now))
+        {
+            return false;
+        }
+
+        EventVerdict verdict = eventState.Buffer.Offer(
+            message.LamportTime, message.Name, message.Payload, eventState.Clock.Time, out EventEntry kept);
+        EventOrigin origin = EventOrigin.Read(message.Origin);
+        if (collisions.HandleEvent(message, origin.Sender, verdict, now))
+        {
+            if (origin.IsKnown)
+            {
+                // The store has the event. Its sender's next one need not wait for it.
+                stored?.Accept(EventOf(message, origin), now);
+            }
+
+            return true;
+        }
+
+        if (verdict != EventVerdict.New)
+        {
+            RecordRejection(verdict, message, now);
+            return false;
+        }
+
+        trim.Schedule(now);
+        gaps.Check(now);
+        eventState.LastAt = now;
+        UserEvent accepted = new(message.LamportTime, kept.Name, kept.Payload, message.Coalesce)
+        {
+            Origin = origin,
+            Sender = SenderOf(message),
+        };
+        if (stored is null)
+        {
+            dispatcher.Emit(accepted, now);
+        }
+        else
+        {
+            stored.Accept(accepted, now);
+        }
+
+        return true;
+    }
+
+    private ByteString SenderOf(in UserEventMessage message) =>
+        _lastSender.Equals(message.Sender) ? _lastSender
+        : message.Sender.Length > Limits.NameSizeMax ? default
+        : _lastSender = ByteString.Copy(message.Sender);
+
+    private UserEvent EventOf(in UserEventMessage message, in EventOrigin origin) => new(
+        message.LamportTime,
+        ByteString.Copy(message.Name),
+        message.Payload.IsNil() ? null : message.Payload.ToArray(),
+        message.Coalesce)
+    {
+        Origin = origin,
+        Sender = SenderOf(message),
+    };
+
+    private void Spread(UserEvent? written, Instant now)
+    {
+        if (written is not null && !eventState.IsContacted)
+        {
+            early.Hold(written);
+        }
+        else if (written is not null && stored is { Unsent.IsHolding: false })
+        {
+            eventState.Offer(written);
+            broadcasts.AddEvent(written);
+            workQueue.Grantor.RecordSent(written, now);
+        }
+    }
+
+    /// <returns>The reason why an event of this node is refused; null for none.</returns>
+    private EventRejection? Error(in UserEventMessage message)
+    {
+        int size = message.Name.Length + message.Payload.Length;
+        int encodedSize = WireCodec.SizeOf(message);
+        string? error = SizeError("user event", size, "before")
+            ?? SizeError("encoded user event", encodedSize, "after");
+        if (error is null && stored is not null)
+        {
+            UserEventMessage longest = message;
+            longest.LamportTime = ulong.MaxValue;
+            longest.Origin = _longestOrigin;
+            error = SaneSizeError("encoded user event", WireCodec.SizeOf(longest), "after");
+        }
+
+        if (error is not null)
+        {
+            return EventRejection.Invalid(error);
+        }
+
+        // Return an error to the sender, because the alternative is to drop an event that no member has
+        // received yet. A node that is alone drops old events, since no member misses them. Early events wait
+        // in the store until there is room.
+        return broadcasts.IsFullOfUnsentEvents(encodedSize) && members.HasOtherAlive
+            && stored is not { Unsent.IsHolding: true }
+            ? new EventRejection(
+                EventRejectionKind.Overload, "event queue is full: too many events wait to be sent")
+            : null;
+    }
+
+    private string? SizeError(string subject, int size, string when)
+    {
+        int limit = node.Options.UserEventSizeMax;
+        return size > limit
+            ? $"{subject} exceeds configured limit of {limit} bytes {when} encoding"
+            : SaneSizeError(subject, size, when);
+    }
+
+    private static string? SaneSizeError(string subject, int size, string when) =>
+        size > Limits.UserEventSizeMax
+            ? $"{subject} exceeds sane limit of {Limits.UserEventSizeMax} bytes {when} encoding"
+            : null;
+
+    private void RecordRejection(EventVerdict verdict, in UserEventMessage message, Instant now)
+    {
+        if (verdict == EventVerdict.TooOld)
+        {
+            LateCount++;
+            node.ThrottledLog.Write(
+                now,
+                LogLevel.Warn,
+                $"serf: received old event {ByteString.Copy(message.Name)} "
+                + $"from time {message.LamportTime} (current: {eventState.Clock.Time})");
+        }
+        else if (verdict == EventVerdict.Full)
+        {
+            RejectedCount++;
+            node.ThrottledLog.Write(now, LogLevel.Warn, $"serf: the event buffer is full, refusing an event");
+        }
+    }
+}
+
+/// <summary>A message in a buffer, to be handled in the order of its Lamport time.</summary>
+/// <param name="Time">Lamport time.</param>
+/// <param name="Start">Its offset in the buffer.</param>
+/// <param name="Size">Its size in bytes.</param>
+internal readonly record struct Arrival(ulong Time, int Start, int Size)
+{
+    /// <summary>Messages of the same time keep the order in which they arrived.</summary>
+    public static readonly Comparer<Arrival> ByTime = Comparer<Arrival>.Create(
+        static (left, right) => left.Time != right.Time
+            ? left.Time.CompareTo(right.Time)
+            : left.Start.CompareTo(right.Start));
+}

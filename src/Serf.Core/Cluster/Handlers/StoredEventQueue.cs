@@ -1,0 +1,431 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// The user events of one handler on their way from the event store. Some of them wait in memory; a handler
+/// that is behind reads the rest from the store.
+/// </summary>
+public sealed class StoredEventQueue : HandlerSource
+{
+    // The maximum number of events that are retried while later events continue. Beyond that, later events
+    // wait.
+    private const int RetriesMax = 16;
+
+    private static readonly TimeSpan _interruptedDelayMax = TimeSpan.FromMinutes(10);
+
+    // If the machine has been up for longer than this, an unfinished run did not reboot it.
+    private static readonly TimeSpan _recentStart = TimeSpan.FromMinutes(5);
+
+    private readonly LinkedList<HandlerInvocation> _waiting = [];
+
+    // Events that were taken and not finished before the agent's restart.
+    private readonly SortedSet<ulong> _resumed = [];
+
+    // Events that are retried while later events continue.
+    private readonly List<(HandlerInvocation Invocation, long At)> _retries = [];
+    private long _size;
+    private long _retryAt;
+
+    // The number of consecutive failures to start a program.
+    private int _startErrorCount;
+
+    // The event of the run in progress, and the end of the events that were skipped on request.
+    private ulong? _running;
+    private ulong _skippedEnd;
+
+    // OpenEvent.CutAge of the event before the run in progress.
+    private byte _interruptedAge;
+
+    // When the file was opened, and the end of the store at that time.
+    private readonly ulong _firstEnd;
+    private readonly TimeSpan _interruptedDelay;
+    private long _openedAt;
+    private bool _hasBegun;
+
+    /// <param name="next">The position of the next event. A new handler begins there.</param>
+    /// <param name="interruptedDelay">
+    /// The delay between the agent's start and the first retry of a run that an earlier agent left
+    /// unfinished. It doubles with each run.
+    /// </param>
+    public StoredEventQueue(IHandlerHost host, HandlerCheckpoint checkpoint, ulong next, TimeSpan interruptedDelay)
+        : base(host, checkpoint)
+    {
+        Cursor = next;
+        IsBehind = true;
+        Progress.Reset(next);
+        _firstEnd = next;
+        _interruptedDelay = interruptedDelay;
+    }
+
+    /// <summary>No run is repeated.</summary>
+    public bool IsOnce { get; set; }
+
+    /// <summary>
+    /// The progress must be on the disk before the run begins. Otherwise a handler that crashes the machine
+    /// would run again at every start.
+    /// </summary>
+    public bool MustSync { get; private set; }
+
+    /// <summary>The store has further events that are not in memory.</summary>
+    public bool IsBehind { get; private set; }
+
+    /// <summary>The store is being read for this handler.</summary>
+    public bool IsReading { get; set; }
+
+    /// <summary>The position at which reading the store continues.</summary>
+    public ulong Cursor { get; private set; }
+
+    /// <summary>
+    /// The number of waiting events, including those not read yet. Some unread events may not concern the
+    /// handler.
+    /// </summary>
+    /// <param name="end">The position after the last event.</param>
+    public long CountWaiting(ulong end)
+    {
+        long unread = IsBehind && end > Cursor ? (long)(end - Cursor) : 0;
+        return _waiting.Count + _retries.Count + unread;
+    }
+
+    /// <summary>The position of the first event that the handler needs, as far as that is known.</summary>
+    public ulong FirstNeeded => IsOpening ? 0 : Progress.First;
+
+    /// <summary>The handler has not finished the event at this position.</summary>
+    public bool IsOpen(ulong position) =>
+        IsOpening || position >= Progress.Next || Progress.Open.ContainsKey(position);
+
+    /// <summary>There is room for more events from the store.</summary>
+    public bool WantsEvents =>
+        IsBehind && !IsOpening && !IsRemoved && !IsReading && Quarters <= 1;
+
+    public override long ReadyAt
+    {
+        get
+        {
+            // After a reload, the previous handler may still be running.
+            if (_running is not null || Orphan is not null)
+            {
+                return long.MaxValue;
+            }
+
+            long next = _waiting.Count == 0 ? long.MaxValue : _retryAt;
+            foreach ((_, long at) in _retries)
+            {
+                next = Math.Min(next, Math.Max(at, _retryAt));
+            }
+
+            return next;
+        }
+    }
+
+    private bool IsFull => Quarters >= 4;
+
+    // How full the event buffer is.
+    private double Quarters => 4 * Math.Max(
+        (double)_waiting.Count / Limits.StoredQueueCountMax,
+        (double)_size / Limits.StoredQueueSizeMax);
+
+    public override void Open(ReadOnlySpan<byte> progress, bool isWorker)
+    {
+        if (!IsOpening)
+        {
+            return;
+        }
+
+        // After a power failure the store may have lost its last events. New events then reuse their
+        // positions.
+        ulong next = Progress.Next;
+        if (!Progress.TryRead(progress) || Progress.Next > next)
+        {
+            Progress.Reset(next);
+        }
+
+        IsOpening = false;
+        _resumed.UnionWith(Progress.Open.Keys);
+        Cursor = _resumed.Count > 0 ? _resumed.Min : Progress.Next;
+        _openedAt = Host.Now;
+        Progress.RecordStart();
+        Orphan = Host.FindOrphan(Progress.Process, Progress.ProcessStart, isWorker);
+    }
+
+    /// <summary>
+    /// An event is in the store, and is merged with other events of the same name before it comes here.
+    /// </summary>
+    public void Merging(UserEvent userEvent)
+    {
+        if (IsRemoved && !IsBehind)
+        {
+            FallBehind(userEvent.Position);
+        }
+
+        if (IsBehind)
+        {
+            Progress.Supersede(userEvent.MergeName, userEvent.LamportTime);
+            return;
+        }
+
+        if (CountMatches(userEvent) > 0 && !userEvent.IsSuperseded)
+        {
+            Progress.TakeToMerge(userEvent.MergeName, userEvent.LamportTime, userEvent.Position);
+        }
+        else
+        {
+            Progress.Pass(userEvent.Position);
+        }
+    }
+
+    /// <summary>Starting at a position, events are not delivered live but wait in the store.</summary>
+    public void Miss(ulong position)
+    {
+        if (!IsBehind)
+        {
+            FallBehind(Math.Max(position, Progress.Next));
+        }
+    }
+
+    /// <summary>Accepts a live event.</summary>
+    /// <returns>The number of runs that the event will cause.</returns>
+    public int Accept(HandlerInvocation invocation)
+    {
+        UserEvent userEvent = (UserEvent)invocation.Event;
+        if (userEvent.Position < Progress.Next)
+        {
+            // It has waited to be merged (Merging), or the handler has read it from the store already.
+            if (Progress.EndMerging(userEvent.MergeName, userEvent.Position))
+            {
+                Enqueue(invocation);
+            }
+        }
+        else if (!IsBehind && (IsFull || IsRemoved))
+        {
+            FallBehind(userEvent.Position);
+        }
+        else if (!IsBehind)
+        {
+            Take(invocation);
+        }
+
+        return CountMatches(userEvent) > 0 ? 1 : 0;
+    }
+
+    /// <summary>Accepts events that were read from the store.</summary>
+    /// <param name="next">The position up to which the store was read.</param>
+    /// <param name="end">The position after the last event that came live.</param>
+    /// <param name="keepsOrder">Later events wait for those that are retried.</param>
+    public void Fill(IReadOnlyList<HandlerInvocation> invocations, ulong next, ulong end, bool keepsOrder)
+    {
+        IsReading = false;
+        if (IsRemoved)
+        {
+            return;
+        }
+
+        foreach (HandlerInvocation invocation in invocations)
+        {
+            ulong position = ((UserEvent)invocation.Event).Position;
+            if (_resumed.Remove(position))
+            {
+                Resume(invocation, keepsOrder);
+            }
+            else if (position >= Progress.Next)
+            {
+                Take(invocation);
+            }
+        }
+
+        // The store has dropped the remaining ones.
+        while (_resumed.Count > 0 && _resumed.Min < next)
+        {
+            Progress.End(_resumed.Min);
+            _resumed.Remove(_resumed.Min);
+        }
+
+        if (next > Progress.Next)
+        {
+            Progress.Pass(next - 1);
+        }
+
+        Cursor = _resumed.Count > 0 ? _resumed.Min : Progress.Next;
+        IsBehind = Cursor < end;
+    }
+
+    public override HandlerInvocation Begin()
+    {
+        int retry = _retries.FindIndex(one => one.At <= Host.Now);
+        HandlerInvocation invocation = retry < 0 ? _waiting.First!.Value : _retries[retry].Invocation;
+        if (retry < 0)
+        {
+            _waiting.RemoveFirst();
+            _size -= SizeOf(invocation);
+        }
+        else
+        {
+            _retries.RemoveAt(retry);
+        }
+
+        ulong position = PositionOf(invocation);
+        _running = position;
+        OpenEvent found = Progress.Open.GetValueOrDefault(position);
+        _interruptedAge = found.InterruptedAge;
+        MustSync = !found.IsRunning && (IsOnce || (!_hasBegun && position < _firstEnd));
+        _hasBegun |= !found.IsRunning;
+        return found.IsRunning
+            ? invocation with { Source = this, Attempt = found.RunCount, IsInterrupted = true }
+            : invocation with { Source = this, Attempt = Progress.Begin(position), IsInterrupted = false };
+    }
+
+    /// <summary>The agent is shutting down.</summary>
+    public void Leave()
+    {
+        if (_running is { } position)
+        {
+            Progress.Leave(position);
+        }
+    }
+
+    public override bool End(HandlerInvocation invocation, RunOutcome outcome, HandlerRetryPolicy retries)
+    {
+        long now = Host.Now;
+        _running = null;
+        ulong position = PositionOf(invocation);
+        if (position < _skippedEnd)
+        {
+            Progress.End(position);
+            return true;
+        }
+
+        if (!outcome.IsAttempt)
+        {
+            // No program received the event, so this does not count as an attempt.
+            Progress.Unbegin(position, _interruptedAge);
+            ScheduleRetry(invocation, now + DelayAfter(_startErrorCount++), waits: true);
+            return false;
+        }
+
+        _startErrorCount = 0;
+        int countMax = IsOnce ? 0 : outcome.IsInterrupted ? Math.Max(retries.Count, 1) : retries.Count;
+        if (outcome.IsSuccess || outcome.IsFinal || invocation.Attempt > countMax)
+        {
+            Progress.End(position);
+            return true;
+        }
+
+        // The run may have stopped the agent or the machine, unless the agent was killed. A run that ends
+        // with this agent is one start younger than a run that an earlier agent left unfinished.
+        bool wasLeft = Progress.Open.GetValueOrDefault(position).InterruptedAge > 0;
+        bool isSuspect = outcome.IsInterrupted
+            && (!invocation.IsInterrupted || wasLeft || _openedAt < (long)_recentStart.TotalMilliseconds);
+        Progress.Wait(position, !isSuspect ? (byte)0 : invocation.IsInterrupted ? (byte)2 : (byte)1);
+        ScheduleRetry(
+            invocation,
+            isSuspect ? EndOfInterruptedDelay(position) : now + DelayAfter(invocation.Attempt - 1),
+            retries.KeepsOrder || _retries.Count >= RetriesMax);
+        return false;
+    }
+
+    /// <summary>
+    /// Skips all waiting events. A run in progress continues, but is not retried if it fails.
+    /// </summary>
+    /// <param name="next">The position of the next event.</param>
+    public void Skip(ulong next)
+    {
+        _waiting.Clear();
+        _retries.Clear();
+        _resumed.Clear();
+        _size = 0;
+        _retryAt = 0;
+        Progress.Reset(next, _running);
+        _skippedEnd = next;
+        IsOpening = false;
+
+        // A user skips the events to get rid of a hung process.
+        Orphan = null;
+        Cursor = next;
+        IsBehind = false;
+    }
+
+    private void FallBehind(ulong position)
+    {
+        IsBehind = true;
+        Cursor = position;
+    }
+
+    // Each start during the pause halves it, so that it ends even if the agent restarts all the time.
+    private long EndOfInterruptedDelay(ulong position)
+    {
+        OpenEvent found = Progress.Open[position];
+        double pause = Math.Min(
+            _interruptedDelay.TotalMilliseconds * Math.Pow(2, found.RunCount - 1),
+            _interruptedDelayMax.TotalMilliseconds);
+        return _openedAt + (long)(pause / Math.Pow(2, Math.Max(found.InterruptedAge - 2, 0)));
+    }
+
+    private static ulong PositionOf(HandlerInvocation invocation) => ((UserEvent)invocation.Event).Position;
+
+    private static int SizeOf(HandlerInvocation invocation) =>
+        ((UserEvent)invocation.Event).Payload?.Length ?? 0;
+
+    private int CountMatches(UserEvent userEvent)
+    {
+        int count = 0;
+        foreach (EventFilter filter in Filters)
+        {
+            count += filter.Matches(userEvent) ? 1 : 0;
+        }
+
+        return count;
+    }
+
+    /// <param name="waits">The other events wait for this one.</param>
+    private void ScheduleRetry(HandlerInvocation invocation, long at, bool waits)
+    {
+        if (waits)
+        {
+            _retryAt = at;
+            _size += SizeOf(invocation);
+            _waiting.AddFirst(invocation);
+        }
+        else
+        {
+            _retries.Add((invocation, at));
+        }
+    }
+
+    // An event that was taken before the agent's start.
+    private void Resume(HandlerInvocation invocation, bool keepsOrder)
+    {
+        ulong position = PositionOf(invocation);
+        long at = Progress.Open.GetValueOrDefault(position) is { IsRunning: false, InterruptedAge: > 0 }
+            ? EndOfInterruptedDelay(position)
+            : 0;
+        if (at > 0 && !keepsOrder && _retries.Count < RetriesMax)
+        {
+            _retries.Add((invocation, at));
+            return;
+        }
+
+        _retryAt = Math.Max(_retryAt, at);
+        Enqueue(invocation);
+    }
+
+    private void Take(HandlerInvocation invocation)
+    {
+        UserEvent userEvent = (UserEvent)invocation.Event;
+        if (CountMatches(userEvent) == 0)
+        {
+            Progress.Pass(userEvent.Position);
+            return;
+        }
+
+        Progress.Take(userEvent.Position);
+        Enqueue(invocation);
+    }
+
+    private void Enqueue(HandlerInvocation invocation)
+    {
+        _waiting.AddLast(invocation);
+        _size += SizeOf(invocation);
+    }
+}

@@ -1,0 +1,222 @@
+using System;
+using System.Collections.Generic;
+using System.Runtime.InteropServices;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// The table of members, ordered by name, with the lists of failed and left ones. A state exchange may bring
+/// very many members at once, so the order is restored only when it is next needed.
+/// </summary>
+internal sealed class ClusterMemberTable : IMemberView
+{
+    // The capacity that _fresh keeps. One state exchange may bring a million members.
+    private const int FreshKept = 1024;
+
+    private static readonly Comparer<ClusterMember> _nameOrder = Comparer<ClusterMember>.Create(
+        static (left, right) => left.Name.CompareTo(right.Name));
+
+    private readonly ByteString _ownName;
+    private readonly List<ClusterMember> _ordered = [];
+
+    // New members that are not yet in _ordered.
+    private readonly List<ClusterMember> _fresh = [];
+    private readonly List<ClusterMember> _failed = [];
+    private readonly List<ClusterMember> _left = [];
+    private readonly Dictionary<ByteString, ClusterMember> _byName = new(ByteString.Comparer);
+    private readonly Dictionary<ByteString, ClusterMember>.AlternateLookup<ReadOnlySpan<byte>> _lookup;
+    private int _erasedCount;
+
+    public ClusterMemberTable(ByteString ownName)
+    {
+        _ownName = ownName;
+        _lookup = _byName.GetAlternateLookup<ReadOnlySpan<byte>>();
+    }
+
+    public IReadOnlyList<ClusterMember> All
+    {
+        get
+        {
+            Settle();
+            return _ordered;
+        }
+    }
+
+    public IReadOnlyList<ClusterMember> Failed => _failed;
+
+    public IReadOnlyList<ClusterMember> Left => _left;
+
+    public int Count => _byName.Count;
+
+    public IntentChecksums Sums { get; } = new();
+
+    public bool HasOtherAlive =>
+        Exists(member => member.Status == MemberStatus.Alive && member.Name != _ownName);
+
+    public ClusterMember At(int index)
+    {
+        if (_erasedCount > 0)
+        {
+            Settle();
+        }
+
+        return index < _ordered.Count ? _ordered[index] : _fresh[index - _ordered.Count];
+    }
+
+    public ClusterMember? Find(ReadOnlySpan<byte> name) =>
+        _lookup.TryGetValue(name, out ClusterMember? member) ? member : null;
+
+    public bool HasAliveAt(NodeAddress address) =>
+        Exists(member => member.Address == address && member.Status == MemberStatus.Alive);
+
+    public bool HasAt(NodeAddress address) => Exists(member => member.Address == address);
+
+    public void Add(ClusterMember member)
+    {
+        _byName.Add(member.Name, member);
+        _fresh.Add(member);
+        Sums.Add(member.Name, member.Status, member.StatusTime);
+    }
+
+    public void Remove(ClusterMember member)
+    {
+        Unlist(member);
+        _byName.Remove(member.Name);
+        Sums.Remove(member.Name, member.Status, member.StatusTime);
+        member.IsErased = true;
+        _erasedCount++;
+    }
+
+    public void SetStatus(ClusterMember member, MemberStatus status)
+    {
+        Unlist(member);
+        Sums.Remove(member.Name, member.Status, member.StatusTime);
+        member.SetStatus(status);
+        Sums.Add(member.Name, status, member.StatusTime);
+        ListOf(status)?.Add(member);
+    }
+
+    public void SetStatusTime(ClusterMember member, ulong time)
+    {
+        Sums.Remove(member.Name, member.Status, member.StatusTime);
+        member.StatusTime = time;
+        Sums.Add(member.Name, member.Status, time);
+    }
+
+    public List<ClusterMember> FindOthers(Predicate<ClusterMember> match)
+    {
+        List<ClusterMember> others = [];
+        for (int index = 0; index < Count; index++)
+        {
+            if (At(index).Name != _ownName && match(At(index)))
+            {
+                others.Add(At(index));
+            }
+        }
+
+        return others;
+    }
+
+    private bool Exists(Predicate<ClusterMember> match)
+    {
+        for (int index = 0; index < Count; index++)
+        {
+            if (match(At(index)))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private List<ClusterMember>? ListOf(MemberStatus status) => status switch
+    {
+        MemberStatus.Failed => _failed,
+        MemberStatus.Left => _left,
+        _ => null,
+    };
+
+    private void Unlist(ClusterMember member)
+    {
+        if (ListOf(member.Status) is { } list && list.IndexOf(member) is >= 0 and int index)
+        {
+            list[index] = list[^1];
+            list.RemoveAt(list.Count - 1);
+        }
+    }
+
+    private void Settle()
+    {
+        if (_erasedCount > 0)
+        {
+            Compact(_ordered);
+            Compact(_fresh);
+            _erasedCount = 0;
+        }
+
+        if (_fresh.Count == 0)
+        {
+            return;
+        }
+
+        // The two lists are merged from the end, so that no member moves twice. Usually one member is
+        // inserted.
+        _fresh.Sort(_nameOrder);
+        int old = _ordered.Count - 1;
+        int fresh = _fresh.Count - 1;
+        CollectionsMarshal.SetCount(_ordered, _ordered.Count + _fresh.Count);
+        for (int index = _ordered.Count - 1; fresh >= 0; index--)
+        {
+            bool isOld = old >= 0 && _nameOrder.Compare(_ordered[old], _fresh[fresh]) > 0;
+            _ordered[index] = isOld ? _ordered[old--] : _fresh[fresh--];
+        }
+
+        _fresh.Clear();
+        if (_fresh.Capacity > FreshKept)
+        {
+            _fresh.TrimExcess();
+        }
+    }
+
+    private static void Compact(List<ClusterMember> list) =>
+        list.RemoveAll(static member => member.IsErased);
+}
+
+/// <summary>
+/// The members, for parts that read them. Only <see cref="MembershipTracker"/> and <see cref="IntentTracker"/> change
+/// their status.
+/// </summary>
+internal interface IMemberView
+{
+    /// <summary>All members, ordered by name.</summary>
+    IReadOnlyList<ClusterMember> All { get; }
+
+    IReadOnlyList<ClusterMember> Failed { get; }
+
+    /// <summary>Members that left and are remembered for a while.</summary>
+    IReadOnlyList<ClusterMember> Left { get; }
+
+    int Count { get; }
+
+    /// <summary>A member other than this node is alive.</summary>
+    bool HasOtherAlive { get; }
+
+    ClusterMember? Find(ReadOnlySpan<byte> name);
+
+    /// <summary>
+    /// Members in any order, for a search that does not depend on order. Cheaper than <see cref="All"/> while
+    /// members come and go.
+    /// </summary>
+    ClusterMember At(int index);
+
+    /// <summary>All members except this node, in any order.</summary>
+    List<ClusterMember> FindOthers(Predicate<ClusterMember> match);
+
+    /// <summary>A member that is alive has the address.</summary>
+    bool HasAliveAt(NodeAddress address);
+
+    /// <summary>A member has the address, whatever its status.</summary>
+    bool HasAt(NodeAddress address);
+}

@@ -1,0 +1,111 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Swim;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Brings new and returned members up to date (<c>docs/protocol/extensions.md#new-and-returning-members</c>).
+/// A joining node receives the state of one peer, but receives gossip only once the other members know it. It
+/// misses what is gossiped in between. Some peers therefore exchange state with it once more if there were
+/// events at that moment. Members that are not eager are announced more slowly, so that they may miss changes
+/// of members as well.
+/// </summary>
+internal sealed class JoinSync(
+    NodeContext node, IMemberView members, IntentTracker intents, RecentMemberChanges changes, UserEventState events)
+    : NodePart(node)
+{
+    // Time until all members know a new member, including members that are not eager.
+    private static readonly TimeSpan _spreadTime = TimeSpan.FromSeconds(1);
+
+    private readonly Queue<Newcomer> _newcomers = new();
+    private readonly OncePerWindow _exchanges = new(Limits.IntroductionCountMax);
+
+    public override Instant Deadline =>
+        _newcomers.TryPeek(out Newcomer first) ? first.Due : Instant.Never;
+
+    /// <summary>A node has become a member, or has come back.</summary>
+    /// <param name="before">Its status until now; <see cref="MemberStatus.None"/> for an unknown
+    /// node.</param>
+    /// <param name="record">Its address and tags are still the old ones.</param>
+    public void MemberJoined(SwimMember member, MemberStatus before, ClusterMember record, Instant now)
+    {
+        // The original does none of this. If there are eager members, only they update other members.
+        bool mayMissUpdates = !member.IsEager && !Node.Swim.IsJoining;
+        if (before == MemberStatus.Failed
+            || (mayMissUpdates && member.Name != Node.Name && HasOtherUpdates(member.Name, now)))
+        {
+            Node.Swim.SendMembersTo(member, now);
+        }
+
+        int eagerCount = mayMissUpdates ? Node.Swim.EagerCount : 0;
+        int helperCount = eagerCount > 0 ? eagerCount : Node.Swim.AliveCount;
+        bool isHelper = record.Status == MemberStatus.Leaving || Node.Swim.IsAnswering
+            || Node.Random.Next(Math.Max(1, helperCount)) < Limits.NewcomerInformantCount;
+        if (isHelper && member.Name != Node.Name && _newcomers.Count < Limits.NewcomerCountMax)
+        {
+            _newcomers.Enqueue(new Newcomer(member.Name, now + _spreadTime, mayMissUpdates));
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        while (Deadline <= now)
+        {
+            // Skip a newcomer that is gone again.
+            Newcomer newcomer = _newcomers.Dequeue();
+            if ((now - events.LastAt < 2 * _spreadTime || HasMissedUpdates(newcomer, now))
+                && Node.Swim.Find(newcomer.Name.Span) is { State: MemberState.Alive } member)
+            {
+                Node.Swim.PushPull(member.Address, join: false, now);
+            }
+
+            // A peer that knew the join intent but not yet the living member has derived a later leave from
+            // it.
+            if (members.Find(newcomer.Name.Span) is { Status: MemberStatus.Leaving } record
+                && Node.IsHeard(record))
+            {
+                intents.DoubtLeave(record);
+            }
+        }
+    }
+
+    private bool HasMissedUpdates(in Newcomer newcomer, Instant now) => newcomer.MayMissUpdates
+        && HasOtherUpdates(newcomer.Name, now) && _exchanges.Allows(newcomer.Name, now);
+
+    private bool HasOtherUpdates(ByteString name, Instant now) => changes.HasOther(name, 2 * _spreadTime, now);
+
+    /// <param name="Due">When all members know the newcomer.</param>
+    /// <param name="MayMissUpdates">It may have missed changes of members, not only events.</param>
+    private readonly record struct Newcomer(ByteString Name, Instant Due, bool MayMissUpdates);
+}
+
+/// <summary>
+/// When members last joined, went or changed. A node that joins at the same time may miss the news.
+/// </summary>
+internal sealed class RecentMemberChanges(NodeContext node)
+{
+    private ByteString _name;
+    private Instant _at = SwimMember.LongAgo;
+
+    // The newest change of any member other than _name.
+    private Instant _otherAt = SwimMember.LongAgo;
+
+    public void Record(ByteString name, Instant now)
+    {
+        // The members that a node learns of while it joins are not news to the rest of the cluster.
+        if (!node.Swim.IsJoining)
+        {
+            _otherAt = name == _name ? _otherAt : _at;
+            _name = name;
+            _at = now;
+        }
+    }
+
+    /// <summary>
+    /// A member other than <paramref name="name"/> changed at most <paramref name="age"/> ago.
+    /// </summary>
+    public bool HasOther(ByteString name, TimeSpan age, Instant now) =>
+        now - (name == _name ? _otherAt : _at) < age;
+}

@@ -1,0 +1,344 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Swim;
+using Serf.Wire;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Keeps the members as the gossip layer reports them
+/// (<c>docs/protocol/cluster.md#reports-of-the-gossip-layer</c>), and forgets those that are gone for too
+/// long (<c>#reaping-members</c>).
+/// </summary>
+internal sealed class MembershipTracker(
+    NodeContext node, ClusterMemberTable members, RecentIntents early, LostPeers lost, RecentMemberChanges changes,
+    EventDispatcher dispatcher, BroadcastQueues broadcasts, UserEventState events)
+    : NodePart(node)
+{
+    private readonly CommonTags _commonTags = new();
+    private Instant _reapAt = Instant.Never;
+    private Instant _pruneAt = Instant.Never;
+
+    public override Instant Deadline => Instant.Min(_reapAt, _pruneAt);
+
+    /// <summary>The parts that follow the members. Set once, before the start.</summary>
+    public (JoinSync JoinSync, QueryResponseCollector Queries) Followers { get; set; }
+
+    /// <summary>Joins so far, those of members that came back included.</summary>
+    public long JoinCount { get; private set; }
+
+    public void Start(Instant now) => _reapAt = now + Node.Options.ReapInterval;
+
+    /// <summary>The gossip layer reports a member that is alive and was not before.</summary>
+    public void Join(SwimMember member, Instant now)
+    {
+        JoinCount++;
+        changes.Record(member.Name, now);
+        Node.Metrics.Add(Metric.MemberJoined, 1);
+        bool wasLost = lost.Forget(member.Name.Span);
+        broadcasts.DropLonelyMessages();
+        ClusterMember? record = members.Find(member.Name.Span);
+        MemberStatus before = record?.Status ?? (wasLost ? MemberStatus.Failed : MemberStatus.None);
+        bool isKnown = record is not null;
+        ulong presentUntil = before is MemberStatus.Left ? record!.GoneAt : events.Clock.Time;
+        if (record is null)
+        {
+            record = NewRecord(member.Name, now);
+            members.Add(record);
+        }
+        else
+        {
+            Revive(record, now);
+        }
+
+        Followers.JoinSync.MemberJoined(member, before, record, now);
+        Followers.Queries.MemberJoined(member.Name);
+        Describe(record, member, isKnown ? presentUntil : null);
+        record.Explain(Node.Effects.WallTime, "");
+        Announce("EventMemberJoin", SerfEventKind.MemberJoin, record, now);
+    }
+
+    /// <summary>The gossip layer reports a member that is dead or has left.</summary>
+    public void MarkGone(SwimMember member, Instant now)
+    {
+        if (members.Find(member.Name.Span) is not { } record)
+        {
+            return;
+        }
+
+        Followers.Queries.MemberGone(record.Name, now);
+        changes.Record(record.Name, now);
+        if (record.Status is not (MemberStatus.Alive or MemberStatus.Leaving))
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Bad state when leave: {record.Name} is {record.Status.Label()} already");
+            return;
+        }
+
+        // If the gossip layer reports a leave, accept it even if the intent has not arrived.
+        bool hasLeft = record.Status == MemberStatus.Leaving || member.State == MemberState.Left;
+        record.GoneAt = record.Status == MemberStatus.Alive ? events.Clock.Time : record.GoneAt;
+        members.SetStatus(record, hasLeft ? MemberStatus.Left : MemberStatus.Failed);
+        record.LeaveTime = now;
+        record.TriedAt = now;
+        record.Explain(Node.Effects.WallTime, hasLeft ? "left" : member.GoneReason);
+        Node.Metrics.Add(hasLeft ? Metric.MemberLeft : Metric.MemberFailed, 1);
+        Announce(
+            hasLeft ? "EventMemberLeave" : "EventMemberFailed",
+            hasLeft ? SerfEventKind.MemberLeave : SerfEventKind.MemberFailed,
+            record,
+            now);
+    }
+
+    /// <summary>The gossip layer reports new metadata or a new address.</summary>
+    public void Update(SwimMember member, Instant now)
+    {
+        if (members.Find(member.Name.Span) is { } record)
+        {
+            changes.Record(record.Name, now);
+            Node.Metrics.Add(Metric.MemberUpdated, 1);
+            Describe(record, member, events.Clock.Time);
+            Node.Log.Write(LogLevel.Info, $"serf: EventMemberUpdate: {record.Name}");
+            dispatcher.Emit(SerfEventKind.MemberUpdate, record, now);
+        }
+    }
+
+    /// <summary>
+    /// A leave intent has arrived: an alive member becomes leaving, and a failed member becomes left.
+    /// </summary>
+    public void ApplyLeave(ClusterMember record, bool prune, Instant now)
+    {
+        record.ReturnsSince = Instant.Never;
+        if (record.Status == MemberStatus.Alive)
+        {
+            members.SetStatus(record, MemberStatus.Leaving);
+            record.GoneAt = events.Clock.Time;
+            record.LeaveTime = now;
+        }
+        else if (record.Status == MemberStatus.Failed)
+        {
+            members.SetStatus(record, MemberStatus.Left);
+            record.GoneAt = 0;
+            record.Explain(Node.Effects.WallTime, "given up after it had failed");
+            Announce("EventMemberLeave (forced)", SerfEventKind.MemberLeave, record, now);
+        }
+
+        // The node itself keeps gossiping until it is shut down, and needs its own record until then.
+        if (!prune || record.Name == Node.Name)
+        {
+            return;
+        }
+
+        if (record.Status == MemberStatus.Leaving)
+        {
+            SchedulePrune(record, now);
+        }
+        else
+        {
+            PruneNow(record, now);
+        }
+    }
+
+    /// <summary>A join intent has arrived: a member that was leaving stays.</summary>
+    public void ApplyJoin(ClusterMember record, Instant now)
+    {
+        if (record.Status == MemberStatus.Leaving)
+        {
+            members.SetStatus(record, MemberStatus.Alive);
+            record.PruneAt = Instant.Never;
+        }
+
+        record.ReturnsSince = record.Status == MemberStatus.Left ? now : Instant.Never;
+    }
+
+    public override void Advance(Instant now)
+    {
+        if (_pruneAt <= now)
+        {
+            PruneDue(now);
+        }
+
+        if (_reapAt <= now)
+        {
+            _reapAt = now + Node.Options.ReapInterval;
+            Reap(members.Failed, Node.Options.ReconnectTimeout, now);
+            Reap(members.Left, Node.Options.TombstoneTimeout, now);
+        }
+    }
+
+    private ClusterMember NewRecord(ByteString name, Instant now)
+    {
+        // Peers knew a member that returns from a failure long before this node does.
+        bool isBack = early.Gone(name) is not null || early.WasNamedBefore(name, now + -ResultCollector.JoinTime);
+        ClusterMember record = new(name) { KnownAt = isBack ? 0 : events.Clock.Time };
+        record.SetStatus(MemberStatus.Alive);
+        if (early.TryGet(name, IntentKind.Join, out ulong joinTime))
+        {
+            record.StatusTime = joinTime;
+        }
+
+        if (early.TryGet(name, IntentKind.Leave, out ulong leaveTime))
+        {
+            record.StatusTime = leaveTime;
+            record.SetStatus(MemberStatus.Leaving);
+            record.LeaveTime = now;
+        }
+
+        if (early.FailedWith(name) is { } tags)
+        {
+            record.KeepTags(tags, events.Clock.Time);
+        }
+
+        record.TaggedAt = isBack ? events.Clock.Time : 0;
+        early.Forget(name);
+        return record;
+    }
+
+    // The member is back, regardless of intents: they are older than this evidence. Keep the status time, so
+    // that the intents are refused if they arrive again.
+    private void Revive(ClusterMember record, Instant now)
+    {
+        if (record.Status == MemberStatus.Failed && now - record.LeaveTime < Node.Options.FlapTimeout)
+        {
+            Node.Metrics.Add(Metric.MemberFlapped, 1);
+        }
+
+        members.SetStatus(record, MemberStatus.Alive);
+        record.LeaveTime = default;
+        record.PruneAt = Instant.Never;
+        record.ReturnsSince = Instant.Never;
+    }
+
+    /// <param name="until">See <see cref="FormerTags.Until"/>; null for a new record.</param>
+    private void Describe(ClusterMember record, SwimMember member, ulong? until)
+    {
+        // A damaged map still yields the tags before the damage.
+        _ = TagsCodec.Read(member.Meta, out Tags tags);
+        if (!tags.IsSameAs(record.Tags))
+        {
+            if (until is { } end)
+            {
+                record.KeepTags(record.Tags, end);
+            }
+
+            record.TaggedAt = events.Clock.Time;
+        }
+
+        record.Describe(
+            member.Address,
+            _commonTags.Share(tags, member.Meta, Node.Tags),
+            member.Versions,
+            ProgramRelease.In(member.Meta));
+    }
+
+    private void Announce(string title, SerfEventKind kind, ClusterMember record, Instant now)
+    {
+        Node.Log.Write(LogLevel.Info, $"serf: {title}: {record.Name} {record.Address.IpText()}");
+        dispatcher.Emit(kind, record, now);
+    }
+
+    private void Reap(IReadOnlyList<ClusterMember> gone, TimeSpan timeout, Instant now)
+    {
+        for (int index = 0; index < gone.Count;)
+        {
+            ClusterMember record = gone[index];
+            if (now - record.LeaveTime <= timeout || record.Name == Node.Name)
+            {
+                index++;
+                continue;
+            }
+
+            Node.Log.Write(LogLevel.Info, $"serf: EventMemberReap: {record.Name}");
+            Erase(record, now);
+            if (record.Status == MemberStatus.Failed)
+            {
+                lost.Add(record, Node.Swim.Address);
+            }
+        }
+    }
+
+    private void Erase(ClusterMember record, Instant now)
+    {
+        members.Remove(record);
+        Followers.Queries.MemberGone(record.Name, now);
+        dispatcher.Emit(SerfEventKind.MemberReap, record, now);
+    }
+
+    // A member that is leaving is erased only when its leave had time to arrive everywhere.
+    private void SchedulePrune(ClusterMember record, Instant now)
+    {
+        TimeSpan delay = Node.Options.BroadcastTimeout + Node.Options.LeavePropagateDelay;
+        if (delay == TimeSpan.Zero)
+        {
+            PruneNow(record, now);
+            return;
+        }
+
+        // A repeated request does not postpone the first.
+        record.PruneAt = record.PruneAt > now ? Instant.Min(record.PruneAt, now + delay) : now + delay;
+        _pruneAt = Instant.Min(_pruneAt, record.PruneAt);
+    }
+
+    private void PruneNow(ClusterMember record, Instant now)
+    {
+        Node.Log.Write(
+            LogLevel.Info, $"serf: EventMemberReap (forced): {record.Name} {record.Address.IpText()}");
+        Erase(record, now);
+    }
+
+    private void PruneDue(Instant now)
+    {
+        _pruneAt = Instant.Never;
+        for (int index = members.Count - 1; index >= 0; index--)
+        {
+            ClusterMember record = members.All[index];
+            if (record.PruneAt > now)
+            {
+                _pruneAt = Instant.Min(_pruneAt, record.PruneAt);
+            }
+            else if (record.Status == MemberStatus.Leaving && Node.IsHeard(record))
+            {
+                // The gossip layer would never announce the member again, so it must stay until it is gone
+                // there too.
+                SchedulePrune(record, now);
+            }
+            else if (record.Status is MemberStatus.Leaving or MemberStatus.Left)
+            {
+                PruneNow(record, now);
+            }
+            else
+            {
+                record.PruneAt = Instant.Never;
+            }
+        }
+    }
+}
+
+/// <summary>
+/// Saves memory: members with equal tags share one object. Usually a whole cluster has a few different sets
+/// of tags. Two sets that hash to the same slot evict each other, and are then stored more than once.
+/// </summary>
+internal sealed class CommonTags
+{
+    private const int PlaceCount = 64;
+
+    private readonly Tags?[] _places = new Tags?[PlaceCount];
+
+    /// <param name="tags">Tags that were just decoded and have no other user.</param>
+    /// <param name="meta">The metadata with these tags.</param>
+    /// <param name="own">The tags of this node. Other members often have some of them, too.</param>
+    public Tags Share(Tags tags, ReadOnlySpan<byte> meta, Tags own)
+    {
+        HashCode hash = default;
+        hash.AddBytes(meta);
+        ref Tags? common = ref _places[(uint)hash.ToHashCode() % PlaceCount];
+        if (common is null || !ReferenceEquals(tags.SharingWith(common), common))
+        {
+            common = tags.SharingWith(own);
+        }
+
+        return common;
+    }
+}

@@ -1,0 +1,137 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>Replaces the file of members, on another thread.</summary>
+/// <param name="onCompleted">Runs on the node's thread afterwards.</param>
+public delegate void MemberFileWrite(byte[] content, Action onCompleted);
+
+/// <summary>
+/// Keeps the members that have not left, and this node's former tags, across restarts
+/// (<c>docs/protocol/extensions.md#file-of-members</c>). Without the file, a crashed member would stop
+/// counting as soon as all nodes that knew it had restarted.
+/// </summary>
+internal sealed class PersistedMembers(
+    NodeContext node, ClusterMemberTable members, RecentIntents early, UserEventState eventState) : NodePart(node)
+{
+    private const byte Version = 1;
+
+    // Changes in a large cluster are frequent, and its file is long.
+    private static readonly TimeSpan _delayPerMember = TimeSpan.FromMilliseconds(2);
+
+    // The time in the file tells the next run since when the live members have not been heard of.
+    private static readonly TimeSpan _refreshInterval = TimeSpan.FromMinutes(30);
+
+    private readonly List<Entry> _earlier = [];
+    private List<FormerTags> _ownTags = [];
+    private MemberFileWrite? _write;
+    private Instant _delayEnd;
+    private bool _isWriting;
+
+    public override Instant Deadline => _isWriting ? Instant.Never : DueAt;
+
+    /// <summary>Members from before this node's start that have not been heard of since.</summary>
+    public List<Entry> Earlier => _earlier.FindAll(entry => !IsExpired(entry));
+
+    /// <summary>The tags that this node had before, also in earlier runs; oldest first.</summary>
+    public List<FormerTags> OwnTags
+    {
+        get
+        {
+            // Events that were sent until the node was back were meant for its tags of the last run.
+            ulong back = eventState.ContactedAt;
+            List<FormerTags> all = _ownTags.ConvertAll(
+                one => one.Until == ulong.MaxValue && eventState.IsContacted ? one with { Until = back } : one);
+            all.AddRange(members.Find(Node.Name.Span)?.FormerTags ?? []);
+            return all;
+        }
+    }
+
+    /// <summary>Reads up to the first damaged entry, and treats each member as if a peer listed it.</summary>
+    public void Load(ReadOnlySpan<byte> content, MemberFileWrite write, Instant now)
+    {
+        _write = write;
+        VarintReader parts = new(content is [Version, ..] ? content[1..] : default);
+        ulong writtenAt = parts.Number();
+        _ownTags = FormerTags.ReadAll(ref parts);
+        while (!parts.Rest.IsEmpty && _earlier.Count < Limits.PersistedMemberCountMax)
+        {
+            ulong failedAt = parts.Number();
+            ByteString name = ByteString.Copy(parts.Text());
+            if (GoneMember.ReadAfterName(ref parts) is not { } gone
+                || name.Length is 0 or > Limits.NameSizeMax)
+            {
+                return;
+            }
+
+            // The system clock may have been set back.
+            ulong at = ulong.Min(failedAt == 0 ? writtenAt : failedAt, (ulong)Node.Effects.WallTime);
+            Entry entry = new(name, gone, (long)at);
+            if (!IsExpired(entry) && name != Node.Name)
+            {
+                _earlier.Add(entry);
+                _ = early.Offer(name.Span, IntentKind.Join, 0, failedAt == 0 ? now : now + -AgeOf(entry));
+                early.Describe(name.Span, gone);
+            }
+        }
+    }
+
+    /// <summary>A member has changed, or a node from before the start has left.</summary>
+    public void Record(ReadOnlySpan<byte> name)
+    {
+        for (int index = _earlier.Count - 1; index >= 0; index--)
+        {
+            if (_earlier[index].Name.Equals(name))
+            {
+                _earlier.RemoveAt(index);
+            }
+        }
+
+        DueAt = _write is null ? Instant.Never : _delayEnd;
+    }
+
+    // One write is in progress at a time. The next write includes everything that changed in the meantime.
+    public override void Advance(Instant now)
+    {
+        DueAt = now + _refreshInterval;
+        _delayEnd = now + (_delayPerMember * members.Count);
+        _isWriting = true;
+        _write!(Encode(), () => _isWriting = false);
+    }
+
+    private TimeSpan AgeOf(Entry entry) => TimeSpan.FromMilliseconds(Node.Effects.WallTime - entry.At);
+
+    private bool IsExpired(Entry entry) => AgeOf(entry) > Node.Options.ReconnectTimeout;
+
+    private byte[] Encode()
+    {
+        ClusterMember self = members.Find(Node.Name.Span)!;
+        bool stays = Node.State == LifecycleState.Alive;
+        List<Entry> entries = Earlier;
+        Entry EntryOf(ClusterMember one, long at) => new(one.Name, new(one.Tags, one.GoneAt), at);
+        entries.AddRange(new List<ClusterMember>(members.Failed).ConvertAll(one => EntryOf(one, one.Since)));
+
+        // A node that leaves does not expect to meet the live members again.
+        entries.AddRange(new List<ClusterMember>(members.All)
+            .FindAll(one => stays && one.Status == MemberStatus.Alive && one != self)
+            .ConvertAll(one => EntryOf(one, 0)));
+
+        using ByteBuffer content = new();
+        content.WriteByte(Version);
+        Varint.Write((ulong)Node.Effects.WallTime, content);
+        FormerTags.WriteAll(
+            [.. OwnTags, new(self.Tags, self.TaggedAt, stays ? ulong.MaxValue : self.GoneAt)], content);
+        foreach (Entry entry in entries.GetRange(0, Math.Min(entries.Count, Limits.PersistedMemberCountMax)))
+        {
+            Varint.Write((ulong)entry.At, content);
+            entry.Gone.Write(entry.Name, content);
+        }
+
+        return content.Written.ToArray();
+    }
+
+    /// <param name="At">When the member failed, in milliseconds since 1970; 0 if it is alive.</param>
+    public sealed record Entry(ByteString Name, GoneMember Gone, long At);
+}

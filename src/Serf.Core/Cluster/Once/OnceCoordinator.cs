@@ -1,0 +1,328 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// <c>serf once</c> on a node (<c>docs/protocol/once.md</c>). It makes the parts of this directory, and
+/// passes them the calls of clients and the messages of members.
+/// </summary>
+internal sealed class OnceCoordinator : NodePart
+{
+    private const string NoStore = "the agent has nowhere to store votes: start it with -event-store";
+
+    private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(5);
+
+    // Votes expire by the time that the agents have run. A restart loses at most this much of it.
+    private static readonly TimeSpan _clockInterval = TimeSpan.FromMinutes(10);
+
+    private readonly OncePeers _peers;
+    private readonly OnceRunTracker _runs;
+
+    // Null without an event store. The node then only says so, and records the runs of others.
+    private readonly Voting? _voting;
+    private readonly NodePart[] _parts;
+    private Instant _savedAt;
+
+    public OnceCoordinator(
+        NodeContext node, IMemberView members, RecentIntents early, PeerClient calls)
+        : base(node)
+    {
+        _peers = new OncePeers(node, members, calls) { Loopback = Dispatch };
+        VoteStore? store = node.Effects.Votes;
+        _runs = new OnceRunTracker(node, members, store, _peers);
+        _parts = [_runs];
+        node.Once = this;
+        if (store is null)
+        {
+            return;
+        }
+
+        store.Id = store.Id != 0 ? store.Id : node.Random.NextUInt64() | 1;
+        LegacyVoters legacy = new(node, store, members, early);
+        VoterGossip gossip = new(node, store, _peers, legacy) { Adopted = OnVoterSetChanged };
+        PaxosProposer proposer = new(node, store, _peers, gossip, legacy, _runs);
+        _voting = new Voting(
+            store,
+            legacy,
+            gossip,
+            proposer,
+            new PaxosAcceptor(node, store, _peers, gossip, legacy, proposer),
+            new VoteTransfer(node, store, _peers, gossip, legacy) { Ready = OnVoterSetChanged },
+            new VoterBootstrap(node, store, _peers, gossip, legacy, members),
+            new VoterReconfiguration(node, store, _peers, gossip, proposer));
+        legacy.Loopback = request => node.Later(_ => HandleVoteRequest(request));
+        _runs.IsCalling = proposer.Has;
+        _parts = [legacy, gossip, _voting.Bootstrap, _voting.Transfer, _voting.Reconfiguration, proposer, _runs];
+    }
+
+    public override Instant Deadline
+    {
+        get
+        {
+            Instant next = _voting?.Store is not { } store ? Instant.Never
+                : store.Error is not null ? _savedAt + _retryInterval
+                : store.Count > 0 ? _savedAt + _clockInterval
+                : Instant.Never;
+            foreach (NodePart part in _parts)
+            {
+                next = Instant.Min(next, part.Deadline);
+            }
+
+            return next;
+        }
+    }
+
+    // Other members see the release only in this node's metadata.
+    private bool Agrees => _peers.Find(Node.Name) is { Release.AgreesOnVoters: true };
+
+    /// <summary>The section <c>once</c> of <c>serf info</c>; empty if there is nothing to say.</summary>
+    public List<KeyValuePair<string, string>> Stats()
+    {
+        List<ByteString> missing = _voting?.Store is { Set: null } or { HasEarlierVoters: true }
+            ? _voting!.Legacy.Missing()
+            : [];
+        missing.Sort(static (left, right) => left.CompareTo(right));
+        return missing is [{ } first, ..]
+                ? [new("voters", $"not agreed, until {first} is upgraded, back or removed")]
+            : _voting?.Store is { Set: { } set } store
+                ? [new("epoch", $"{set.Epoch}"), new("keys", $"{store.Count}"), new("voters", $"{set}")]
+            : [];
+    }
+
+    /// <summary>A member has changed. This is first called for the node itself, at its start.</summary>
+    public void OnMemberChanged(SerfEventKind kind, ClusterMember member, Instant now)
+    {
+        (_runs.StartedAt, _savedAt) =
+            _runs.StartedAt == Instant.Never ? (now, now) : (_runs.StartedAt, _savedAt);
+        if (kind is SerfEventKind.MemberJoin or SerfEventKind.MemberReap)
+        {
+            _peers.Forget(member.Name);
+        }
+
+        bool wasLegacy = _voting?.Store.HasEarlierVoters == true;
+        _voting?.Legacy.Record(kind, member, now);
+        if (_voting is null || !Agrees)
+        {
+            return;
+        }
+
+        if (wasLegacy && !_voting.Store.HasEarlierVoters)
+        {
+            _voting.Gossip.OfferVotes(now);
+        }
+
+        _voting.Transfer.Wake(now);
+        _voting.Proposer.Wake();
+        _voting.Bootstrap.OnMemberChanged(now);
+        if (member.Name != Node.Name)
+        {
+            _voting.Reconfiguration.OnMemberChanged(now);
+            if (OncePeers.IsLive(member))
+            {
+                _voting.Gossip.RecordAlive(member.Name, now);
+            }
+        }
+    }
+
+    /// <summary>A node has announced that it leaves, or was forced to. It may not be a member.</summary>
+    public void OnLeave(ReadOnlySpan<byte> name, bool isMember, Instant now)
+    {
+        if (!isMember)
+        {
+            _voting?.Store.SetVoter(ByteString.Copy(name), isVoter: false);
+        }
+
+        if (Agrees)
+        {
+            _voting?.Bootstrap.OnMemberChanged(now);
+            _voting?.Reconfiguration.Wake(now);
+        }
+    }
+
+    /// <inheritdoc cref="VoterReconfiguration.HandOver"/>
+    public void HandOver(Action<Instant> onCompleted, Instant now)
+    {
+        if (_voting is null)
+        {
+            onCompleted(now);
+        }
+
+        _voting?.Reconfiguration.HandOver(onCompleted, now);
+    }
+
+    /// <returns>Null, or the reason why the call was refused. The client gets no result then.</returns>
+    public string? Begin(in OnceParameters parameters, OnceClient client, Instant now)
+    {
+        string? error = ErrorOf(parameters)
+            ?? (!Node.IsAlive ? "the agent is leaving"
+                : _voting!.Proposer.Count >= Limits.OnceCallCountMax ? "too many calls wait for votes"
+                : _voting.Legacy.IsInUse && _voting.Store.Voters.Count >= Limits.OnceVoterCountMax
+                    ? "there are too many voters"
+                : null);
+        if (error is null)
+        {
+            _voting!.Legacy.Advance(now);
+            if (Agrees)
+            {
+                _voting.Bootstrap.OnCall(parameters, now);
+            }
+
+            Winner proposal = new(Node.Random.NextUInt64() | 1, Vote.Shorten(Node.Name.Span));
+            _voting.Proposer.Begin(new PaxosProposal(proposal, parameters, client, now), now);
+        }
+
+        return error;
+    }
+
+    /// <inheritdoc cref="SerfNode.ReportOnceRun"/>
+    public string? Report(
+        in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere,
+        Instant now)
+    {
+        string? error = ErrorOf(parameters)
+            ?? (ticket.Instance is < 0 or > Limits.OnceInstanceCountMax ? "no such run" : null);
+        if (error is null && state == OnceRunState.Running)
+        {
+            _runs.Resume(parameters, ticket, isThere, now);
+        }
+        else if (error is null)
+        {
+            _runs.End(parameters, ticket, hasStarted: state != OnceRunState.Released, detail, now);
+        }
+
+        return error;
+    }
+
+    /// <inheritdoc cref="SerfNode.BeginVoterReset"/>
+    public void BeginReset(Action<string?, string> onCompleted, Instant now)
+    {
+        if (_voting is null || !Agrees)
+        {
+            onCompleted(_voting is null ? NoStore : "the agent cannot vote", "");
+            return;
+        }
+
+        _voting.Bootstrap.BeginReset(onCompleted, now);
+    }
+
+    /// <returns>False if the message cannot be decoded.</returns>
+    public bool HandleMessage(ReadOnlySpan<byte> body, Instant now)
+    {
+        // Only members get answers. Otherwise a forged request could direct them at a victim.
+        OnceMessage? message = OnceMessage.Read(body, out ReadOnlySpan<byte> name);
+        if (message is not null && Agrees && !Node.Name.Equals(name)
+            && _peers.Find(ByteString.Copy(name)) is { Release.AgreesOnVoters: true } from)
+        {
+            Dispatch(message, from, now);
+        }
+
+        return message is not null;
+    }
+
+    public void HandleVoteRequest(VoteRequest request)
+    {
+        if (_peers.Find(request.Node) is not { } from)
+        {
+            return;
+        }
+
+        _voting?.Acceptor.HandleVoteRequest(request, from);
+        if (_voting is null && !request.Wanted.IsFinal)
+        {
+            PaxosAcceptor.Respond(
+                Node, from, new VoteResponse(request.Wanted.Promised.Call, default, 0, Node.Name));
+        }
+    }
+
+    public void HandleVoteResponse(VoteResponse response)
+    {
+        if (_peers.Find(response.Node) is { } from)
+        {
+            _voting?.Acceptor.HandleVoteResponse(response, from);
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        if (_voting?.Store is { } store
+            && _savedAt + (store.Error is null ? _clockInterval : _retryInterval) <= now)
+        {
+            _savedAt = now;
+            if (store.Error is not null)
+            {
+                _voting.Gossip.TellVoters(now);
+                store.Save(() => Node.Later(_voting.Gossip.TellVoters));
+            }
+            else
+            {
+                store.Save();
+            }
+        }
+
+        foreach (NodePart part in _parts)
+        {
+            if (part.Deadline <= now)
+            {
+                part.Advance(now);
+            }
+        }
+    }
+
+    private string? ErrorOf(in OnceParameters parameters) => _voting is null ? NoStore
+        : !_peers.Find(Node.Name)!.Release.SharesWork
+            ? "the agent cannot vote: disable_eager_gossip is set, or its tags are too long"
+        : parameters.Key.Length is 0 or > Limits.OnceKeySizeMax ? $"a key has 1 to {Limits.OnceKeySizeMax} bytes"
+        : parameters.NameSize < 0 || parameters.NameSize > parameters.Key.Length ? "the name is not a part of the key"
+        : parameters.Timeout <= TimeSpan.Zero || parameters.Timeout.TotalSeconds > Limits.OnceWaitSecondsMax
+            ? "the timeout must be above 0 and at most 1h"
+        : parameters.Keep <= TimeSpan.Zero || parameters.Keep.TotalSeconds > Limits.OnceKeepSecondsMax
+            ? "a key is kept for more than 0 and at most 87600h"
+        : null;
+
+    private void OnVoterSetChanged(Instant now)
+    {
+        _voting!.Transfer.Wake(now);
+        _voting.Reconfiguration.OnVoterSetChanged(now);
+        _voting.Proposer.Wake();
+    }
+
+    private void Dispatch(OnceMessage message, ClusterMember from, Instant now)
+    {
+        switch (message)
+        {
+            case OnceRunUpdate update:
+                _runs.HandleUpdate(update, from, now);
+                _voting?.Proposer.Wake();
+                break;
+            case VoterStatus status when _voting is not null:
+                _voting.Gossip.HandleStatus(status, from, now);
+                _voting.Legacy.RecordVoter(from, isVoter: status.Id != 0);
+                _voting.Transfer.HandleStatus(status, from.Name, now);
+                _voting.Bootstrap.HandleStatus(hasStore: status.Id != 0, now);
+                _voting.Reconfiguration.Wake(now);
+                break;
+            case BallotRequest request when _voting is not null:
+                _voting.Acceptor.HandleBallot(request, from, now);
+                break;
+            case VotePull pull when _voting is not null:
+                _voting.Transfer.HandlePull(pull, from, now);
+                break;
+            case BallotResponse response:
+                _voting?.Proposer.HandleResponse(response, from.Name);
+                break;
+            case VotePullResponse piece:
+                _voting?.Transfer.HandleResponse(piece, from, now);
+                break;
+            case VoterStatus { Traits: VoterTraits traits } when (traits & VoterTraits.WantsReply) != 0:
+            case BallotRequest or VotePull:
+                _peers.Send(from.Name, new VoterStatus(Id: 0, 0, VoterTraits.None, null), now);
+                break;
+        }
+    }
+
+    private sealed record Voting(
+        VoteStore Store, LegacyVoters Legacy, VoterGossip Gossip, PaxosProposer Proposer, PaxosAcceptor Acceptor,
+        VoteTransfer Transfer, VoterBootstrap Bootstrap, VoterReconfiguration Reconfiguration);
+}

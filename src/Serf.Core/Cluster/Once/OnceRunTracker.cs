@@ -1,0 +1,211 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Follows the commands that calls of this node have won, and tells the voters and the members' histories
+/// about them (<c>docs/protocol/once.md#runs</c>).
+/// </summary>
+internal sealed class OnceRunTracker(NodeContext node, IMemberView members, VoteStore? store, OncePeers peers)
+    : NodePart(node)
+{
+    // A note is sent this often, because nobody confirms it.
+    private const int SendCount = 3;
+
+    /// <summary>The vote of a running command must not expire, and a lost client must be noticed.</summary>
+    public static readonly TimeSpan RenewInterval = TimeSpan.FromSeconds(30);
+
+    private static readonly TimeSpan _sendInterval = TimeSpan.FromMilliseconds(150);
+
+    // Clients whose commands have outlived an earlier agent report them within this time.
+    private static readonly TimeSpan _reconnectTime = TimeSpan.FromSeconds(2);
+
+    private readonly List<Run> _running = [];
+    private readonly List<(OnceRunUpdate Update, int SendCount, Instant At)> _notes = [];
+    private readonly RecentSet<ulong> _recorded = new(Limits.OnceResponseCountMax);
+    private readonly RecentSet<ulong> _asked = new(Limits.OnceResponseCountMax);
+
+    // The answers of other nodes about their commands.
+    private readonly Dictionary<ulong, (bool IsRunning, Instant At)> _responses = [];
+
+    public Instant StartedAt { get; set; } = Instant.Never;
+
+    /// <summary>Tells whether a call with this number is in progress on this node.</summary>
+    public Func<ulong, bool> IsCalling { get; set; } = static _ => false;
+
+    public override Instant Deadline => Instant.Min(DueAt, Earliest(_notes, static one => one.At));
+
+    /// <summary>A key as its callers have written it.</summary>
+    public static ByteString NameOf(ByteString key) =>
+        key.Span is [.., 0, _] ? ByteString.Copy(key.Span[..^2]) : key;
+
+    /// <summary>A call has ended. If it has won, its client now runs the command.</summary>
+    /// <returns>The result for the client.</returns>
+    public OnceResult Conclude(PaxosProposal call, OnceResult result, Instant now)
+    {
+        OnceTicket ticket = new(call.Proposal.Call, call.Instance);
+        if (result.Outcome == OnceOutcome.Won && call.Parameters.ReportsRun)
+        {
+            Resume(call.Parameters, ticket, call.Client.IsWaiting, now);
+            Announce(OnceRunState.Running, ticket.Call, call.Key, $"started on {Node.Name}", now);
+            return result with { Ticket = ticket };
+        }
+
+        // The call may be chosen although it has given up.
+        if (result.Outcome != OnceOutcome.Won && call.Set is not null
+            && (call.Wanted.Winner.Call == ticket.Call || result.Outcome == OnceOutcome.Busy))
+        {
+            string text =
+                result.Outcome == OnceOutcome.Busy ? $"skipped on {Node.Name}: {result.Detail}" : "";
+            Announce(OnceRunState.Released, ticket.Call, call.Key, text, now);
+        }
+
+        return result;
+    }
+
+    /// <summary>A client's command is running, as long as the client is there.</summary>
+    public void Resume(OnceParameters parameters, OnceTicket ticket, Func<bool> isThere, Instant now)
+    {
+        _running.RemoveAll(run => run.Ticket == ticket);
+        if (_running.Count < Limits.OnceResponseCountMax)
+        {
+            _running.Add(new Run(parameters, ticket, isThere));
+            DueAt = Instant.Min(DueAt, now + RenewInterval);
+        }
+    }
+
+    /// <summary>A client's command has ended, or could not start.</summary>
+    /// <param name="detail">The exit status, or the reason.</param>
+    public void End(OnceParameters parameters, OnceTicket ticket, bool hasStarted, string detail, Instant now)
+    {
+        _running.RemoveAll(run => run.Ticket == ticket);
+        Announce(
+            hasStarted ? OnceRunState.Ended : OnceRunState.Released,
+            ticket.Call,
+            parameters.KeyOf(ticket.Instance),
+            $"{(hasStarted ? "ended" : "could not start")} on {Node.Name}: {detail}",
+            now);
+    }
+
+    /// <param name="since">Earlier answers that it is running do not count.</param>
+    /// <param name="asks">Asks the run's node if the answer is not known.</param>
+    /// <returns>Null if that is not known yet. A run on a member that is down counts as ended.</returns>
+    public bool? IsRunning(OpenRun run, Instant since, bool asks, Instant now)
+    {
+        ClusterMember? member = members.Find(run.Winner.Node.Span);
+        if (_responses.TryGetValue(run.Winner.Call, out (bool IsRunning, Instant At) response)
+            && (!response.IsRunning || response.At >= since))
+        {
+            return response.IsRunning;
+        }
+
+        if (!OncePeers.IsLive(member))
+        {
+            // A node that has just started may not know the member yet.
+            return member is null && now < StartedAt + _reconnectTime ? null : false;
+        }
+
+        if (_asked.Add(run.Winner.Call ^ (ulong)since.Nanoseconds) || asks)
+        {
+            peers.Send(member!.Name, new OnceRunUpdate(OnceRunState.Request, run.Winner.Call, run.Key, default), now);
+        }
+
+        return null;
+    }
+
+    public void HandleUpdate(OnceRunUpdate update, ClusterMember from, Instant now)
+    {
+        if (update.State == OnceRunState.Request)
+        {
+            Respond(update, from, now);
+            return;
+        }
+
+        if (_responses.Count >= Limits.OnceResponseCountMax)
+        {
+            _responses.Clear();
+        }
+
+        // A note about the start may arrive after the one about the end.
+        _responses[update.Call] = (update.State == OnceRunState.Running && !HasEnded(update.Call), now);
+        if (update.State != OnceRunState.Running)
+        {
+            store?.RecordWinner(
+                update.Key, update.Call, update.State == OnceRunState.Ended ? WinnerState.Ended : WinnerState.Released);
+        }
+
+        if (!update.Text.IsEmpty && _recorded.Add(update.Call + (ulong)update.State))
+        {
+            Node.Effects.Audit(
+                new HistoryEntry(
+                    Node.Effects.WallTime, HistoryEntry.Once, $"{NameOf(update.Key)}", Detail: $"{update.Text}"));
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        foreach ((OnceRunUpdate Update, int SendCount, Instant At) due in _notes.FindAll(one => one.At <= now))
+        {
+            _notes.Remove(due);
+            _notes.AddRange(
+                due.SendCount + 1 < SendCount ? [(due.Update, due.SendCount + 1, now + _sendInterval)] : []);
+            ReceiversOf(due.Update).ForEach(name => peers.Send(name, due.Update, now));
+        }
+
+        if (DueAt <= now)
+        {
+            _running.RemoveAll(static run => !run.IsThere());
+            _running.ForEach(run => Renew(run, now));
+            DueAt = _running.Count == 0 ? Instant.Never : now + RenewInterval;
+        }
+    }
+
+    // The voters are told as well, so that they stop naming a run whose client has died.
+    private void Respond(OnceRunUpdate request, ClusterMember requester, Instant now)
+    {
+        if (IsCalling(request.Call)
+            || _running.Exists(run => run.Ticket.Call == request.Call && run.IsThere()))
+        {
+            peers.Send(requester.Name, request with { State = OnceRunState.Running }, now);
+        }
+        else if (now >= StartedAt + _reconnectTime || HasEnded(request.Call))
+        {
+            OnceRunUpdate ended = request with { State = OnceRunState.Ended };
+            peers.Send(requester.Name, ended, now);
+            ReceiversOf(ended).ForEach(name => peers.Send(name, ended, now));
+        }
+    }
+
+    private bool HasEnded(ulong call) =>
+        _responses.TryGetValue(call, out (bool IsRunning, Instant At) response) && !response.IsRunning;
+
+    private void Announce(OnceRunState state, ulong call, ByteString key, string text, Instant now) =>
+        _notes.Add((new OnceRunUpdate(state, call, key, OnceRunUpdate.Shorten(ByteText.ToBytes(text))), 0, now));
+
+    // In a large cluster, a call must cost no more than in a small one.
+    private List<ByteString> ReceiversOf(OnceRunUpdate update)
+    {
+        List<ByteString> names = !update.Text.IsEmpty && members.Count <= Limits.OnceHistoryMemberCountMax
+            ? members.FindOthers(OncePeers.IsLive).ConvertAll(static member => member.Name)
+            : [.. Array.ConvertAll(store?.Set?.Voters ?? [], static voter => voter.Name)];
+        names.Remove(Node.Name);
+        return [Node.Name, .. names];
+    }
+
+    private void Renew(Run run, Instant now)
+    {
+        if (store?.Set is { } set && run.Parameters.NameSize > 0)
+        {
+            Vote final =
+                new(Ballot.Final, Ballot.Final, new Winner(run.Ticket.Call, Vote.Shorten(Node.Name.Span)));
+            int keep = run.Parameters.KeepSeconds;
+            BallotRequest request =
+                new(0, set.Stamp, keep, run.Parameters.NameSize, run.Parameters.KeyOf(run.Ticket.Instance), final);
+            Array.ForEach(set.Voters, voter => peers.Send(voter.Name, request, now));
+        }
+    }
+
+    private sealed record Run(OnceParameters Parameters, OnceTicket Ticket, Func<bool> IsThere);
+}

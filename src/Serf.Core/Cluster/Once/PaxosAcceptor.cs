@@ -1,0 +1,117 @@
+using System;
+using Serf.Primitives;
+using Serf.Wire;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Answers the requests of calls with this node's votes (<c>docs/protocol/once.md#calls</c>).
+/// </summary>
+internal sealed class PaxosAcceptor(
+    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy,
+    PaxosProposer proposer)
+{
+    public void HandleBallot(BallotRequest request, ClusterMember from, Instant now)
+    {
+        // A final winner holds in all sets of its lineage.
+        bool isFinal = request.Wanted.IsFinal && !request.Key.IsEmpty;
+        bool isCurrent = request.Stamp == store.Set?.Stamp && gossip.Votes;
+        if (request.Stamp != store.Set?.Stamp || !store.Set.Has(gossip.Self))
+        {
+            peers.Send(from.Name, gossip.Status(now, wantsReply: request.Stamp != store.Set?.Stamp), now);
+        }
+
+        if (!isCurrent && !(isFinal && request.Stamp.Lineage == store.Set?.Lineage))
+        {
+            return;
+        }
+
+        VoteRequest wanted = new(request.Key, request.Wanted, request.KeepSeconds, from.Name);
+        if (!store.Cast(wanted, Respond, Math.Min(request.NameSize, request.Key.Length)))
+        {
+            Respond(default);
+        }
+
+        if (isFinal)
+        {
+            proposer.OnFinalWinner(request.Key);
+        }
+
+        void Respond(Vote vote)
+        {
+            if (request.Token != 0 && isCurrent)
+            {
+                BallotResponse response = new(
+                    request.Token,
+                    store.Find(request.Key).Winner == vote.Winner
+                        ? store.StateOf(request.Key)
+                        : WinnerState.Open,
+                    vote,
+                    store.OpenRunsBeside(request.Key, request.NameSize));
+                node.Later(at => peers.Send(from.Name, response, at));
+            }
+        }
+    }
+
+    /// <summary>Takes a request for the vote of all members (<see cref="LegacyVoters"/>).</summary>
+    public void HandleVoteRequest(VoteRequest request, ClusterMember from)
+    {
+        store.IsInherited |= store.Set is null;
+        legacy.RecordVoter(from, isVoter: true);
+        store.Cast(request, vote => Respond(request, from, vote, store.Voters.Count + 1));
+        if (request.Wanted.IsFinal)
+        {
+            proposer.OnFinalWinner(request.Key);
+        }
+    }
+
+    /// <summary>Answers such a request.</summary>
+    public static void Respond(NodeContext node, ClusterMember to, VoteResponse response)
+    {
+        using ByteBuffer message = new();
+        message.WriteByte((byte)SerfMessageType.VoteResponse);
+        response.Write(message);
+        node.Swim.SendUserMessage(to.Address, message.Written, checksum: true);
+    }
+
+    /// <summary>Counts the answer to such a request.</summary>
+    public void HandleVoteResponse(VoteResponse response, ClusterMember from)
+    {
+        if (proposer.Find(response.Call) is not { Set: null } call)
+        {
+            return;
+        }
+
+        legacy.RecordVoter(from, isVoter: response.Vote != default);
+        (call.RememberedCount, call.HasUpdates) = (Math.Max(call.RememberedCount, response.VoterCount), true);
+        if (response.Vote == default)
+        {
+            call.Abstainers.Add(from.Name);
+        }
+        else
+        {
+            proposer.HandleResponse(new BallotResponse(response.Call, WinnerState.Open, response.Vote, []), from.Name);
+        }
+    }
+
+    private void Respond(VoteRequest request, ClusterMember to, Vote vote, int voterCount)
+    {
+        VoteResponse response = new(request.Wanted.Promised.Call, vote, voterCount, node.Name);
+        if (request.Wanted.IsFinal)
+        {
+            return;
+        }
+
+        node.Later(_ =>
+        {
+            if (to.Name == node.Name)
+            {
+                HandleVoteResponse(response, to);
+            }
+            else
+            {
+                Respond(node, to, response);
+            }
+        });
+    }
+}

@@ -1,0 +1,356 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Lets a majority of the voters choose one winner for each key, and for each change of the voters
+/// (<c>docs/protocol/once.md#calls</c>).
+/// </summary>
+internal sealed class PaxosProposer(
+    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy, OnceRunTracker runs)
+    : NodePart(node)
+{
+    private const int ShownNameCountMax = 8;
+
+    // After this time without a majority, the call's voters may have been replaced.
+    private static readonly TimeSpan _doubtTime = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _changeTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly List<PaxosProposal> _calls = [];
+
+    public int Count => _calls.Count;
+
+    public override Instant Deadline => Earliest(_calls, static call => call.Deadline);
+
+    /// <summary>A call with this number is in progress, and may still win.</summary>
+    public bool Has(ulong call) => _calls.Exists(one => one.Proposal.Call == call);
+
+    public void Begin(PaxosProposal call, Instant now)
+    {
+        _calls.Add(call);
+        call.Restart(SetFor(call), NewToken(), now);
+    }
+
+    /// <summary>Proposes to add or remove a voter. The voters may choose another node's proposal.</summary>
+    /// <param name="onCompleted">Runs when the set has changed, or after a timeout.</param>
+    public void Propose(Voter change, Action<Instant> onCompleted, Instant now)
+    {
+        VoterSet set = store.Set!;
+
+        // This vote is dropped with its set, and must not expire before.
+        OnceParameters parameters = new(default, 0, TimeSpan.FromSeconds(Limits.OnceKeepSecondsMax), _changeTimeout);
+        OnceClient client = new(() => store.Set == set, _ => Node.Later(onCompleted));
+        Begin(new PaxosProposal(new Winner(change.Id, change.Name), parameters, client, now) { Decided = Apply }, now);
+
+        void Apply(Winner winner, Instant at)
+        {
+            VoterSet next = set.Next(new Voter(winner.Node, winner.Call));
+            if (next.Voters.Length is > 0 and <= Limits.VoterCountMax && next.Supersedes(store.Set))
+            {
+                Node.Log.Write(LogLevel.Info, $"serf: Once: the voters change from {set} to {next}");
+                gossip.Adopt(next, isAnnounced: true, at);
+            }
+        }
+    }
+
+    /// <summary>The set or this node's part in it has changed, or a run has ended.</summary>
+    public void Wake() => _calls.ForEach(static call => call.HasUpdates = true);
+
+    /// <summary>A call has learned the final winner of a key.</summary>
+    public void OnFinalWinner(ByteString key) => _calls.ForEach(call => call.HasUpdates |= call.Key == key);
+
+    public PaxosProposal? Find(ulong token) => _calls.Find(call => call.Token == token);
+
+    public void HandleResponse(BallotResponse response, ByteString from)
+    {
+        // An earlier answer may arrive later.
+        if (Find(response.Token) is { } call && call.Set?.Has(from) != false
+            && call.Responses.GetValueOrDefault(from)?.Vote.Accepted.IsAbove(response.Vote.Accepted) != true)
+        {
+            (call.Responses[from], call.HasUpdates) = (response, true);
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        foreach (PaxosProposal call in _calls.FindAll(call => call.Deadline <= now))
+        {
+            call.HasUpdates = false;
+            if (!call.Client.IsWaiting())
+            {
+                End(call, new OnceResult(OnceOutcome.NoMajority, ""), now);
+                continue;
+            }
+
+            if (call.Set?.Stamp != SetFor(call)?.Stamp)
+            {
+                call.Restart(SetFor(call), NewToken(), now);
+            }
+
+            // After a long pause of this process the votes may have expired, so the end of the call comes
+            // first.
+            if (now >= call.End)
+            {
+                End(call, new OnceResult(OnceOutcome.NoMajority, Explain(call)), now);
+            }
+            else if (!(call.Wanted.IsFinal ? TryStart(call, now) : TryDecide(call, now)) && call.AskAt <= now)
+            {
+                call.Postpone(now);
+                Ask(call, call.Wanted, call.Token, now);
+            }
+        }
+    }
+
+    private ulong NewToken() => Node.Random.NextUInt64() | 1;
+
+    // Earlier releases take no part in a change of the set, in later instances, or in the end of a call.
+    private VoterSet? SetFor(PaxosProposal call) =>
+        legacy.IsInUse && call is { Decided: null, Instance: 0, Wanted.IsFinal: false } ? null : store.Set;
+
+    private int VoterCountOf(PaxosProposal call) => call.Set?.Voters.Length ?? legacy.VoterCountOf(call);
+
+    // A set that has always been this small may belong to a part of the cluster that has not met the rest.
+    // Without -of, the join addresses tell how large the cluster is meant to be.
+    private bool IsTooSmall(PaxosProposal call)
+    {
+        bool isTold = call.Parameters.VoterCountMin > 0 || call.Decided is not null;
+        int needed = VoterSet.MajorityOf(isTold ? call.Parameters.VoterCountMin : Node.Options.JoinAddressCount);
+        return call.Set?.PeakCount < Math.Min(needed, Limits.VoterCountMax)
+            && (isTold || peers.MemberCount < needed);
+    }
+
+    private bool HasMajority(PaxosProposal call, Predicate<BallotResponse> counts)
+    {
+        HashSet<ByteString>? voters = call.Set is null ? legacy.Others() : null;
+        int count = 0;
+        foreach ((ByteString name, BallotResponse response) in call.Responses)
+        {
+            count += counts(response) && (voters?.Contains(name) != false || name == Node.Name) ? 1 : 0;
+        }
+
+        return count >= VoterSet.MajorityOf(VoterCountOf(call));
+    }
+
+    /// <summary>Counts the answers, and advances the call to its next step.</summary>
+    /// <returns>Whether the call has ended.</returns>
+    private bool TryDecide(PaxosProposal call, Instant now)
+    {
+        (Vote latest, Ballot rival) =
+            (store.Find(call.Key) is { IsFinal: true } known ? known : default, default);
+        bool isReleased = store.StateOf(call.Key) == WinnerState.Released;
+        foreach ((_, WinnerState state, Vote vote, _) in call.Responses.Values)
+        {
+            latest = vote.Accepted.IsAbove(latest.Accepted) ? vote : latest;
+            rival = vote.Promised.IsAbove(rival) ? vote.Promised : rival;
+            isReleased |= state == WinnerState.Released;
+        }
+
+        Ballot own = call.Wanted.Promised;
+        bool hasMajority = HasMajority(call, response => call.IsGranted(response.Vote));
+        if (latest.IsFinal || (hasMajority && call.Wanted.Accepted == own))
+        {
+            return Conclude(call, (latest.IsFinal ? latest : call.Wanted).Winner, isReleased, now);
+        }
+
+        // A call that would be busy does not take the key.
+        bool? isBusy = call.AvoidsOverlap && latest.Accepted == default && HasMajority(call, static _ => true)
+            ? IsBusy(call, now)
+            : false;
+        if (isBusy != false)
+        {
+            return isBusy == true;
+        }
+
+        if (hasMajority && (call.Set is not null || legacy.HasHeardEnough(call, now)))
+        {
+            // A winner that any voter has accepted may have started already.
+            call.Want(new Vote(own, own, latest.Accepted == default ? call.Proposal : latest.Winner), now);
+        }
+        else if (rival.IsAbove(own) && call.OutbidAt == Instant.Never)
+        {
+            TimeSpan timeout = call.Parameters.Key.IsEmpty ? PaxosProposal.Timeout / 10 : PaxosProposal.Timeout;
+            call.OutbidAt = now + timeout + Node.Random.NextDelay(timeout);
+        }
+        else if (rival.IsAbove(own) && call.OutbidAt <= now && HasMajority(call, static _ => true))
+        {
+            call.Want(call.PromiseAfter(rival), now);
+        }
+
+        return false;
+    }
+
+    private bool Conclude(PaxosProposal call, Winner winner, bool isReleased, Instant now)
+    {
+        Vote final = new(Ballot.Final, Ballot.Final, winner);
+        bool hasWon = winner.Call == call.Proposal.Call;
+        if (hasWon && call.AvoidsOverlap)
+        {
+            call.Want(final, now);
+            call.Restart(call.Set, NewToken(), now);
+            return false;
+        }
+
+        // A change of the voters is announced as the new set.
+        if (!call.Parameters.Key.IsEmpty)
+        {
+            Ask(call, final, token: 0, now);
+        }
+
+        if (isReleased && !hasWon && call is { Set: not null, Instance: Limits.OnceInstanceCountMax })
+        {
+            string detail = $"its command has failed to start {call.Instance + 1} times; use another key";
+            End(call, new OnceResult(OnceOutcome.NoMajority, detail), now);
+            return true;
+        }
+
+        if (isReleased && !hasWon && call is { Set: not null, Decided: null })
+        {
+            call.Instance++;
+            call.Want(default, now);
+            call.Restart(call.Set, NewToken(), now);
+            return false;
+        }
+
+        call.Decided?.Invoke(winner, now);
+        End(call, new OnceResult(hasWon ? OnceOutcome.Won : OnceOutcome.Taken, $"{winner.Node}"), now);
+        return true;
+    }
+
+    // The call has won. Once a majority knows that, it has also named the winners of the other periods.
+    private bool TryStart(PaxosProposal call, Instant now)
+    {
+        bool? isBusy = HasMajority(call, static response => response.Vote.IsFinal) ? IsBusy(call, now) : null;
+        if (isBusy == false)
+        {
+            End(call, new OnceResult(OnceOutcome.Won, $"{call.Proposal.Node}"), now);
+        }
+
+        return isBusy is not null;
+    }
+
+    /// <summary>Ends the call if the command of another period is running.</summary>
+    /// <returns>Null while the node of such a command has not answered.</returns>
+    private bool? IsBusy(PaxosProposal call, Instant now)
+    {
+        bool isKnown = true;
+        foreach (OpenRun other in OpenRunsOf(call))
+        {
+            bool? isRunning = runs.IsRunning(other, call.Start, asks: call.AskAt <= now, now);
+            isKnown &= isRunning is not null;
+            if (isRunning == true)
+            {
+                string detail = $"{OnceRunTracker.NameOf(other.Key)} is still running on {other.Winner.Node}";
+                End(call, new OnceResult(OnceOutcome.Busy, detail), now);
+                return true;
+            }
+        }
+
+        return isKnown ? false : null;
+    }
+
+    private static List<OpenRun> OpenRunsOf(PaxosProposal call)
+    {
+        List<OpenRun> all = [];
+        foreach (Voter voter in call.Set!.Voters)
+        {
+            List<OpenRun> named = call.Responses.GetValueOrDefault(voter.Name)?.OpenRuns ?? [];
+            all.AddRange(named.FindAll(run => !all.Contains(run)));
+        }
+
+        return all;
+    }
+
+    private void Ask(PaxosProposal call, in Vote wanted, ulong token, Instant now)
+    {
+        if (call.Set is { } set && !IsTooSmall(call))
+        {
+            BallotRequest request =
+                new(token, set.Stamp, call.Parameters.KeepSeconds, call.Parameters.NameSize, call.Key, wanted);
+            Array.ForEach(set.Voters, voter => peers.Send(voter.Name, request, now));
+        }
+        else if (call.Set is null && legacy.IsInUse)
+        {
+            legacy.AskAll(call, wanted);
+        }
+
+        if (token != 0 && now >= call.Start + _doubtTime && !HasMajority(call, static _ => true))
+        {
+            gossip.Sample(now);
+        }
+    }
+
+    private string Explain(PaxosProposal call)
+    {
+        string error = store.Error is null ? "" : "; this agent cannot store its vote: " + store.Error;
+        if (call.Set is null && !legacy.IsInUse)
+        {
+            return "the members have not agreed on voters yet" + (legacy.Missing() is { Count: > 0 } missing
+                ? $"; they wait for {Names(missing)}. If they are gone for good, use 'serf force-leave'"
+                : peers.Live.Count == 0 ? "; this node has not met its cluster. If there is none, use -of=1"
+                : "; a member does not answer, or waits for one that is down") + error;
+        }
+
+        if (IsTooSmall(call) && call.Parameters.VoterCountMin == 0)
+        {
+            return $"this node has {Node.Options.JoinAddressCount} addresses to join, but knows only "
+                + $"{peers.MemberCount} members. If there are no others, use -of={call.Set!.PeakCount}";
+        }
+
+        if (IsTooSmall(call))
+        {
+            return $"-of is {call.Parameters.VoterCountMin}, but the most voters that this cluster has had is "
+                + call.Set!.PeakCount;
+        }
+
+        List<ByteString> silent = call.Set is null
+            ? [Node.Name, .. legacy.Others()]
+            : [.. Array.ConvertAll(call.Set.Voters, static voter => voter.Name)];
+        int count = silent.RemoveAll(call.Responses.ContainsKey);
+        int voterCount = VoterCountOf(call);
+        string progress = count < VoterSet.MajorityOf(voterCount) ? ""
+            : !HasMajority(call, static response => response.Vote != default)
+                ? ", but keep too many keys like this one already: use a shorter -keep"
+            : call.AvoidsOverlap && OpenRunsOf(call).Count > 0
+                ? ", but the node of an earlier period does not say whether its command has ended"
+            : ", but have not agreed in time";
+        return $"{count} of {voterCount} voters have answered{progress}"
+            + (silent.Count > 0 ? "; no answer from " + Names(silent) : "")
+            + (call.Set is null ? legacy.Explain(call) : "") + error
+            + (call.Set is not null && progress.Length == 0
+                && silent.Exists(name => name != Node.Name || error.Length == 0)
+                ? ". If they are gone for good, run 'serf once -reset-voters'. A command that only they have "
+                    + "voted for can then run again"
+                : "");
+    }
+
+    private static string Names(List<ByteString> names)
+    {
+        names.Sort(static (left, right) => left.CompareTo(right));
+        return string.Join(
+            ", ", names[..Math.Min(names.Count, ShownNameCountMax)].ConvertAll(static name => $"{name}"))
+            + (names.Count > ShownNameCountMax ? " and others" : "");
+    }
+
+    private void End(PaxosProposal call, OnceResult result, Instant now)
+    {
+        _calls.Remove(call);
+        if (call.Decided is null)
+        {
+            result = runs.Conclude(call, result, now);
+            bool isDecided = result.Outcome != OnceOutcome.NoMajority;
+            string words =
+                result.Outcome == OnceOutcome.Busy ? "skipped:" : isDecided ? "taken by" : "no majority:";
+            if (!call.Client.IsWaiting())
+            {
+                return;
+            }
+
+            LogLevel level = isDecided ? LogLevel.Info : LogLevel.Warn;
+            Node.Log.Write(level, $"serf: Once: {call.Parameters.Key}: {words} {result.Detail}");
+        }
+
+        Node.Later(_ => call.Client.OnCompleted(result));
+    }
+}

@@ -1,0 +1,359 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// The durable state of a Paxos acceptor: its identity, the set of voters, and its votes
+/// (<c>docs/protocol/once.md#file-of-votes</c>). The empty key stands for the next change of the set.
+/// </summary>
+public sealed class VoteStore
+{
+    private const byte Version = 1;
+    private const byte HeadKind = 1;
+    private const byte VoteKind = 2;
+    private const byte VoterKind = 3;
+    private const byte NoVoterKind = 4;
+    private const byte ClockKind = 5;
+    private const byte StandingKind = 6;
+    private const byte EarlierVoterKind = 7;
+
+    // Another voter's time limit is rounded. A smaller difference is not worth a write.
+    private const int RoundingSeconds = 2;
+
+    private readonly VoteTable _votes = new();
+    private readonly HashSet<ByteString> _voters = new(ByteString.Comparer);
+    private readonly HashSet<ByteString> _earlierVoters = new(ByteString.Comparer);
+    private readonly VoteJournal _journal;
+    private readonly Func<long> _wallTime;
+    private readonly Func<long> _steadyTime;
+    private readonly long _clockOffset;
+    private long _savedClock;
+    private long _purgedAt;
+
+    /// <param name="content">The file; empty if there is none.</param>
+    /// <param name="wallTime">Returns the milliseconds since 1970.</param>
+    /// <param name="steadyTime">Returns the milliseconds of a monotonic clock.</param>
+    /// <exception cref="SerfException">A later version has written the file.</exception>
+    public VoteStore(
+        ReadOnlySpan<byte> content, VoteWrite write, Func<long> wallTime, Func<long> steadyTime, ILog log)
+    {
+        (_wallTime, _steadyTime, _journal) = (wallTime, steadyTime, new VoteJournal(write, WriteAll));
+        int damagedSize = 0;
+        for (int size = content.Length; StoreSalvage.TryFind(ref content, out StoreRecord record);)
+        {
+            damagedSize += size - content.Length - record.Whole.Length;
+            size = content.Length;
+            Load(record);
+        }
+
+        _clockOffset = _savedClock - (steadyTime() / 1000);
+        IsInherited |= Id == 0 && _votes.Count + _voters.Count > 0;
+        if (damagedSize > 0)
+        {
+            // A voter that may have forgotten a promise must not vote again under its old identity.
+            (Id, ReadyEpoch) = (0, 0);
+            log.Write(LogLevel.Err, $"serf: Event store: {damagedSize} bytes of the votes file are damaged");
+        }
+    }
+
+    /// <inheritdoc cref="Voter.Id"/>
+    public ulong Id { get; set; }
+
+    /// <summary>The latest set that this node knows; null for none. It votes in no earlier one.</summary>
+    public VoterSet? Set { get; private set; }
+
+    /// <summary>The last epoch of the set's lineage for which this node has fetched the votes.</summary>
+    public ulong ReadyEpoch { get; private set; }
+
+    /// <summary>This node has been in a cluster with a release that has no agreed set.</summary>
+    public bool IsInherited { get; set; }
+
+    /// <summary>The other nodes that count as voters while there is no agreed set, in any order.</summary>
+    public IReadOnlySet<ByteString> Voters => _voters;
+
+    /// <summary>Some of the <see cref="Voters"/> have a release that knows no agreed set.</summary>
+    public bool HasEarlierVoters => _earlierVoters.Count > 0;
+
+    /// <summary>Why the last write has failed; null if it has not.</summary>
+    public string? Error => _journal.Error;
+
+    /// <inheritdoc cref="VoteJournal.IsUntested"/>
+    public bool IsUntested => _journal.IsUntested;
+
+    public int Count => _votes.Count;
+
+    // Seconds for which this store's agents have run. A wall clock may jump, and would free all keys.
+    private long Now => _clockOffset + (_steadyTime() / 1000);
+
+    public Vote Find(ByteString key) => _votes.Find(key, Now).Vote;
+
+    public WinnerState StateOf(ByteString key) => _votes.Find(key, Now).State;
+
+    /// <inheritdoc cref="VoteTable.OpenRunsBeside"/>
+    public List<OpenRun> OpenRunsBeside(ByteString key, int nameSize) =>
+        _votes.OpenRunsBeside(key, nameSize, Now);
+
+    /// <param name="isEarlier">See <see cref="HasEarlierVoters"/>.</param>
+    public void SetVoter(ByteString name, bool isVoter, bool isEarlier = false)
+    {
+        bool isNew =
+            isVoter ? _voters.Count < Limits.OnceVoterCountMax && _voters.Add(name) : _voters.Remove(name);
+        isNew |=
+            isEarlier && _voters.Contains(name) ? _earlierVoters.Add(name) : _earlierVoters.Remove(name);
+        if (isNew)
+        {
+            WriteVoter(name, _journal.Unwritten);
+            _journal.Flush();
+        }
+    }
+
+    /// <summary>Grants the request unless a higher ballot has come before.</summary>
+    /// <param name="stored">Called with the vote once it is on disk. Not called if the write fails.</param>
+    /// <param name="nameSize">See <see cref="KeptVote.NameSize"/>.</param>
+    /// <returns>False if there is no room for the key. No vote is ever dropped before it expires.</returns>
+    public bool Cast(in VoteRequest request, Action<Vote> stored, int nameSize = 0)
+    {
+        if (!_votes.HasRoomFor(request.Key, nameSize) && _purgedAt != Now)
+        {
+            _votes.Purge(_purgedAt = Now);
+        }
+
+        if (!_votes.HasRoomFor(request.Key, nameSize) || _journal.IsOverloaded)
+        {
+            return _journal.IsOverloaded;
+        }
+
+        (KeptVote old, Vote wanted) = (_votes.Find(request.Key, Now), request.Wanted);
+        bool isGranted = !old.Vote.IsFinal && !old.Vote.Promised.IsAbove(wanted.Promised);
+        KeptVote kept =
+            old.Merge(new KeptVote(isGranted ? wanted : default, Now + request.KeepSeconds, nameSize));
+        Keep(request.Key, old, kept);
+
+        // An unchanged vote waits as well, because its write may still be in progress.
+        _journal.Flush(() => stored(kept.Vote));
+        return true;
+    }
+
+    /// <summary>Notes what has become of a call, if it is the key's winner here.</summary>
+    public void RecordWinner(ByteString key, ulong call, WinnerState state)
+    {
+        KeptVote old = _votes.Find(key, Now);
+        if (old.Vote.Accepted != default && old.Vote.Winner.Call == call && state > old.State)
+        {
+            Keep(key, old, old with { State = state });
+            _journal.Flush();
+        }
+    }
+
+    /// <summary>Learns of a later set. From now on, this node gives no vote in the previous one.</summary>
+    /// <param name="freshId">Taken in another lineage, because the node may return to this one.</param>
+    public void Adopt(VoterSet set, ulong freshId)
+    {
+        _votes.Remove(default);
+        bool isOtherLineage = Set is not null && Set.Lineage != set.Lineage;
+        List<KeyValuePair<ByteString, KeptVote>> foreign = isOtherLineage ? [.. _votes.All] : [];
+        foreach ((ByteString key, KeptVote kept) in foreign)
+        {
+            // The other voters have not decided this key with these ballots. It is taken, and no call has
+            // won.
+            if (kept.Vote.Accepted != default && kept.State != WinnerState.Released)
+            {
+                Vote taken = new(Ballot.Final, Ballot.Final, kept.Vote.Winner with { Call = 0 });
+                Keep(key, kept, kept with { Vote = taken, State = WinnerState.Ended });
+            }
+        }
+
+        Id = isOtherLineage && !Array.Exists(set.Voters, voter => voter.Id == Id) ? freshId : Id;
+        (Set, ReadyEpoch) = (set, isOtherLineage ? 0 : ReadyEpoch);
+        WriteStanding(_journal.Unwritten);
+        _journal.Flush();
+    }
+
+    /// <summary>This node has the votes that it needs for the current set.</summary>
+    public void RecordReady()
+    {
+        ReadyEpoch = Set!.Epoch;
+        WriteStanding(_journal.Unwritten);
+        _journal.Flush();
+    }
+
+    /// <summary>Copies votes for another voter, in the order of their keys.</summary>
+    /// <param name="after">Only later keys are wanted.</param>
+    /// <returns>The last key that has fitted; empty if all have.</returns>
+    public ByteString Export(ByteString after, ByteBuffer output)
+    {
+        List<KeyValuePair<ByteString, KeptVote>> votes = [.. _votes.All];
+        votes.RemoveAll(one => one.Key <= after || one.Value.Until < Now);
+        votes.Sort(static (left, right) => left.Key.CompareTo(right.Key));
+        foreach ((ByteString key, KeptVote kept) in votes)
+        {
+            Varint.WriteText(key.Span, output);
+            kept.Vote.Write(output);
+            WriteDetails(kept with { Until = kept.Until - Now + 1 }, output);
+            if (output.Length >= Limits.VotePieceSize)
+            {
+                return key;
+            }
+        }
+
+        return default;
+    }
+
+    /// <summary>Merges what another node's <see cref="Export"/> has written.</summary>
+    /// <param name="wantsOpen">Takes the votes that are not final too. They must be of this lineage.</param>
+    public void Import(ReadOnlySpan<byte> source, bool wantsOpen)
+    {
+        for (VarintReader parts = new(source); !parts.Rest.IsEmpty;)
+        {
+            ByteString key = ByteString.Copy(parts.Text());
+            KeptVote other = ReadDetails(Vote.Read(ref parts), ref parts);
+            KeptVote old = _votes.Find(key, Now);
+            long until = Now + Math.Min(other.Until, Limits.OnceKeepSecondsMax);
+            if (!parts.IsDamaged && key.Length is > 0 and <= Limits.OnceInstanceKeySizeMax
+                && (wantsOpen || other.Vote.IsFinal) && _votes.Count < Limits.OnceImportedKeyCountMax)
+            {
+                until = until <= old.Until + RoundingSeconds ? old.Until : until;
+                Keep(key, old, old.Merge(other with { Until = until }));
+            }
+        }
+
+        _journal.Flush();
+    }
+
+    /// <summary>Writes the clock and whatever a failed write has left out.</summary>
+    /// <param name="stored">Runs when all is on disk. Does not run if the write fails.</param>
+    public void Save(Action? stored = null)
+    {
+        WriteClock(_journal.Unwritten);
+        _journal.Flush(stored ?? (static () => { }));
+    }
+
+    private static void WriteRecord(byte kind, ReadOnlySpan<byte> body, ByteBuffer output)
+    {
+        int start = StoreRecord.Begin(kind, output);
+        output.Write(body);
+        StoreRecord.End(start, output);
+    }
+
+    private static void WriteDetails(KeptVote kept, ByteBuffer output)
+    {
+        Varint.Write((ulong)kept.Until, output);
+        Varint.Write((ulong)kept.NameSize, output);
+        Varint.Write((ulong)kept.State, output);
+    }
+
+    private static KeptVote ReadDetails(Vote vote, ref VarintReader parts) => new(
+        vote,
+        (long)parts.Number(long.MaxValue / 2),
+        (int)parts.Number(Limits.OnceKeySizeMax),
+        (WinnerState)parts.Number((ulong)WinnerState.Released));
+
+    private void Keep(ByteString key, KeptVote old, KeptVote kept)
+    {
+        if (kept != old)
+        {
+            _votes.Set(key, kept);
+            WriteClock(_journal.Unwritten);
+            WriteVote(key, kept, _journal.Unwritten);
+        }
+    }
+
+    private void WriteClock(ByteBuffer output, bool isForced = false)
+    {
+        if (isForced || _savedClock != Now)
+        {
+            int start = StoreRecord.Begin(ClockKind, output);
+            Varint.Write((ulong)(_savedClock = Now), output);
+            StoreRecord.End(start, output);
+        }
+    }
+
+    // Releases before 1.15 read only up to the time on the wall clock.
+    private void WriteVote(ByteString key, KeptVote kept, ByteBuffer output)
+    {
+        int start = StoreRecord.Begin(VoteKind, output);
+        Varint.WriteText(key.Span, output);
+        kept.Vote.Write(output);
+        Varint.Write((ulong)Math.Max((_wallTime() / 1000) + kept.Until - Now, 0), output);
+        WriteDetails(kept, output);
+        StoreRecord.End(start, output);
+    }
+
+    private void WriteVoter(ByteString name, ByteBuffer output)
+    {
+        WriteRecord(_voters.Contains(name) ? VoterKind : NoVoterKind, name.Span, output);
+        if (_earlierVoters.Contains(name))
+        {
+            WriteRecord(EarlierVoterKind, name.Span, output);
+        }
+    }
+
+    private void WriteStanding(ByteBuffer output)
+    {
+        int start = StoreRecord.Begin(StandingKind, output);
+        Varint.Write(Id, output);
+        Varint.Write(ReadyEpoch, output);
+        Varint.Write(IsInherited ? 1UL : 0, output);
+        VoterSet.Write(Set, output);
+        StoreRecord.End(start, output);
+    }
+
+    private void WriteAll(ByteBuffer output)
+    {
+        _votes.Purge(_purgedAt = Now);
+        WriteRecord(HeadKind, [Version], output);
+        WriteClock(output, isForced: true);
+        WriteStanding(output);
+        foreach (ByteString name in _voters)
+        {
+            WriteVoter(name, output);
+        }
+
+        foreach ((ByteString key, KeptVote kept) in _votes.All)
+        {
+            WriteVote(key, kept, output);
+        }
+    }
+
+    private void Load(in StoreRecord record)
+    {
+        VarintReader parts = new(record.Body);
+        switch (record.Kind)
+        {
+            case HeadKind when record.Body is not [Version]:
+                throw new SerfException("the votes file was written by a later version");
+            case VoteKind:
+                (ByteString key, Vote vote) = (ByteString.Copy(parts.Text()), Vote.Read(ref parts));
+                long left = (long)parts.Number(long.MaxValue / 2) - (_wallTime() / 1000);
+                _votes.Set(
+                    key, parts.Rest.IsEmpty ? new(vote, _savedClock + left) : ReadDetails(vote, ref parts));
+                break;
+            case VoterKind:
+                _voters.Add(ByteString.Copy(record.Body));
+                _earlierVoters.Remove(ByteString.Copy(record.Body));
+                break;
+            case EarlierVoterKind:
+                _earlierVoters.Add(ByteString.Copy(record.Body));
+                break;
+            case NoVoterKind:
+                _voters.Remove(ByteString.Copy(record.Body));
+                _earlierVoters.Remove(ByteString.Copy(record.Body));
+                break;
+            case ClockKind:
+                _savedClock = (long)parts.Number(long.MaxValue / 4);
+                break;
+            case StandingKind:
+                VoterStamp? before = Set?.Stamp;
+                (Id, ReadyEpoch, IsInherited) = (parts.Number(), parts.Number(), parts.Number() != 0);
+                Set = VoterSet.Read(ref parts);
+                if (Set?.Stamp != before)
+                {
+                    _votes.Remove(default);
+                }
+
+                break;
+        }
+    }
+}

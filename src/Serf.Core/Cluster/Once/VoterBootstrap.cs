@@ -1,0 +1,236 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// Makes the first set of a lineage (<c>docs/protocol/once.md#the-first-set</c>): when no member knows a set,
+/// and when an operator starts afresh.
+/// </summary>
+internal sealed class VoterBootstrap(
+    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy,
+    IMemberView members)
+    : NodePart(node)
+{
+    private static readonly TimeSpan _delayMin = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan _delayMax = TimeSpan.FromSeconds(5);
+
+    // A status is evidence for this long. A reset waits this long for the members' answers.
+    private static readonly TimeSpan _statusLifetime = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _resetTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _resetInterval = TimeSpan.FromMilliseconds(200);
+
+    // A node that has lost its disk believes that it is new, until its cluster finds it again.
+    private static readonly TimeSpan _aloneTime = TimeSpan.FromSeconds(3);
+
+    // The time in which a call lets this node be the only voter, and whether the call has said so.
+    private (Instant From, Instant Until, bool IsTold)? _alone;
+    private Instant _startedAt = Instant.Never;
+    private TimeSpan _delay = _delayMin;
+    private Instant _askAt;
+    private Reset? _reset;
+
+    // The only voter has another name now, as a container has after each start.
+    private bool IsRenamed => store.Set?.Voters is [{ } only] && only.Id == store.Id && only.Name != Node.Name;
+
+    /// <summary>A member has come, gone or changed.</summary>
+    public void OnMemberChanged(Instant now)
+    {
+        _startedAt = Instant.Min(_startedAt, now);
+        if (store.Set is null)
+        {
+            (_delay, _askAt, DueAt) = (_delayMin, Instant.Min(_askAt, now + _delayMin), now);
+        }
+    }
+
+    /// <summary>A member has sent its status.</summary>
+    /// <param name="hasStore">If not, it cannot make the first set, and another member is first.</param>
+    public void HandleStatus(bool hasStore, Instant now)
+    {
+        DueAt = store.Set is null ? now : DueAt;
+        if (!hasStore)
+        {
+            OnMemberChanged(now);
+        }
+    }
+
+    /// <summary>A call needs voters. If the node is alone, it may become the only one.</summary>
+    public void OnCall(in OnceParameters parameters, Instant now)
+    {
+        if ((store.Set is null || IsRenamed) && parameters.VoterCountMin <= 1)
+        {
+            bool isTold = parameters.VoterCountMin == 1;
+            Instant from = isTold ? now : Instant.Min(_startedAt + _aloneTime, now + (parameters.Timeout / 2));
+            (_alone, DueAt) = ((from, now + parameters.Timeout, isTold), now);
+        }
+    }
+
+    /// <inheritdoc cref="SerfNode.BeginVoterReset"/>
+    public void BeginReset(Action<string?, string> onCompleted, Instant now)
+    {
+        if (_reset is not null)
+        {
+            onCompleted("another reset is in progress", "");
+            return;
+        }
+
+        _reset = new Reset(onCompleted, now);
+        DueAt = now;
+    }
+
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        if (_reset is not null)
+        {
+            AdvanceReset(_reset, now);
+            return;
+        }
+
+        if (store.IsUntested)
+        {
+            DueAt = now + _delayMin;
+            return;
+        }
+
+        List<ClusterMember> others = peers.Live;
+        if (others.Count == 0 && (store.Set is null || IsRenamed))
+        {
+            AdvanceAlone(now);
+        }
+
+        if (store.Set is not null || others.Count == 0)
+        {
+            return;
+        }
+
+        // Only the first member by name founds, and only when every member says that it knows of no set, and
+        // of no member that might have one.
+        bool mayFound = Node.IsAlive && Node.Name < others[0].Name && legacy.Missing().Count == 0;
+        Instant since = now + -_statusLifetime;
+        if (mayFound && others.TrueForAll(
+            member => peers.StatusOf(member.Name, since) is { Set: null } status
+                && !status.Has(VoterTraits.MissesMember)))
+        {
+            Found(others, generation: 0, now);
+            return;
+        }
+
+        if (_askAt <= now)
+        {
+            gossip.Ask(mayFound ? others : [others[0], .. peers.Some(others[1..], 1)], now);
+            (_askAt, _delay) = (now + _delay, _delay * 2 < _delayMax ? _delay * 2 : _delayMax);
+        }
+
+        DueAt = _askAt;
+    }
+
+    private void AdvanceAlone(Instant now)
+    {
+        if (_alone is not { } alone || now >= alone.Until)
+        {
+            return;
+        }
+
+        bool isExpecting = !alone.IsTold && Node.Options.ExpectsPeers && !members.HasOtherAlive;
+        if (now < alone.From || isExpecting || legacy.Missing().Count > 0)
+        {
+            DueAt = now + _resetInterval;
+            return;
+        }
+
+        Node.Log.Write(
+            alone.IsTold ? LogLevel.Info : LogLevel.Warn,
+            "serf: Once: this node knows no other member with an event store, and is the only voter. If it "
+            + "belongs to a cluster that it has not met, their commands can run again here");
+        Found([], store.Set?.Generation ?? 0, now);
+    }
+
+    private void Found(List<ClusterMember> others, ulong generation, Instant now)
+    {
+        List<Voter> voters = others
+            .FindAll(member => member.Name.Length <= Limits.OnceWinnerSizeMax
+                && peers.StatusOf(member.Name)!.Has(VoterTraits.Fit))
+            .ConvertAll(member => new Voter(member.Name, peers.StatusOf(member.Name)!.Id));
+        if (Node.Name.Length <= Limits.OnceWinnerSizeMax && store.Error is null)
+        {
+            voters.Insert(0, gossip.Self);
+        }
+
+        voters = voters[..Math.Min(voters.Count, Limits.VoterCountMax)];
+        voters.Sort(static (left, right) => left.Name.CompareTo(right.Name));
+        if (voters.Count > 0)
+        {
+            VoterSet set = new(Node.Random.NextUInt64(), Epoch: 1, [.. voters])
+            {
+                Generation = generation,
+                FoundedAt = (ulong)Node.WallTime,
+                InheritsVotes = generation > 0 || store.IsInherited,
+                PeakCount = voters.Count,
+            };
+            gossip.Adopt(set, isAnnounced: true, now);
+        }
+    }
+
+    private void AdvanceReset(Reset reset, Instant now)
+    {
+        List<ClusterMember> others = peers.Live;
+        List<ClusterMember> silent =
+            others.FindAll(member => peers.StatusOf(member.Name, reset.BegunAt) is null);
+        DueAt = now + _resetInterval;
+        gossip.Ask(
+            reset.Lineage is null ? silent : others.FindAll(member => store.Set!.Has(member.Name)), now);
+        if (reset.Lineage is not null && store.Set!.Lineage == reset.Lineage
+            && HasMajority(store.Set, reset.BegunAt))
+        {
+            EndReset(null);
+        }
+        else if (now >= reset.BegunAt + _resetTimeout)
+        {
+            EndReset(reset.Lineage is null
+                ? $"{silent[0].Name} is alive, but does not answer"
+                : "the new voters have not confirmed it in time");
+        }
+        else if (reset.Lineage is null && silent.Count == 0)
+        {
+            ByteString old = legacy.Missing().Find(name => peers.Find(name)?.Status == MemberStatus.Alive);
+            string? rejection =
+                store is { Set: { } set, HasEarlierVoters: false } && HasMajority(set, reset.BegunAt)
+                    ? $"a majority of the voters {set} answers, so there is no need"
+                : !old.IsEmpty
+                    ? $"{old} runs an earlier release: use 'serf force-leave' for the voters that are gone"
+                : null;
+            if (rejection is null)
+            {
+                Found(others, (store.Set?.Generation ?? 0) + 1, now);
+                _reset = reset with { Lineage = store.Set?.Lineage };
+            }
+
+            if (_reset!.Lineage is null)
+            {
+                EndReset(rejection ?? "no member can vote");
+            }
+        }
+    }
+
+    private bool HasMajority(VoterSet set, Instant since) =>
+        Array.FindAll(set.Voters, voter => voter == gossip.Self ? gossip.Votes && store.Error is null
+            : peers.StatusOf(voter.Name, since) is { } status && status.Id == voter.Id
+                && status.Has(VoterTraits.Fit) && status.Set?.Stamp == set.Stamp
+                && status.ReadyEpoch == set.Epoch).Length
+        >= VoterSet.MajorityOf(set.Voters.Length);
+
+    private void EndReset(string? error)
+    {
+        (Action<string?, string> onCompleted, string voters) = (_reset!.OnCompleted, $"{store.Set}");
+        _reset = null;
+        Node.Later(_ => onCompleted(error, voters));
+    }
+
+    private sealed record Reset(Action<string?, string> OnCompleted, Instant BegunAt)
+    {
+        /// <summary>Null until the new set is made.</summary>
+        public ulong? Lineage { get; init; }
+    }
+}

@@ -1,0 +1,41 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// The files of an <see cref="EventStore"/>. Calls may wait for the disk. They return null, or the reason why
+/// they failed, such as <c>write /var/lib/serf/events/5.log: no space left on device</c>.
+/// </summary>
+public interface IStoreDirectory
+{
+    /// <summary>The disk had no room for the last <see cref="Append"/> or <see cref="Replace"/>.</summary>
+    bool IsFull => false;
+
+    IReadOnlyList<StoreFile> List();
+
+    /// <summary>
+    /// Appends the bytes to a file, creating it if necessary. On failure, none of the bytes remain in the
+    /// file.
+    /// </summary>
+    string? Append(string file, ReadOnlySpan<byte> bytes);
+
+    /// <summary>Reads up to <paramref name="size"/> bytes, and fewer at the end of the file.</summary>
+    string? Read(string file, long offset, int size, ByteBuffer output);
+
+    /// <summary>Atomically replaces the file with the content, and syncs it.</summary>
+    string? Replace(string file, ReadOnlySpan<byte> content);
+
+    string? Truncate(string file, long size);
+
+    string? Move(string file, string newName);
+
+    void Remove(string file);
+
+    /// <summary>Makes everything written to the file so far survive a power failure.</summary>
+    string? Sync(string file);
+}
+
+/// <summary>A file and its size in bytes.</summary>
+public readonly record struct StoreFile(string Name, long Size);

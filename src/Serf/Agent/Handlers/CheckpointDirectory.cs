@@ -1,0 +1,168 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using Serf.Cluster;
+using Serf.Posix;
+using Serf.Primitives;
+
+namespace Serf.Agent.Handlers;
+
+/// <summary>
+/// The files with the progress of each handler in the event store. <c>handler-HASH</c> contains the progress
+/// and then, as text, the filters and the command. A handler that is no longer configured has
+/// <c>removed-HASH</c> instead. <c>copy-HASH</c> has the progress too, in case the first file is damaged.
+/// </summary>
+/// <param name="directory">The directory of the event store.</param>
+/// <param name="end">The position after the last event at the start of the agent.</param>
+internal sealed class CheckpointDirectory(string directory, ulong end, ILog log) : IHandlerCheckpoints
+{
+    private const string Prefix = "handler-";
+    private const string RemovedPrefix = "removed-";
+    private const string CopyPrefix = "copy-";
+    private const uint FileMode = 0x180; // rw-------
+
+    /// <summary>Events from this position on come live, not from the store.</summary>
+    public ulong End { get; } = end;
+
+    public HandlerCheckpoint Create(HandlerKey key) => new CheckpointFile(this, key);
+
+    public byte[] Open(HandlerCheckpoint checkpoint, IReadOnlyCollection<HandlerKey> configured)
+    {
+        HandlerKey key = checkpoint.Key;
+        string path = PathOf(key, isRemoved: false);
+        string copy = CopyOf(key);
+        bool isNew = !Libc.TryStat(path, out _) && !TakeOver(key, path, copy, configured);
+        int descriptor = OpenFile(path);
+        if (descriptor < 0)
+        {
+            log.Write(LogLevel.Err, $"agent: open {path}: {Spawn.ErrorText(-descriptor)}");
+            return [];
+        }
+
+        byte[] stored = isNew ? [] : ReadNewest(key, path, copy);
+        ((CheckpointFile)checkpoint).Attach(path, descriptor, copy);
+        return stored;
+    }
+
+    /// <returns>The descriptor, or the negated error number.</returns>
+    public static int OpenFile(string path) =>
+        Libc.OpenFile(path, Libc.OpenReadWrite | Libc.OpenCreate, FileMode);
+
+    public void SetAside(IReadOnlyCollection<HandlerKey> configured)
+    {
+        foreach ((string name, HandlerKey key) in Find(configured))
+        {
+            _ = Libc.MoveFile(Path.Join(directory, name), PathOf(key, isRemoved: true));
+        }
+    }
+
+    public string PathOf(HandlerKey key, bool isRemoved) =>
+        Path.Join(directory, $"{(isRemoved ? RemovedPrefix : Prefix)}{key.Hash:x16}");
+
+    /// <summary>The path of a second file with the progress.</summary>
+    public string CopyOf(HandlerKey key) => Path.Join(directory, $"{CopyPrefix}{key.Hash:x16}");
+
+    // The disk may have lost or damaged one of the two, or may have restored an older version of it.
+    private byte[] ReadNewest(HandlerKey key, string path, string copy)
+    {
+        byte[] stored = ReadProgress(path);
+        byte[] second = ReadProgress(copy);
+        HandlerProgress progress = new();
+        HandlerProgress other = new();
+        bool isWhole = progress.TryRead(stored);
+        bool isCopied = other.TryRead(second);
+        if (isWhole && (!isCopied || other.Next <= progress.Next))
+        {
+            return stored;
+        }
+
+        string start = isCopied
+            ? $"resumes at event {other.Next} of the event store"
+            : "starts with the next event";
+        string error = isWhole ? "older than its copy" : "damaged or missing";
+        log.Write(LogLevel.Err, $"agent: {path} is {error}: script '{key.Command}' {start}");
+        return second;
+    }
+
+    // Finds the progress of a handler that has no file.
+    private bool TakeOver(
+        HandlerKey key, string path, string copy, IReadOnlyCollection<HandlerKey> configured)
+    {
+        // Earlier versions could leave the progress of another handler under this name.
+        string removed = PathOf(key, isRemoved: true);
+        if (Libc.TryStat(removed, out _) && !(ReadKey(removed) is { } found && found != key))
+        {
+            _ = Libc.MoveFile(removed, path);
+            return true;
+        }
+
+        if (Libc.TryStat(copy, out _))
+        {
+            return true;
+        }
+
+        if (FindEdited(key, configured) is not { } edited)
+        {
+            return false;
+        }
+
+        _ = Libc.MoveFile(edited, path);
+        _ = Libc.MoveFile(Path.Join(directory, CopyPrefix + Path.GetFileName(edited)[Prefix.Length..]), copy);
+        return true;
+    }
+
+    private static byte[] ReadProgress(string path) => Read(path, 0, HandlerProgress.StoredSize);
+
+    private static HandlerKey? ReadKey(string path) => HandlerKey.Parse(
+        ByteText.FromBytes(Read(path, HandlerProgress.StoredSize, Limits.HandlerKeySizeMax)));
+
+    private static byte[] Read(string path, long offset, int sizeMax)
+    {
+        int descriptor = Libc.OpenFile(path, Libc.OpenReadOnly);
+        byte[] bytes = new byte[sizeMax];
+        int size = 0;
+        _ = descriptor < 0 ? 0 : Libc.ReadAt(descriptor, offset, bytes, out size);
+        Spawn.Close(ref descriptor);
+        return bytes[..size];
+    }
+
+    private string? FindEdited(HandlerKey key, IReadOnlyCollection<HandlerKey> configured)
+    {
+        foreach ((string name, HandlerKey found) in Find(configured))
+        {
+            if (key.IsEditOf(found))
+            {
+                return Path.Join(directory, name);
+            }
+        }
+
+        return null;
+    }
+
+    // The files of handlers that are not configured.
+    private List<(string Name, HandlerKey Key)> Find(IReadOnlyCollection<HandlerKey> configured)
+    {
+        HashSet<HandlerKey> known = [.. configured];
+
+        // The file of an edited handler has its new name immediately, and the text a moment later.
+        HashSet<string> used = [];
+        foreach (HandlerKey key in configured)
+        {
+            used.Add(Path.GetFileName(PathOf(key, isRemoved: false)));
+        }
+
+        List<string> names = [];
+        _ = Libc.ListDirectory(directory, names);
+        List<(string, HandlerKey)> found = [];
+        foreach (string name in names)
+        {
+            if (name.StartsWith(Prefix, StringComparison.Ordinal) && !used.Contains(name)
+                && ReadKey(Path.Join(directory, name)) is { } key && !known.Contains(key))
+            {
+                found.Add((name, key));
+            }
+        }
+
+        return found;
+    }
+}

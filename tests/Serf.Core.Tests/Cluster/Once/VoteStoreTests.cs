@@ -1,0 +1,169 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using Serf.Cluster;
+using Serf.Primitives;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Once;
+
+public sealed class VoteStoreTests : ILog
+{
+    private readonly Queue<Action<string?>> _writes = new();
+    private readonly List<string> _lines = [];
+    private readonly List<Vote> _given = [];
+    private byte[] _file = [];
+    private long _seconds = 1_800_000_000;
+    private long _jumpSeconds;
+
+    private static byte[] Kept => File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes"));
+
+    [Fact]
+    public void A_file_of_version_1_is_read()
+    {
+        _file = Kept;
+        VoteStore book = Open();
+
+        Assert.Equal([Text("n1")], book.Voters);
+        Assert.Equal(new Vote(new(3, 700), new(2, 500), new(500, Text("n1"))), book.Find(Text("open")));
+        Assert.Equal(new Vote(Ballot.Final, Ballot.Final, new(900, Text("n2"))), book.Find(Text("done")));
+        Assert.Empty(_lines);
+    }
+
+    // Release 1.15.0 wrote this file, as the only voter.
+    [Fact]
+    public void A_file_with_agreed_voters_is_read()
+    {
+        _file = File.ReadAllBytes(Path.Combine(AppContext.BaseDirectory, "Votes/version1/votes-agreed"));
+        VoteStore book = Open();
+
+        Assert.Equal([new Voter(Text("web1"), book.Id)], book.Set!.Voters);
+        Assert.Equal((1UL, 1UL), (book.Set.Epoch, book.ReadyEpoch));
+        Assert.Equal((Text("web1"), WinnerState.Ended), (book.Find(Text("done")).Winner.Node, book.StateOf(Text("done"))));
+        Assert.Equal(WinnerState.Released, book.StateOf(Text("released")));
+        Assert.Empty(_lines);
+    }
+
+    [Fact]
+    public void A_jump_of_the_wall_clock_frees_no_key()
+    {
+        VoteStore book = Open();
+        Cast(book, "key");
+        Sync();
+
+        _jumpSeconds = 400 * 86_400;
+
+        Assert.All([book, Open()], one => Assert.NotEqual(default, one.Find(Text("key"))));
+    }
+
+    [Fact]
+    public void A_later_version_is_refused()
+    {
+        using ByteBuffer head = new();
+        int start = StoreRecord.Begin(1, head);
+        head.WriteByte(2);
+        StoreRecord.End(start, head);
+        _file = head.Written.ToArray();
+
+        Assert.Contains("later version", Assert.Throws<SerfException>(Open).Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_damaged_record_is_logged_and_costs_no_other()
+    {
+        _file = Kept;
+        _file[_file.AsSpan().IndexOf("open"u8)] ^= 1;
+        VoteStore book = Open();
+
+        Assert.Equal(default, book.Find(Text("open")));
+        Assert.True(book.Find(Text("done")).IsFinal);
+        Assert.Contains("damaged", Assert.Single(_lines), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_repeated_request_waits_for_the_disk_too_and_a_failed_write_gives_no_vote()
+    {
+        VoteStore book = Open();
+        Cast(book, "key");
+        Cast(book, "key");
+        Assert.Empty(_given);
+
+        _writes.Dequeue()("disk full");
+        Assert.Empty(_given);
+        Assert.Equal("disk full", book.Error);
+
+        Sync();
+        Assert.Equal(Open().Find(Text("key")), Assert.Single(_given));
+    }
+
+    [Fact]
+    public void A_vote_is_kept_from_its_last_request_on_and_the_file_stays_small()
+    {
+        VoteStore book = Open();
+        for (int minute = 0; minute < 10_000; minute++, _seconds += 60)
+        {
+            Cast(book, $"job@{minute}");
+            Cast(book, "again", round: minute == 0 ? 9u : 1u);
+            Sync();
+        }
+
+        Assert.InRange(_file.Length, 1, 70 * 1024);
+        Assert.Equal(9u, Open().Find(Text("again")).Promised.Round);
+        Assert.NotEqual(default, Open().Find(Text("job@9999")));
+        Assert.Equal(default, book.Find(Text("job@9998")));
+        Assert.Equal(default, Open().Find(Text("job@9997")));
+    }
+
+    [Fact]
+    public void A_full_book_drops_no_vote_and_gives_none_for_a_like_key_until_some_expire()
+    {
+        VoteStore book = Open();
+        for (int number = 0; number <= Limits.OnceKeyCountMax; number++)
+        {
+            Cast(book, $"order-{number}");
+            if (number % 1024 == 1023)
+            {
+                Sync();
+            }
+        }
+
+        Sync();
+        Assert.Equal(Limits.OnceKeyCountMax, _given.Count);
+        Assert.NotEqual(default, book.Find(Text("order-0")));
+
+        Cast(book, "backup");
+        Sync();
+        Assert.Equal(Limits.OnceKeyCountMax + 1, _given.Count);
+
+        _seconds += 61;
+        Cast(book, "order-later");
+        Sync();
+        Assert.Equal(Limits.OnceKeyCountMax + 2, _given.Count);
+    }
+
+    void ILog.Write(LogLevel level, string text) => _lines.Add(text);
+
+    private static ByteString Text(string text) => ByteString.FromText(text);
+
+    private void Cast(VoteStore book, string key, ulong round = 1) => book.Cast(
+        new VoteRequest(Text(key), new Vote(new Ballot(round, 7), default, default), 60, Text("n1")), _given.Add);
+
+    private void Sync()
+    {
+        while (_writes.TryDequeue(out Action<string?>? write))
+        {
+            write(null);
+        }
+    }
+
+    private VoteStore Open() => new(
+        _file,
+        (bytes, replaces, ended) => _writes.Enqueue(fault =>
+        {
+            _file = fault is not null ? _file : replaces ? bytes : [.. _file, .. bytes];
+            ended(fault);
+        }),
+        () => (_seconds + _jumpSeconds) * 1000,
+        () => _seconds * 1000,
+        this);
+}
