@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Text.Json;
-using Serf.Vectors;
+using Serf.Core.Tests.Vectors;
 
 namespace Serf.Fuzz;
 

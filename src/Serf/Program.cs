@@ -1,8 +1,9 @@
 using System;
-using Serf.Agent;
+using Serf.Agent.Json;
 using Serf.Cli;
 using Serf.Cli.Commands;
-using Serf.Posix;
+using Serf.Linux.Interop;
+using Serf.Linux.Runtime;
 
 namespace Serf;
 

@@ -1,6 +1,6 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Swim;
 

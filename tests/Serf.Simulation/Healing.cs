@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster;
+using Serf.Cluster.Reconnect;
 using Serf.Primitives;
 using Serf.Swim;
 

@@ -3,6 +3,8 @@ using System.Buffers;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Format;
 using Serf.Primitives;
 
 namespace Serf.Simulation;

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Primitives;
 using Serf.Simulation.Checkers;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Simulation;
 

@@ -1,6 +1,7 @@
 using System;
 using System.Globalization;
 using Serf.Simulation.Failures;
+using Serf.Simulation.Once;
 using Serf.Simulation.Scale;
 
 namespace Serf.Simulation;
@@ -21,7 +22,7 @@ internal static class Program
     {
         CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
         return arguments is ["-once", string range] && TryParseRange(range, out (ulong First, ulong Last) seeds)
-                ? Once.OnceWorld.RunMany(seeds.First, seeds.Last)
+                ? OnceWorld.RunMany(seeds.First, seeds.Last)
             : Array.IndexOf(arguments, "-failures") >= 0 ? FailureCommand.Run(arguments) ?? Misused()
             : Array.IndexOf(arguments, "-nodes") < 0 ? RunSeeds(arguments)
             : ScaleCommand.Run(arguments) ?? Misused();

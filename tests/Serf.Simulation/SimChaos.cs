@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using Serf.Cluster;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Simulation;
 

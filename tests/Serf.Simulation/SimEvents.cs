@@ -4,7 +4,10 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Checkers;
 
 namespace Serf.Simulation;

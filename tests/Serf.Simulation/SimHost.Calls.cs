@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster;
+using Serf.Cluster.Keys;
 using Serf.Primitives;
 
 namespace Serf.Simulation;

@@ -1,5 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Delivery;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation.Checkers;
 

@@ -1,4 +1,5 @@
-using Serf.Cluster;
+using Serf.Cluster.Reconnect;
+using Serf.Cluster.Snapshot;
 
 namespace Serf.Simulation;
 

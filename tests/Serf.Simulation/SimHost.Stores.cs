@@ -1,5 +1,9 @@
 using System;
 using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Once;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 
 namespace Serf.Simulation;

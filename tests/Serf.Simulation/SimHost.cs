@@ -2,9 +2,13 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Checkers;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
+using Serf.Wire.Crypto;
+using Serf.Wire.Messages;
 
 namespace Serf.Simulation;
 

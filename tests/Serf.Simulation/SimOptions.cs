@@ -2,9 +2,12 @@ using System;
 using System.Globalization;
 using System.Numerics;
 using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
-using Serf.Simulation.Items;
+using Serf.Simulation.Jobs;
 using Serf.Swim;
+using Serf.Swim.Gossip;
 
 namespace Serf.Simulation;
 

@@ -1,6 +1,6 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster;
+using Serf.Cluster.Queries;
 using Serf.Primitives;
 
 namespace Serf.Simulation;

@@ -2,9 +2,11 @@ using System;
 using System.Buffers.Binary;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Queries;
 using Serf.Primitives;
 using Serf.Simulation.Checkers;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Simulation;
 

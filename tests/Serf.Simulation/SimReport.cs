@@ -1,7 +1,7 @@
 using System;
 using System.Globalization;
 using System.Text;
-using Serf.Simulation.Items;
+using Serf.Simulation.Jobs;
 
 namespace Serf.Simulation;
 

@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster;
+using Serf.Cluster.Keys;
 using Serf.Primitives;
 using Serf.Simulation.Checkers;
-using Serf.Wire;
+using Serf.Wire.Crypto;
 
 namespace Serf.Simulation;
 

@@ -1,6 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.Store.Repair;
 using Serf.Primitives;
 using Serf.Simulation.Handlers;
 

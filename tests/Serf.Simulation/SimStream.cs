@@ -1,6 +1,6 @@
 using System;
 using Serf.Primitives;
-using Serf.Swim;
+using Serf.Swim.PushPull;
 
 namespace Serf.Simulation;
 

@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Checkers;
-using Serf.Simulation.Items;
+using Serf.Simulation.Jobs;
 
 namespace Serf.Simulation;
 

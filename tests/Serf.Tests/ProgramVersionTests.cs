@@ -1,4 +1,4 @@
-using Serf.Cluster;
+using Serf.Cluster.Members;
 using Xunit;
 
 namespace Serf.Tests;

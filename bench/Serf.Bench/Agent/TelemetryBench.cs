@@ -1,7 +1,7 @@
 using BenchmarkDotNet.Attributes;
 using Serf.Agent.Telemetry;
 using Serf.Bench.Swim;
-using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Bench.Agent;
 

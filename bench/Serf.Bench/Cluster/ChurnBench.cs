@@ -2,8 +2,9 @@ using System;
 using System.Collections.Generic;
 using BenchmarkDotNet.Attributes;
 using Serf.Primitives;
-using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Membership;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Bench.Cluster;
 

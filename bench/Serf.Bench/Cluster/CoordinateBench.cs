@@ -2,7 +2,7 @@ using System;
 using BenchmarkDotNet.Attributes;
 using Serf.Bench.Swim;
 using Serf.Primitives;
-using Serf.Swim;
+using Serf.Swim.Membership;
 
 namespace Serf.Bench.Cluster;
 

@@ -3,7 +3,8 @@ using System.Buffers.Binary;
 using BenchmarkDotNet.Attributes;
 using Serf.Bench.Swim;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Bench.Cluster;
 

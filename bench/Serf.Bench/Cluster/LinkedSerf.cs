@@ -3,9 +3,15 @@ using System.Collections.Generic;
 using Serf.Bench.Swim;
 using Serf.Bench.Wire;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Crypto;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 
 namespace Serf.Bench.Cluster;
 

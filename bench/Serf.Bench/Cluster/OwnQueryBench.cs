@@ -3,9 +3,11 @@ using System.Buffers.Binary;
 using System.Collections.Generic;
 using BenchmarkDotNet.Attributes;
 using Serf.Bench.Swim;
-using Serf.Cluster;
+using Serf.Bench.Wire;
+using Serf.Cluster.Queries;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Bench.Cluster;
 
@@ -27,7 +29,7 @@ public class OwnQueryBench : IQuerySink
     public OwnQueryBench()
     {
         // From this Lamport time on each one takes four bytes on the wire, so the benchmark can overwrite them.
-        QueryMessage high = Wire.Samples.Query;
+        QueryMessage high = Samples.Query;
         high.LamportTime = 0x0100_0000;
         byte[] query = new byte[WireCodec.SizeOf(high)];
         WireCodec.Write(high, query);
@@ -35,7 +37,7 @@ public class OwnQueryBench : IQuerySink
         for (int number = 1; number < MemberCount; number++)
         {
             ByteString name = SilentPeer.NameOf(number);
-            QueryResponseMessage answer = Wire.Samples.QueryResponse;
+            QueryResponseMessage answer = Samples.QueryResponse;
             answer.From = name.Span;
             answer.LamportTime = 0x0100_0000;
             answer.Id = 0x0100_0000;

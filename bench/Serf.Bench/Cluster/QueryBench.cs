@@ -2,9 +2,11 @@ using System;
 using System.Buffers.Binary;
 using BenchmarkDotNet.Attributes;
 using Serf.Bench.Swim;
-using Serf.Cluster;
+using Serf.Bench.Wire;
+using Serf.Cluster.Queries;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Bench.Cluster;
 
@@ -78,7 +80,7 @@ public class QueryBench
         FilterNodes =
         [
             SilentPeer.NameOf(3),
-            ownToo ? ByteString.Copy(Wire.Samples.Node) : SilentPeer.NameOf(4),
+            ownToo ? ByteString.Copy(Samples.Node) : SilentPeer.NameOf(4),
             SilentPeer.NameOf(5),
         ],
     });
@@ -90,7 +92,7 @@ public class QueryBench
 
     private static byte[] Query(byte[] filters, uint flags, byte relays = 0)
     {
-        QueryMessage query = Wire.Samples.Query;
+        QueryMessage query = Samples.Query;
         ByteString source = SilentPeer.NameOf(17);
         query.LamportTime = FirstTime;
         query.SourceNode = source.Span;
@@ -107,7 +109,7 @@ public class QueryBench
     {
         ByteString name = SilentPeer.NameOf(17);
         RelayHeader header = new() { Ip = [10, 1, 0, 17], Port = 7946, DestinationName = name.Span };
-        QueryResponseMessage answer = Wire.Samples.QueryResponse;
+        QueryResponseMessage answer = Samples.QueryResponse;
         int start = WireCodec.SizeOf(header);
         byte[] message = new byte[start + WireCodec.SizeOf(answer)];
         WireCodec.Write(header, message);

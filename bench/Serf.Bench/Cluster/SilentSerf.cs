@@ -5,8 +5,13 @@ using Serf.Bench.Swim;
 using Serf.Bench.Wire;
 using Serf.Cluster;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
+using Serf.Wire.Crypto;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 
 namespace Serf.Bench.Cluster;
 

@@ -2,8 +2,11 @@ using System;
 using System.Text;
 using BenchmarkDotNet.Attributes;
 using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Snapshot;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Wire.Messages;
 
 namespace Serf.Bench.Cluster;
 

@@ -2,7 +2,10 @@ using System;
 using BenchmarkDotNet.Attributes;
 using Serf.Primitives;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 
 namespace Serf.Bench.Cluster;
 

@@ -2,6 +2,7 @@ using System;
 using BenchmarkDotNet.Attributes;
 using Serf.Primitives;
 using Serf.Swim;
+using Serf.Swim.Gossip;
 
 namespace Serf.Bench.Swim;
 

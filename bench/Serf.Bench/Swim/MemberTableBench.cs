@@ -2,6 +2,7 @@ using System.Collections.Generic;
 using BenchmarkDotNet.Attributes;
 using Serf.Primitives;
 using Serf.Swim;
+using Serf.Swim.Membership;
 
 namespace Serf.Bench.Swim;
 

@@ -1,6 +1,6 @@
 using BenchmarkDotNet.Attributes;
 using Serf.Primitives;
-using Serf.Swim;
+using Serf.Swim.PushPull;
 
 namespace Serf.Bench.Swim;
 

@@ -2,7 +2,10 @@ using System;
 using BenchmarkDotNet.Attributes;
 using Serf.Bench.Wire;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Crypto;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 
 namespace Serf.Bench.Swim;
 

@@ -1,7 +1,8 @@
 using System;
 using BenchmarkDotNet.Attributes;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Framing;
 
 namespace Serf.Bench.Wire;
 

@@ -1,7 +1,9 @@
 using System;
 using BenchmarkDotNet.Attributes;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 
 namespace Serf.Bench.Wire;
 

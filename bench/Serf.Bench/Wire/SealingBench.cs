@@ -1,6 +1,6 @@
 using BenchmarkDotNet.Attributes;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Crypto;
 
 namespace Serf.Bench.Wire;
 

@@ -1,6 +1,7 @@
 using System;
 using BenchmarkDotNet.Attributes;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Bench.Wire;
 

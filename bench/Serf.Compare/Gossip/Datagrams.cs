@@ -7,7 +7,8 @@ using System.Net;
 using System.Net.Sockets;
 using Serf.Compare.Agents;
 using Serf.Compare.Rpc;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Compare.Gossip;
 

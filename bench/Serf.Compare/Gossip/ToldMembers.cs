@@ -6,7 +6,9 @@ using System.Net.Sockets;
 using System.Threading;
 using Serf.Compare.Agents;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 
 namespace Serf.Compare.Gossip;
 

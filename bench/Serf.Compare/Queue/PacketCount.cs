@@ -4,7 +4,8 @@ using System.Net.Sockets;
 using System.Threading;
 using Serf.Compare.Agents;
 using Serf.Compare.Posix;
-using Serf.Wire;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 
 namespace Serf.Compare.Queue;
 

@@ -1,5 +1,5 @@
 using System;
-using Serf.Wire;
+using Serf.Wire.Codec;
 
 namespace Serf.Compare.Rpc;
 

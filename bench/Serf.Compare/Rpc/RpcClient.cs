@@ -5,8 +5,9 @@ using System.Linq;
 using System.Net.Sockets;
 using System.Text;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Wire;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Compare.Rpc;
 

@@ -3,7 +3,8 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using System.Text.Json;
-using Serf.Agent;
+using Serf.Agent.Configuration;
+using Serf.Agent.Json;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
 

@@ -5,10 +5,11 @@ using System.Linq;
 using System.Runtime.InteropServices;
 using System.Text.Json;
 using Serf.Coordinates;
+using Serf.Core.Tests.Vectors;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Vectors;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;
 

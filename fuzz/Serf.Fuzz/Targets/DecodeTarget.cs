@@ -6,7 +6,7 @@ using System.Text.Json;
 using Serf.Cli.Decode;
 using Serf.Fuzz.Engine;
 using Serf.Host;
-using Serf.Wire;
+using Serf.Wire.Crypto;
 
 namespace Serf.Fuzz.Targets;
 

@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Fuzz.Engine;
-using Serf.Net;
+using Serf.Net.Dns;
 using Serf.Primitives;
 
 namespace Serf.Fuzz.Targets;

@@ -2,8 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text;
-using Serf.Cluster;
 using Serf.Fuzz.Engine;
+using Serf.Primitives.RegularExpressions;
 
 namespace Serf.Fuzz.Targets;
 

@@ -1,7 +1,8 @@
 using System;
 using Serf.Core.Tests.Wire;
 using Serf.Fuzz.Engine;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;
 

@@ -1,7 +1,7 @@
 using System;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Crypto;
 
 namespace Serf.Fuzz.Targets;
 

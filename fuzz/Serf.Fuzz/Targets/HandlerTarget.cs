@@ -2,9 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text;
+using Serf.Cluster.Handlers;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Cluster;
+using Serf.Primitives.Text;
 
 namespace Serf.Fuzz.Targets;
 

@@ -3,15 +3,16 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using System.Text.RegularExpressions;
-using Serf.Agent.Http;
+using Serf.Agent.Api.Http;
+using Serf.Agent.Api.Http.Endpoints;
 using Serf.Agent.Store;
 using Serf.Agent.Telemetry;
-using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Core.Tests.Rpc;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Wire;
+using Serf.Rpc.Server;
+using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;
 

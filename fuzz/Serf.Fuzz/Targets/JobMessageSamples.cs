@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Fuzz.Targets;

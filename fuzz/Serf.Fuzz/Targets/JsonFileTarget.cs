@@ -2,10 +2,13 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text;
-using Serf.Agent;
+using Serf.Agent.Keys;
+using Serf.Agent.State;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Text;
+using Serf.Wire.Crypto;
+using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;
 

@@ -2,8 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text.Json;
-using Serf.Vectors;
-using Serf.Wire;
+using Serf.Core.Tests.Vectors;
+using Serf.Wire.Crypto;
 
 namespace Serf.Fuzz.Targets;
 
@@ -123,6 +123,6 @@ internal readonly struct LayerPlan
 
     // The keys of all recorded packets and streams.
     private static byte[][] LoadKeys() =>
-        [.. Serf.Fuzz.Seeds.Hex("memberlist-packets.json", "key")
-            .Concat(Serf.Fuzz.Seeds.Hex("memberlist-streams.json", "key"))];
+        [.. Seeds.Hex("memberlist-packets.json", "key")
+            .Concat(Seeds.Hex("memberlist-streams.json", "key"))];
 }

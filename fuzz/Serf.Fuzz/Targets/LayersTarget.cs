@@ -2,7 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Fuzz.Engine;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Framing;
 
 namespace Serf.Fuzz.Targets;
 

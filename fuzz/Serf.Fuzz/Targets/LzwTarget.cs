@@ -3,10 +3,11 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Runtime.InteropServices;
 using System.Text.Json;
+using Serf.Core.Tests.Vectors;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Vectors;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Framing;
 
 namespace Serf.Fuzz.Targets;
 

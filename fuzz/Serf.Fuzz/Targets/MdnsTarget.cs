@@ -2,7 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Fuzz.Engine;
-using Serf.Net;
+using Serf.Net.Dns;
+using Serf.Net.Mdns;
 using Serf.Primitives;
 
 namespace Serf.Fuzz.Targets;
@@ -24,7 +25,7 @@ internal sealed class MdnsTarget : FuzzTarget
     private readonly byte[] _other = new byte[DnsName.SizeMax];
 
     public override IEnumerable<byte[]> Seeds() =>
-        Fuzz.Seeds.Hex("mdns.json", "question").Concat(Fuzz.Seeds.Hex("mdns.json", "answers"));
+        Serf.Fuzz.Seeds.Hex("mdns.json", "question").Concat(Serf.Fuzz.Seeds.Hex("mdns.json", "answers"));
 
     public override void Run(ReadOnlySpan<byte> input)
     {

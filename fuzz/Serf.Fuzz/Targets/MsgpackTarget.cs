@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
 
 namespace Serf.Fuzz.Targets;
 

@@ -1,11 +1,26 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
+using Serf.Cluster.Queries;
+using Serf.Cluster.Reconnect;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.Store.Repair;
+using Serf.Cluster.Store.Replication;
+using Serf.Cluster.WorkQueue;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 using Serf.Simulation;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Crypto;
+using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;
 

@@ -4,9 +4,13 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Replication;
+using Serf.Cluster.WorkQueue;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;
 

@@ -4,8 +4,9 @@ using System.Linq;
 using System.Text;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Wire;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;
 

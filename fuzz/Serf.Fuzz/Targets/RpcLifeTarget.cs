@@ -2,10 +2,12 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Queries;
 using Serf.Core.Tests.Rpc;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Server;
 
 namespace Serf.Fuzz.Targets;
 

@@ -2,13 +2,13 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text.Json;
-using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Core.Tests.Rpc;
+using Serf.Core.Tests.Vectors;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Vectors;
-using Serf.Wire;
+using Serf.Rpc.Server;
+using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;
 

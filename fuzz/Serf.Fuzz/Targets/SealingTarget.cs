@@ -3,10 +3,10 @@ using System.Buffers.Binary;
 using System.Collections.Generic;
 using System.Security.Cryptography;
 using System.Text.Json;
+using Serf.Core.Tests.Vectors;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Vectors;
-using Serf.Wire;
+using Serf.Wire.Crypto;
 
 namespace Serf.Fuzz.Targets;
 

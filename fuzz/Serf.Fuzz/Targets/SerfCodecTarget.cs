@@ -2,10 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text.Json;
-using Serf.Cluster;
+using Serf.Cluster.WorkQueue;
+using Serf.Core.Tests.Vectors;
 using Serf.Fuzz.Engine;
-using Serf.Vectors;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;
 

@@ -1,10 +1,12 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Signing;
 using Serf.Fuzz.Engine;
-using Serf.Posix;
+using Serf.Linux.Interop;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Text;
+using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;
 

@@ -1,6 +1,6 @@
 using System;
 using System.Collections.Generic;
-using Serf.Wire;
+using Serf.Wire.Codec;
 
 namespace Serf.Fuzz.Targets;
 

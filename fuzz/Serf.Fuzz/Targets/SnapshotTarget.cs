@@ -2,9 +2,12 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text;
-using Serf.Cluster;
+using Serf.Cluster.Reconnect;
+using Serf.Cluster.Snapshot;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Fuzz.Targets;
 

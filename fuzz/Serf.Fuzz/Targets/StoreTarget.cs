@@ -4,8 +4,14 @@ using System.Collections.Generic;
 using System.IO.Hashing;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Repair;
+using Serf.Cluster.Store.Replication;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Simulation;
 
 namespace Serf.Fuzz.Targets;

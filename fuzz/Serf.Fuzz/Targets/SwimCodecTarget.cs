@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Fuzz.Engine;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;
 

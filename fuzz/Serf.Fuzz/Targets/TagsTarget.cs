@@ -3,7 +3,8 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Fuzz.Targets;
 

@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster;
+using Serf.Cluster.Once;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Fuzz.Targets;
 

@@ -1,5 +1,10 @@
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
+using Serf.Cluster.Once;
+using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Crypto;
 
 namespace Serf.Cluster;
 

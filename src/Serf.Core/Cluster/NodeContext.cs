@@ -1,8 +1,15 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Cluster.Once;
+using Serf.Cluster.Snapshot;
+using Serf.Cluster.Store.Format;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Membership;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster;
 

@@ -1,7 +1,10 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
+using Serf.Cluster.Store;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster;
 

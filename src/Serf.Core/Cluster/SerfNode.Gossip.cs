@@ -1,7 +1,16 @@
 using System;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Cluster.Store.Replication;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Gossip;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster;
 

@@ -1,5 +1,8 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Store;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Cluster;

@@ -1,7 +1,8 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Once;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster;
 

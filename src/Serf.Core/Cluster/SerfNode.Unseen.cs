@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster;
 

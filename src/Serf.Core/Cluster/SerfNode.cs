@@ -1,10 +1,26 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using Serf.Cluster.Delivery;
+using Serf.Cluster.Events;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Keys;
+using Serf.Cluster.Members;
+using Serf.Cluster.Once;
+using Serf.Cluster.Operations;
+using Serf.Cluster.PushPull;
+using Serf.Cluster.Queries;
+using Serf.Cluster.Reconnect;
+using Serf.Cluster.Results;
+using Serf.Cluster.Snapshot;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.WorkQueue;
 using Serf.Coordinates;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster;
 

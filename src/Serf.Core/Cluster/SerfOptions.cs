@@ -1,6 +1,7 @@
 using System;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster;
 

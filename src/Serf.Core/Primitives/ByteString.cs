@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Primitives.Text;
 
 namespace Serf.Primitives;
 

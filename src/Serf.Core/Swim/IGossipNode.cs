@@ -1,5 +1,6 @@
 using System;
 using Serf.Primitives;
+using Serf.Swim.PushPull;
 
 namespace Serf.Swim;
 

@@ -1,5 +1,8 @@
 using System;
 using Serf.Primitives;
+using Serf.Swim.Gossip;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
 
 namespace Serf.Swim;
 

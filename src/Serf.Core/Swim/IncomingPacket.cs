@@ -1,5 +1,7 @@
 using System;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.Membership;
 
 namespace Serf.Swim;
 

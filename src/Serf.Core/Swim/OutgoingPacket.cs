@@ -1,7 +1,11 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.Gossip;
+using Serf.Swim.Membership;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 
 namespace Serf.Swim;
 

@@ -1,6 +1,12 @@
 using System;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.FailureDetection;
+using Serf.Swim.Membership;
+using Serf.Wire.Codec;
+using Serf.Wire.Crypto;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 
 namespace Serf.Swim;
 

@@ -1,7 +1,12 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Swim.FailureDetection;
+using Serf.Swim.Gossip;
+using Serf.Swim.Gossip.Eager;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
+using Serf.Wire.Framing;
 
 namespace Serf.Swim;
 

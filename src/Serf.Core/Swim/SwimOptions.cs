@@ -1,6 +1,7 @@
 using System;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Swim.Membership;
+using Serf.Wire.Crypto;
 
 namespace Serf.Swim;
 
@@ -129,6 +130,6 @@ public sealed record SwimOptions
     /// Bytes of the longest message that gossip can carry. It is alone in its packet, plus 9 bytes for the
     /// checksum, the head of a compound and the length of a part.
     /// </summary>
-    public int BroadcastSizeMax => PacketBudget - Wire.Label.HeaderSize(Label.Span) - 9
+    public int BroadcastSizeMax => PacketBudget - Wire.Framing.Label.HeaderSize(Label.Span) - 9
         - (Encryption is null ? 0 : Encryption.OverheadOf(Encryption.Version));
 }

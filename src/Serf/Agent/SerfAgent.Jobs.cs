@@ -1,10 +1,17 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using Serf.Agent.Configuration;
+using Serf.Agent.Lifecycle;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.WorkQueue;
 using Serf.Host;
 using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
 
 namespace Serf.Agent;
 

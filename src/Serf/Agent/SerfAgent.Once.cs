@@ -1,7 +1,9 @@
 using System;
 using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Once;
 using Serf.Host;
-using Serf.Rpc;
+using Serf.Rpc.Server;
 
 namespace Serf.Agent;
 

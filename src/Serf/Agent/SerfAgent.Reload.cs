@@ -1,15 +1,18 @@
 using System;
 using System.Collections.Generic;
 using System.Threading;
-using Serf.Agent.Clients;
-using Serf.Agent.Handlers;
-using Serf.Agent.Rpc;
+using Serf.Agent.Api;
+using Serf.Agent.Api.Rpc;
+using Serf.Agent.Configuration;
+using Serf.Agent.Json;
 using Serf.Agent.Signing;
 using Serf.Host;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Wire;
-using Section = System.Collections.Generic.KeyValuePair<string, Serf.Wire.Tags>;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
+using Serf.Wire.Crypto;
+using Section = System.Collections.Generic.KeyValuePair<string, Serf.Wire.Messages.Tags>;
 
 namespace Serf.Agent;
 
@@ -53,7 +56,7 @@ internal sealed partial class SerfAgent
     /// <summary>
     /// Main thread: applies the signers, handlers, tags and retry join of a new configuration.
     /// </summary>
-    /// <inheritdoc cref="AgentTags.Reload" path="/param"/>
+    /// <inheritdoc cref="State.AgentTags.Reload" path="/param"/>
     public void Reload(AgentOptions options, Action<string> failed, Action<string?> applied)
     {
         new ProtectedNamesFile(_options.Config, _log).Save(options);

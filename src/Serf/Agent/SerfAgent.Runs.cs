@@ -1,10 +1,19 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent.Runs;
+using Serf.Agent.Results;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
+using Serf.Cluster.Queries;
+using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
+using Serf.Cluster.Store;
 using Serf.Host;
 using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
 
 namespace Serf.Agent;
 

@@ -1,6 +1,8 @@
 using System;
 using System.IO;
-using Serf.Primitives;
+using Serf.Cli.Client;
+using Serf.Cli.Parsing;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli;
 

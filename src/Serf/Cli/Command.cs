@@ -1,7 +1,11 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli;
 

@@ -1,6 +1,8 @@
 using System;
 using System.Text;
-using Serf.Primitives;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli;
 

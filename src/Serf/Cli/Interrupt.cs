@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using System.Threading;
-using Serf.Posix;
+using Serf.Linux.Interop;
 
 namespace Serf.Cli;
 

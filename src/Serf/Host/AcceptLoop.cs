@@ -1,7 +1,7 @@
 using System;
 using System.Net.Sockets;
-using Serf.Net;
-using Serf.Posix;
+using Serf.Linux.Interop;
+using Serf.Net.Sockets;
 using Serf.Primitives;
 
 namespace Serf.Host;

@@ -1,5 +1,5 @@
 using System;
-using Serf.Posix;
+using Serf.Linux.Runtime;
 using Serf.Primitives;
 
 namespace Serf.Host;

@@ -2,9 +2,11 @@ using System;
 using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
-using Serf.Net;
+using Serf.Net.Sockets;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
+using Serf.Swim.PushPull;
 
 namespace Serf.Host;
 

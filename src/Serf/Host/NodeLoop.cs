@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Threading;
 using Serf.Cluster;
-using Serf.Posix;
+using Serf.Linux.Interop;
 using Serf.Primitives;
 
 namespace Serf.Host;

@@ -1,10 +1,11 @@
 using System;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
-using Serf.Net;
-using Serf.Posix;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
+using Serf.Net.Sockets;
 using Serf.Primitives;
-using Serf.Swim;
+using Serf.Swim.PushPull;
 
 namespace Serf.Host;
 

@@ -1,7 +1,8 @@
 using System;
-using Serf.Net;
-using Serf.Posix;
+using Serf.Linux.Processes;
+using Serf.Net.Sockets;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
 
 namespace Serf.Host;

@@ -5,7 +5,7 @@ using System.Linq;
 using System.Net;
 using System.Net.Sockets;
 using System.Threading;
-using Serf.Tests.Handlers;
+using Serf.Tests.Agent.Handlers;
 using Xunit;
 
 namespace Serf.Blackbox.Harness;

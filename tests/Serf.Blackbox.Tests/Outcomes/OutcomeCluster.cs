@@ -4,7 +4,7 @@ using System.IO;
 using System.Linq;
 using Serf.Blackbox.Endurance;
 using Serf.Blackbox.Harness;
-using Serf.Tests.Handlers;
+using Serf.Tests.Agent.Handlers;
 
 namespace Serf.Blackbox.Outcomes;
 

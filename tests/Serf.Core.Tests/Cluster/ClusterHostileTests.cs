@@ -3,9 +3,14 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Core.Tests.Cluster.Events;
+using Serf.Core.Tests.Cluster.Queries;
 using Serf.Primitives;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster;

@@ -1,5 +1,7 @@
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Queries;
+using Serf.Core.Tests.Cluster.Queries;
 using Serf.Core.Tests.Swim;
 using Serf.Primitives;
 using Serf.Swim;

@@ -3,7 +3,7 @@ using System.Diagnostics;
 using System.Linq;
 using System.Text;
 using System.Text.RegularExpressions;
-using Serf.Cluster;
+using Serf.Primitives.RegularExpressions;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster;

@@ -2,10 +2,12 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Core.Tests.Swim;
-using Serf.Core.Tests.Wire;
+using Serf.Core.Tests.Wire.Crypto;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.PushPull;
+using Serf.Wire.Crypto;
 
 namespace Serf.Core.Tests.Cluster;
 

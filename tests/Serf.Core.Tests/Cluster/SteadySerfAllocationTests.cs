@@ -1,7 +1,8 @@
 using System;
 using Serf.Core.Tests.Swim;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster;

@@ -2,8 +2,8 @@ using System;
 using System.Text;
 using Serf.Compare.Rpc;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Wire;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Codec;
 using Xunit;
 
 namespace Serf.Core.Tests.Compare;

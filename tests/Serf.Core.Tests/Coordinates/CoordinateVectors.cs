@@ -3,7 +3,7 @@ using System.Globalization;
 using System.Linq;
 using System.Text.Json;
 using Serf.Coordinates;
-using Serf.Vectors;
+using Serf.Core.Tests.Vectors;
 using Xunit;
 
 namespace Serf.Core.Tests.Coordinates;

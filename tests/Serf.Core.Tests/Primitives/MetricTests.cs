@@ -1,5 +1,5 @@
 using System.Linq;
-using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Xunit;
 
 namespace Serf.Core.Tests.Primitives;

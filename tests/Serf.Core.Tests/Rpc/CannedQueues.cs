@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Results;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Core.Tests.Rpc;

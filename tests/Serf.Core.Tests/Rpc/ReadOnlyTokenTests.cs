@@ -3,8 +3,9 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Wire;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
+using Serf.Wire.Codec;
 using Xunit;
 
 namespace Serf.Core.Tests.Rpc;

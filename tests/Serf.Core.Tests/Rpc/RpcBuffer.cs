@@ -1,7 +1,8 @@
 using System;
 using System.Text;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Text;
+using Serf.Wire.Codec;
 
 namespace Serf.Core.Tests.Rpc;
 

@@ -1,10 +1,14 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Swim;
-using Serf.Wire;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Swim.Membership;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Rpc;

@@ -1,9 +1,10 @@
 using System;
 using System.Linq;
-using Serf.Cluster;
+using Serf.Cluster.Queries;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Wire;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Rpc;

@@ -3,10 +3,14 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Swim;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
+using Serf.Swim.Membership;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Rpc;

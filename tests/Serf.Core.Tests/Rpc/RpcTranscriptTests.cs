@@ -3,11 +3,17 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text.Json;
 using Serf.Cluster;
+using Serf.Cluster.Keys;
+using Serf.Cluster.Members;
+using Serf.Cluster.Queries;
 using Serf.Coordinates;
+using Serf.Core.Tests.Vectors;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Vectors;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Rpc;
@@ -375,7 +381,7 @@ public sealed class RpcTranscriptTests
             Step = element.GetProperty("step").GetString()!;
             Bytes = Convert.FromHexString(element.GetProperty("hex").GetString()!);
             Values = element.GetProperty("values");
-            HeaderSize = Rpc.Values.SizeOfFirst(Bytes);
+            HeaderSize = Serf.Core.Tests.Rpc.Values.SizeOfFirst(Bytes);
             if (Values[0].ValueKind == JsonValueKind.Object && Values[0].TryGetProperty("Seq", out JsonElement number))
             {
                 Sequence = number.GetUInt64();

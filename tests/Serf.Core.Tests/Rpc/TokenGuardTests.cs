@@ -1,5 +1,6 @@
 using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Primitives.Text;
+using Serf.Rpc.Server;
 using Xunit;
 
 namespace Serf.Core.Tests.Rpc;

@@ -1,12 +1,13 @@
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Simulation.Checkers;
-using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Membership;
+using Serf.Wire.Messages;
 using Xunit;
 
-namespace Serf.Tests.Simulation;
+namespace Serf.Core.Tests.Simulation;
 
 /// <summary>Every checker has a test in which it must complain.</summary>
 public sealed class CheckerTests

@@ -4,7 +4,7 @@ using Serf.Simulation.Failures;
 using Serf.Swim;
 using Xunit;
 
-namespace Serf.Tests.Simulation;
+namespace Serf.Core.Tests.Simulation;
 
 /// <summary>A few seeds of each kind; `make simfail` runs as many as there is time for.</summary>
 public sealed class FailureTrialTests

@@ -2,13 +2,14 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Core.Tests.Cluster;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Swim;
 using Xunit;
 
-namespace Serf.Tests.Simulation;
+namespace Serf.Core.Tests.Simulation;
 
 /// <summary>
 /// Partitions of every length, past the time after which members are forgotten too, among machines that are

@@ -1,6 +1,6 @@
 using System.Linq;
 using Serf.Simulation;
-using Serf.Simulation.Items;
+using Serf.Simulation.Jobs;
 using Xunit;
 
 namespace Serf.Core.Tests.Simulation;

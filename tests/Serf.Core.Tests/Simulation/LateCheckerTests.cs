@@ -5,10 +5,10 @@ using Serf.Coordinates;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Simulation.Checkers;
-using Serf.Wire;
+using Serf.Wire.Messages;
 using Xunit;
 
-namespace Serf.Tests.Simulation;
+namespace Serf.Core.Tests.Simulation;
 
 /// <summary>Checkers of names, of unwanted events and of places: each has a test in which it must complain.</summary>
 public sealed class LateCheckerTests

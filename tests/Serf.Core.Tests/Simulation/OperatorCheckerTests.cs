@@ -1,13 +1,16 @@
 using System;
 using System.Linq;
-using Serf.Cluster;
+using Serf.Cluster.Keys;
+using Serf.Cluster.Members;
+using Serf.Cluster.Queries;
 using Serf.Primitives;
+using Serf.Primitives.RegularExpressions;
 using Serf.Simulation;
 using Serf.Simulation.Checkers;
-using Serf.Wire;
+using Serf.Wire.Messages;
 using Xunit;
 
-namespace Serf.Tests.Simulation;
+namespace Serf.Core.Tests.Simulation;
 
 /// <summary>The checkers of queries, events, keys and prunes: each has a test in which it must complain.</summary>
 public sealed class OperatorCheckerTests

@@ -5,10 +5,13 @@ using System.Xml.Linq;
 using Serf.Primitives;
 using Serf.Simulation.Scale;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Membership;
+using Serf.Wire.Codec;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 using Xunit;
 
-namespace Serf.Tests.Simulation;
+namespace Serf.Core.Tests.Simulation;
 
 /// <summary>Large clusters, but small ones; `serf-sim -nodes N` runs them as large as they are meant.</summary>
 public sealed class ScaleTests

@@ -5,7 +5,7 @@ using System.Linq;
 using Serf.Simulation;
 using Xunit;
 
-namespace Serf.Tests.Simulation;
+namespace Serf.Core.Tests.Simulation;
 
 /// <summary>A few seeds of every kind; `make sim` runs as many as there is time for.</summary>
 public sealed class SimulationTests

@@ -1,13 +1,15 @@
 using System;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Snapshot;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Simulation;
 using Serf.Simulation.Checkers;
-using Serf.Wire;
+using Serf.Wire.Messages;
 using Xunit;
 
-namespace Serf.Tests.Simulation;
+namespace Serf.Core.Tests.Simulation;
 
 /// <summary>The checkers of snapshots: each has a test in which it must complain.</summary>
 public sealed class SnapshotCheckerTests

@@ -1,5 +1,5 @@
 using System;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Core.Tests.Swim;
 

@@ -1,10 +1,14 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Core.Tests.Wire;
+using Serf.Core.Tests.Wire.Crypto;
 using Serf.Primitives;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Crypto;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Swim;
@@ -12,8 +16,8 @@ namespace Serf.Core.Tests.Swim;
 /// <summary>Nodes that seal what they send.</summary>
 public sealed class EncryptedWorldTests
 {
-    private static readonly byte[] _first = SealingTests.Key(16, 1);
-    private static readonly byte[] _second = SealingTests.Key(32, 2);
+    private static readonly byte[] _first = EncryptionTests.Key(16, 1);
+    private static readonly byte[] _second = EncryptionTests.Key(32, 2);
 
     [Theory]
     [InlineData("", false)]
@@ -272,7 +276,7 @@ public sealed class EncryptedWorldTests
         SwimOptions.Lan with { Encryption = Encryption(key, 1, incoming, outgoing) };
 
     private static Encryption Encryption(byte[] key, byte version, bool incoming = true, bool outgoing = true) =>
-        new(SealingTests.Ring(key), new CountingEntropy(), version)
+        new(EncryptionTests.Ring(key), new CountingEntropy(), version)
         {
             VerifyIncoming = incoming, VerifyOutgoing = outgoing,
         };

@@ -1,7 +1,13 @@
 using System;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Gossip;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 
 namespace Serf.Core.Tests.Swim;
 

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
-using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Core.Tests.Swim;
 

@@ -2,7 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 
 namespace Serf.Core.Tests.Swim;
 

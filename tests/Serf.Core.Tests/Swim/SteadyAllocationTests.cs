@@ -3,7 +3,7 @@ using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Swim;

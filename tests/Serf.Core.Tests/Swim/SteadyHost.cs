@@ -1,10 +1,14 @@
 using System;
 using System.Globalization;
 using Serf.Cluster;
-using Serf.Core.Tests.Wire;
+using Serf.Core.Tests.Wire.Crypto;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Gossip;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
+using Serf.Wire.Crypto;
 
 namespace Serf.Core.Tests.Swim;
 

@@ -1,5 +1,5 @@
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Crypto;
 
 namespace Serf.Core.Tests.Swim;
 

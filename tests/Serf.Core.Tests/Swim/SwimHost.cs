@@ -4,6 +4,9 @@ using System.Globalization;
 using System.Text;
 using Serf.Primitives;
 using Serf.Swim;
+using Serf.Swim.Gossip;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
 using Xunit;
 
 namespace Serf.Core.Tests.Swim;

@@ -3,7 +3,10 @@ using System.Linq;
 using System.Text;
 using Serf.Primitives;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Swim;

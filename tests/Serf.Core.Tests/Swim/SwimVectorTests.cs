@@ -3,10 +3,16 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using System.Text.Json;
+using Serf.Core.Tests.Vectors;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
-using Serf.Vectors;
-using Serf.Wire;
+using Serf.Swim.FailureDetection;
+using Serf.Swim.Gossip;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Swim;

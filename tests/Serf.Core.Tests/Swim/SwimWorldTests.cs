@@ -3,6 +3,8 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Primitives;
 using Serf.Swim;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
 using Xunit;
 
 namespace Serf.Core.Tests.Swim;

@@ -1,9 +1,14 @@
 using System;
 using System.Text;
 using Serf.Core.Tests.Wire;
+using Serf.Core.Tests.Wire.Crypto;
 using Serf.Primitives;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Crypto;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Swim;
@@ -116,7 +121,7 @@ public sealed class UpstreamDefectTests
     [InlineData(1)]
     public void Empty_decrypted_plaintext_is_answered_on_a_stream_and_dropped_in_a_packet(byte version)
     {
-        Keyring ring = SealingTests.Ring(SealingTests.Key(16, 1));
+        Keyring ring = EncryptionTests.Ring(EncryptionTests.Key(16, 1));
         Encryption encryption = new(ring, new CountingEntropy(), version);
         (SwimWorld world, SwimHost host) = Start(SwimOptions.Lan with { Encryption = encryption });
         using ByteBuffer block = new();
@@ -137,7 +142,7 @@ public sealed class UpstreamDefectTests
         Keyring ring = new();
         Encryption encryption = new(ring, new CountingEntropy(), 1);
         (SwimWorld world, SwimHost host) = Start(SwimOptions.Lan with { Encryption = encryption });
-        Assert.True(ring.Remove(SealingTests.Key(16, 1)));
+        Assert.True(ring.Remove(EncryptionTests.Key(16, 1)));
         host.Node.Receive(Stranger, new byte[64], world.Now);
         Stream(host, world, Convert.FromHexString("0a00000001ff"));
         Assert.Contains(host.Lines, line => line.Contains("encryption is not configured"));

@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
+using Serf.Swim.PushPull;
 using Xunit;
 
 namespace Serf.Core.Tests.Swim;

@@ -5,7 +5,7 @@ using System.Linq;
 using System.Text;
 using System.Text.Json;
 
-namespace Serf.Vectors;
+namespace Serf.Core.Tests.Vectors;
 
 /// <summary>Golden vectors recorded from the original, as copied beside the test assembly.</summary>
 internal static class VectorFile

@@ -2,7 +2,8 @@ using System;
 using System.Linq;
 using System.Text;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 using Xunit;
 using static Serf.Core.Tests.Wire.MessageRecoder;
 

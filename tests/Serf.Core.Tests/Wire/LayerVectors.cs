@@ -1,9 +1,11 @@
 using System;
 using System.Collections.Generic;
 using System.Text.Json;
+using Serf.Core.Tests.Vectors;
 using Serf.Primitives;
-using Serf.Vectors;
-using Serf.Wire;
+using Serf.Wire.Crypto;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Wire;

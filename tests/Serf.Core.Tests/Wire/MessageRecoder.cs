@@ -2,9 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text.Json;
+using Serf.Core.Tests.Vectors;
 using Serf.Primitives;
-using Serf.Vectors;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Wire;

@@ -1,8 +1,12 @@
 using System;
 using System.Buffers.Binary;
 using System.Linq;
+using Serf.Core.Tests.Wire.Crypto;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Crypto;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Core.Tests.Wire;
@@ -19,7 +23,7 @@ public sealed class UpstreamDefectTests
     /// </summary>
     private const long AllocationMax = 256 * 1024;
 
-    private static readonly byte[] _key = SealingTests.Key(16, 1);
+    private static readonly byte[] _key = EncryptionTests.Key(16, 1);
 
     [Theory]
     [InlineData("f4")]
@@ -327,7 +331,7 @@ public sealed class UpstreamDefectTests
     }
 
     private static Encryption Keys(byte version = 1) =>
-        new(SealingTests.Ring(_key), new CountingEntropy(), version);
+        new(EncryptionTests.Ring(_key), new CountingEntropy(), version);
 
     private static byte[] Message(in PushPullHeader header)
     {

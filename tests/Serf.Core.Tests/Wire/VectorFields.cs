@@ -1,6 +1,6 @@
 using System;
 using System.Text.Json;
-using Serf.Vectors;
+using Serf.Core.Tests.Vectors;
 
 namespace Serf.Core.Tests.Wire;
 

@@ -1,8 +1,8 @@
 using System.Collections.Generic;
-using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Membership;
+using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Checkers;
 

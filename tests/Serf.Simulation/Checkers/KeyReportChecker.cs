@@ -1,4 +1,4 @@
-using Serf.Cluster;
+using Serf.Cluster.Keys;
 
 namespace Serf.Simulation.Checkers;
 

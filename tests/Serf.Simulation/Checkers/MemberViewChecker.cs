@@ -1,7 +1,8 @@
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Checkers;
 

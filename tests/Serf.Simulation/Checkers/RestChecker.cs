@@ -3,9 +3,12 @@ using System.Buffers.Binary;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.PushPull;
 using Serf.Primitives;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Checkers;
 

@@ -1,6 +1,6 @@
 using System.Collections.Generic;
 using Serf.Primitives;
-using Serf.Swim;
+using Serf.Swim.Membership;
 
 namespace Serf.Simulation.Checkers;
 

@@ -1,4 +1,4 @@
-using Serf.Swim;
+using Serf.Swim.Membership;
 
 namespace Serf.Simulation.Checkers;
 

@@ -3,7 +3,8 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Net;
 using System.Text;
-using Serf.Cluster;
+using Serf.Cluster.Reconnect;
+using Serf.Cluster.Snapshot;
 
 namespace Serf.Simulation.Checkers;
 

@@ -1,7 +1,8 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 
 namespace Serf.Simulation.Checkers;

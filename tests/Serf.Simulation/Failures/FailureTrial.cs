@@ -2,9 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Simulation.Failures;
 

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster;
+using Serf.Cluster.Handlers;
 
 namespace Serf.Simulation.Handlers;
 

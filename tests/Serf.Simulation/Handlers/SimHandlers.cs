@@ -3,7 +3,10 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Simulation.Handlers;
 

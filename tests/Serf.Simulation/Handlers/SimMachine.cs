@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Simulation.Checkers;
 
 namespace Serf.Simulation.Handlers;

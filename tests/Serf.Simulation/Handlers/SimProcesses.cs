@@ -1,5 +1,5 @@
 using System.Collections.Generic;
-using Serf.Cluster;
+using Serf.Cluster.Handlers;
 using Serf.Primitives;
 
 namespace Serf.Simulation.Handlers;

@@ -1,6 +1,6 @@
 using System.Collections.Generic;
 using System.Linq;
-using Serf.Cluster;
+using Serf.Cluster.Once;
 
 namespace Serf.Simulation.Once;
 

@@ -2,8 +2,13 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Gossip;
+using Serf.Swim.Gossip.Eager;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
+using Serf.Wire.Framing;
 
 namespace Serf.Simulation.Scale;
 

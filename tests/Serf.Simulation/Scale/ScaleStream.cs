@@ -1,5 +1,5 @@
 using Serf.Primitives;
-using Serf.Swim;
+using Serf.Swim.PushPull;
 
 namespace Serf.Simulation.Scale;
 

@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
-using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
+using Serf.Wire.Framing;
 
 namespace Serf.Simulation.Scale;
 

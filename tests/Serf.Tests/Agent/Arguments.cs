@@ -1,5 +1,5 @@
 using System;
-using Serf.Agent;
+using Serf.Agent.Configuration;
 using Serf.Cli.Commands;
 using Xunit;
 

@@ -2,8 +2,10 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Host;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.PushPull;
+using Serf.Wire.Crypto;
 
 namespace Serf.Tests.Agent;
 

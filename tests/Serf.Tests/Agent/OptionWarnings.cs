@@ -1,5 +1,5 @@
 using System.Linq;
-using Serf.Agent;
+using Serf.Agent.Configuration;
 
 namespace Serf.Tests.Agent;
 

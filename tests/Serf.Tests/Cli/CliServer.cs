@@ -4,12 +4,20 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading;
 using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Keys;
+using Serf.Cluster.Members;
+using Serf.Cluster.Queries;
+using Serf.Cluster.Results;
+using Serf.Cluster.WorkQueue;
 using Serf.Coordinates;
 using Serf.Core.Tests.Rpc;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Swim;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
+using Serf.Swim.Membership;
+using Serf.Wire.Messages;
 
 namespace Serf.Tests.Cli;
 

@@ -5,8 +5,9 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text.Json;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 using Xunit;
 
 namespace Serf.Tests.Cli;

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using Serf.Cli;
+using Serf.Cli.Parsing;
 using Xunit;
 
 namespace Serf.Tests.Cli;

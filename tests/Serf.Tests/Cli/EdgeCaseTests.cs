@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text.Json.Nodes;
-using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Xunit;
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cli;
 using Serf.Cli.Completion;
+using Serf.Cli.Parsing;
 using Xunit;
 
 namespace Serf.Tests.Cli;

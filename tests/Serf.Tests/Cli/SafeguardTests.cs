@@ -4,8 +4,10 @@ using System.IO;
 using System.Linq;
 using System.Text.Json.Nodes;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Coordinates;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 using Xunit;
 
 namespace Serf.Tests.Cli;

@@ -2,9 +2,10 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Reflection;
-using Serf.Cluster;
-using Serf.Tests.Agent;
-using Serf.Vectors;
+using Serf.Cluster.Members;
+using Serf.Core.Tests.Vectors;
+using Serf.Tests.Agent.Configuration;
+using Serf.Tests.Cli.Commands;
 using Xunit;
 
 namespace Serf.Tests.Cli;

@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Net.Sockets;
 using Serf.Host;
-using Serf.Net;
+using Serf.Net.Sockets;
 using Serf.Primitives;
 using Xunit;
 

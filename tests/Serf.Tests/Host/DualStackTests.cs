@@ -1,8 +1,8 @@
 using System.Net;
 using System.Net.Sockets;
-using Serf.Net;
+using Serf.Net.Sockets;
 using Serf.Primitives;
-using Serf.Swim;
+using Serf.Swim.PushPull;
 using Xunit;
 
 namespace Serf.Tests.Host;

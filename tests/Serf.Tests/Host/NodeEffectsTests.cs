@@ -4,9 +4,9 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading;
 using Serf.Host;
-using Serf.Net;
+using Serf.Net.Sockets;
 using Serf.Primitives;
-using Serf.Swim;
+using Serf.Swim.PushPull;
 using Xunit;
 
 namespace Serf.Tests.Host;

@@ -2,9 +2,11 @@ using System;
 using System.Collections.Concurrent;
 using System.Threading;
 using Serf.Host;
-using Serf.Net;
+using Serf.Net.Sockets;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
+using Serf.Swim.PushPull;
 using Xunit;
 
 namespace Serf.Tests.Host;

@@ -3,9 +3,11 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Net.Sockets;
 using Serf.Host;
-using Serf.Net;
+using Serf.Net.Sockets;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
+using Serf.Swim.PushPull;
 using Xunit;
 
 namespace Serf.Tests.Host;

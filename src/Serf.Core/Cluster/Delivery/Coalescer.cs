@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Delivery;
 
 /// <summary>
 /// Delays events to merge them (<c>docs/event-handlers.md#coalescing</c>). They are delivered when no event

@@ -1,7 +1,9 @@
 using System;
+using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Delivery;
 
 /// <summary>
 /// The path that every event takes to the application: first into the snapshot, then through the coalescers,

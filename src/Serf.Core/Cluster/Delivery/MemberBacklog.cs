@@ -1,7 +1,8 @@
 using System.Collections.Generic;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Delivery;
 
 /// <summary>
 /// Member events that wait for a consumer. For each member, the backlog keeps only the events needed to reach

@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Delivery;
 
 /// <summary>
 /// Merges member events (<c>docs/event-handlers.md#coalescing</c>). From the delivered events, the

@@ -1,7 +1,10 @@
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Events;
 
 /// <summary>
 /// Events that a node sends before its first contact with a peer

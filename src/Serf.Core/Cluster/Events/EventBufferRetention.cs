@@ -1,8 +1,9 @@
 using System;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Swim;
+using Serf.Swim.Membership;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Events;
 
 /// <summary>
 /// Decides how long whole events are kept beyond the times that peers accept. Older events are only ever sent

@@ -1,9 +1,12 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Events;
 
 /// <summary>
 /// Finds user events that exist and have not arrived (<c>docs/protocol/extensions.md#missing-events</c>).

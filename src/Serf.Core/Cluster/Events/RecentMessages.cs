@@ -3,9 +3,9 @@ using System.Collections.Generic;
 using System.Numerics;
 using System.Runtime.InteropServices;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Events;
 
 /// <summary>A message of a known Lamport time.</summary>
 /// <param name="Hash">

@@ -1,9 +1,16 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Delivery;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Events;
 
 /// <summary>
 /// Sends and accepts user events (<c>docs/protocol/cluster.md#user-events</c>). An event that was seen before

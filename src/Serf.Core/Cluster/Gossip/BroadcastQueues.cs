@@ -1,9 +1,13 @@
 using System;
+using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Gossip;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Gossip;
 
 /// <summary>
 /// The messages that wait to be gossiped, in three queues: intents, queries and user events

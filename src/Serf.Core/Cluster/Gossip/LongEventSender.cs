@@ -1,10 +1,14 @@
 using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Swim;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.Gossip;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Gossip;
 
 /// <summary>
 /// Sends user events that no packet can carry (<c>docs/protocol/extensions.md#long-events</c>). They travel

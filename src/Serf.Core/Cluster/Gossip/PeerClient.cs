@@ -1,8 +1,8 @@
 using System;
 using Serf.Primitives;
-using Serf.Swim;
+using Serf.Swim.PushPull;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Gossip;
 
 /// <summary>
 /// Pings, state exchanges and long messages, each to a single peer. When one ends, its callback runs as soon
@@ -11,7 +11,7 @@ namespace Serf.Cluster;
 internal sealed class PeerClient(NodeContext node)
 {
     /// <param name="name">Only a node with this name answers.</param>
-    /// <param name="isRelayed">As for <see cref="SwimNode.Ping"/>.</param>
+    /// <param name="isRelayed">As for <see cref="Swim.SwimNode.Ping"/>.</param>
     /// <param name="onCompleted">Called with whether the node answered in time.</param>
     /// <returns>False if no ping was sent; <paramref name="onCompleted"/> is not called then.</returns>
     public bool Ping(

@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>
 /// One filter word: <c>*</c>, a member event, <c>user</c>, <c>user:NAME</c>, <c>query</c>,

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>The progress of one handler in the event store, and the file that keeps it.</summary>
 public abstract class HandlerCheckpoint(HandlerKey key) : IDisposable

@@ -1,7 +1,10 @@
+using Serf.Cluster.Signing;
+using Serf.Cluster.Store;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>An event for handlers, with this node's name and tags at that time.</summary>
 public sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, Tags SelfTags)

@@ -1,7 +1,7 @@
 using System;
-using Serf.Primitives;
+using Serf.Primitives.Text;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>Identifies a handler across restarts.</summary>
 /// <param name="Filters">As configured, separated by commas. A worker has the prefix <c>worker </c>.</param>

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>
 /// Counts the runs that an event will cause. The node's thread needs this number at once, and does not wait

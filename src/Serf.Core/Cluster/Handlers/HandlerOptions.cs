@@ -1,8 +1,9 @@
 using System;
 using System.Globalization;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>
 /// The settings of one handler, written among its filters: <c>one:video,timeout:1h,retries:2=COMMAND</c>.

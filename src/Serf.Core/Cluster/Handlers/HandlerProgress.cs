@@ -4,7 +4,7 @@ using System.Collections.Generic;
 using System.IO.Hashing;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>An event that a handler has taken and not finished.</summary>
 /// <param name="RunCount">The runs that have begun.</param>

@@ -1,8 +1,10 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Delivery;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>
 /// A command, the filters of its events, and the events that wait for it.

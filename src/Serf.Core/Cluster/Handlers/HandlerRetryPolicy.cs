@@ -1,6 +1,6 @@
 using System;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>Limits on retrying a handler for one event of the event store.</summary>
 /// <param name="Count">The maximum number of retries after the first run has failed.</param>

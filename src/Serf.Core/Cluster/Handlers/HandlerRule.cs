@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>
 /// A command and the events that it runs for (docs/event-handlers.md#syntax).

@@ -1,8 +1,11 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Signing;
+using Serf.Cluster.Store;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>
 /// Decides which handler runs for which event. After a run, <see cref="HandlerSource.End"/> decides whether

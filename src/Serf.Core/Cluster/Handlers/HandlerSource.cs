@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>
 /// Where a handler gets the events that outlive the agent: the event store, or the work queue. It moves to

@@ -1,9 +1,12 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using Serf.Cluster.Store;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>
 /// The configured handlers, and their checkpoints in the event store.

@@ -1,6 +1,6 @@
 using System;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>The program around <see cref="HandlerScheduler"/>: its clocks, processes and thread.</summary>
 public interface IHandlerHost

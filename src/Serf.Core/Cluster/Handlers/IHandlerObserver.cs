@@ -1,7 +1,9 @@
 using System;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>Receives the results of handlers, on their thread.</summary>
 public interface IHandlerObserver

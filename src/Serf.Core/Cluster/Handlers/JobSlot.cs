@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>
 /// Asks the work queue for jobs while a <c>one:</c> handler is free, and runs them one at a time. A handler

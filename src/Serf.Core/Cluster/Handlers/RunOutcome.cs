@@ -1,6 +1,6 @@
 using System;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>How the run of a handler for one event ended.</summary>
 /// <param name="Failure">Null, or the reason why it failed.</param>

@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>
 /// The user events of one handler on their way from the event store. Some of them wait in memory; a handler

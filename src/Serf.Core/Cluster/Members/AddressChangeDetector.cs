@@ -1,8 +1,10 @@
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
 using Serf.Primitives;
-using Serf.Swim;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.Membership;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>
 /// Finds out whether a member has moved when another address claims its name

@@ -1,10 +1,13 @@
 using System.Collections.Generic;
+using Serf.Cluster.Reconnect;
+using Serf.Cluster.Store.Replication;
+using Serf.Cluster.WorkQueue;
 using Serf.Coordinates;
 using Serf.Primitives;
-using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Membership;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>The record of one member (<c>docs/protocol/cluster.md#members</c>).</summary>
 internal sealed class ClusterMember(ByteString name)

@@ -1,9 +1,10 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>
 /// Records who forced which member to leave, and remembers it for a day

@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>Tags that a member had between two times of the clock of user events.</summary>
 /// <param name="Until">When the tags changed, or when the member began to leave if that was earlier.</param>

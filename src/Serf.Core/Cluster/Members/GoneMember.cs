@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>
 /// A member that has failed or left, in a state exchange (<c>docs/protocol/extensions.md#selected-nodes</c>).

@@ -2,7 +2,7 @@ using System;
 using System.Buffers.Binary;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>
 /// Sums over the intents that a node knows, by which two nodes find out whether they have news for each other

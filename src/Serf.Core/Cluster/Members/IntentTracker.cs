@@ -1,10 +1,13 @@
 using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
+using Serf.Cluster.Gossip;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>
 /// Join and leave intents (<c>docs/protocol/cluster.md#leave-intent</c>): the member clock, the intents of

@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
-using Serf.Swim;
+using Serf.Swim.Membership;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>
 /// Brings new and returned members up to date (<c>docs/protocol/extensions.md#new-and-returning-members</c>).

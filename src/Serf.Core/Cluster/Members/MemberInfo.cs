@@ -1,9 +1,9 @@
 using System;
 using Serf.Primitives;
-using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Membership;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>A member as it was at one moment, for events and lists.</summary>
 public sealed record MemberInfo(

@@ -1,10 +1,15 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Delivery;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Queries;
+using Serf.Cluster.Results;
 using Serf.Primitives;
-using Serf.Swim;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.Membership;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>
 /// Keeps the members as the gossip layer reports them

@@ -1,8 +1,9 @@
 using System;
 using System.Buffers;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>Decides which node names are accepted (<c>docs/protocol/cluster.md#node-names</c>).</summary>
 internal static class NodeName

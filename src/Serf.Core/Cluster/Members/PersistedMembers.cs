@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>Replaces the file of members, on another thread.</summary>
 /// <param name="onCompleted">Runs on the node's thread afterwards.</param>

@@ -1,9 +1,10 @@
 using System;
 using Serf.Primitives;
-using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Gossip.Eager;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>
 /// The release of Serf.Native that a node runs. It travels in the metadata, between the tags and the eager

@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Members;
 
 /// <summary>The kind of an early intent.</summary>
 internal enum IntentKind : byte

@@ -1,8 +1,10 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>
 /// <c>serf once</c> on a node (<c>docs/protocol/once.md</c>). It makes the parts of this directory, and

@@ -1,8 +1,11 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>The members that take part in <c>serf once</c>, and how to send to them.</summary>
 internal sealed class OncePeers(NodeContext node, IMemberView members, PeerClient calls)

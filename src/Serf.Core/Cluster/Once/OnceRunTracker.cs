@@ -1,8 +1,11 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>
 /// Follows the commands that calls of this node have won, and tells the voters and the members' histories

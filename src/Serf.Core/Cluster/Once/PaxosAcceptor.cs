@@ -1,8 +1,9 @@
 using System;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>
 /// Answers the requests of calls with this node's votes (<c>docs/protocol/once.md#calls</c>).

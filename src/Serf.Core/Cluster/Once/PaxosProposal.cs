@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>A client asks for the right to start the command of a key.</summary>
 /// <param name="VoterCountMin">How many voters the client expects at least; 0 for any number.</param>

@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>
 /// Lets a majority of the voters choose one winner for each key, and for each change of the voters

@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>Writes to the file of votes and syncs it, on another thread.</summary>
 /// <param name="replaces">If true, the bytes replace the whole file; otherwise they are appended.</param>

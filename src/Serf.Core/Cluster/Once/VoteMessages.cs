@@ -1,7 +1,7 @@
 using System;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>One attempt of one call to win a key. A higher ballot supersedes a lower one.</summary>
 /// <param name="Call">The random number of the call.</param>

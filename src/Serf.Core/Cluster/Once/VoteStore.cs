@@ -1,8 +1,11 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Repair;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>
 /// The durable state of a Paxos acceptor: its identity, the set of voters, and its votes

@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>What has become of the winner of a key. A later value replaces an earlier one.</summary>
 public enum WinnerState : byte

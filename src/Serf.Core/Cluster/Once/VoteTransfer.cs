@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>
 /// Fetches the votes that this node needs before it votes in a new set, and hands over its own

@@ -1,8 +1,10 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Members;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>
 /// Makes the first set of a lineage (<c>docs/protocol/once.md#the-first-set</c>): when no member knows a set,

@@ -1,8 +1,12 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.Membership;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>
 /// Spreads the latest set of voters, and adopts later ones (<c>docs/protocol/once.md#learning-the-set</c>).
@@ -22,7 +26,7 @@ internal sealed class VoterGossip(NodeContext node, VoteStore store, OncePeers p
     // Members that are asked for their status until they answer.
     private readonly List<(ByteString Name, Instant Since, int SendCount, Instant RepeatAt)> _greetings = [];
     private Instant _sampleAt = Instant.Never;
-    private Instant _foreignUntil = Swim.SwimMember.LongAgo;
+    private Instant _foreignUntil = SwimMember.LongAgo;
 
     /// <summary>Runs when this node has adopted a set.</summary>
     public Action<Instant>? Adopted { get; set; }

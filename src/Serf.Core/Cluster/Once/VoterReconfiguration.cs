@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>
 /// Keeps the set of voters in step with the members (<c>docs/protocol/once.md#which-change</c>). It only

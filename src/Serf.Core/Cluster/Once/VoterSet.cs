@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Once;
 
 /// <summary>A node with its votes. A node that has lost them has another ID, and is another voter.</summary>
 public readonly record struct Voter(ByteString Name, ulong Id)

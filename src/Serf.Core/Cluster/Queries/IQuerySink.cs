@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Queries;
 
 /// <summary>
 /// Receives the responses to a query: at most one ack and one answer from each node, in any order.

@@ -1,10 +1,16 @@
 using System;
 using System.Collections.Generic;
 using System.Text;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
+using Serf.Wire.Codec;
+using Serf.Wire.Crypto;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Queries;
 
 /// <summary>
 /// Answers queries that nodes send to each other (<c>docs/protocol/cluster.md#internal-queries</c>): about a

@@ -1,9 +1,13 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Queries;
 
 /// <summary>
 /// Decides which node keeps a name that two nodes claim (<c>docs/protocol/cluster.md#name-conflicts</c>).

@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Queries;
 
 /// <summary>
 /// A query of this node that still accepts responses (<c>docs/protocol/cluster.md#collecting-responses</c>),

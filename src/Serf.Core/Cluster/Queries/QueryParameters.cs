@@ -1,9 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Queries;
 
 /// <summary>A query to send (<c>docs/protocol/cluster.md#queries</c>).</summary>
 public sealed record QueryParameters

@@ -1,9 +1,14 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Delivery;
+using Serf.Cluster.Events;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.RegularExpressions;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Queries;
 
 /// <summary>
 /// Receives queries (<c>docs/protocol/cluster.md#receiving-a-query</c>): it drops duplicates, applies the

@@ -1,9 +1,13 @@
 using System;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Swim;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Queries;
 
 /// <summary>
 /// Sends the responses of this node, and forwards those of other nodes

@@ -1,10 +1,13 @@
 using System;
 using System.Buffers.Binary;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.Gossip;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Queries;
 
 /// <summary>Sends queries to the cluster (<c>docs/protocol/cluster.md#queries</c>).</summary>
 internal sealed class QuerySender(

@@ -1,7 +1,7 @@
 using System;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Signing;
 
 /// <summary>The purpose of a signature. A signature of one kind is not valid for another.</summary>
 public enum SignedKind : byte

@@ -1,8 +1,11 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Results;
+using Serf.Cluster.Store;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Signing;
 
 /// <summary>Checks an Ed25519 signature.</summary>
 public delegate bool ProofCheck(

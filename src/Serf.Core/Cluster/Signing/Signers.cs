@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Signing;
 
 /// <summary>A person or a program that may sign, with an Ed25519 public key.</summary>
 public sealed record Signer(string Name, ByteString Key)

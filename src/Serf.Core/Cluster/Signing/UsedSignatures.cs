@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Signing;
 
 /// <summary>The file of <see cref="UsedSignatures"/>. May be called from any thread.</summary>
 public interface ISignatureFile
@@ -83,7 +83,7 @@ public sealed class UsedSignatures
     public ulong? Find(Signature signature) =>
         _uses.TryGetValue(signature.Fingerprint, out Use? use) ? use.Position : null;
 
-    /// <param name="position">The position of the event, or <see cref="EventStore.NoPosition"/>.</param>
+    /// <param name="position">The position of the event, or <see cref="Store.EventStore.NoPosition"/>.</param>
     public void Add(Signature signature, ulong position, long wallTime)
     {
         Use use = new(signature.Fingerprint, position, signature.SignedAt, signature.ExpiresAt);

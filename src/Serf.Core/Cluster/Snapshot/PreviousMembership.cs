@@ -1,7 +1,8 @@
 using System.Collections.Generic;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Snapshot;
 
 /// <summary>
 /// An earlier stay of the node in a cluster, as its snapshot records it. When the node comes back to that

@@ -4,7 +4,7 @@ using System.Text;
 using Serf.Coordinates;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Snapshot;
 
 /// <summary>
 /// The line of a snapshot with the node's own coordinate: one JSON object, as older versions of the original

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Snapshot;
 
 /// <summary>
 /// The lines of a snapshot, byte for byte (<c>docs/protocol/cluster.md#snapshot-file</c>).

@@ -1,9 +1,13 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Cluster.Reconnect;
 using Serf.Coordinates;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Snapshot;
 
 /// <summary>
 /// Records the members that a node knows and the times of its clocks

@@ -4,7 +4,7 @@ using System.Globalization;
 using System.Text;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Snapshot;
 
 /// <summary>The nodes in a snapshot: the alive nodes, and the most recently failed nodes.</summary>
 internal sealed class SnapshotPeers

@@ -1,8 +1,10 @@
 using System;
 using System.Globalization;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Snapshot;
 
 /// <summary>
 /// Reads a snapshot (<c>docs/protocol/cluster.md#snapshot-replay</c>), piece by piece, in bounded memory.

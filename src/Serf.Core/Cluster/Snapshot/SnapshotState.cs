@@ -1,8 +1,9 @@
 using System.Collections.Generic;
+using Serf.Cluster.Reconnect;
 using Serf.Coordinates;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Snapshot;
 
 /// <summary>The content of a snapshot, as <see cref="SnapshotReader"/> has read it.</summary>
 public sealed class SnapshotState

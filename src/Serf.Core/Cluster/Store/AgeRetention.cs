@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Store.Format;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Store;
 
 /// <summary>
 /// Decides which files of an event store are too old. The age of a file is the time since this node received

@@ -1,8 +1,12 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Store;
 
 // Syncing, packing, and the repair of damaged files.
 public sealed partial class EventStore

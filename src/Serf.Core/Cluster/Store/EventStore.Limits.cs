@@ -1,7 +1,9 @@
 using System;
+using Serf.Cluster.Store.Format;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Store;
 
 // How the store stays within its limits, and those of its disk.
 public sealed partial class EventStore

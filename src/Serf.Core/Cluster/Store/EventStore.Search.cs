@@ -1,8 +1,12 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Replication;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Store;
 
 // Single events, and the history.
 public sealed partial class EventStore

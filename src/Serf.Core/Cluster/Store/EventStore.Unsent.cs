@@ -1,7 +1,9 @@
 using System.Collections.Generic;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Store;
 
 /// <summary>The events that this node has sent before it met another one.</summary>
 public sealed partial class EventStore

@@ -1,8 +1,12 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Repair;
+using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Store;
 
 /// <summary>
 /// The user events that this node has accepted, on disk, each once and in the order of acceptance. An event's

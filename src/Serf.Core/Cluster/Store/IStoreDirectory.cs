@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Store;
 
 /// <summary>
 /// The files of an <see cref="EventStore"/>. Calls may wait for the disk. They return null, or the reason why

@@ -1,6 +1,8 @@
 using System.Collections.Generic;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Replication;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Store;
 
 /// <summary>
 /// Tracks which events a store contains, so that each event is stored once. The IDs of the events in a few

@@ -1,7 +1,7 @@
 using System;
 using Serf.Primitives;
 
-namespace Serf.Cluster;
+namespace Serf.Cluster.Store;
 
 /// <summary>Settings of an <see cref="EventStore"/>.</summary>
 public sealed record StoreOptions

@@ -1,9 +1,12 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using Serf.Cluster;
-using Serf.Posix;
+using Serf.Cluster.Handlers;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Handlers;
 

@@ -1,8 +1,9 @@
 using System;
 using Microsoft.Win32.SafeHandles;
-using Serf.Cluster;
-using Serf.Posix;
-using Serf.Primitives;
+using Serf.Cluster.Handlers;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Handlers;
 

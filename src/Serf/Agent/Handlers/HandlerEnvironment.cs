@@ -5,9 +5,13 @@ using System.Collections.Generic;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
+using Serf.Agent.Configuration;
+using Serf.Agent.Json;
 using Serf.Cluster;
-using Serf.Posix;
+using Serf.Cluster.Handlers;
+using Serf.Linux.Interop;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Handlers;
 

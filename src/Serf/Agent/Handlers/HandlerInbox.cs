@@ -1,7 +1,10 @@
 using System;
 using System.Threading;
 using Serf.Cluster;
-using Serf.Posix;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Store;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 using Serf.Primitives;
 
 namespace Serf.Agent.Handlers;

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 
 namespace Serf.Agent.Handlers;

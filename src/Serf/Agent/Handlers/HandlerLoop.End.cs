@@ -3,8 +3,9 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Threading;
 using Serf.Cluster;
-using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Cluster.Handlers;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Agent.Handlers;
 

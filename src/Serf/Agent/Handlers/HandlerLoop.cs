@@ -3,7 +3,9 @@ using System.Collections.Generic;
 using System.Globalization;
 using Microsoft.Extensions.ObjectPool;
 using Serf.Cluster;
-using Serf.Posix;
+using Serf.Cluster.Handlers;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 
 namespace Serf.Agent.Handlers;
 

@@ -1,6 +1,9 @@
 using System;
-using Serf.Posix;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Handlers;
 

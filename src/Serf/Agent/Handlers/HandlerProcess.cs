@@ -3,8 +3,12 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using Serf.Cluster;
-using Serf.Posix;
+using Serf.Cluster.Handlers;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Handlers;
 

@@ -2,8 +2,11 @@ using System;
 using System.Collections.Generic;
 using System.Threading;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Store;
 using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Agent.Handlers;
 

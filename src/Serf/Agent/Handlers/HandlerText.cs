@@ -1,6 +1,6 @@
 using System;
-using Serf.Cluster;
-using Serf.Primitives;
+using Serf.Cluster.Handlers;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Handlers;
 

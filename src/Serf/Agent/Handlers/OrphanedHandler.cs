@@ -1,7 +1,8 @@
 using System;
-using Serf.Cluster;
-using Serf.Posix;
-using Serf.Primitives;
+using Serf.Cluster.Handlers;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Handlers;
 

@@ -1,8 +1,12 @@
 using System;
 using System.Diagnostics;
+using Serf.Agent.Json;
 using Serf.Cluster;
-using Serf.Posix;
-using Serf.Primitives;
+using Serf.Cluster.Handlers;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Handlers;
 

@@ -1,7 +1,9 @@
 using System;
-using Serf.Cluster;
-using Serf.Posix;
+using Serf.Cluster.Handlers;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Handlers;
 

@@ -1,6 +1,8 @@
 using System;
 using System.Threading;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Logging;
 

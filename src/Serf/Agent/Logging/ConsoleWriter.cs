@@ -4,6 +4,8 @@ using System.IO;
 using System.Text;
 using System.Threading;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Logging;
 

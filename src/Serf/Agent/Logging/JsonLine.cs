@@ -2,7 +2,8 @@ using System;
 using System.Buffers;
 using System.Globalization;
 using System.Text;
-using Serf.Primitives;
+using Serf.Agent.Json;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Logging;
 

@@ -1,6 +1,6 @@
 using System;
 using System.Text;
-using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Logging;
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Threading;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Logging;
 

@@ -1,8 +1,13 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using Serf.Posix;
+using Serf.Agent.Configuration;
+using Serf.Agent.Files;
+using Serf.Agent.Json;
+using Serf.Linux.Interop;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Signing;
 

@@ -1,7 +1,10 @@
 using System;
 using System.Collections.Generic;
+using Serf.Agent.Configuration;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
+using Serf.Wire.Messages;
 
 namespace Serf.Agent.Signing;
 
@@ -30,7 +33,7 @@ internal sealed class Protection
             Names.ConvertAll(static entry => KeyValuePair.Create(entry.Key, TextOf(entry.Value))));
     }
 
-    /// <inheritdoc cref="Serf.Rpc.IClientAgent.ProtectedNames"/>
+    /// <inheritdoc cref="Rpc.Server.IClientAgent.ProtectedNames"/>
     public List<KeyValuePair<string, List<string>>> Names { get; }
 
     /// <summary>The section <c>signers</c> of the statistics.</summary>

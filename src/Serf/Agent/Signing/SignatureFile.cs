@@ -1,9 +1,13 @@
 using System;
 using System.IO;
 using System.Threading;
-using Serf.Cluster;
-using Serf.Posix;
+using Serf.Agent.Configuration;
+using Serf.Agent.Files;
+using Serf.Cluster.Signing;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Signing;
 

@@ -1,5 +1,6 @@
 using System.Collections.Generic;
-using Serf.Cluster;
+using Serf.Agent.Configuration;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 
 namespace Serf.Agent.Signing;

@@ -1,7 +1,10 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster;
+using Serf.Agent.Configuration;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Signing;
 

@@ -1,11 +1,19 @@
 using System;
 using System.Collections.Generic;
 using System.Threading;
+using Serf.Agent.Configuration;
 using Serf.Agent.Handlers;
 using Serf.Agent.Logging;
 using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Once;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.Store.Repair;
 using Serf.Host;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Store;
 

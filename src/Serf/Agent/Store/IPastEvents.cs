@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Store;
 using Serf.Primitives;
 
 namespace Serf.Agent.Store;

@@ -1,8 +1,11 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using Serf.Cluster;
-using Serf.Posix;
+using Serf.Agent.Configuration;
+using Serf.Agent.Files;
+using Serf.Cluster.Store;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 using Serf.Primitives;
 
 namespace Serf.Agent.Store;

@@ -1,7 +1,10 @@
 using System;
-using Serf.Cluster;
-using Serf.Posix;
+using Serf.Agent.Files;
+using Serf.Cluster.Once;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Linux.Processes;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Store;
 

@@ -3,8 +3,10 @@ using System.Collections.Generic;
 using System.IO;
 using System.Runtime.InteropServices;
 using System.Threading;
-using Serf.Posix;
-using Serf.Primitives;
+using Serf.Agent.Configuration;
+using Serf.Linux.Interop;
+using Serf.Linux.Runtime;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Telemetry;
 

@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Net.Sockets;
-using Serf.Net;
+using Serf.Net.Addresses;
+using Serf.Net.Dns;
+using Serf.Net.Sockets;
 using Serf.Primitives;
 
 namespace Serf.Agent.Telemetry;

@@ -2,6 +2,7 @@ using System;
 using System.Threading;
 using Serf.Agent.Logging;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Telemetry;
 

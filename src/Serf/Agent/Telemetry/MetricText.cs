@@ -3,8 +3,10 @@ using System.Buffers.Text;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Text;
-using Serf.Posix;
+using Serf.Linux.Interop;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Telemetry;
 

@@ -1,6 +1,6 @@
 using System;
-using Serf.Posix;
-using Serf.Primitives;
+using Serf.Linux.Processes;
+using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Telemetry;
 

@@ -1,9 +1,15 @@
 using System;
 using System.Text;
-using Serf.Agent;
+using Serf.Agent.Configuration;
+using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
-using Serf.Posix;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Commands;
 

@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent;
+using Serf.Agent.Configuration;
+using Serf.Cli.Parsing;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Commands;
 

@@ -1,10 +1,18 @@
 using System;
 using Serf.Agent;
+using Serf.Agent.Addressing;
+using Serf.Agent.Configuration;
+using Serf.Agent.Discovery;
+using Serf.Agent.Keys;
+using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
 using Serf.Agent.Telemetry;
 using Serf.Host;
-using Serf.Posix;
+using Serf.Linux.Processes;
+using Serf.Linux.Runtime;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Commands;
 

@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cli.Client;
 using Serf.Cli.Completion;
-using Serf.Primitives;
+using Serf.Cli.Parsing;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Commands;
 

@@ -1,11 +1,14 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using Serf.Agent;
+using Serf.Agent.Configuration;
 using Serf.Cli.Decode;
+using Serf.Cli.Parsing;
 using Serf.Host;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Text;
+using Serf.Wire.Crypto;
+using Serf.Wire.Framing;
 
 namespace Serf.Cli.Commands;
 

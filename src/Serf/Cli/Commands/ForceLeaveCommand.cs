@@ -1,7 +1,11 @@
 using System.Collections.Generic;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Wire;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Commands;
 

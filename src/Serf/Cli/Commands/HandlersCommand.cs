@@ -1,7 +1,10 @@
 using System.Collections.Generic;
 using System.Globalization;
-using Serf.Agent;
-using Serf.Rpc;
+using Serf.Agent.Json;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
 

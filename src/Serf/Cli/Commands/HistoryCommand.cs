@@ -1,11 +1,16 @@
 using System;
 using System.Globalization;
-using Serf.Agent;
-using Serf.Agent.Handlers;
-using Serf.Agent.Runs;
-using Serf.Cluster;
+using Serf.Agent.Json;
+using Serf.Agent.Results;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+using Serf.Cli.Results;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
 using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
 

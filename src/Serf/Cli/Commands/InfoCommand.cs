@@ -1,9 +1,13 @@
 using System.Text;
-using Serf.Agent;
+using Serf.Agent.Json;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Text;
+using Serf.Wire.Messages;
 using Sections = System.Collections.Generic.List<System.Collections.Generic.KeyValuePair<
-    string, Serf.Wire.Tags>>;
+    string, Serf.Wire.Messages.Tags>>;
 
 namespace Serf.Cli.Commands;
 

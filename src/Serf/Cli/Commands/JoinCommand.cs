@@ -1,7 +1,9 @@
 using System.Collections.Generic;
-using Serf.Agent;
+using Serf.Agent.Discovery;
+using Serf.Cli.Client;
+using Serf.Cli.Parsing;
 using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
 

@@ -1,7 +1,10 @@
 using System;
 using System.Text;
-using Serf.Agent;
-using Serf.Posix;
+using Serf.Agent.Configuration;
+using Serf.Cli.Parsing;
+using Serf.Cli.Signing;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 using Serf.Primitives;
 
 namespace Serf.Cli.Commands;

@@ -1,4 +1,8 @@
 using System;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+using Serf.Cli.Queues;
 using Serf.Primitives;
 
 namespace Serf.Cli.Commands;

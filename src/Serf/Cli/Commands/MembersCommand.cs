@@ -1,9 +1,12 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Wire;
+using Serf.Primitives.RegularExpressions;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Commands;
 

@@ -1,7 +1,11 @@
 using System;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Wire;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Codec;
 
 namespace Serf.Cli.Commands;
 

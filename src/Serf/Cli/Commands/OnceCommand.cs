@@ -1,8 +1,12 @@
 using System;
 using System.Globalization;
-using Serf.Posix;
+using Serf.Cli.Client;
+using Serf.Cli.Parsing;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
 

@@ -1,11 +1,18 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent;
+using Serf.Agent.Json;
+using Serf.Agent.Results;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+using Serf.Cli.Results;
 using Serf.Cli.Rollouts;
-using Serf.Cluster;
+using Serf.Cli.Signing;
+using Serf.Cluster.Results;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Wire;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Commands;
 

@@ -1,8 +1,13 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cli.Client;
+using Serf.Cli.Parsing;
+using Serf.Cli.Queues;
+using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
 

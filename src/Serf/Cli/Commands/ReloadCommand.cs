@@ -1,5 +1,9 @@
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
 using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
 

@@ -1,7 +1,9 @@
 using System.Globalization;
-using Serf.Agent;
+using Serf.Agent.Json;
+using Serf.Cli.Client;
+using Serf.Cli.Parsing;
 using Serf.Coordinates;
-using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Commands;
 

@@ -1,7 +1,9 @@
 using System;
 using System.Text;
-using Serf.Agent;
-using Serf.Primitives;
+using Serf.Agent.Configuration;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Commands;
 

@@ -2,11 +2,15 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Threading;
-using Serf.Agent;
-using Serf.Agent.Handlers;
+using Serf.Agent.Json;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+using Serf.Cli.Top;
 using Serf.Host;
 using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
 

@@ -1,6 +1,7 @@
 using System;
-using Serf.Posix;
-using Serf.Wire;
+using Serf.Cli.Parsing;
+using Serf.Linux.Interop;
+using Serf.Wire.Crypto;
 
 namespace Serf.Cli.Commands;
 

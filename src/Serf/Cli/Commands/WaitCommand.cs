@@ -1,8 +1,11 @@
 using System;
 using System.Collections.Generic;
 using System.Threading;
-using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
 

@@ -3,8 +3,12 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Text;
 using System.Threading;
-using Serf.Posix;
-using Serf.Rpc;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+using Serf.Cli.Watch;
+using Serf.Linux.Processes;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Commands;
 

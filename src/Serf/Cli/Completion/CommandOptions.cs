@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cli.Parsing;
 
 namespace Serf.Cli.Completion;
 

@@ -1,6 +1,5 @@
 using System.Collections.Generic;
-using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Decode;
 
@@ -18,7 +17,7 @@ internal enum FieldUse
 
 /// <summary>One field of a message, under its wire name.</summary>
 /// <param name="Value">
-/// Null for nil; a number, a bool, a <see cref="ByteString"/> for text, a byte array, <see cref="Tags"/>,
+/// Null for nil; a number, a bool, a <see cref="Primitives.ByteString"/> for text, a byte array, <see cref="Tags"/>,
 /// <see cref="MemberTimes"/>, a <see cref="DecodedObject"/>, or a sequence of such values for a list.
 /// </param>
 internal readonly record struct DecodedField(string Key, object? Value, FieldUse Use = FieldUse.Always);

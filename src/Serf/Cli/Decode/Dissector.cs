@@ -3,7 +3,11 @@ using System.Buffers.Binary;
 using System.Collections.Generic;
 using System.IO.Hashing;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Text;
+using Serf.Wire.Codec;
+using Serf.Wire.Crypto;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Decode;
 

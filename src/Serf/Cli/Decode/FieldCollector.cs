@@ -4,7 +4,8 @@ using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Text;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Decode;
 
@@ -139,7 +140,7 @@ internal readonly struct FieldCollector() : IFields
             times.Add(new((ByteString)fields[0].Value!, ByteString.FromText($"{fields[1].Value}")));
         }
 
-        return new MemberTimes(Wire.Tags.From(times));
+        return new MemberTimes(Wire.Messages.Tags.From(times));
     }
 
     [MethodImpl(MethodImplOptions.NoInlining)]

@@ -1,5 +1,7 @@
 using System;
+using Serf.Cli.Parsing;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Decode;
 

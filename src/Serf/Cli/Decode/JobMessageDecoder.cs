@@ -1,8 +1,9 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Decode;
 

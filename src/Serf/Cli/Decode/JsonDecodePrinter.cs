@@ -2,9 +2,9 @@ using System.Collections.Generic;
 using System.IO;
 using System.Text;
 using System.Text.Unicode;
-using Serf.Agent;
+using Serf.Agent.Json;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Decode;
 

@@ -1,9 +1,13 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Cluster.Store.Replication;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
-using Serf.Rpc;
-using Serf.Wire;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Decode;
 

@@ -5,8 +5,10 @@ using System.Globalization;
 using System.IO;
 using System.Text;
 using System.Text.Unicode;
+using Serf.Cli.Formatting;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Primitives.Text;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Decode;
 

@@ -1,7 +1,14 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cli.Client;
+using Serf.Cli.Results;
+using Serf.Cli.Signing;
 using Serf.Cluster;
-using Serf.Rpc;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Rollouts;
 
@@ -17,7 +24,7 @@ internal sealed class EventBatches(
     private const int EventRoom = 470;
 
     // Each batch repeats the tag filters, because a node that is down may come back with other tags.
-    private readonly EventTarget _filters = new([], request.Target?.Tags ?? Wire.Tags.Empty);
+    private readonly EventTarget _filters = new([], request.Target?.Tags ?? Tags.Empty);
     private readonly Dictionary<string, string> _idOfNode = [];
     private string _id = "";
     private string? _disorder;

@@ -1,11 +1,11 @@
 using System.Collections.Generic;
-using Serf.Cluster;
-using Serf.Rpc;
+using Serf.Cluster.Results;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Rollouts;
 
 /// <summary>Sends an event or a query to one batch of a rollout, and prints the results.</summary>
-/// <remarks>All methods throw <see cref="RpcClientException"/> when the connection ends.</remarks>
+/// <remarks>All methods throw <see cref="Client.RpcClientException"/> when the connection ends.</remarks>
 internal interface IBatchSender
 {
     /// <summary>The name of the event or the query.</summary>

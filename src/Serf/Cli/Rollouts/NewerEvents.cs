@@ -1,8 +1,10 @@
 using System;
 using System.Collections.Generic;
 using System.Threading;
+using Serf.Cli.Client;
 using Serf.Cluster;
-using Serf.Rpc;
+using Serf.Cluster.History;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Rollouts;
 

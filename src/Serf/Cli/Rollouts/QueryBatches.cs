@@ -1,9 +1,12 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent;
-using Serf.Cluster;
+using Serf.Agent.Json;
+using Serf.Cli.Client;
+using Serf.Cli.Signing;
+using Serf.Cluster.Results;
 using Serf.Primitives;
-using Serf.Rpc;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Rollouts;
 

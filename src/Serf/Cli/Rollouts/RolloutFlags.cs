@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
-using Serf.Cluster;
+using Serf.Cli.Formatting;
+using Serf.Cli.Parsing;
+using Serf.Cluster.Results;
 using Serf.Primitives;
 
 namespace Serf.Cli.Rollouts;

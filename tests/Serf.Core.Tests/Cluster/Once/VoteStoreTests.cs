@@ -1,8 +1,10 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using Serf.Cluster;
+using Serf.Cluster.Once;
+using Serf.Cluster.Store.Format;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Xunit;
 
 namespace Serf.Core.Tests.Cluster.Once;

@@ -4,11 +4,14 @@ using System.IO;
 using System.Linq;
 using System.Security.Cryptography;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Signing;
+using Serf.Cluster.Store;
 using Serf.Primitives;
-using Serf.Wire;
+using Serf.Wire.Messages;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster;
+namespace Serf.Core.Tests.Cluster.Signing;
 
 /// <summary>The rules around signatures. A keyed hash takes the place of Ed25519, which the black-box tests use.</summary>
 public sealed class SignatureGateTests : ISignatureFile

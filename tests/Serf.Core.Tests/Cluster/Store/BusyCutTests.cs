@@ -4,11 +4,12 @@ using System.Globalization;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Core.Tests.Swim;
 using Serf.Simulation;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster;
+namespace Serf.Core.Tests.Cluster.Store;
 
 /// <summary>
 /// A network failure while all nodes send many events. Afterwards each node has got each event once, and those of one

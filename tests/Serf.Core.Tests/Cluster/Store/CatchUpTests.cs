@@ -2,14 +2,17 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Replication;
 using Serf.Core.Tests.Swim;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Wire.Messages;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster;
+namespace Serf.Core.Tests.Cluster.Store;
 
 /// <summary>A peer that does not give its events holds up nobody.</summary>
 public class CatchUpTests

@@ -3,11 +3,14 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Format;
 using Serf.Primitives;
 using Serf.Simulation;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster;
+namespace Serf.Core.Tests.Cluster.Store;
 
 /// <summary>
 /// Every node gets every event once and in its sender's order, whatever was down in the meantime.

@@ -6,11 +6,21 @@ using System.IO.Hashing;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.Once;
+using Serf.Cluster.Signing;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.Store.Repair;
+using Serf.Cluster.Store.Replication;
+using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster;
+namespace Serf.Core.Tests.Cluster.Store;
 
 /// <summary>
 /// Event stores that released programs have written, for each version and revision of the format

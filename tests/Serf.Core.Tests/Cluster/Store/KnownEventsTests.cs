@@ -2,11 +2,14 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Repair;
+using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 using Serf.Simulation;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster;
+namespace Serf.Core.Tests.Cluster.Store;
 
 /// <summary>A store keeps each event once, whatever order they come in.</summary>
 public class KnownEventsTests

@@ -1,7 +1,7 @@
 using System.Collections.Generic;
-using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 
-namespace Serf.Core.Tests.Cluster;
+namespace Serf.Core.Tests.Cluster.Store;
 
 /// <summary>Adds log lines to a list.</summary>
 internal sealed class ListLog(List<string> lines) : ILog

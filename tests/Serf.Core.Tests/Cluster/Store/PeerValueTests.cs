@@ -2,13 +2,19 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Swim;
-using Serf.Wire;
+using Serf.Swim.PushPull;
+using Serf.Wire.Codec;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster;
+namespace Serf.Core.Tests.Cluster.Store;
 
 /// <summary>Whatever the event store of a peer sends, the node works on, and so does its next start.</summary>
 public class PeerValueTests

@@ -2,12 +2,14 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Simulation;
-using Serf.Wire;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster;
+namespace Serf.Core.Tests.Cluster.Store;
 
 /// <summary>A sender does not forget an event that a client or another node knows of.</summary>
 public class PowerFailureTests

@@ -2,13 +2,15 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store;
 using Serf.Core.Tests.Swim;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Swim;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster;
+namespace Serf.Core.Tests.Cluster.Store;
 
 /// <summary>An event waits for the one before it of the same sender, and for no other.</summary>
 public class ReorderBufferTests

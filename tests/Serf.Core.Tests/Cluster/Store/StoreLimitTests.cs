@@ -3,11 +3,14 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Repair;
+using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 using Serf.Simulation;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster;
+namespace Serf.Core.Tests.Cluster.Store;
 
 /// <summary>An event store drops events for their age, for its size, and for a full disk.</summary>
 public class StoreLimitTests

@@ -1,9 +1,10 @@
 using System;
-using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store;
 using Serf.Simulation;
 using Xunit;
 
-namespace Serf.Core.Tests.Cluster;
+namespace Serf.Core.Tests.Cluster.Store;
 
 /// <summary>A node keeps its store in order while events come.</summary>
 public class StoreWriterTests

@@ -4,6 +4,7 @@ using System.Globalization;
 using System.Threading;
 using Serf.Agent.Logging;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Xunit;
 
 namespace Serf.Tests.Agent.Logging;

@@ -3,7 +3,7 @@ using System.IO;
 using System.Linq;
 using System.Text.Json;
 using Serf.Agent.Logging;
-using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Xunit;
 
 namespace Serf.Tests.Agent.Logging;

@@ -1,6 +1,6 @@
 using System;
 using Serf.Agent.Logging;
-using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Xunit;
 
 namespace Serf.Tests.Agent.Logging;

@@ -2,7 +2,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using Serf.Agent.Logging;
-using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Xunit;
 
 namespace Serf.Tests.Agent.Logging;

@@ -6,6 +6,7 @@ using System.Text;
 using System.Threading;
 using Serf.Agent.Logging;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Tests.Host;
 using Xunit;
 

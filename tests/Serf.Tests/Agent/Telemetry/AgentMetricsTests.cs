@@ -4,9 +4,10 @@ using System.Globalization;
 using System.Linq;
 using System.Text;
 using Serf.Agent.Telemetry;
-using Serf.Posix;
-using Serf.Primitives;
 using Serf.Core.Tests;
+using Serf.Linux.Interop;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Xunit;
 
 namespace Serf.Tests.Agent.Telemetry;

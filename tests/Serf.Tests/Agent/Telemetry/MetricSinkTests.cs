@@ -8,6 +8,7 @@ using System.Text;
 using System.Threading;
 using Serf.Agent.Telemetry;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Tests.Host;
 using Xunit;
 

@@ -1,8 +1,8 @@
 using System;
 using System.Linq;
-using Serf.Agent;
-using Serf.Cli.Completion;
+using Serf.Agent.Configuration;
 using Serf.Cli.Commands;
+using Serf.Cli.Completion;
 using Serf.Tests.Agent;
 using Xunit;
 

@@ -3,7 +3,8 @@ using System.IO;
 using System.Text;
 using Serf.Cli;
 using Serf.Cli.Commands;
-using Serf.Wire;
+using Serf.Cli.Parsing;
+using Serf.Wire.Crypto;
 using Xunit;
 
 namespace Serf.Tests.Cli.Decode;

@@ -5,6 +5,7 @@ using System.Text;
 using System.Text.Json;
 using Serf.Cli;
 using Serf.Cli.Commands;
+using Serf.Cli.Parsing;
 using Xunit;
 
 namespace Serf.Tests.Cli.Decode;

@@ -4,6 +4,7 @@ using System.Text;
 using System.Text.Json;
 using Serf.Cli;
 using Serf.Cli.Commands;
+using Serf.Cli.Parsing;
 using Serf.Primitives;
 using Xunit;
 

@@ -5,8 +5,8 @@ using System.Globalization;
 using System.Linq;
 using System.Text;
 using System.Text.Json;
+using Serf.Core.Tests.Vectors;
 using Serf.Primitives;
-using Serf.Vectors;
 using Xunit;
 
 namespace Serf.Tests.Cli.Decode;

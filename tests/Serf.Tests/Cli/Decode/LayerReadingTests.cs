@@ -3,10 +3,11 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Linq;
 using System.Text.Json;
+using Serf.Core.Tests.Vectors;
 using Serf.Host;
 using Serf.Primitives;
-using Serf.Vectors;
-using Serf.Wire;
+using Serf.Wire.Crypto;
+using Serf.Wire.Framing;
 using Xunit;
 
 namespace Serf.Tests.Cli.Decode;

@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using System.Text.Json;
-using Serf.Vectors;
+using Serf.Core.Tests.Vectors;
 using Xunit;
 
 namespace Serf.Tests.Cli.Decode;

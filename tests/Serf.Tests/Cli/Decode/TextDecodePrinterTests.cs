@@ -1,7 +1,7 @@
 using System;
 using System.Linq;
 using System.Text.Json;
-using Serf.Vectors;
+using Serf.Core.Tests.Vectors;
 using Xunit;
 
 namespace Serf.Tests.Cli.Decode;

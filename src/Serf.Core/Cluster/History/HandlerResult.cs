@@ -1,0 +1,55 @@
+using System;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.History;
+
+/// <summary>The result of one handler run for one event.</summary>
+/// <param name="Attempt">The number of the run: 1 for the first.</param>
+/// <param name="Failure">Why it failed; empty for success.</param>
+/// <param name="EndedAt">Milliseconds since 1970.</param>
+/// <param name="Output">The end of the output.</param>
+/// <param name="IsOver">The handler will not be retried automatically for this event.</param>
+public sealed record HandlerResult(
+    string Command, int Attempt, string Failure, TimeSpan Duration, long EndedAt, byte[] Output, bool IsOver)
+{
+    private const byte OverFlag = 1;
+    private const byte RetrySignerFlag = 2;
+
+    public bool IsSuccess => Failure.Length == 0;
+
+    /// <summary>Who signed the retry that caused this run; empty for none.</summary>
+    public string RetrySigner { get; init; } = "";
+
+    internal void Write(ByteBuffer output, int outputSizeMax = int.MaxValue)
+    {
+        Varint.WriteText(ByteText.ToBytes(Command), output);
+        Varint.Write((ulong)Attempt, output);
+        Varint.WriteText(ByteText.ToBytes(Failure), output);
+        Varint.Write((ulong)Duration.TotalMilliseconds, output);
+        Varint.Write((ulong)EndedAt, output);
+        output.WriteByte((byte)((IsOver ? OverFlag : 0) | (RetrySigner.Length > 0 ? RetrySignerFlag : 0)));
+        Varint.WriteText(Output.AsSpan(Math.Max(Output.Length - outputSizeMax, 0)), output);
+        if (RetrySigner.Length > 0)
+        {
+            Varint.WriteText(ByteText.ToBytes(RetrySigner), output);
+        }
+    }
+
+    /// <summary>Reads what <see cref="Write"/> has written.</summary>
+    internal static HandlerResult Read(ref VarintReader parts)
+    {
+        ulong flags;
+        return new(
+            ByteText.FromBytes(parts.Text()),
+            (int)Math.Min(parts.Number(), int.MaxValue),
+            ByteText.FromBytes(parts.Text()),
+            TimeSpan.FromMilliseconds(Math.Min(parts.Number(), uint.MaxValue)),
+            (long)Math.Min(parts.Number(), long.MaxValue),
+            IsOver: ((flags = parts.Fixed(sizeof(byte))) & OverFlag) != 0,
+            Output: parts.Text().ToArray())
+        {
+            RetrySigner = (flags & RetrySignerFlag) != 0 ? ByteText.FromBytes(parts.Text()) : "",
+        };
+    }
+}

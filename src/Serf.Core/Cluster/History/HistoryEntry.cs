@@ -1,0 +1,92 @@
+using System;
+using System.Globalization;
+using Serf.Cluster.WorkQueue;
+
+namespace Serf.Cluster.History;
+
+/// <summary>One line of the history: an event, a query, the run of a handler, the end of an item, or a
+/// change of a member.</summary>
+/// <param name="At">Milliseconds since 1970.</param>
+/// <param name="Kind"><c>event</c>, <c>run</c>, <c>query</c>, <c>query-run</c>, <c>done</c>, <c>gap</c>,
+/// <c>force-leave</c>, <c>once</c>, a change of keys such as <c>use-key</c>, or the type of a member
+/// event.</param>
+/// <param name="Name">The name of the event or the member; empty for a run from the event store.</param>
+/// <param name="Id">The ID of the event; the default for a member.</param>
+/// <param name="Payload">Null for none.</param>
+/// <param name="Sender">
+/// The hash of the sender's name (<see cref="EventOrigin.HashOf"/>), or 0. For <c>done</c>, the hash of the
+/// node that finished the item.
+/// </param>
+/// <param name="Detail">
+/// The reason for a change or for a failed run; empty for success. For <c>done</c>, the outcome.
+/// </param>
+/// <param name="Command">The handler of a run.</param>
+public sealed record HistoryEntry(
+    long At, string Kind, string Name, EventId Id = default, byte[]? Payload = null, uint Sender = 0,
+    string Detail = "", string Command = "", TimeSpan Duration = default)
+{
+    public const string Event = "event";
+    public const string Run = "run";
+    public const string Query = "query";
+    public const string QueryRun = "query-run";
+    public const string Done = "done";
+    public const string Gap = "gap";
+    public const string ForceLeave = "force-leave";
+    public const string Once = "once";
+
+    /// <summary>The item of a <c>done</c> entry had run before.</summary>
+    public bool IsAgain { get; init; }
+
+    /// <summary>The nodes that an event is for; empty for all.</summary>
+    public string Target { get; init; } = "";
+
+    /// <summary>The node that has sent an event or a query; empty if it is not known.</summary>
+    public string SenderName { get; init; } = "";
+
+    /// <summary>The signer of an event, of a query, or of the retry behind a run; empty for none.</summary>
+    public string Signer { get; init; } = "";
+
+    /// <summary>A signed event whose <see cref="Signer"/> is still to be found; otherwise null.</summary>
+    public UserEvent? Unchecked { get; init; }
+
+    /// <summary>The Lamport time of a query.</summary>
+    public ulong QueryTime { get; init; }
+
+    public bool IsOfQuery => Kind is Query or QueryRun;
+
+    public static HistoryEntry Of(JobCompletion mark, bool isAgain) =>
+        new(mark.At, Done, "", mark.Id, Sender: mark.Node, Detail: mark.OutcomeText) { IsAgain = isAgain };
+
+    public static HistoryEntry Of(UserEvent userEvent, long now) => new(
+        userEvent.AcceptedAt != 0 ? userEvent.AcceptedAt : now,
+        Event,
+        userEvent.Name.ToString(),
+        userEvent.Id,
+        userEvent.Payload,
+        userEvent.Origin.Sender)
+    {
+        Target = userEvent.Target?.ToString() ?? "",
+        SenderName = userEvent.Sender.ToString(),
+        Unchecked = userEvent.Signature is null ? null : userEvent,
+    };
+
+    /// <summary>Entries that a reader has missed, because it was too slow.</summary>
+    public static HistoryEntry OfGap(long count, long now) => new(
+        now,
+        Gap,
+        count.ToString(CultureInfo.InvariantCulture),
+        Detail: "entries were dropped, because the reader was too slow");
+
+    /// <param name="name">The name of the event, if it is known.</param>
+    public static HistoryEntry Of(EventId id, HandlerResult result, string name = "") => new(
+        result.EndedAt,
+        Run,
+        name,
+        id,
+        Detail: result.Failure,
+        Command: result.Command,
+        Duration: result.Duration)
+    {
+        Signer = result.RetrySigner,
+    };
+}

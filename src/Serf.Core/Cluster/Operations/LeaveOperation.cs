@@ -1,0 +1,128 @@
+using System;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Operations;
+
+/// <summary>
+/// The steps of a graceful leave (<c>docs/protocol/cluster.md#leaving-a-cluster</c>): the intent, a moment
+/// for it to spread, the announcement in the gossip layer, and a moment in which late peers still get acks.
+/// </summary>
+internal sealed class LeaveOperation(
+    NodeContext node, IMemberView members, IntentTracker intents, BroadcastQueues broadcasts)
+    : NodePart(node)
+{
+    // Time for the intent to reach all members, after this node has sent it for the second time: some steps
+    // from node to node, and a lost packet that is sent again. A member that hears of the node's end before
+    // the intent treats it as a failure.
+    private static readonly TimeSpan _intentSpreadTime = TimeSpan.FromMilliseconds(30);
+
+    private CallCompleted? _onCompleted;
+    private Phase _phase;
+
+    private enum Phase : byte
+    {
+        None,
+        Intent,
+        Spread,
+        Announcement,
+        Propagation,
+    }
+
+    public void Begin(CallCompleted onCompleted, Instant now)
+    {
+        if (!Node.IsAlive)
+        {
+            string? error = Node.State switch
+            {
+                LifecycleState.Left => null,
+                LifecycleState.Leaving => "Leave already in progress",
+                _ => "Leave called after Shutdown",
+            };
+            onCompleted(error, 0, now);
+            return;
+        }
+
+        Node.State = LifecycleState.Leaving;
+        _onCompleted = onCompleted;
+        Node.Snapshot?.Leave(now);
+        ReadOnlySpan<byte> message = intents.MakeLeave(Node.Name.Span, prune: false, now);
+        if (members.HasOtherAlive)
+        {
+            Enter(Phase.Intent, now + Node.Options.BroadcastTimeout);
+            broadcasts.AddIntent(message, (_, at) => EndIntent(at));
+        }
+        else
+        {
+            // A peer may still turn up while this node leaves: one that rejoins, for example.
+            broadcasts.AddIntent(message, Node.Name.Span);
+            Announce(now);
+            Advance(now);
+        }
+    }
+
+    /// <summary>The gossip layer has sent its announcement often enough.</summary>
+    public void AnnouncementFinished(Instant now)
+    {
+        // An announcement of new tags may end while the leave replaces it. Wait for the leave's announcement
+        // only.
+        if (_phase == Phase.Announcement)
+        {
+            DueAt = now;
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        while (DueAt <= now)
+        {
+            switch (_phase)
+            {
+                case Phase.Intent or Phase.Spread:
+                    Announce(now);
+                    break;
+                case Phase.Announcement:
+                    // If all members are eager, no member waits for a tick, and the leave spreads in a
+                    // fraction of the time.
+                    bool isFast = Node.Swim.HasOnlyEagerPeers;
+                    Enter(Phase.Propagation, now + (Node.Options.LeavePropagateDelay / (isFast ? 2 : 1)));
+                    break;
+                default:
+                    Node.State = LifecycleState.Left;
+                    End();
+                    break;
+            }
+        }
+    }
+
+    /// <summary>Completes the call, if there is one.</summary>
+    public void End()
+    {
+        if (_phase != Phase.None)
+        {
+            Enter(Phase.None, Instant.Never);
+            Node.Complete(_onCompleted!, null);
+        }
+    }
+
+    private void Enter(Phase phase, Instant dueAt)
+    {
+        _phase = phase;
+        DueAt = dueAt;
+    }
+
+    private void EndIntent(Instant now)
+    {
+        if (_phase == Phase.Intent)
+        {
+            Enter(Phase.Spread, now + _intentSpreadTime);
+        }
+    }
+
+    private void Announce(Instant now)
+    {
+        bool hasPeers = Node.Swim.Leave(now);
+        Enter(Phase.Announcement, hasPeers ? now + Node.Options.BroadcastTimeout : now);
+    }
+}

@@ -1,0 +1,309 @@
+using System;
+using System.Collections.Generic;
+using System.Runtime.InteropServices;
+using Serf.Cluster.Events;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.Store.Replication;
+using Serf.Primitives;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.PushPull;
+
+/// <summary>
+/// The events' slice of a state exchange (<c>docs/protocol/cluster.md#replayed-events</c>): recent events for
+/// the peer, and the peer's events for this node.
+/// </summary>
+internal sealed class EventReplay(
+    NodeContext node, UserEventState eventState, UserEventProcessor processor, EarlyEvents early, EventGapDetector gaps,
+    IMemberView members, LostPeers lost, StoredDelivery? stored)
+{
+    public bool HasStore => stored is not null;
+
+    /// <summary>
+    /// The node answers a peer that joins it, and that comes alone or from a cluster without events. A peer
+    /// that lists this node knows it from an earlier life, and has waited for it.
+    /// </summary>
+    private bool IsPeerNew => WireCodec.TryReadState(node.Swim.AnsweredState, out SerfPushPullView view)
+        && LamportClock.Believed(view.EventTime) <= eventState.Clock.Time
+        && CountOthers(view.Statuses) is { } others && (others <= 1 || view.EventTime <= 1);
+
+    /// <summary>Adds only the events of these times.</summary>
+    public void AddOnly(ref SerfPushPull state, List<ulong> times)
+    {
+        List<EventBucket?> sent = [];
+        foreach (ulong time in times)
+        {
+            eventState.Buffer.CopyTo(sent, time);
+        }
+
+        Add(sent, ref state);
+    }
+
+    /// <param name="isJoin">One side joins the other.</param>
+    public void AddTo(ref SerfPushPull state, bool isJoin)
+    {
+        if (!eventState.IsContacted)
+        {
+            early.Meet(isJoined: IsPeerNew);
+        }
+
+        // In a join, the peer may be a member that was away for a long time. This node then has failed or
+        // lost members, and sends the full history. Otherwise it sends only the last times, which is as much
+        // as peers accept, or the times that the peer asks for.
+        List<EventBucket?> sent = [];
+        bool isReunion = isJoin && (members.Failed.Count > 0 || lost.Count > 0);
+        ulong from = eventState.PeerFloor;
+        if (node.Swim.IsAnswering)
+        {
+            from = Math.Min(from, gaps.ReadRequest(node.Swim.AnsweredState));
+        }
+        else if (WantedFrom(isJoin) is { } wanted)
+        {
+            sent.Add(new EventBucket(wanted));
+        }
+        else
+        {
+            gaps.AddRequest(sent, from);
+        }
+
+        eventState.Buffer.CopyTo(sent, isReunion ? 0 : from, eventState.Clock.Time);
+        Add(sent, ref state);
+    }
+
+    /// <param name="ignoresOld">
+    /// Whether the exchange belongs to a join that skips old events; null if it is not part of a join that
+    /// the host asked for.
+    /// </param>
+    /// <param name="isInside">The join targets the cluster that this node is already in.</param>
+    public void Merge(in SerfPushPullView view, bool? ignoresOld, bool isInside, Instant now)
+    {
+        ulong before = eventState.Clock.Time;
+        eventState.Clock.WitnessClock(view.EventTime);
+        ulong clusterTime = LamportClock.Believed(view.EventTime);
+        StoreDigest? digest = ReadDigest(view, now);
+        bool isFirst = !eventState.IsContacted;
+        eventState.IsContacted = true;
+        eventState.ContactedAt = isFirst ? eventState.Clock.Time : eventState.ContactedAt;
+        eventState.MissedFrom ??= FindReturn(isFirst, before, clusterTime, digest);
+        bool isNewcomer = isFirst && eventState.MissedFrom is null && !HasPast;
+        if (isNewcomer)
+        {
+            bool replays = !(ignoresOld ?? !node.Options.ReplaysOnJoin);
+            eventState.TimeMin = Math.Max(eventState.TimeMin, UserEventState.ArrivalTime(clusterTime, replays));
+            eventState.NewSince = ListsThisNode(view) ? 0 : eventState.TimeMin;
+            node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
+        }
+
+        if (isFirst && stored is not null)
+        {
+            stored.Arrive(before, clusterTime, digest, now);
+            early.Forget();
+        }
+
+        if (stored is not null && MergeFromStore(view, digest, (before, clusterTime), isFirst, now))
+        {
+            gaps.Check(now);
+            return;
+        }
+
+        ulong? missedFrom = eventState.MissedFrom;
+        bool leavesOut =
+            ignoresOld == true && !isInside && !isNewcomer && stored is not { Writer.HasPast: true };
+        if (leavesOut)
+        {
+            eventState.TimeMin = Math.Max(eventState.TimeMin, missedFrom ?? clusterTime);
+        }
+
+        if (leavesOut || clusterTime <= 1)
+        {
+            node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
+        }
+
+        Replay(view.Events, ulong.MaxValue, now);
+        stored?.CatchUp.EndReplay(isCaughtUp: true, now);
+        eventState.MissedFrom = null;
+        early.Send(clusterTime);
+
+        if (isNewcomer || missedFrom is not null || (isFirst && eventState.TimeMin <= 1))
+        {
+            gaps.Reset(missedFrom);
+        }
+
+        gaps.RecordReplay(EarliestIn(view.Events), before, now);
+    }
+
+    // The node replaces a machine of the same name, which may have failed earlier events.
+    private bool ListsThisNode(in SerfPushPullView view)
+    {
+        ListReader<StatusTimeElement> statuses = new(view.Statuses);
+        while (statuses.TryNext(out StatusTimeElement status))
+        {
+            if (node.Name.Equals(status.Name))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private void Add(List<EventBucket?> sent, ref SerfPushPull state)
+    {
+        state.Store = stored is null ? default : stored.CatchUp.WriteDigest();
+        state.EventTime = early.ClockWithout;
+        state.Events = CollectionsMarshal.AsSpan(sent);
+    }
+
+    /// <summary>
+    /// The node has a past that matters here. A snapshot without an event store matters even if its members
+    /// are gone: as in the original, only events up to the snapshot's time are old.
+    /// </summary>
+    private bool HasPast => stored is null ? eventState.HasPast : stored.Writer.HasPast;
+
+    /// <returns>Null if one of the two nodes has no store.</returns>
+    private StoreDigest? ReadDigest(in SerfPushPullView view, Instant now) =>
+        stored is not null && StoreDigest.Read(view.Store) is { } digest
+        && node.IsPlausible(digest.TimeMax, view.EventTime, now) ? digest : null;
+
+    /// <returns>The first time whose events this node wants from a peer that it contacts; null if the last
+    /// ones are enough.</returns>
+    private ulong? WantedFrom(bool isJoin)
+    {
+        bool mayHaveMissed = isJoin && stored is not { Writer.HasPast: true };
+        return eventState.MissedFrom ?? (mayHaveMissed ? eventState.LastStay?.EventTime + 1 : null);
+    }
+
+    /// <summary>Finds out whether the node was a member of this cluster before its start.</summary>
+    /// <param name="digest">The peer's event store.</param>
+    /// <returns>The time of the first event that it has missed; null in another cluster.</returns>
+    private ulong? FindReturn(bool isFirst, ulong before, ulong clusterTime, StoreDigest? digest)
+    {
+        if (eventState.LastStay is not { } stay || clusterTime <= stay.EventTime + 1)
+        {
+            return null;
+        }
+
+        eventState.LastStay = null;
+
+        // If the clock passed the old time among the current members, it was restarted with them.
+        bool isAnew = !isFirst && before > stay.EventTime + 1;
+        bool isUnverified = !stay.HasPeers && digest is not null && !stored!.CatchUp.SharesPastWith(digest);
+        return !isAnew && !isUnverified && stay.Shares(members, node.Name) ? stay.EventTime + 1 : null;
+    }
+
+    /// <returns>True if the recent events in the state are not needed: the store gets them and older ones in
+    /// order.</returns>
+    private bool MergeFromStore(
+        in SerfPushPullView view,
+        StoreDigest? digest,
+        (ulong Before, ulong Cluster) times,
+        bool isFirst,
+        Instant now)
+    {
+        CatchUp catchUp = stored!.CatchUp;
+        bool isWhole = eventState.MissedFrom is not { } missed || EarliestIn(view.Events) <= missed;
+        if (digest is null)
+        {
+            return !catchUp.BeginReplay(isWhole, now);
+        }
+
+        ulong storedFrom = Math.Min(digest.WholeFrom, times.Cluster);
+        if (eventState.MissedFrom < storedFrom)
+        {
+            // The peer acquired its store while this node was away.
+            if (!catchUp.BeginReplay(isWhole, now))
+            {
+                return true;
+            }
+
+            Replay(view.Events, storedFrom, now);
+            catchUp.EndReplay(isCaughtUp: false, now);
+            eventState.MissedFrom = isWhole ? storedFrom : eventState.MissedFrom;
+        }
+
+        bool isArrival = isFirst && !HasPast && !stored.Unsent.ArePast;
+        catchUp.HandleDigest(digest, times.Before, times.Cluster, isArrival, now);
+        return true;
+    }
+
+    /// <returns>How many members a state lists; null if this node is among them.</returns>
+    private int? CountOthers(ReadOnlySpan<byte> statuses)
+    {
+        int count = 0;
+        ListReader<StatusTimeElement> members = new(statuses);
+        while (members.TryNext(out StatusTimeElement member))
+        {
+            if (node.Name.Equals(member.Name))
+            {
+                return null;
+            }
+
+            count++;
+        }
+
+        return count;
+    }
+
+    /// <returns>The earliest time with an event.</returns>
+    private static ulong EarliestIn(ReadOnlySpan<byte> events)
+    {
+        ulong earliest = ulong.MaxValue;
+        ListReader<EventBucketElement> buckets = new(events);
+        while (buckets.TryNext(out EventBucketElement bucket))
+        {
+            bool isEmpty = !new ListReader<EventEntryElement>(bucket.Entries).TryNext(out _);
+            earliest = isEmpty ? earliest : Math.Min(earliest, bucket.Time);
+        }
+
+        return earliest;
+    }
+
+    /// <summary>Accepts the events of a state exchange, oldest first, whatever their order in it.</summary>
+    /// <param name="end">The first time whose events are left out.</param>
+    private void Replay(ReadOnlySpan<byte> events, ulong end, Instant now)
+    {
+        ulong floor = Math.Max(eventState.Floor, eventState.TimeMin);
+        List<Arrival> received = [];
+        ListReader<EventBucketElement> buckets = new(events);
+        while (buckets.TryNext(out EventBucketElement bucket))
+        {
+            // Events below the floor have been delivered, or were already counted as missed.
+            if (bucket.Time < floor || bucket.Time >= end || !events.Overlaps(bucket.Entries, out int start))
+            {
+                continue;
+            }
+
+            received.Add(new Arrival(bucket.Time, start, bucket.Entries.Length));
+            if (received.Count == Limits.ReplaySortCountMax)
+            {
+                Accept(received, events, now);
+            }
+        }
+
+        Accept(received, events, now);
+    }
+
+    private void Accept(List<Arrival> received, ReadOnlySpan<byte> events, Instant now)
+    {
+        received.Sort(Arrival.ByTime);
+        foreach (Arrival bucket in received)
+        {
+            ListReader<EventEntryElement> entries = new(events.Slice(bucket.Start, bucket.Size));
+            while (entries.TryNext(out EventEntryElement entry))
+            {
+                // The event is not gossiped again: the peer's cluster has done that already.
+                UserEventMessage serfEvent = new()
+                {
+                    LamportTime = bucket.Time,
+                    Name = entry.Name,
+                    Payload = entry.Payload,
+                };
+                _ = processor.Accept(serfEvent, now);
+            }
+        }
+
+        received.Clear();
+    }
+}

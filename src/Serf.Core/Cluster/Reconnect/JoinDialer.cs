@@ -1,0 +1,62 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Swim.PushPull;
+
+namespace Serf.Cluster.Reconnect;
+
+/// <summary>
+/// Joins nodes that were members before, or should be. After a join that brings a member back, this node
+/// announces itself again, because members on the other side may list it as left
+/// (<c>docs/protocol/extensions.md#finding-lost-members</c>).
+/// </summary>
+internal sealed class JoinDialer(NodeContext node, PeerClient peers, MembershipTracker members, IntentTracker intents)
+{
+    private readonly List<(DialKind Kind, NodeAddress Address)> _open = [];
+
+    /// <param name="mayBeMember">The node at the address may be a member already. This node announces itself
+    /// only if the join brings a new one.</param>
+    /// <param name="onCompleted">
+    /// Called with the error, or null, and whether a member has joined since the attempt began.
+    /// </param>
+    public void Dial(
+        DialKind kind, in NodeAddress address, Instant now, Action<string?, bool, Instant>? onCompleted = null,
+        bool mayBeMember = false)
+    {
+        (DialKind, NodeAddress) attempt = (kind, address);
+        long joinCount = members.JoinCount;
+        StreamId exchange = peers.Join(address, now, (outcome, at) =>
+        {
+            _open.Remove(attempt);
+            bool isNew = members.JoinCount > joinCount;
+            onCompleted?.Invoke(outcome.Error, isNew, at);
+            if (outcome.Error is null && (isNew || !mayBeMember) && node.IsAlive)
+            {
+                intents.RepeatJoin(at);
+            }
+        });
+        if (exchange != StreamId.None)
+        {
+            _open.Add(attempt);
+        }
+    }
+
+    public int CountOf(DialKind kind) => _open.FindAll(attempt => attempt.Kind == kind).Count;
+
+    public bool IsDialling(NodeAddress address) => _open.Exists(attempt => attempt.Address == address);
+}
+
+/// <summary>The reason for an attempt. Each kind has its own limit.</summary>
+internal enum DialKind : byte
+{
+    /// <summary>A failed member or a lost peer.</summary>
+    Gone,
+
+    /// <summary>A peer from the snapshot.</summary>
+    Rejoin,
+
+    /// <summary>A configured join address.</summary>
+    Seed,
+}

@@ -1,0 +1,175 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.History;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>The progress of one node's handlers on one event.</summary>
+public enum RunState : byte
+{
+    /// <summary>The node does not know the event, or has forgotten it.</summary>
+    Unknown = 0,
+
+    /// <summary>No handler on the node matches the event.</summary>
+    NoHandler = 1,
+
+    /// <summary>A newer event with the same name has replaced it.</summary>
+    Merged = 2,
+
+    /// <summary>A handler runs, or will run.</summary>
+    Waiting = 3,
+
+    /// <summary>All handlers have ended.</summary>
+    Ended = 4,
+
+    /// <summary>
+    /// Handlers match the event, but none has run: they were configured later, or the event was skipped.
+    /// </summary>
+    NotRun = 5,
+
+    /// <summary>The event is an item that this node could run. No node has finished it.</summary>
+    Queued = 6,
+
+    /// <summary>The event is an item that this node has not run, and will not.</summary>
+    Elsewhere = 7,
+
+    /// <summary>The event is an item, and this node has it.</summary>
+    Taken = 8,
+
+    /// <summary>The node has joined the cluster after the event was sent, and never gets it.</summary>
+    JoinedLater = 9,
+
+    /// <summary>The node is alive and has not answered.</summary>
+    Silent = 16,
+
+    /// <summary>The node has failed or has left.</summary>
+    Down = 17,
+
+    /// <summary>The node runs a program that does not report on its handlers.</summary>
+    Foreign = 18,
+}
+
+/// <summary>The report of one node on the handlers of one event.</summary>
+/// <param name="Results">One for each run that has ended, in their order.</param>
+/// <param name="KeepsEvents">
+/// The node has an event store. Of a node that is down: it receives the event when it is back.
+/// </param>
+public sealed record EventReport(
+    RunState State, IReadOnlyList<HandlerResult> Results, bool KeepsEvents = false)
+{
+    /// <summary>Only <c>one:</c> handlers of the node match the event.</summary>
+    public bool IsJob { get; init; }
+
+    /// <summary>The node has other handlers too, and has run the event as an item.</summary>
+    public bool HasRunJob { get; init; }
+
+    /// <summary>Nothing more will happen by itself.</summary>
+    public bool IsFinal =>
+        State is RunState.NoHandler or RunState.Merged or RunState.Ended or RunState.NotRun
+            or RunState.Foreign or RunState.Elsewhere or RunState.JoinedLater;
+
+    /// <summary>How the node counts, unless <see cref="EventOutcome"/> excuses it.</summary>
+    public NodeOutcome Outcome => State switch
+    {
+        RunState.Ended => IsSuccess ? NodeOutcome.Succeeded : NodeOutcome.Failed,
+        RunState.Waiting or RunState.Taken => NodeOutcome.Unfinished,
+        RunState.Down => NodeOutcome.Down,
+        RunState.NoHandler or RunState.JoinedLater => NodeOutcome.Excused,
+        RunState.Queued or RunState.Elsewhere => NodeOutcome.Excused,
+        _ => NodeOutcome.Unknown,
+    };
+
+    /// <summary>The node should have run a handler.</summary>
+    public bool IsCounted => Outcome != NodeOutcome.Excused;
+
+    /// <summary>The newer event that has replaced this one. The report is about that event.</summary>
+    public EventId? ReplacedBy { get; init; }
+
+    /// <summary>
+    /// Another event of this name: a newer one that ran before this event, or an older one that ran after it.
+    /// </summary>
+    public EventId? OutOfOrderWith { get; init; }
+
+    /// <summary>The event is not coalesced, so <see cref="OutOfOrderWith"/> is no failure.</summary>
+    public bool AllowsAnyOrder { get; init; }
+
+    /// <summary>The node may have ended up with another payload than the other nodes.</summary>
+    public bool IsOutOfOrder => OutOfOrderWith is not null && !AllowsAnyOrder;
+
+    /// <summary>
+    /// The node has no handler for the event, but one for this similar name. Usually empty.
+    /// </summary>
+    public string Nearest { get; init; } = "";
+
+    /// <summary>The signer of the event, by this node's setting; empty for none.</summary>
+    public string Signer { get; init; } = "";
+
+    /// <summary>
+    /// The nodes that the event is for; null for all. Other nodes do not receive this field.
+    /// </summary>
+    public EventTarget? Target { get; init; }
+
+    /// <summary>The report for a member of a release before 1.13.</summary>
+    public EventReport WithoutReplacement => ReplacedBy is not null ? new(RunState.Merged, [], KeepsEvents)
+        : this with
+        {
+            State = State == RunState.JoinedLater ? RunState.Unknown : State,
+            HasRunJob = false,
+            OutOfOrderWith = null,
+        };
+
+    /// <summary>The report for a member of a release before 1.11.</summary>
+    public EventReport ForEarlierRelease => this with
+    {
+        Nearest = "",
+        IsJob = false,
+        State = State is RunState.Queued or RunState.Taken ? RunState.Waiting
+            : State == RunState.Elsewhere ? RunState.NoHandler
+            : State,
+    };
+
+    /// <summary>The last run of every handler.</summary>
+    public List<HandlerResult> LastResults
+    {
+        get
+        {
+            Dictionary<string, HandlerResult> last = [];
+            foreach (HandlerResult result in Results)
+            {
+                last[result.Command] = result;
+            }
+
+            return [.. last.Values];
+        }
+    }
+
+    /// <summary>The last run of every handler has succeeded, and in the right order.</summary>
+    public bool IsSuccess =>
+        State == RunState.Ended && !IsOutOfOrder && LastResults.TrueForAll(static result => result.IsSuccess);
+}
+
+/// <summary>A request to rerun the handlers whose last run failed.</summary>
+/// <param name="Number">0 for no request. Repeating a number has no effect.</param>
+/// <param name="Signature">Null for none.</param>
+public readonly record struct RetryRequest(ulong Number, Signature? Signature = null);
+
+/// <summary>The host's knowledge of how its handlers have ended. Calls come on the node's thread.</summary>
+public interface IHandlerResultStore
+{
+    /// <param name="found">Called at once or later, on the node's thread.</param>
+    void Find(EventId id, RetryRequest retry, Action<EventReport> found);
+}
+
+/// <summary>Receives the nodes' reports on one event. It must not call the node.</summary>
+public interface IResultSink
+{
+    /// <summary>A node has news.</summary>
+    void Reported(ByteString node, EventReport report);
+
+    /// <summary>
+    /// This is the last call. Nodes whose handlers have not ended were reported once more before it.
+    /// </summary>
+    void Ended();
+}

@@ -1,0 +1,211 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.History;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>One event whose handlers are followed on all nodes.</summary>
+internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
+{
+    private static readonly TimeSpan _delayMin = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _delayMax = TimeSpan.FromSeconds(1);
+
+    // The pause between two groups of nodes.
+    private static readonly TimeSpan _burstDelay = TimeSpan.FromMilliseconds(5);
+
+    // A success that is older than this at the end is verified, for at most the timeout.
+    private static readonly TimeSpan _successLifetime = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _verifyTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly List<(ByteString Name, Instant At)> _successes = [];
+    private readonly Dictionary<ByteString, EventReport?> _reports = new(ByteString.Comparer);
+
+    // Nodes whose last report has come, and nodes that turned out not to be selected.
+    private readonly HashSet<ByteString> _finished = new(ByteString.Comparer);
+    private readonly HashSet<ByteString> _dismissed = new(ByteString.Comparer);
+    private TimeSpan _delay = _delayMin;
+    private bool _isVerifying;
+
+    public EventId Id { get; private set; } = id;
+
+    public ulong Token { get; private set; } = token;
+
+    public IResultSink Sink { get; } = sink;
+
+    /// <summary>Asks until all handlers have ended.</summary>
+    public required bool Follows { get; init; }
+
+    public required RetryRequest Retry { get; init; }
+
+    public required int OutputSizeMax { get; init; }
+
+    public required Instant End { get; set; }
+
+    /// <summary>When the nodes are asked next.</summary>
+    public required Instant NextAt { get; set; }
+
+    /// <summary>Until then, a node that is not a member may become one.</summary>
+    public Instant JoinsUntil { get; init; }
+
+    /// <summary>The one member whose results are wanted; empty for all.</summary>
+    public ByteString Only { get; init; }
+
+    /// <summary>The nodes that the event is for; null for all, and if this node does not know.</summary>
+    public EventTarget? Target { get; set; }
+
+    /// <summary>Comparisons of the member list that are under way.</summary>
+    public int ComparisonCount { get; set; }
+
+    public Instant ComparesUntil { get; set; }
+
+    public Instant BegunAt { get; init; }
+
+    /// <summary>Until then, events may arrive from a node that was out of reach.</summary>
+    public Instant SettlesAt { get; set; }
+
+    /// <summary>Some node has reported the event as an item.</summary>
+    public bool IsJob { get; private set; }
+
+    /// <summary>This node itself has been asked.</summary>
+    public bool IsBegun { get; private set; }
+
+    public bool HasOwnReport { get; set; }
+
+    /// <summary>Nodes that are still to be asked in the current round.</summary>
+    public Queue<ByteString> Unasked { get; } = new();
+
+    /// <summary>Nodes that are asked again at the end, and have not answered yet.</summary>
+    public List<ByteString> Unverified { get; } = [];
+
+    /// <summary>
+    /// All nodes have reported. Those that succeeded early may have received an older event since.
+    /// </summary>
+    public void BeginVerification(Instant now)
+    {
+        if (!_isVerifying && Follows && !IsJob)
+        {
+            _isVerifying = true;
+            Unverified.AddRange(_successes
+                .FindAll(one => one.At + _successLifetime < now)
+                .ConvertAll(static one => one.Name));
+            (_delay, NextAt, End) = (_delayMin, now, Instant.Min(End, now + _verifyTimeout));
+        }
+    }
+
+    /// <summary>Waits for these nodes, and for those that have already reported.</summary>
+    public void Select(List<ByteString> names)
+    {
+        HashSet<ByteString> selected = new(names, ByteString.Comparer);
+        new List<ByteString>(_reports.Keys)
+            .FindAll(name => _reports[name] is null && !selected.Contains(name))
+            .ForEach(name => _reports.Remove(name));
+        names.FindAll(name => !_dismissed.Contains(name)).ForEach(name => _reports.TryAdd(name, null));
+    }
+
+    /// <summary>Stops waiting for a node. If it has reported before, it must get a last report.</summary>
+    /// <returns>False if the node has reported before.</returns>
+    public bool TryDismiss(ByteString name)
+    {
+        bool isUnheard = _reports.GetValueOrDefault(name) is null;
+        if (isUnheard)
+        {
+            _reports.Remove(name);
+            _dismissed.Add(name);
+        }
+
+        return isUnheard;
+    }
+
+    /// <summary>Follows another event from now on.</summary>
+    /// <param name="token">A new token, which answers about the first event do not carry.</param>
+    public void Restart(EventId id, ulong token, Instant now)
+    {
+        (Id, Token) = (id, token);
+        (_delay, NextAt) = (_delayMin, now);
+        _finished.Clear();
+        _successes.Clear();
+        Unverified.Clear();
+        foreach (ByteString name in new List<ByteString>(_reports.Keys))
+        {
+            _reports[name] = null;
+        }
+    }
+
+    public EventReport? LastOf(ByteString name) => _reports.GetValueOrDefault(name);
+
+    /// <summary>The node is selected, and has not reported yet.</summary>
+    public bool IsUnheard(ByteString name) =>
+        _reports.TryGetValue(name, out EventReport? last) && last is null;
+
+    /// <summary>The nodes whose last report has not come yet.</summary>
+    public List<ByteString> Open()
+    {
+        List<ByteString> names = [];
+        foreach ((ByteString name, EventReport? report) in _reports)
+        {
+            if (report is null || (Follows && !_finished.Contains(name)))
+            {
+                names.Add(name);
+            }
+        }
+
+        return names;
+    }
+
+    /// <returns>Whether the report is new.</returns>
+    public bool AddReport(ByteString name, EventReport report, bool isFinal, Instant now)
+    {
+        if (Unverified.Remove(name) && report is { State: RunState.Ended, OutOfOrderWith: not null })
+        {
+            _reports[name] = report;
+            return true;
+        }
+
+        if (!_reports.TryGetValue(name, out EventReport? last) || _finished.Contains(name))
+        {
+            return false;
+        }
+
+        // An event whose handlers run again was sent long ago. A node that does not know it will never
+        // receive it.
+        if (isFinal || report.IsFinal || (Retry.Number != 0 && report.State == RunState.Unknown))
+        {
+            _finished.Add(name);
+        }
+
+        if (report is { IsSuccess: true, OutOfOrderWith: null })
+        {
+            _successes.Add((name, now));
+        }
+
+        if (last is not null && last.State == report.State && last.ReplacedBy == report.ReplacedBy
+            && AreSame(last.Results, report.Results))
+        {
+            return false;
+        }
+
+        _reports[name] = report;
+        IsJob |= report.IsJob;
+        return true;
+    }
+
+    // A node that has reached its limit of results drops an old result for each new one.
+    private static bool AreSame(IReadOnlyList<HandlerResult> last, IReadOnlyList<HandlerResult> now) =>
+        last.Count == now.Count && (now.Count == 0 || last[^1].EndedAt == now[^1].EndedAt);
+
+    public void Postpone(Instant now)
+    {
+        if (Unasked.Count > 0 || !IsBegun)
+        {
+            NextAt = now + (IsBegun ? _burstDelay : _delayMin);
+            IsBegun = true;
+            return;
+        }
+
+        // In a large cluster a round costs more, and is needed only for lost packets and earlier releases.
+        TimeSpan least = TimeSpan.FromMilliseconds(_reports.Count);
+        NextAt = now + (_delay > least ? _delay : least);
+        _delay = _delay < _delayMax / 2 ? _delay * 2 : _delayMax;
+    }
+}

@@ -1,0 +1,368 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Swim.Membership;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>
+/// Polls all members for the results of their handlers for one event, until all handlers have ended
+/// (<c>docs/protocol/extensions.md#results</c>).
+/// </summary>
+internal sealed class ResultCollector(
+    NodeContext node, IMemberView members, ResultSelection selection, UserEventState eventState, PeerClient peers,
+    WorkQueueCoordinator workQueue)
+    : NodePart(node)
+{
+    /// <summary>
+    /// For this long, a node that peers mention may be about to join. After that it is treated as failed.
+    /// </summary>
+    public static readonly TimeSpan JoinTime = TimeSpan.FromSeconds(3);
+
+    // The member list is compared with this many peers. A dead peer delays the result by the timeout at most.
+    private const int ComparisonCount = 3;
+    private static readonly TimeSpan _comparisonTimeout = TimeSpan.FromSeconds(1);
+
+    // Calls in quick succession share one comparison.
+    private static readonly TimeSpan _comparisonLifetime = TimeSpan.FromMilliseconds(250);
+
+    // Exchanges by difference leave out failed members that only one side knows. Whole states cost more.
+    private static readonly TimeSpan _wholeStateLifetime = TimeSpan.FromSeconds(10);
+
+    // A first answer that takes longer is late. The wait then lasts this much longer.
+    private static readonly TimeSpan _settleTime = TimeSpan.FromMilliseconds(500);
+
+    private readonly List<PendingResults> _watches = [];
+    private readonly Dictionary<EventId, EventId> _renamed = [];
+    private Instant _comparedAt = SwimMember.LongAgo;
+    private Instant _wholeStateAt = SwimMember.LongAgo;
+
+    /// <summary>Read-only clients get only half of the watches, so that they cannot block a deploy.</summary>
+    public bool HasRoomForReader => _watches.Count < Limits.RunWatchCountMax / 2;
+
+    public ResultSelection Selection => selection;
+
+    public ResultResponder Responder =>
+        field ??= new ResultResponder(Node, members, eventState, peers, HandleOwnReport);
+
+    public override Instant Deadline =>
+        Instant.Min(
+            Responder.Deadline, Earliest(_watches, static pending => Instant.Min(pending.NextAt, pending.End)));
+
+    /// <param name="id">The event.</param>
+    /// <param name="follows">
+    /// If true, asks until all handlers have ended; otherwise until every node has answered.
+    /// </param>
+    /// <param name="only">The one member to ask; empty for all.</param>
+    /// <returns>Null, or the reason why the event is not watched. The sink is not called then.</returns>
+    public string? Watch(
+        EventId id, bool follows, RetryRequest retry, int outputSizeMax, TimeSpan limit, IResultSink sink,
+        Instant now, ByteString only)
+    {
+        if (_watches.Count >= Limits.RunWatchCountMax)
+        {
+            return "too many events are waited for";
+        }
+
+        // The client may ask after the event was sent again.
+        while (follows && _renamed.TryGetValue(id, out EventId again))
+        {
+            id = again;
+        }
+
+        PendingResults pending = new(id, Node.Random.NextUInt64(), sink)
+        {
+            Follows = follows,
+            Retry = retry,
+
+            // Longer answers would each need a connection.
+            OutputSizeMax = follows && members.Count > Limits.RunBurstCountMax
+                ? Math.Min(outputSizeMax, Limits.RunBurstOutputSizeMax)
+                : outputSizeMax,
+            End = now + limit,
+            NextAt = now,
+            BegunAt = now,
+            SettlesAt = now,
+            JoinsUntil = now + JoinTime,
+            Only = only,
+        };
+        selection.Apply(pending, now);
+        _watches.Add(pending);
+        return null;
+    }
+
+    /// <summary>An event of this node was resent. Its watchers now wait for the new event.</summary>
+    public void Rename(EventId sent, EventId again, Instant now)
+    {
+        if (_renamed.Count >= Limits.RenamedEventCountMax)
+        {
+            _renamed.Clear();
+        }
+
+        _renamed[sent] = again;
+        foreach (PendingResults pending in _watches)
+        {
+            if (pending.Id == sent && pending.Follows)
+            {
+                pending.Restart(again, Node.Random.NextUInt64(), now);
+            }
+        }
+    }
+
+    public void Abandon(IResultSink sink) => _watches.RemoveAll(pending => pending.Sink == sink);
+
+    /// <summary>A member asks about this node.</summary>
+    public void HandleRequest(in ResultRequest request)
+    {
+        // Only members get answers. Otherwise a forged request could direct them at a victim.
+        if (members.Find(request.Node) is { } member)
+        {
+            Responder.HandleRequest(member, request.Token, request.Id, request.Retry, request.OutputSizeMax);
+        }
+    }
+
+    /// <summary>A member has answered.</summary>
+    public void HandleReport(EventReport report, ulong token, ReadOnlySpan<byte> from, Instant now)
+    {
+        if (_watches.Find(pending => pending.Token == token) is { } pending && members.Find(from) is { } member)
+        {
+            member.KeepsEvents = report.KeepsEvents;
+            workQueue.RecordReport(pending.Id, member, report, now);
+            AwaitDelayedEvents(pending, member, now);
+
+            // A new member may be about to fetch the job.
+            if (report.State is RunState.Unknown or RunState.JoinedLater && AwaitsJob(pending))
+            {
+                return;
+            }
+
+            if (ResultSelection.IsBystander(pending, member, report) && pending.TryDismiss(member.Name))
+            {
+                EndIfComplete(pending, now);
+            }
+            else
+            {
+                AddReport(pending, member.Name, selection.Review(pending, member, report), report.IsFinal, now);
+            }
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        if (Responder.Deadline <= now)
+        {
+            Responder.Advance(now);
+        }
+
+        foreach (PendingResults pending in _watches.ToArray())
+        {
+            if (pending.End <= now)
+            {
+                End(pending);
+            }
+            else if (pending.NextAt <= now)
+            {
+                Ask(pending, now);
+            }
+        }
+    }
+
+    // This node is asked first, because it knows the event's target. The other nodes follow in small groups,
+    // so that their answers do not arrive all at once.
+    private void Ask(PendingResults pending, Instant now)
+    {
+        if (pending.Unasked.Count == 0)
+        {
+            // A node that joins later may take the job.
+            if (pending is { IsJob: true, Follows: true })
+            {
+                selection.Apply(pending, now);
+            }
+
+            List<ByteString> names = pending.IsBegun ? [.. pending.Open(), .. pending.Unverified] : [Node.Name];
+            names.ForEach(pending.Unasked.Enqueue);
+        }
+
+        for (int count = Math.Min(pending.Unasked.Count, Limits.RunBurstCountMax); count > 0; count--)
+        {
+            ByteString name = pending.Unasked.Dequeue();
+            if (members.Find(name.Span) is not { Status: MemberStatus.Alive } member)
+            {
+                continue;
+            }
+
+            if (name == Node.Name)
+            {
+                Responder.HandleRequest(member, pending.Token, pending.Id, pending.Retry, pending.OutputSizeMax);
+            }
+            else if (member.Release == default)
+            {
+                AddReport(pending, name, new EventReport(RunState.Foreign, []), isFinal: true, now);
+            }
+            else
+            {
+                Ask(pending, member);
+            }
+        }
+
+        pending.Postpone(now);
+        EndIfComplete(pending, now);
+    }
+
+    private void Ask(PendingResults pending, ClusterMember member)
+    {
+        using ByteBuffer message = new();
+        message.WriteByte((byte)SerfMessageType.ResultRequest);
+        new ResultRequest
+        {
+            Token = pending.Token,
+            Id = pending.Id,
+            Retry = member.Release.KnowsSignatures ? pending.Retry : new(pending.Retry.Number),
+            OutputSizeMax = pending.OutputSizeMax,
+            Node = Node.Name.Span,
+        }.Write(message);
+        Node.Swim.SendUserMessage(member.Address, message.Written, checksum: false);
+    }
+
+    private void HandleOwnReport(EventReport report, ulong token, Instant now)
+    {
+        if (_watches.Find(pending => pending.Token == token) is { HasOwnReport: false } pending)
+        {
+            pending.HasOwnReport = true;
+            pending.NextAt = now;
+            pending.Target = report.Target;
+            selection.Apply(pending, now);
+            bool isDecisive = pending.Follows || HandlerProbe.IsProbe(pending.Id);
+            if (isDecisive && report.Target is not { Nodes.Count: > 0 })
+            {
+                CompareMembers(pending, now);
+            }
+        }
+
+        HandleReport(report, token, Node.Name.Span, now);
+    }
+
+    // This node may have missed the gossip about a new member, or about new tags.
+    private void CompareMembers(PendingResults pending, Instant now)
+    {
+        if (now < _comparedAt + _comparisonLifetime)
+        {
+            return;
+        }
+
+        pending.ComparesUntil = now + _comparisonTimeout;
+        bool isWhole = now >= _wholeStateAt + _wholeStateLifetime;
+        pending.ComparisonCount = peers.CompareWithSome(ComparisonCount, isWhole, now, (outcome, at) =>
+        {
+            pending.ComparisonCount--;
+            if (outcome.Error is null && _watches.Contains(pending))
+            {
+                _comparedAt = pending.ComparisonCount == 0 ? now : _comparedAt;
+                _wholeStateAt = pending.ComparisonCount == 0 && isWhole ? now : _wholeStateAt;
+                selection.Apply(pending, at);
+            }
+
+            EndIfComplete(pending, at);
+        });
+    }
+
+    private void AddReport(PendingResults pending, ByteString name, EventReport report, bool isFinal, Instant now)
+    {
+        if (!_watches.Contains(pending))
+        {
+            return;
+        }
+
+        bool isVerified = pending.Unverified.Contains(name);
+        bool isNew = pending.AddReport(name, report, isFinal, now);
+        if (isNew)
+        {
+            pending.Sink.Reported(name, report);
+        }
+
+        if (isNew || isVerified)
+        {
+            EndIfComplete(pending, now);
+        }
+    }
+
+    // A node that was out of reach may have sent an event of the same name that the others still lack.
+    private void AwaitDelayedEvents(PendingResults pending, ClusterMember member, Instant now)
+    {
+        bool isLate = now > pending.BegunAt + _settleTime && pending.IsUnheard(member.Name);
+        if (isLate && pending is { Follows: true, IsJob: false } && pending.SettlesAt <= now)
+        {
+            pending.SettlesAt = now + _settleTime;
+            peers.Exchange(member.Address, now, static (_, _) => { });
+        }
+    }
+
+    private bool AwaitsJob(PendingResults pending) => pending.Follows && workQueue.IsOpen(pending.Id);
+
+    private void EndIfComplete(PendingResults pending, Instant now)
+    {
+        if (pending.ComparisonCount > 0 && now < pending.ComparesUntil)
+        {
+            return;
+        }
+
+        if (MayResponse(pending, now))
+        {
+            return;
+        }
+
+        if (now < pending.SettlesAt)
+        {
+            pending.NextAt = pending.SettlesAt;
+            return;
+        }
+
+        // A worker may have joined since the last round, and may even have finished the job.
+        if (pending is { IsJob: true, Follows: true } || AwaitsJob(pending))
+        {
+            selection.Apply(pending, now);
+        }
+
+        if (!MayResponse(pending, now))
+        {
+            pending.BeginVerification(now);
+            bool isVerified = !pending.Unverified.Exists(
+                name => members.Find(name.Span) is { Status: MemberStatus.Alive });
+            pending.End = isVerified ? default : pending.End;
+        }
+    }
+
+    // A member that is down may stay down for days. It can be asked for its results when it is back.
+    private bool MayResponse(PendingResults pending, Instant now) => pending.Open().Exists(
+        name => members.Find(name.Span) is { } member
+            ? member.Status == MemberStatus.Alive
+            : now < pending.JoinsUntil && !selection.IsGone(name));
+
+    private void End(PendingResults pending)
+    {
+        _watches.Remove(pending);
+        foreach (ByteString name in pending.Open())
+        {
+            ClusterMember? member = members.Find(name.Span);
+            bool isAlive = member is { Status: MemberStatus.Alive };
+            EventReport? told = pending.LastOf(name);
+            EventReport last = told ?? new EventReport(RunState.Silent, [], member is { KeepsEvents: true });
+            bool willReceive = told is null && selection.WillReceive(pending, member);
+
+            // An item needs no particular node.
+            bool isSpare = pending.IsJob && (last.IsJob || last.State is RunState.Silent or RunState.Unknown);
+            pending.Sink.Reported(
+                name,
+                isSpare && !(isAlive && last.IsJob) ? last with { State = RunState.Elsewhere, Results = [] }
+                    : isAlive ? last
+                    : last with { State = RunState.Down, KeepsEvents = willReceive });
+        }
+
+        pending.Sink.Ended();
+    }
+}

@@ -1,0 +1,145 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.History;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>
+/// Asks a node for the results of its handlers for an event (<c>docs/protocol/extensions.md#results</c>).
+/// </summary>
+public readonly ref struct ResultRequest
+{
+    /// <summary>Chosen by the sender. Echoed in the answer.</summary>
+    public ulong Token { get; init; }
+
+    public EventId Id { get; init; }
+
+    public RetryRequest Retry { get; init; }
+
+    /// <summary>The maximum number of bytes of each output that the sender wants.</summary>
+    public int OutputSizeMax { get; init; }
+
+    /// <summary>The member that asks.</summary>
+    public ReadOnlySpan<byte> Node { get; init; }
+
+    public void Write(ByteBuffer output)
+    {
+        Varint.Write(Token, output);
+        Varint.Write(Id.Time, output);
+        Varint.Write(Id.Hash, output);
+        Varint.Write(Retry.Number, output);
+        Varint.Write((ulong)OutputSizeMax, output);
+        output.Write(Retry.Signature is { } signature ? signature.AddTo(ByteString.Copy(Node)).Span : Node);
+    }
+
+    public static bool TryRead(ReadOnlySpan<byte> source, out ResultRequest request)
+    {
+        VarintReader parts = new(source);
+        (ulong token, EventId id, ulong retry) =
+            (parts.Number(), new EventId(parts.Number(), parts.Number()), parts.Number());
+        request = new ResultRequest
+        {
+            Token = token,
+            Id = id,
+            OutputSizeMax = (int)Math.Min(parts.Number(), Limits.RunOutputSizeMax),
+            Node = Signature.TakeFrom(ByteString.Copy(parts.Rest), out Signature? signature).Span,
+            Retry = new(retry, signature),
+        };
+        return !parts.IsDamaged;
+    }
+}
+
+/// <summary>The answer to a <see cref="ResultRequest"/>.</summary>
+public static class ResultResponse
+{
+    private const byte KeepsEvents = 0x80;
+    private const byte IsJob = 0x40;
+    private const byte HasNearest = 0x20;
+    private const byte HasSigner = 0x10;
+    private const byte StateBits = 0x0F;
+
+    // Prefixes of the status byte, in this order. The ID of another event follows all but the last.
+    private const byte Replaced = 10;
+    private const byte OutOfOrder = 12;
+    private const byte OutOfAnyOrder = 13;
+    private const byte HasRunJob = 11;
+
+    public static void Write(
+        ulong token, ReadOnlySpan<byte> node, EventReport report, int outputSizeMax, ByteBuffer output)
+    {
+        Varint.Write(token, output);
+        Varint.WriteText(node, output);
+        WriteId(Replaced, report.ReplacedBy, output);
+        WriteId(report.AllowsAnyOrder ? OutOfAnyOrder : OutOfOrder, report.OutOfOrderWith, output);
+        output.Write(report.HasRunJob ? [HasRunJob] : []);
+        int flags = (report.KeepsEvents ? KeepsEvents : 0) | (report.IsJob ? IsJob : 0)
+            | (report.Nearest.Length > 0 ? HasNearest : 0) | (report.Signer.Length > 0 ? HasSigner : 0);
+        output.WriteByte((byte)((byte)report.State | flags));
+        if (report.Nearest.Length > 0)
+        {
+            Varint.WriteText(ByteText.ToBytes(report.Nearest), output);
+        }
+
+        if (report.Signer.Length > 0)
+        {
+            Varint.WriteText(ByteText.ToBytes(report.Signer), output);
+        }
+
+        // The reader refuses an answer with more results. Keep the newest results.
+        int start = Math.Max(report.Results.Count - Limits.RunResultCountMax, 0);
+        for (int index = start; index < report.Results.Count; index++)
+        {
+            report.Results[index].Write(output, outputSizeMax);
+        }
+    }
+
+    public static EventReport? Read(
+        ReadOnlySpan<byte> source, out ulong token, out ReadOnlySpan<byte> node)
+    {
+        VarintReader parts = new(source);
+        token = parts.Number();
+        node = parts.Text();
+        byte state = (byte)parts.Fixed(sizeof(byte));
+        EventId? newer = state == Replaced ? new EventId(parts.Number(), parts.Number()) : null;
+        state = newer is null ? state : (byte)parts.Fixed(sizeof(byte));
+        bool allowsAnyOrder = state == OutOfAnyOrder;
+        EventId? other =
+            state is OutOfOrder or OutOfAnyOrder ? new EventId(parts.Number(), parts.Number()) : null;
+        state = other is null ? state : (byte)parts.Fixed(sizeof(byte));
+        bool hasRunJob = state == HasRunJob;
+        state = hasRunJob ? (byte)parts.Fixed(sizeof(byte)) : state;
+        string nearest = (state & HasNearest) != 0 ? ByteText.FromBytes(parts.Text()) : "";
+        string signer = (state & HasSigner) != 0 ? ByteText.FromBytes(parts.Text()) : "";
+        List<HandlerResult> results = [];
+        while (!parts.Rest.IsEmpty && results.Count < Limits.RunResultCountMax)
+        {
+            results.Add(HandlerResult.Read(ref parts));
+        }
+
+        return parts.IsDamaged || !parts.Rest.IsEmpty
+            ? null
+            : new EventReport((RunState)(state & StateBits), results, (state & KeepsEvents) != 0)
+            {
+                IsJob = (state & IsJob) != 0,
+                ReplacedBy = newer,
+                HasRunJob = hasRunJob,
+                Nearest = nearest,
+                Signer = signer,
+                OutOfOrderWith = other,
+                AllowsAnyOrder = allowsAnyOrder,
+            };
+    }
+
+    private static void WriteId(byte prefix, EventId? id, ByteBuffer output)
+    {
+        if (id is { } other)
+        {
+            output.WriteByte(prefix);
+            Varint.Write(other.Time, output);
+            Varint.Write(other.Hash, output);
+        }
+    }
+}

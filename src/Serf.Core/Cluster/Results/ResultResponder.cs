@@ -1,0 +1,138 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Swim.PushPull;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>
+/// Reports the results of this node's handlers for an event (<c>docs/protocol/extensions.md#results</c>). If
+/// they have not ended, the last member that asked receives another answer when they end. That is only a
+/// shortcut: members ask again, so this state need not survive a restart.
+/// </summary>
+/// <param name="loopback">Receives the answers for this node itself, with their tokens.</param>
+internal sealed class ResultResponder(
+    NodeContext node, IMemberView members, UserEventState eventState, PeerClient peers,
+    Action<EventReport, ulong, Instant> loopback)
+    : NodePart(node)
+{
+    // In a large cluster all handlers may end at one moment. Their answers are spread over this time for each
+    // member, so that they do not overflow the receive buffer of the asking node.
+    private static readonly TimeSpan _spread = TimeSpan.FromMicroseconds(100);
+
+    private readonly Dictionary<EventId, Requester> _requesters = [];
+
+    // Events with news for their askers.
+    private readonly List<Requester> _due = [];
+    private int _responseCount;
+
+    /// <summary>A member waits for the results of some event.</summary>
+    public bool IsAwaited => _requesters.Count > 0;
+
+    public void HandleRequest(ClusterMember member, ulong token, EventId id, RetryRequest retry, int outputSizeMax)
+    {
+        if (_requesters.Count >= Limits.RunWatchCountMax)
+        {
+            _requesters.Clear();
+        }
+
+        Requester requester = new(member, token, id, outputSizeMax);
+        _requesters[id] = requester;
+        FindAndSend(requester, retry, isAsked: true);
+    }
+
+    /// <summary>The handlers have received the event, or one of them has ended.</summary>
+    public void OnResultsChanged(EventId id, Instant now)
+    {
+        if (_requesters.TryGetValue(id, out Requester? requester) && !_due.Contains(requester))
+        {
+            _due.Add(requester);
+            bool isLarge = members.Count > Limits.RunBurstCountMax;
+            DueAt = Instant.Min(
+                DueAt, now + (isLarge ? Node.Random.NextDelay(_spread * members.Count) : default));
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        _due.ForEach(requester => FindAndSend(requester, retry: default, isAsked: false));
+        _due.Clear();
+    }
+
+    private void FindAndSend(Requester requester, RetryRequest retry, bool isAsked)
+    {
+        bool isSelf = requester.Member.Name == Node.Name;
+        if (Node.Effects.Runs is not { } runs || (!isSelf && _responseCount >= Limits.RunResponseCountMax))
+        {
+            return;
+        }
+
+        _responseCount++;
+        runs.Find(requester.Id, retry, found => Node.Later(now =>
+        {
+            bool isNew = found.State == RunState.Unknown && requester.Id.Time < eventState.NewSince;
+            EventReport report =
+                isNew ? found with { State = RunState.JoinedLater } : Review(found, requester.Id);
+            if (report.IsFinal && _requesters.GetValueOrDefault(requester.Id) == requester)
+            {
+                _requesters.Remove(requester.Id);
+            }
+
+            _responseCount--;
+            if (isSelf)
+            {
+                loopback(report, requester.Token, now);
+            }
+            else if (isAsked || report.IsFinal)
+            {
+                Send(requester, report, now);
+            }
+        }));
+    }
+
+    // The member that asks may never have known the tags that this node had when the event was sent.
+    private EventReport Review(EventReport report, EventId id) => report.State == RunState.NoHandler
+        && FormerTags.Deselect(Node.PersistedMembers?.OwnTags, members.Find(Node.Name.Span)!, report.Target, id.Time)
+        ? report with { State = RunState.NotRun, Nearest = "" }
+        : report;
+
+    private void Send(Requester requester, EventReport report, Instant now)
+    {
+        using ByteBuffer message = new();
+        message.WriteByte((byte)SerfMessageType.ResultResponse);
+        report = requester.Member.Release.KnowsReplacements ? report : report.WithoutReplacement;
+        report = requester.Member.Release.SharesWork ? report : report.ForEarlierRelease;
+        report = requester.Member.Release.KnowsSignatures ? report : report with { Signer = "" };
+        report = requester.Member.Release.KnowsRetrySigners ? report : report with
+        {
+            Results = new List<HandlerResult>(report.Results).ConvertAll(
+                static result => result with { RetrySigner = "" }),
+        };
+        ResultResponse.Write(requester.Token, Node.Name.Span, report, requester.OutputSizeMax, message);
+        NodeAddress address = requester.Member.Address;
+        if (message.Length <= Node.Options.QueryResponseSizeMax)
+        {
+            Node.Swim.SendUserMessage(address, message.Written, checksum: false);
+        }
+        else if (peers.Send(address, message.Written, now, (_, _) => _responseCount--) != StreamId.None)
+        {
+            _responseCount++;
+        }
+    }
+
+    private sealed class Requester(ClusterMember member, ulong token, EventId id, int outputSizeMax)
+    {
+        public ClusterMember Member { get; } = member;
+
+        public ulong Token { get; } = token;
+
+        public EventId Id { get; } = id;
+
+        public int OutputSizeMax { get; } = outputSizeMax;
+    }
+}

@@ -1,0 +1,110 @@
+using System.Collections.Generic;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.Results;
+
+/// <summary>
+/// Decides which nodes owe a result for an event (<c>docs/protocol/extensions.md#selected-nodes</c>). The
+/// member list shows the present, so its changes are compared with the event's Lamport time.
+/// </summary>
+internal sealed class ResultSelection(
+    NodeContext node, IMemberView members, RecentIntents early, LostPeers lost, UserEventState eventState)
+{
+    /// <summary>Nodes that peers list as members, and that this node has not seen alive.</summary>
+    public List<ByteString> Unseen(Instant now) => early.UnverifiedMembers(Instant.Never).FindAll(name =>
+        members.Find(name.Span) is null
+
+        // Some peers still name a member when other peers have just reaped it.
+        && !(lost.Find(name.Span) is { } peer && now - peer.LeaveTime > node.Options.ReconnectTimeout));
+
+    /// <summary>Nodes that peers list as left, and that this node has not seen alive.</summary>
+    public List<ByteString> UnseenLeft() => early.Left().FindAll(name => members.Find(name.Span) is null);
+
+    /// <summary>A peer has said that this unseen node is gone. Otherwise it may be joining.</summary>
+    public bool IsGone(ByteString unseen) => early.Gone(unseen) is not null;
+
+    /// <summary>Makes the watch wait for the selected nodes, and for no others.</summary>
+    public void Apply(PendingResults pending, Instant now)
+    {
+        List<ByteString> selected = new List<ClusterMember>(members.All)
+            .FindAll(member => IsSelected(pending, member))
+            .ConvertAll(static member => member.Name);
+        List<ByteString> unseen = Unseen(now);
+        unseen.AddRange(UnseenLeft().FindAll(name => CountsAsLeft(pending, name, early.Gone(name)!.GoneAt)));
+        selected.AddRange(
+            unseen.FindAll(name => MayMatch(pending, name, early.Gone(name)?.Tags, hasChanged: false)));
+        pending.Select(selected.FindAll(name => pending.Only.IsEmpty || name == pending.Only));
+    }
+
+    /// <summary>The member was asked only because its tags have changed, and had no part.</summary>
+    public static bool IsBystander(PendingResults pending, ClusterMember member, EventReport report) =>
+        report.State is RunState.NoHandler or RunState.JoinedLater
+        && pending.Target is { Nodes.Count: 0 } target && !target.Selects(member.Name, member.Tags)
+        && !WasDeselected(pending, member);
+
+    /// <summary>
+    /// A node that has lost its disk believes that it is new, and a new node may not know that it is. This
+    /// node's own list decides, if it reaches back to the event. If not, only a new event store is evidence:
+    /// a node without one seems new after every restart.
+    /// </summary>
+    public EventReport Review(PendingResults pending, ClusterMember member, EventReport report)
+    {
+        // A handler that was waiting for the event has been removed.
+        bool hasLostHandler = pending.LastOf(member.Name) is { State: RunState.Waiting, ReplacedBy: null };
+        if (report.State == RunState.NoHandler && (hasLostHandler || WasDeselected(pending, member)))
+        {
+            return report with { State = RunState.NotRun, Nearest = "" };
+        }
+
+        if (report.State is not (RunState.Unknown or RunState.JoinedLater))
+        {
+            bool hasEvent = report.State != RunState.NoHandler && !HandlerProbe.IsProbe(pending.Id);
+            member.KnownAt = hasEvent ? ulong.Min(member.KnownAt, pending.Id.Time) : member.KnownAt;
+            return report;
+        }
+
+        // Right after the send, the event may still be on its way to a member that has just become known.
+        bool mayBeNew = report.State == RunState.JoinedLater || pending.Retry.Number != 0;
+        bool isNew = mayBeNew && pending.Target?.Names(member.Name) != true && (WasPresent(pending)
+            ? member.KnownAt > pending.Id.Time
+            : report is { State: RunState.JoinedLater, KeepsEvents: true });
+        return report with { State = isNew ? RunState.JoinedLater : RunState.Unknown };
+    }
+
+    /// <summary>The member has an event store, and was gone before the event was sent.</summary>
+    public bool WillReceive(PendingResults pending, ClusterMember? member) =>
+        member is { KeepsEvents: true } && WasPresent(pending) && member.GoneAt <= pending.Id.Time;
+
+    private static bool WasDeselected(PendingResults pending, ClusterMember member) =>
+        FormerTags.Deselect(member.FormerTags, member, pending.Target, pending.Id.Time);
+
+    private bool WasPresent(PendingResults pending) => eventState.ContactedAt <= pending.Id.Time;
+
+    private bool IsSelected(PendingResults pending, ClusterMember member)
+    {
+        ulong sentAt = pending.Id.Time;
+        bool isRetry = pending.Retry.Number != 0;
+        bool isNew = WasPresent(pending) && member.KnownAt > sentAt;
+        bool counts = member.Status switch
+        {
+            MemberStatus.Alive => true,
+            MemberStatus.Failed => !(isRetry && isNew),
+            _ => CountsAsLeft(pending, member.Name, isNew ? 0 : member.GoneAt),
+        };
+        return counts && MayMatch(pending, member.Name, member.Tags, member.TaggedAt > sentAt);
+    }
+
+    // It may have failed the event before it left.
+    private static bool CountsAsLeft(PendingResults pending, ByteString name, ulong goneAt) =>
+        pending.Only.IsEmpty && !HandlerProbe.IsProbe(pending.Id)
+        && (pending.Target?.Names(name) == true || goneAt > pending.Id.Time);
+
+    // A handler may change the very tags that have selected its node.
+    private bool MayMatch(PendingResults pending, ByteString name, Tags? tags, bool hasChanged) =>
+        pending.Target is not { } target || (target.Nodes.Count > 0
+            ? target.Names(name)
+            : tags is null || hasChanged || !WasPresent(pending) || target.Selects(name, tags));
+}

@@ -1,0 +1,113 @@
+using System;
+using Serf.Cluster.History;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.Store.Format;
+
+/// <summary>
+/// The records of a store that are not events: queries, handler results, finished items and member changes
+/// (<c>docs/protocol/event-store.md#records</c>).
+/// </summary>
+public static class AuxiliaryRecords
+{
+    /// <summary>Adds the record of a handler's run.</summary>
+    public static void Write(EventId id, HandlerResult result, ByteBuffer output)
+    {
+        int start = StoreRecord.Begin(StoreRecord.ResultKind, output);
+        Varint.Write(id.Time, output);
+        Varint.Write(id.Hash, output);
+        result.Write(output);
+        StoreRecord.End(start, output);
+    }
+
+    /// <summary>Adds the record of a member's change, of a query, or of a run for a query.</summary>
+    public static void Write(HistoryEntry entry, ByteBuffer output)
+    {
+        byte kind = entry.IsOfQuery ? StoreRecord.QueryKind : StoreRecord.MemberKind;
+        int start = StoreRecord.Begin(kind, output);
+        Varint.Write((ulong)entry.At, output);
+        Varint.WriteText(ByteText.ToBytes(entry.Kind), output);
+        Varint.WriteText(ByteText.ToBytes(entry.Name), output);
+        Varint.WriteText(ByteText.ToBytes(entry.Detail), output);
+        if (entry.IsOfQuery)
+        {
+            Varint.Write(entry.QueryTime, output);
+            Varint.WriteText(ByteText.ToBytes(entry.SenderName), output);
+            Varint.WriteText(ByteText.ToBytes(entry.Command), output);
+            Varint.Write((ulong)entry.Duration.TotalMilliseconds, output);
+            Varint.WriteText(entry.Payload, output);
+            output.Write(ByteText.ToBytes(entry.Signer));
+        }
+
+        StoreRecord.End(start, output);
+    }
+
+    /// <summary>Adds the record of a done mark.</summary>
+    /// <param name="isAgain">The item has a mark of an earlier run.</param>
+    internal static void Write(JobCompletion mark, bool isAgain, ByteBuffer output)
+    {
+        int start = StoreRecord.Begin(StoreRecord.DoneKind, output);
+        mark.Write(output);
+        output.WriteByte(isAgain ? (byte)1 : (byte)0);
+        StoreRecord.End(start, output);
+    }
+
+    /// <returns>Null for a record of another kind.</returns>
+    internal static JobCompletion? ReadMark(in StoreRecord record, out bool isAgain)
+    {
+        VarintReader parts = new(record.Kind == StoreRecord.DoneKind ? record.Body : default);
+        JobCompletion mark = JobCompletion.Read(ref parts, JobOutcome.Retimed);
+        isAgain = parts.Fixed(sizeof(byte)) != 0;
+        return parts.IsDamaged ? null : mark;
+    }
+
+    /// <param name="id">The event that the run was for.</param>
+    /// <param name="result">The input for <see cref="HandlerResult.Read"/>.</param>
+    internal static bool TryRead(in StoreRecord record, out EventId id, out VarintReader result)
+    {
+        result = new VarintReader(record.Body);
+        id = new EventId(result.Number(Limits.LamportTimeMax - 1), result.Number());
+        return record.Kind == StoreRecord.ResultKind && !result.IsDamaged;
+    }
+
+    /// <returns>Null for a record of another kind.</returns>
+    internal static HistoryEntry? ReadEntry(in StoreRecord record)
+    {
+        if (EventRecord.TryRead(record, out EventRecord eventRecord))
+        {
+            return HistoryEntry.Of(eventRecord.ToEvent(0), eventRecord.AcceptedAt);
+        }
+
+        HistoryEntry? entry = null;
+        if (TryRead(record, out EventId id, out VarintReader parts))
+        {
+            entry = HistoryEntry.Of(id, HandlerResult.Read(ref parts));
+        }
+        else if (ReadMark(record, out bool isAgain) is { Outcome: not JobOutcome.Retimed } mark)
+        {
+            return HistoryEntry.Of(mark, isAgain);
+        }
+        else if (record.Kind is StoreRecord.MemberKind or StoreRecord.QueryKind)
+        {
+            parts = new VarintReader(record.Body);
+            entry = new HistoryEntry(
+                (long)parts.Number(long.MaxValue),
+                ByteText.FromBytes(parts.Text()),
+                ByteText.FromBytes(parts.Text()),
+                Detail: ByteText.FromBytes(parts.Text()));
+            entry = record.Kind == StoreRecord.MemberKind ? entry : entry with
+            {
+                QueryTime = parts.Number(),
+                SenderName = ByteText.FromBytes(parts.Text()),
+                Command = ByteText.FromBytes(parts.Text()),
+                Duration = TimeSpan.FromMilliseconds(parts.Number(uint.MaxValue)),
+                Payload = parts.Text() is { IsEmpty: false } payload ? payload.ToArray() : null,
+                Signer = ByteText.FromBytes(parts.Rest),
+            };
+        }
+
+        return parts.IsDamaged ? null : entry;
+    }
+}

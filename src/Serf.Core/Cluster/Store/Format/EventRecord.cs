@@ -1,0 +1,138 @@
+using System;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Store.Format;
+
+/// <summary>A user event in a <see cref="StoreRecord"/>, borrowed from its bytes.</summary>
+internal readonly ref struct EventRecord
+{
+    [Flags]
+    private enum Marks : byte
+    {
+        None = 0,
+        Coalesce = 1,
+        HasPayload = 2,
+        HasOrigin = 4,
+    }
+
+    /// <summary>When a node first accepted the event, in milliseconds since 1970.</summary>
+    public long AcceptedAt { get; private init; }
+
+    public ulong Time { get; private init; }
+
+    public bool Coalesce { get; private init; }
+
+    public EventOrigin Origin { get; private init; }
+
+    public ReadOnlySpan<byte> Name { get; private init; }
+
+    /// <summary>Nil for none.</summary>
+    public ReadOnlySpan<byte> Payload { get; private init; }
+
+    public EventId Id => EventId.Of(Time, Name, Payload);
+
+    /// <summary>
+    /// The name of the sender; empty if it is not known. It has a record of its own, which earlier releases
+    /// skip: they treat everything after the name in an event's record as the payload.
+    /// </summary>
+    public ReadOnlySpan<byte> Sender
+    {
+        get
+        {
+            ReadOnlySpan<byte> rest = Rest;
+            if (rest.Length <= StoreRecord.HeaderSize
+                || rest[StoreRecord.HeaderSize] != StoreRecord.SenderKind
+                || !StoreRecord.TryRead(ref rest, out StoreRecord next))
+            {
+                return default;
+            }
+
+            VarintReader parts = new(next.Body);
+            return parts.Number() == Time && parts.Rest.Length <= Limits.NameSizeMax ? parts.Rest : default;
+        }
+    }
+
+    // The records that follow.
+    private ReadOnlySpan<byte> Rest { get; init; }
+
+    /// <returns>False if the record is of another kind, or damaged. That includes a Lamport time that no
+    /// clock can reach.</returns>
+    public static bool TryRead(
+        in StoreRecord record, out EventRecord eventRecord, byte kind = StoreRecord.EventKind)
+    {
+        eventRecord = default;
+        if (record.Kind != kind)
+        {
+            return false;
+        }
+
+        VarintReader parts = new(record.Body);
+        Marks marks = (Marks)parts.Fixed(sizeof(byte));
+        bool hasOrigin = (marks & Marks.HasOrigin) != 0;
+        eventRecord = new EventRecord
+        {
+            AcceptedAt = (long)parts.Number(long.MaxValue),
+            Time = parts.Number(Limits.LamportTimeMax - 1),
+            Coalesce = (marks & Marks.Coalesce) != 0,
+            Origin = hasOrigin ? EventOrigin.Read(ref parts) : default,
+            Name = parts.Text(),
+            Payload = (marks & Marks.HasPayload) != 0 ? parts.Rest : default,
+            Rest = record.Rest,
+        };
+        return !parts.IsDamaged && hasOrigin == eventRecord.Origin.IsKnown;
+    }
+
+    public static void Write(
+        UserEvent userEvent, long acceptedAt, ByteBuffer output, byte kind = StoreRecord.EventKind)
+    {
+        int start = StoreRecord.Begin(kind, output);
+        Marks marks = (userEvent.Coalesce ? Marks.Coalesce : Marks.None)
+            | (userEvent.Payload is null ? Marks.None : Marks.HasPayload)
+            | (userEvent.Origin.IsKnown ? Marks.HasOrigin : Marks.None);
+        output.WriteByte((byte)marks);
+        Varint.Write((ulong)acceptedAt, output);
+        Varint.Write(userEvent.LamportTime, output);
+        if (userEvent.Origin.IsKnown)
+        {
+            userEvent.Origin.Write(output);
+        }
+
+        Varint.WriteText(userEvent.WireName.Span, output);
+        output.Write(userEvent.Payload);
+        StoreRecord.End(start, output);
+        WriteSender(userEvent.LamportTime, userEvent.Sender.Span, output);
+    }
+
+    /// <summary>Writes the record that follows an event whose sender is known.</summary>
+    public static void WriteSender(ulong time, ReadOnlySpan<byte> sender, ByteBuffer output)
+    {
+        if (!sender.IsEmpty)
+        {
+            int start = StoreRecord.Begin(StoreRecord.SenderKind, output);
+            Varint.Write(time, output);
+            output.Write(sender);
+            StoreRecord.End(start, output);
+        }
+    }
+
+    /// <summary>A copy that outlives the record.</summary>
+    /// <param name="position">The event's position in the store.</param>
+    /// <param name="before">
+    /// The previous event. Its name and sender are reused if they are equal, to save memory.
+    /// </param>
+    public UserEvent ToEvent(ulong position, UserEvent? before = null)
+    {
+        ByteString name = Shared(Name, before?.WireName ?? default);
+        return new(Time, name, Payload.IsNil() ? null : Payload.ToArray(), Coalesce)
+        {
+            Origin = Origin,
+            Sender = Shared(Sender, before?.Sender ?? default),
+            AcceptedAt = AcceptedAt,
+            Position = position,
+        };
+    }
+
+    /// <summary>A copy of the text, or an equal one that exists already.</summary>
+    public static ByteString Shared(ReadOnlySpan<byte> text, ByteString known) =>
+        known.Equals(text) ? known : ByteString.Copy(text);
+}

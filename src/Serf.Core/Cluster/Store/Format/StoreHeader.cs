@@ -1,0 +1,208 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.IO.Hashing;
+using System.Text;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.Store.Repair;
+using Serf.Cluster.Store.Replication;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.Store.Format;
+
+/// <summary>
+/// The file <c>head</c> of an event store (<c>docs/protocol/event-store.md#head</c>): the version of the
+/// format, the node, the earliest Lamport time that is accepted, and the histories that the store belongs to.
+/// </summary>
+internal sealed class StoreHeader
+{
+    public const string File = "head";
+
+    /// <summary>The same content, in case the first file is damaged.</summary>
+    public const string CopyFile = "head-copy";
+
+    private const string FirstLine = "serf event store 1";
+    private const string AnyFirstLine = "serf event store ";
+
+    private static ReadOnlySpan<byte> CheckWord => "check "u8;
+
+    public ByteString Node { get; set; }
+
+    public ulong Floor { get; set; }
+
+    /// <summary>The position of the oldest event. Earlier segments were dropped.</summary>
+    public ulong Start { get; set; }
+
+    /// <summary>
+    /// The first Lamport time after all events in finished files. It serves as the floor if the last of these
+    /// files are damaged.
+    /// </summary>
+    public ulong FinishedEnd { get; set; }
+
+    /// <summary>
+    /// The node joined its cluster at this Lamport time, and does not accept earlier events from other nodes.
+    /// 0 if it has not met a peer, or if an older version wrote the file.
+    /// </summary>
+    public ulong Since { get; set; }
+
+    /// <summary>The events that have not been sent to any node yet. Null for none.</summary>
+    public UnsentRange? Unsent { get; set; }
+
+    /// <summary>Oldest first.</summary>
+    public List<RetimedRange> Retimed { get; } = [];
+
+    public List<StoreLineage> Histories { get; } = [];
+
+    /// <summary>The file is out of date because the last write failed.</summary>
+    public bool IsUnwritten { get; private set; }
+
+    /// <summary>Reads the file, or its copy if it is damaged or missing.</summary>
+    /// <returns>Null if neither can be read.</returns>
+    /// <exception cref="SerfException">A later version has written the file.</exception>
+    public static StoreHeader? Read(IStoreDirectory directory, ILog log)
+    {
+        StoreHeader? head = null;
+        bool isWhole = true;
+        foreach (string name in (string[])[File, CopyFile])
+        {
+            StoreFile? file = StoreSalvage.Find(directory, name);
+            using ByteBuffer content = new();
+            bool isRead = file is { } found && directory.Read(
+                name, 0, (int)Math.Min(found.Size, Limits.StoreHeadSizeMax), content) is null;
+            StoreHeader? read = isRead ? Parse(content.Written) : null;
+            if (read is null && file is not null)
+            {
+                log.Write(LogLevel.Err, $"serf: Event store: {name} is damaged, rewriting it");
+            }
+
+            isWhole &= read is not null;
+            head ??= read;
+        }
+
+        _ = isWhole ? null : head?.Write(directory);
+        return head;
+    }
+
+    /// <returns>Null, or the reason why the file was not written.</returns>
+    public string? Write(IStoreDirectory directory)
+    {
+        byte[] content = ToBytes();
+        string? error = directory.Replace(File, content);
+        _ = error is null ? directory.Replace(CopyFile, content) : null;
+        IsUnwritten = error is not null;
+        return error;
+    }
+
+    /// <returns>Null if the content is damaged.</returns>
+    /// <exception cref="SerfException">A later version has written it.</exception>
+    public static StoreHeader? Parse(ReadOnlySpan<byte> content)
+    {
+        string[] lines = Encoding.UTF8.GetString(content).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+        int end = content.LastIndexOf(CheckWord);
+        if (lines.Length == 0 || (end >= 0 && lines[^1] != CheckOf(content[..end])))
+        {
+            return null;
+        }
+
+        if (lines[0] != FirstLine)
+        {
+            // A damaged version is not a number.
+            bool isLater = lines[0].StartsWith(AnyFirstLine, StringComparison.Ordinal)
+                && uint.TryParse(lines[0].AsSpan(AnyFirstLine.Length), out _);
+            return isLater
+                ? throw new SerfException($"{File}: written by a later version of serf: {lines[0]}")
+                : null;
+        }
+
+        // The file of an earlier version has no checksum. If it was truncated, it lacks its last lines.
+        StoreHeader head = new();
+        bool isWhole = end >= 0
+            || Array.Exists(lines, line => line.StartsWith("start ", StringComparison.Ordinal));
+        try
+        {
+            Array.ForEach(lines[1..], line => head.Take(line.Split(' ')));
+        }
+        catch (Exception exception) when (exception is FormatException or OverflowException)
+        {
+            return null;
+        }
+
+        return isWhole ? head : null;
+    }
+
+    private byte[] ToBytes()
+    {
+        List<string> lines =
+        [
+            FirstLine,
+            $"node {Convert.ToHexStringLower(Node.Span)}",
+            $"floor {Floor}",
+            $"start {Start}",
+            $"finished {FinishedEnd}",
+        ];
+        if (Since > 0)
+        {
+            lines.Add($"since {Since}");
+        }
+
+        if (Unsent is { } unsent)
+        {
+            lines.Add($"unsent {unsent.From} {unsent.Until} {unsent.Shift} {unsent.Former}");
+        }
+
+        lines.AddRange(Retimed.ConvertAll(
+            static range => $"retimed {range.Sender} {range.From} {range.End} {range.Shift}"));
+        lines.AddRange(Histories.ConvertAll(static lineage => $"history {lineage.Id:x16} {lineage.Since}"));
+        string text = string.Join('\n', lines) + "\n";
+        return Encoding.UTF8.GetBytes(text + CheckOf(Encoding.UTF8.GetBytes(text)) + "\n");
+    }
+
+    private static string CheckOf(ReadOnlySpan<byte> content) => $"check {Crc32.HashToUInt32(content):x8}";
+
+    private static ulong Number(string text) =>
+        ulong.Parse(text, NumberStyles.None, CultureInfo.InvariantCulture);
+
+    // A Lamport time that no clock can reach came from an event that a peer forged. Treat it as absent.
+    private static ulong Time(string text) =>
+        Number(text) is < Limits.LamportTimeMax and ulong time ? time : 0;
+
+    /// <exception cref="FormatException">The line is damaged.</exception>
+    /// <exception cref="OverflowException">The line is damaged.</exception>
+    private void Take(string[] words)
+    {
+        switch (words)
+        {
+            case ["node", string name]:
+                Node = new ByteString(Convert.FromHexString(name));
+                break;
+            case ["floor", string time]:
+                Floor = Time(time);
+                break;
+            case ["start", string position]:
+                Start = Number(position);
+                break;
+            case ["finished", string time]:
+                FinishedEnd = Time(time);
+                break;
+            case ["since", string time]:
+                Since = Time(time);
+                break;
+            case ["unsent", string from, string until, string shift, string former]:
+                Unsent = new UnsentRange(Number(from), Time(until), Time(shift), (uint)Number(former));
+                break;
+            case ["retimed", string sender, string from, string end, string shift]
+                when Time(shift) <= Time(from):
+                Retimed.Add(new RetimedRange((uint)Number(sender), Time(from), Time(end), Time(shift)));
+                break;
+            case ["history", string id, string since]:
+                ulong number = ulong.Parse(
+                    id, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
+                Histories.Add(new StoreLineage(number, Time(since)));
+                break;
+            default:
+                // A later version may add lines that this one need not know.
+                break;
+        }
+    }
+}

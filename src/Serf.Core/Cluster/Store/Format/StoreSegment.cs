@@ -1,0 +1,185 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using Serf.Cluster.Store.Repair;
+using Serf.Cluster.Store.Replication;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Store.Format;
+
+/// <summary>
+/// Describes one file of an event store: where its chunks are, and which blocks of Lamport times are in them.
+/// The last segment grows; finished ones are packed.
+/// </summary>
+internal sealed class StoreSegment(ulong first, bool isPacked)
+{
+    public const string OpenSuffix = ".log";
+    public const string PackedSuffix = ".lz4";
+
+    /// <summary>Bytes of records after which a new chunk begins. Files are read chunk by chunk.</summary>
+    public const int ChunkSize = 64 * 1024;
+
+    private readonly List<Chunk> _chunks = [];
+    private readonly List<BlockPart> _parts = [];
+    private bool _isChunkClosed;
+
+    /// <summary>The position of the first event.</summary>
+    public ulong First { get; } = first;
+
+    public bool IsPacked { get; } = isPacked;
+
+    public string File { get; } = NameOf(first, isPacked);
+
+    /// <summary>Events in the segment.</summary>
+    public int Count { get; private set; }
+
+    public ulong End => First + (ulong)Count;
+
+    /// <summary>Bytes of the file.</summary>
+    public long Size { get; set; }
+
+    /// <summary>When this node received the newest event, in milliseconds since 1970.</summary>
+    public long NewestAt { get; set; }
+
+    /// <summary>The same time on a monotonic clock; null for a segment from an earlier run.</summary>
+    public Instant? GotAt { get; set; }
+
+    /// <summary>Since when the segment has been considered too old.</summary>
+    public Instant OldSince { get; set; } = Instant.Never;
+
+    public ulong TimeMax { get; set; }
+
+    /// <summary>Set while events of the file are missing. The file is not read during that time.</summary>
+    public DamagedSegment? Damage { get; set; }
+
+    /// <summary>The identities of the events are in a file of their own.</summary>
+    public bool HasIndex { get; set; }
+
+    /// <summary>The file was read whole, because a part of it is damaged.</summary>
+    public bool IsExamined { get; set; }
+
+    /// <summary>The log names the events that cannot be read.</summary>
+    public bool IsLossLogged { get; set; }
+
+    public ReadOnlySpan<Chunk> Chunks => CollectionsMarshal.AsSpan(_chunks);
+
+    /// <summary>In the order of the chunks.</summary>
+    public ReadOnlySpan<BlockPart> Parts => CollectionsMarshal.AsSpan(_parts);
+
+    public static string NameOf(ulong first, bool isPacked) =>
+        first.ToString("d20", CultureInfo.InvariantCulture) + (isPacked ? PackedSuffix : OpenSuffix);
+
+    public static bool TryParseName(string file, out ulong first, out bool isPacked)
+    {
+        isPacked = file.EndsWith(PackedSuffix, StringComparison.Ordinal);
+        return TryParseName(file, isPacked ? PackedSuffix : OpenSuffix, out first);
+    }
+
+    public static bool TryParseName(string file, string suffix, out ulong first)
+    {
+        first = 0;
+        return file.Length == 20 + suffix.Length && file.EndsWith(suffix, StringComparison.Ordinal)
+            && ulong.TryParse(file.AsSpan(0, 20), NumberStyles.None, CultureInfo.InvariantCulture, out first)
+            && first <= long.MaxValue;
+    }
+
+    /// <summary>Notes a record that was written at the end of an open segment.</summary>
+    /// <param name="content">Null for a record of an unknown kind.</param>
+    /// <param name="kind">The kind of the record.</param>
+    public void Add(int size, RecordContent? content, byte kind = 0)
+    {
+        // An event and its sender are read together.
+        if (_chunks.Count == 0 || _isChunkClosed
+            || _chunks[^1].RawSize >= (kind == StoreRecord.SenderKind ? 2 * ChunkSize : ChunkSize))
+        {
+            _chunks.Add(new Chunk { Offset = Size, FirstIndex = Count });
+            _isChunkClosed = false;
+        }
+
+        ref Chunk chunk = ref CollectionsMarshal.AsSpan(_chunks)[^1];
+        chunk.Size += size;
+        chunk.RawSize += size;
+        Size += size;
+        if (content is { IsTime: true })
+        {
+            NewestAt = content.Value.AcceptedAt;
+        }
+        else if (content is { } known)
+        {
+            Count += known.IsEvent ? 1 : 0;
+            NewestAt = Math.Max(NewestAt, known.AcceptedAt);
+            TimeMax = Math.Max(TimeMax, known.IsKnown ? known.Id.Time : 0);
+            AddPart(_chunks.Count - 1, BlockChecksums.BlockOf(known.Id.Time), known.Sum);
+        }
+    }
+
+    /// <summary>Skips the positions of missing events.</summary>
+    public void Pass(int count)
+    {
+        if (_chunks.Count == 0)
+        {
+            _chunks.Add(default);
+        }
+
+        Count += count;
+        _isChunkClosed = true;
+    }
+
+    /// <summary>Forgets a table that could be read only in part.</summary>
+    public void Clear()
+    {
+        _chunks.Clear();
+        _parts.Clear();
+        Count = 0;
+    }
+
+    public void AddPacked(in Chunk chunk, int eventCount)
+    {
+        _chunks.Add(chunk);
+        Count += eventCount;
+    }
+
+    public void AddPart(int chunk, ulong block, ulong amount)
+    {
+        // Events come nearly in the order of their times, so the part is among the last ones.
+        for (int index = _parts.Count - 1; index >= 0 && _parts[index].Chunk == chunk; index--)
+        {
+            if (_parts[index].Block == block)
+            {
+                ref BlockPart part = ref CollectionsMarshal.AsSpan(_parts)[index];
+                part.Sum = unchecked(part.Sum + amount);
+                return;
+            }
+        }
+
+        _parts.Add(new BlockPart { Chunk = chunk, Block = block, Sum = amount });
+    }
+
+    /// <summary>The chunk that contains the event at a position of this segment.</summary>
+    public int ChunkOf(ulong position) =>
+        Math.Max(_chunks.FindLastIndex(chunk => First + (ulong)chunk.FirstIndex <= position), 0);
+
+    /// <summary>A run of records.</summary>
+    public struct Chunk
+    {
+        public long Offset;
+
+        /// <summary>Bytes in the file.</summary>
+        public int Size;
+
+        /// <summary>Bytes of the records.</summary>
+        public int RawSize;
+
+        /// <summary>The index of its first event in the segment.</summary>
+        public int FirstIndex;
+    }
+
+    /// <summary>The events of one block of Lamport times in one chunk.</summary>
+    public struct BlockPart
+    {
+        public ulong Block;
+        public ulong Sum;
+        public int Chunk;
+    }
+}

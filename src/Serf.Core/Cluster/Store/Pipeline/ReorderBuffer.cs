@@ -1,0 +1,248 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Store.Pipeline;
+
+/// <summary>
+/// Keeps the events of each sender in the order in which they were sent. Each event names the sender's
+/// previous event. If that event is missing, this event and all later events from the sender wait here until
+/// <see cref="Replication.GapRecovery"/> finds the missing event or declares it lost. Other senders do not wait.
+/// </summary>
+internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter writer)
+{
+    // The newest event of each sender that was kept.
+    private readonly Dictionary<uint, ulong> _last = writer.LastTimes;
+
+    // Times of events that came without their sender, through an original. Any of them may be the one that an
+    // event waits for.
+    private readonly HashSet<ulong> _nameless = [];
+
+    // By sender.
+    private readonly SortedDictionary<uint, WaitingEvents> _waiting = [];
+    private bool _hasForgotten = !writer.KnowsAllSenders;
+
+    /// <summary>Events that wait for an earlier one.</summary>
+    public int Count { get; private set; }
+
+    /// <summary>The events that wait, for each sender that has some.</summary>
+    public List<WaitingEvents> Waiting => [.. _waiting.Values];
+
+    /// <summary>Events fetched from other stores do not wait for events before this Lamport time.</summary>
+    public ulong FetchedFrom { get; set; }
+
+    /// <summary>The Lamport time of the newest event of a sender that was kept; 0 for none.</summary>
+    public ulong LastOf(uint sender) => _last.GetValueOrDefault(sender);
+
+    /// <summary>
+    /// Looks in the store for the previous events of senders about which nothing is remembered.
+    /// </summary>
+    /// <param name="events">
+    /// In the order of their Lamport times. Only the first event of each sender is used.
+    /// </param>
+    public void Recall(List<UserEvent> events, Instant now, Action<Instant> recalled)
+    {
+        HashSet<uint> senders = [];
+        List<EventOrigin> forgotten = [];
+        foreach (UserEvent userEvent in events)
+        {
+            uint sender = userEvent.Origin.Sender;
+            if (_hasForgotten && senders.Add(sender) && !_last.ContainsKey(sender) && !IsReady(userEvent))
+            {
+                forgotten.Add(userEvent.Origin);
+            }
+        }
+
+        if (forgotten.Count == 0)
+        {
+            recalled(now);
+            return;
+        }
+
+        writer.Run((store, _) =>
+        {
+            List<EventOrigin> kept = forgotten.FindAll(origin => store.HoldsPrevious(origin));
+            return at =>
+            {
+                foreach (EventOrigin origin in kept)
+                {
+                    _last[origin.Sender] = Math.Max(LastOf(origin.Sender), origin.PreviousTime);
+                    Release(origin.Sender);
+                }
+
+                recalled(at);
+            };
+        });
+    }
+
+    public void Add(UserEvent userEvent, Instant now)
+    {
+        uint sender = userEvent.Origin.Sender;
+        if (IsReady(userEvent))
+        {
+            Keep(userEvent);
+            return;
+        }
+
+        if (!_waiting.TryGetValue(sender, out WaitingEvents? events))
+        {
+            events = new WaitingEvents { Since = now };
+            _waiting.Add(sender, events);
+        }
+
+        Count += events.Add((userEvent, now)) ? 1 : 0;
+        if (events.First == userEvent)
+        {
+            Recall([userEvent], now, static _ => { });
+        }
+
+        if (Count > Limits.StoreHeldCountMax)
+        {
+            // The sender's store has the event, and other stores soon will. It is fetched again after its
+            // predecessors.
+            Remove(events.Max.Event);
+        }
+    }
+
+    /// <summary>
+    /// An event was kept. Releases the sender's later events that were waiting for it. Call this for events
+    /// that do not pass through <see cref="Add"/>.
+    /// </summary>
+    public void Record(UserEvent userEvent)
+    {
+        uint sender = userEvent.Origin.Sender;
+        if (!userEvent.Origin.IsKnown)
+        {
+            if (_nameless.Count >= Limits.StoreSenderCountMax)
+            {
+                _nameless.Clear();
+            }
+
+            _nameless.Add(userEvent.LamportTime);
+            return;
+        }
+
+        Remove(userEvent);
+        if (_last.Count >= Limits.StoreSenderCountMax && !_last.ContainsKey(sender))
+        {
+            _last.Clear();
+            _hasForgotten = true;
+        }
+
+        _last[sender] = Math.Max(LastOf(sender), userEvent.LamportTime);
+        Release(sender);
+    }
+
+    /// <summary>
+    /// An event was not written after all. The sender's next one waits until it is fetched again.
+    /// </summary>
+    public void Forget(UserEvent userEvent)
+    {
+        EventOrigin origin = userEvent.Origin;
+        if (origin.IsKnown && LastOf(origin.Sender) >= userEvent.LamportTime)
+        {
+            _last[origin.Sender] = Math.Min(origin.PreviousTime, userEvent.LamportTime - 1);
+        }
+    }
+
+    /// <summary>Releases the events whose missing predecessor is now too old for the store.</summary>
+    public void ReleaseReady()
+    {
+        uint[] senders = [.. _waiting.Keys];
+        Array.ForEach(senders, Release);
+    }
+
+    /// <summary>Releases a sender's events without the event that they were waiting for.</summary>
+    public void GiveUp(uint sender)
+    {
+        if (_waiting.TryGetValue(sender, out WaitingEvents? events))
+        {
+            Keep(events.First);
+        }
+    }
+
+    // The sender's previous event was kept, or will never come.
+    private bool IsReady(UserEvent userEvent)
+    {
+        EventOrigin origin = userEvent.Origin;
+        ulong expectedFrom = Math.Max(eventState.TimeMin, Math.Max(writer.Floor, writer.Since));
+        return !origin.IsKnown
+            || origin.PreviousTime < Math.Max(expectedFrom, userEvent.IsFetched ? FetchedFrom : 0)
+            || origin.PreviousTime == 0 || origin.PreviousTime >= userEvent.LamportTime
+            || LastOf(origin.Sender) >= origin.PreviousTime
+            || _nameless.Contains(origin.PreviousTime);
+    }
+
+    private void Release(uint sender)
+    {
+        while (_waiting.TryGetValue(sender, out WaitingEvents? events) && IsReady(events.First))
+        {
+            UserEvent first = events.First;
+            Remove(first);
+            writer.Keep(first);
+
+            // The next one may be ready now.
+            _last[sender] = Math.Max(LastOf(sender), first.LamportTime);
+        }
+    }
+
+    private void Keep(UserEvent userEvent)
+    {
+        writer.Keep(userEvent);
+        Record(userEvent);
+    }
+
+    private void Remove(UserEvent userEvent)
+    {
+        uint sender = userEvent.Origin.Sender;
+        if (_waiting.TryGetValue(sender, out WaitingEvents? events) && events.Remove((userEvent, default)))
+        {
+            Count--;
+            if (events.Count == 0)
+            {
+                _waiting.Remove(sender);
+            }
+            else
+            {
+                events.Since = events.Min.Since;
+            }
+        }
+    }
+}
+
+/// <summary>
+/// Events that wait for earlier events, in the order of their times. A list for a single sender also records
+/// when each event started waiting.
+/// </summary>
+internal sealed class WaitingEvents() : SortedSet<(UserEvent Event, Instant Since)>(_byTime)
+{
+    private static readonly Comparer<(UserEvent Event, Instant Since)> _byTime =
+        Comparer<(UserEvent Event, Instant Since)>.Create(static (one, other) =>
+            one.Event.LamportTime != other.Event.LamportTime
+                ? one.Event.LamportTime.CompareTo(other.Event.LamportTime)
+                : one.Event.Id.Hash.CompareTo(other.Event.Id.Hash));
+
+    // The event being searched for, and when the search began.
+    private (ulong Time, Instant Since) _wanted;
+
+    public UserEvent First => Min.Event;
+
+    /// <summary>See <see cref="EventOrigin.Sender"/>.</summary>
+    public uint Sender => First.Origin.Sender;
+
+    /// <summary>The Lamport time of the event that they wait for.</summary>
+    public ulong MissingTime => First.Origin.PreviousTime;
+
+    /// <summary>
+    /// When the events started waiting. An earlier event that arrives and must also wait does not change
+    /// this.
+    /// </summary>
+    public Instant Since { get; set; }
+
+    /// <summary>When the search for this event began. Only answers to later questions count.</summary>
+    public Instant WantedSince(Instant now)
+    {
+        _wanted = _wanted.Time == MissingTime ? _wanted : (MissingTime, now);
+        return _wanted.Since;
+    }
+}

@@ -1,0 +1,403 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Delivery;
+using Serf.Cluster.Store.Replication;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.Store.Pipeline;
+
+/// <summary>
+/// Writes the user events that this node accepts to the event store, and delivers them afterwards. An event
+/// that was delivered, or whose sending was confirmed, therefore survives the end of the process. While one
+/// batch is written the next batch accumulates, so that a burst needs few writes.
+/// </summary>
+/// <remarks>
+/// A batch with an event of this node is also synced before anybody learns of the event (write-ahead logging
+/// with group commit). A sender that lost its events in a power failure would use their Lamport times again,
+/// and would name the wrong previous event. Events of other nodes can be fetched again.
+/// </remarks>
+internal sealed class StoreWriter : NodePart
+{
+    // How often the files are synced and tidied while events come.
+    private static readonly TimeSpan _tidyInterval = TimeSpan.FromSeconds(1);
+
+    // The same interval while the store exceeds its size limit or has a file to pack.
+    private static readonly TimeSpan _busyTidyInterval = TimeSpan.FromMilliseconds(100);
+
+    // How often the files are tidied while no events arrive, so that old files are dropped.
+    private static readonly TimeSpan _idleInterval = TimeSpan.FromMinutes(1);
+
+    // How long a disk must be full before the oldest events are dropped to make room. Until then, something
+    // else may free up space.
+    private static readonly TimeSpan _roomTimeout = TimeSpan.FromSeconds(10);
+
+    // The same delay for events that a handler still needs. Other members keep the new events until then.
+    private static readonly TimeSpan _longRoomTimeout = TimeSpan.FromMinutes(10);
+
+    // Events from other nodes that could not be written are retried after this time. Later events wait for
+    // them.
+    private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(1);
+
+    private readonly IStoreRunner _runner;
+    private readonly UserEventState _eventState;
+    private readonly EventDispatcher _dispatcher;
+
+    // Waiting calls, each with the number of events that were kept before it and must be written first.
+    private readonly Queue<(ulong Count, Action<string?, Instant> Written)> _followers = new();
+    private List<Kept> _waiting = [];
+    private ulong _keptCount;
+    private ulong _endedCount;
+    private bool _isWriting;
+    private Instant _tidyAt = Instant.Never;
+    private bool _isSyncFailing;
+    private Instant _retryAt = Instant.Never;
+
+    // Since when writes have been failing.
+    private Instant _errorSince = Instant.Never;
+
+    // The disk has been full for a long time. From now on, drop old events at once to make room.
+    private bool _makesRoom;
+    private bool _dropsNeeded;
+
+    /// <param name="store">This thread reads it here for the last time. Afterwards only the work of
+    /// <paramref name="runner"/> uses it.</param>
+    public StoreWriter(
+        NodeContext node, EventStore store, IStoreRunner runner, UserEventState eventState, EventDispatcher dispatcher)
+        : base(node)
+    {
+        _runner = runner;
+        _eventState = eventState;
+        _dispatcher = dispatcher;
+        TimeMax = store.TimeMax;
+        HasPast = store.HasPast;
+        KnowsAllSenders = store.End - store.Start <= Limits.EventTimeCount;
+        Histories = [.. store.Histories];
+        Recall(store);
+        store.RecordLastTimes(LastTimes);
+
+        // Reading the events may have revealed damage.
+        HandleStatus(store.TakeStatus());
+        store.Repaired = () => Run(static _ => { });
+    }
+
+    /// <summary>Sums of the store. Events that still wait for the disk are not in it.</summary>
+    public BlockChecksums Sums { get; } = new();
+
+    /// <summary>The store accepts no event of an earlier Lamport time.</summary>
+    public ulong Floor { get; private set; }
+
+    /// <summary>Files of the store lack events that other members may have.</summary>
+    public bool HasDamage { get; private set; }
+
+    /// <summary>The number of missing events.</summary>
+    public int MissingCount { get; private set; }
+
+    /// <summary>The highest Lamport time of an event in the store.</summary>
+    public ulong TimeMax { get; private set; }
+
+    /// <summary>Writes are failing. The events wait until a write succeeds.</summary>
+    public bool IsRejected => _errorSince != Instant.Never;
+
+    /// <summary>The number of events fetched from other stores.</summary>
+    public ulong FetchedCount { get; private set; }
+
+    /// <summary>The node has been in a cluster before.</summary>
+    public bool HasPast { get; }
+
+    public List<StoreLineage> Histories { get; private set; }
+
+    /// <summary>The store does not accept events with an earlier Lamport time from other nodes.</summary>
+    public ulong Since => Histories.Count == 0 ? 0 : StoreLineage.FirstOf(Histories);
+
+    /// <summary>
+    /// The Lamport time of each sender's last event. It is read from the store at the start, and
+    /// <see cref="ReorderBuffer"/> keeps it up to date.
+    /// </summary>
+    public Dictionary<uint, ulong> LastTimes { get; } = [];
+
+    /// <summary>
+    /// False if <see cref="LastTimes"/> may lack senders that have sent nothing for a long time.
+    /// </summary>
+    public bool KnowsAllSenders { get; }
+
+    /// <summary>Called with an event of another node that could not be written.</summary>
+    public Action<UserEvent>? Rejected { get; set; }
+
+    public override Instant Deadline => Instant.Min(_tidyAt, _retryAt);
+
+    public void Start(Instant now) => _tidyAt = now + _tidyInterval;
+
+    /// <summary>Keeps an event, then delivers it.</summary>
+    /// <param name="written">For an event of this node: runs before the delivery, with null or the reason why
+    /// the event was not written.</param>
+    public void Keep(UserEvent userEvent, Action<string?, Instant>? written = null)
+    {
+        if (_waiting.Count >= Limits.StoreWaitingCountMax)
+        {
+            if (written is null)
+            {
+                Node.Later(_ => Rejected?.Invoke(userEvent));
+            }
+            else
+            {
+                Node.Later(
+                    now => written("the event store is too slow: too many events wait for the disk", now));
+            }
+
+            return;
+        }
+
+        _waiting.Add(new Kept(userEvent, written));
+        _keptCount++;
+        if (!_isWriting && (_retryAt == Instant.Never || written is not null))
+        {
+            WriteWaiting();
+        }
+    }
+
+    /// <summary>Calls back when the events so far are written, or were refused.</summary>
+    /// <param name="written">
+    /// Called with null, or with the reason why some events cannot be written now.
+    /// </param>
+    public void Follow(Action<string?, Instant> written)
+    {
+        if (_endedCount == _keptCount)
+        {
+            Node.Later(now => written(null, now));
+        }
+        else
+        {
+            _followers.Enqueue((_keptCount, written));
+        }
+    }
+
+    /// <summary>
+    /// Works on the store. The continuation runs on the node's thread, which then knows what has changed.
+    /// </summary>
+    public void Run(StoreWork work) => _runner.Run((store, wallTime) =>
+    {
+        Action<Instant>? response = work(store, wallTime);
+        StoreStatus? status = store.TakeStatus();
+        return status is null ? response : now =>
+        {
+            HandleStatus(status);
+            response?.Invoke(now);
+        };
+    });
+
+    /// <summary>Works on the store. There is no continuation on the node's thread.</summary>
+    public void Run(Action<EventStore> work) => Run((store, _) =>
+    {
+        work(store);
+        return null;
+    });
+
+    /// <summary>
+    /// The node has joined a cluster for the first time, and does not accept events with an earlier Lamport
+    /// time.
+    /// </summary>
+    public void Arrive(ulong since) =>
+        Run((store, _) => store.Arrive(since) is { } error ? _ => Report(error) : null);
+
+    /// <summary>
+    /// Writes records of done marks, for the history. The work queue's journal reports a disk that fails.
+    /// </summary>
+    public void AddMarks(byte[] records, Instant now)
+    {
+        _tidyAt = Instant.Min(_tidyAt, now + _tidyInterval);
+        Run(store => _ = store.AddNotes(records, areMarks: true));
+    }
+
+    public void SetHistories(List<StoreLineage> histories)
+    {
+        Histories = histories;
+        Run((store, _) => store.SetHistories(histories) is { } error ? _ => Report(error) : null);
+    }
+
+    public override void Advance(Instant now)
+    {
+        if (_retryAt <= now)
+        {
+            _retryAt = Instant.Never;
+            if (!_isWriting && _waiting.Count > 0)
+            {
+                WriteWaiting();
+            }
+        }
+
+        if (_tidyAt <= now)
+        {
+            _tidyAt = now + _idleInterval;
+            Tidy(now);
+        }
+    }
+
+    private void Tidy(Instant at)
+    {
+        bool wasFailing = _isSyncFailing;
+        Run((store, wallTime) =>
+        {
+            string? error = store.Sync();
+            store.Tidy(wallTime, at);
+            return error is null && !wasFailing ? null : now =>
+            {
+                if (error is not null && !_isSyncFailing)
+                {
+                    Report(error);
+                }
+
+                // The next call writes the unsynced events again.
+                _isSyncFailing = error is not null;
+                _tidyAt = _isSyncFailing ? Instant.Min(_tidyAt, now + _tidyInterval) : _tidyAt;
+            };
+        });
+    }
+
+    private void WriteWaiting()
+    {
+        List<Kept> batch = TakeBatch();
+        _isWriting = true;
+        UserEvent[] events = [.. batch.ConvertAll(static kept => kept.Event)];
+        (bool makesRoom, bool dropsNeeded) = (_makesRoom, _dropsNeeded);
+        Run((store, wallTime) =>
+        {
+            UserEvent[] found = makesRoom ? store.SelectNew(events) : events;
+            string? error;
+            do
+            {
+                error = store.Append(found, wallTime, areNew: makesRoom);
+            }
+            while (error is not null && makesRoom && store.MakeRoom(dropsNeeded));
+            bool isTidyDue = store.IsTidyDue;
+            return now => EndWrite(batch, error, isTidyDue, now);
+        });
+    }
+
+    // A file can end only after a batch, and the next start reads the whole file. On a full disk, dropping
+    // old events makes room for only a few new events at a time.
+    private List<Kept> TakeBatch()
+    {
+        int count = 0;
+        int sizeMax = _makesRoom ? Limits.StoreBatchSizeMax / 64 : Limits.StoreBatchSizeMax;
+        for (int size = 0; count < _waiting.Count && size < sizeMax; count++)
+        {
+            UserEvent next = _waiting[count].Event;
+            size += next.WireName.Length + (next.Payload?.Length ?? 0) + Limits.EventOverhead;
+        }
+
+        List<Kept> batch = _waiting;
+        _waiting = batch[count..];
+        batch.RemoveRange(count, batch.Count - count);
+        return batch;
+    }
+
+    private void EndWrite(List<Kept> batch, string? error, bool isTidyDue, Instant now)
+    {
+        _tidyAt = Instant.Min(_tidyAt, now + (isTidyDue ? _busyTidyInterval : _tidyInterval));
+        _errorSince = error is null ? Instant.Never : Instant.Min(_errorSince, now);
+        TimeSpan time = _errorSince == Instant.Never ? default : now - _errorSince;
+        _makesRoom |= time >= _roomTimeout;
+        _dropsNeeded |= time >= _longRoomTimeout;
+        List<Kept> unwritten = [];
+        foreach (Kept kept in batch)
+        {
+            kept.Written?.Invoke(error, now);
+            if (error is null && kept.Event.Position != EventStore.NoPosition)
+            {
+                TimeMax = Math.Max(TimeMax, kept.Event.LamportTime);
+                FetchedCount += kept.Event.IsFetched ? 1UL : 0;
+                _dispatcher.Emit(kept.Event, now);
+            }
+            else if (error is not null && kept.Written is null)
+            {
+                unwritten.Add(kept);
+            }
+        }
+
+        _endedCount += (ulong)(batch.Count - unwritten.Count);
+        while (_followers.TryPeek(out (ulong Count, Action<string?, Instant> Written) first)
+            && (error is not null || first.Count <= _endedCount))
+        {
+            _followers.Dequeue();
+            first.Written(error, now);
+        }
+
+        _isWriting = false;
+        if (error is not null)
+        {
+            Node.ThrottledLog.Write(
+                now, LogLevel.Err, $"serf: Event store: {batch.Count} events not written: {error}");
+            _waiting.InsertRange(0, unwritten);
+
+            // Events of this node must not postpone the retry: it may succeed without them, and their sync.
+            _retryAt = Instant.Min(_retryAt, now + _retryInterval);
+        }
+        else if (_waiting.Count > 0)
+        {
+            WriteWaiting();
+        }
+    }
+
+    private void HandleStatus(StoreStatus? status)
+    {
+        if (status is not null)
+        {
+            Floor = status.Floor;
+            HasDamage = status.HasDamage;
+            MissingCount = status.MissingCount;
+            Sums.Add(status.Changes);
+            Sums.DropBefore(BlockChecksums.BlockOf(Floor));
+        }
+    }
+
+    private void Report(string error) => Node.Log.Write(LogLevel.Err, $"serf: Event store: {error}");
+
+    // After a restart gossip may bring events again that are in the store.
+    private void Recall(EventStore store)
+    {
+        ulong from = store.TimeMax - Math.Min(store.TimeMax, Limits.EventTimeCount);
+        ulong position = store.End - Math.Min(store.End - store.Start, Limits.EventTimeCount);
+        List<UserEvent> events = [];
+        HashSet<EventId> withdrawn = store.Withdrawn(from);
+        _eventState.Clock.Witness(store.TimeMax);
+
+        ulong first = ulong.MaxValue;
+        _eventState.Buffer.Shrink(_eventState.PeerFloor);
+        while (position < store.End)
+        {
+            store.Read(ref position, events);
+            foreach (UserEvent userEvent in events)
+            {
+                bool isUnsent = userEvent.Position >= store.Unsent?.From;
+                if (userEvent.LamportTime >= from && !isUnsent && !withdrawn.Contains(userEvent.Id))
+                {
+                    first = Math.Min(first, userEvent.LamportTime);
+                    _eventState.Offer(userEvent);
+                }
+
+                if (userEvent.Origin.IsKnown)
+                {
+                    uint sender = userEvent.Origin.Sender;
+                    LastTimes[sender] =
+                        Math.Max(LastTimes.GetValueOrDefault(sender), userEvent.LamportTime);
+                }
+            }
+        }
+
+        _eventState.Clock.WitnessClock(store.Unsent?.End ?? 0);
+
+        // Events that the store has dropped have been delivered.
+        _eventState.TimeMin = Math.Max(_eventState.TimeMin, Math.Max(store.Floor, ArrivalOf(store, first)));
+    }
+
+    // Events from before the node joined its cluster are not delivered after a restart either. Stores of the
+    // first release do not record that time: it is before their histories, or before their first event.
+    private ulong ArrivalOf(EventStore store, ulong firstEvent) =>
+        store.Since > 0 ? store.Since
+        : Histories.Count > 0 ? Since
+        : HasPast && firstEvent != ulong.MaxValue ? firstEvent
+        : 0;
+
+    private readonly record struct Kept(UserEvent Event, Action<string?, Instant>? Written);
+}

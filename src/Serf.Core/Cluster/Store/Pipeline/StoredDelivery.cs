@@ -1,0 +1,209 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Delivery;
+using Serf.Cluster.Events;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store.Replication;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Store.Pipeline;
+
+/// <summary>
+/// The path of user events through the event store: an accepted event waits for earlier events, is written,
+/// and is then delivered.
+/// </summary>
+internal sealed class StoredDelivery
+{
+    private readonly NodeContext _node;
+    private readonly UserEventState _eventState;
+    private readonly EventCollisionResolver _collisions;
+    private readonly ReorderBuffer _reorderBuffer;
+    private readonly uint _sender;
+
+    // Times of this node's events that wait for the disk.
+    private readonly SortedSet<ulong> _unwritten = [];
+    private readonly ulong _lastTime;
+
+    /// <param name="store">Handed over to the runner's thread afterwards.</param>
+    public StoredDelivery(
+        NodeContext node,
+        (EventStore Store, IStoreRunner Runner) store,
+        UserEventState eventState,
+        EventCollisionResolver collisions,
+        EventDispatcher dispatcher,
+        IMemberView members,
+        PeerClient peers,
+        BroadcastQueues broadcasts)
+    {
+        _node = node;
+        _eventState = eventState;
+        _collisions = collisions;
+        _sender = EventOrigin.HashOf(node.Name.Span);
+        Writer = new StoreWriter(node, store.Store, store.Runner, eventState, dispatcher);
+        _lastTime = Writer.LastTimes.GetValueOrDefault(_sender);
+        _reorderBuffer = new ReorderBuffer(eventState, Writer);
+        EventFetcher fetcher = new(node, eventState, Writer, _reorderBuffer, peers, broadcasts);
+        GapRecovery search = new(node, eventState, Writer, _reorderBuffer, fetcher, members, peers);
+        Writer.Rejected = rejected =>
+        {
+            _reorderBuffer.Forget(rejected);
+            search.Restart();
+        };
+        Unsent = new UnsentEvents(
+            node, store.Store, eventState, Writer, collisions, members, broadcasts, _sender, _unwritten);
+        CatchUp = new CatchUp(node, eventState, Writer, _reorderBuffer, fetcher, search, Unsent, members, peers);
+        SegmentRecovery missing = new(node, Writer, CatchUp, members, peers);
+        Parts = [Writer, search, CatchUp, missing, Unsent];
+    }
+
+    public StoreWriter Writer { get; }
+
+    public CatchUp CatchUp { get; }
+
+    public UnsentEvents Unsent { get; }
+
+    public NodePart[] Parts { get; }
+
+    /// <summary>
+    /// The section <c>event_store</c> of <c>serf info</c>: whether the node still fetches missed events, how
+    /// many it has fetched, and the range of Lamport times that it has.
+    /// </summary>
+    public IReadOnlyList<KeyValuePair<string, string>> Stats() =>
+    [
+        new("catching_up", CatchUp.IsBehind ? "true" : "false"),
+        new("fetched_events", SerfNode.Text(Writer.FetchedCount)),
+        new("newest_time", SerfNode.Text(Writer.TimeMax)),
+        new("oldest_time", SerfNode.Text(Writer.Floor)),
+    ];
+
+    /// <summary>The node has met a peer for the first time since its start.</summary>
+    /// <param name="before">The event clock before that.</param>
+    /// <param name="clusterTime">The peer's event clock.</param>
+    /// <param name="digest">The peer's event store; null for none.</param>
+    public void Arrive(ulong before, ulong clusterTime, StoreDigest? digest, Instant now)
+    {
+        if (!Writer.HasPast)
+        {
+            Writer.Arrive(Math.Max(_eventState.TimeMin, 1));
+        }
+
+        bool sharesPast = digest is not null && CatchUp.SharesPastWith(digest);
+        Unsent.Begin(before, clusterTime, sharesPast, now);
+    }
+
+    /// <summary>Accepts an event from another node.</summary>
+    public void Accept(UserEvent userEvent, Instant now)
+    {
+        if (CatchUp.IsReplaying)
+        {
+            CatchUp.ReleaseUntil(userEvent.LamportTime, now);
+            _reorderBuffer.Add(userEvent, now);
+        }
+        else if (CatchUp.IsBehind)
+        {
+            CatchUp.Hold(userEvent);
+        }
+        else
+        {
+            _reorderBuffer.Add(userEvent, now);
+        }
+    }
+
+    /// <summary>Sends an event of this node once it is written.</summary>
+    /// <param name="lifetime">
+    /// Seconds after which handlers no longer run for the event; 0 for no limit.
+    /// </param>
+    /// <param name="written">Called with the event, or the reason why it was not written.</param>
+    /// <param name="timeMin">The lowest Lamport time that the event may get.</param>
+    public void Send(
+        ByteString name,
+        byte[]? payload,
+        bool coalesce,
+        uint lifetime,
+        Action<UserEvent?, string?> written,
+        Instant now,
+        ulong timeMin = 0)
+    {
+        bool isTaken = CatchUp.TryRunWhenCurrent(
+            _ =>
+            {
+                ulong previous = LastTime();
+                _eventState.Clock.WitnessClock(timeMin);
+                ulong time = _eventState.Clock.Increment();
+                UserEvent sent = new(time, name, payload, coalesce)
+                {
+                    Origin = new EventOrigin(_sender, _node.Effects.WallTime, previous, lifetime),
+                    Sender = _node.Name,
+                    IsOwn = true,
+                };
+                _collisions.RecordOwn(sent.Id);
+                Unsent.Record(time);
+                _unwritten.Add(time);
+                Writer.Keep(sent, (error, _) =>
+                {
+                    _unwritten.Remove(time);
+                    if (error is not null)
+                    {
+                        written(null, error);
+                        return;
+                    }
+
+                    UserEvent told = WithWrittenPrevious(sent);
+                    _reorderBuffer.Record(sent);
+                    written(told, null);
+                });
+            },
+            now);
+        if (!isTaken)
+        {
+            _node.Later(_ => written(
+                null, "this node still fetches events that it has missed: too many new ones wait"));
+        }
+    }
+
+    /// <summary>Resends an event of the store under a new ID.</summary>
+    /// <inheritdoc cref="Send"/>
+    public void SendAgain(
+        EventId id, ulong timeMin, Action<UserEvent?, string?> written, Instant now)
+    {
+        EventId stored = Unsent.StoredId(id);
+
+        // The rival's event may have come while this one still waits for the disk.
+        Writer.Follow((_, _) => Writer.Run((store, _) =>
+        {
+            UserEvent? sent = store.Find(stored, []);
+            return at =>
+            {
+                if (sent is null)
+                {
+                    written(null, "it is not in the event store any more");
+                    return;
+                }
+
+                Send(
+                    sent.WireName, sent.Payload, sent.Coalesce, sent.Origin.Lifetime, written, at, timeMin);
+            };
+        }));
+    }
+
+    private ulong LastTime() => Math.Max(_unwritten.Count > 0 ? _unwritten.Max : 0, LastWrittenTime());
+
+    // If its store was damaged or restored, this node may have fetched events of its own from other members.
+    private ulong LastWrittenTime() => Math.Max(_lastTime, Math.Max(Unsent.LastTime, _reorderBuffer.LastOf(_sender)));
+
+    // An event that was sent while its predecessor was being written names that predecessor. If the
+    // predecessor's write failed, other nodes would wait for it in vain, so they receive the event with the
+    // last written event as its predecessor instead.
+    private UserEvent WithWrittenPrevious(UserEvent sent)
+    {
+        ulong last = LastWrittenTime();
+        return sent.Origin.PreviousTime <= last
+            ? sent
+            : new UserEvent(sent.LamportTime, sent.WireName, sent.Payload, sent.Coalesce)
+            {
+                Origin = sent.Origin with { PreviousTime = last },
+                Sender = sent.Sender,
+            };
+    }
+}

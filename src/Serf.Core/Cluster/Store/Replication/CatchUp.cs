@@ -1,0 +1,493 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.Store.Replication;
+
+/// <summary>
+/// Fetches the events that this node has missed from the stores of other members
+/// (<c>docs/protocol/extensions.md#event-stores</c>). Each state exchange reveals which blocks of Lamport
+/// times differ. While the node is far behind, live events wait, so that handlers get everything in order.
+/// </summary>
+internal sealed class CatchUp(
+    NodeContext node,
+    UserEventState eventState,
+    StoreWriter writer,
+    ReorderBuffer reorderBuffer,
+    EventFetcher fetcher,
+    GapRecovery search,
+    UnsentEvents unsent,
+    IMemberView members,
+    PeerClient peers)
+    : NodePart(node)
+{
+    // How long a node that is behind waits for a state exchange. After that it continues without the events
+    // that it may have missed.
+    private static readonly TimeSpan _contactTimeout = TimeSpan.FromSeconds(5);
+
+    // How long a peer may take to send requested events. After that another member is asked.
+    private static readonly TimeSpan _responseTimeout = TimeSpan.FromSeconds(10);
+
+    // If events wait for an earlier one of their sender, the node gives up on a silent peer after this time.
+    // The next peer that exchanges states takes its place.
+    private static readonly TimeSpan _shortResponseTimeout = TimeSpan.FromSeconds(3);
+
+    // How often the log shows the progress of a catch-up.
+    private static readonly TimeSpan _reportInterval = TimeSpan.FromSeconds(2);
+
+    // If the last event arrived more recently than this, the newest blocks are usually not compared: gossip
+    // may still deliver the events in which they differ.
+    private static readonly TimeSpan _gossipTime = TimeSpan.FromSeconds(2);
+
+    // How often the newest blocks are compared while events keep arriving. They always differ then.
+    private static readonly TimeSpan _busyInterval = TimeSpan.FromMinutes(5);
+
+    // If this many events wait for earlier ones, a whole range is missing. The newest blocks are then
+    // compared at once.
+    private const int StretchCountMin = 32;
+
+    // How many other members are asked if a peer is silent, or its events do not reach back far enough.
+    private const int TryCountMax = 3;
+
+    private readonly WaitingEvents _held = new();
+    private readonly List<Action<Instant>> _waitingCalls = [];
+    private readonly HashSet<(ulong Block, ulong Sum)> _settled = [];
+    private readonly ByteBuffer _output = new();
+    private StoreTransfer? _transfer;
+    private Instant _comparedAt = Instant.Never;
+    private Instant _giveUpAt = Instant.Never;
+    private Instant _reportAt = Instant.Never;
+    private int _tryCount;
+    private int _responseCount;
+    private ulong _fetchedBefore;
+
+    /// <summary>Live events wait until the node has received what it missed.</summary>
+    public bool IsBehind => eventState.IsCatchingUp;
+
+    /// <summary>A peer was asked for events, and has not sent them all yet.</summary>
+    public bool IsFetching => _transfer is not null;
+
+    /// <summary>
+    /// The node is accepting the recent events in a peer's state. Unlike live events, they are not held back.
+    /// </summary>
+    public bool IsReplaying { get; private set; }
+
+    /// <summary>Lamport times whose events were missed, because no peer still has them.</summary>
+    public ulong LostCount { get; private set; }
+
+    public override Instant Deadline => _giveUpAt;
+
+    public void Start(Instant now)
+    {
+        writer.Start(now);
+        if (eventState.HasPast || Node.Options.ExpectsPeers)
+        {
+            FallBehind(now);
+        }
+    }
+
+    /// <summary>Runs a call of the host at once, or when the node has caught up.</summary>
+    /// <returns>False if too many calls wait. This one does not run then.</returns>
+    public bool TryRunWhenCurrent(Action<Instant> call, Instant now)
+    {
+        if (!IsBehind)
+        {
+            call(now);
+        }
+        else if (_waitingCalls.Count < Limits.StoreWaitingCountMax)
+        {
+            _waitingCalls.Add(call);
+        }
+        else
+        {
+            return false;
+        }
+
+        return true;
+    }
+
+    /// <summary>Holds back a live event while the node is behind.</summary>
+    public void Hold(UserEvent userEvent)
+    {
+        _held.Add((userEvent, default));
+        if (_held.Count > Limits.StoreHeldCountMax)
+        {
+            // The oldest event has long been in the peers' stores, and will be fetched from there with the
+            // missed events.
+            _held.Remove(_held.Min);
+        }
+    }
+
+    /// <summary>This node's summary of its store, for a state exchange.</summary>
+    public ReadOnlySpan<byte> WriteDigest()
+    {
+        if (writer.Histories.Count == 0 && Node.Swim.IsAnswering
+            && WireCodec.TryReadState(Node.Swim.AnsweredState, out SerfPushPullView view)
+            && StoreDigest.Read(view.Store) is not { Histories.Count: > 0 })
+        {
+            // Neither this store nor the store of the peer that contacts it has a history. This node
+            // therefore begins one, from the earliest event that it accepts. If it has no past, it adopts the
+            // peer's cluster.
+            ulong since = eventState.IsContacted || eventState.HasPast
+                ? eventState.TimeMin
+                : UserEventState.ArrivalTime(LamportClock.Believed(view.EventTime), Node.Options.ReplaysOnJoin);
+            writer.SetHistories([new StoreLineage(Node.Random.NextUInt64(), since)]);
+        }
+
+        StoreDigest digest = new() { Node = Node.Name, Floor = writer.Floor };
+        digest.Histories.AddRange(writer.Histories);
+        int count = writer.Sums.IndexFrom(BlockChecksums.BlockOf(unsent.HiddenFrom));
+        for (int index = 0; index < count; index++)
+        {
+            digest.Sums.Add(writer.Sums.At(index));
+        }
+
+        _output.Clear();
+        digest.Write(_output);
+        return _output.Written;
+    }
+
+    public bool SharesPastWith(StoreDigest peer) =>
+        StoreLineages.SharedSince(writer.Histories, peer.Histories) is not null;
+
+    /// <summary>Compares the store of a peer with this node's, and fetches what is missing.</summary>
+    /// <param name="before">The event clock before the exchange.</param>
+    /// <param name="clusterTime">The peer's event clock.</param>
+    /// <param name="isArrival">A node without a past meets its first peer.</param>
+    public void HandleDigest(StoreDigest peer, ulong before, ulong clusterTime, bool isArrival, Instant now)
+    {
+        ulong present = Math.Max(before, clusterTime);
+        bool isNew = writer.Histories.Count == 0 || isArrival;
+        ulong? common = StoreLineages.SharedSince(writer.Histories, peer.Histories);
+        ulong since = common ?? eventState.MissedFrom ?? (isNew ? eventState.TimeMin : present);
+
+        // The past of another cluster is kept separate. On arrival a node has only events that it has sent
+        // itself.
+        ulong joinedSince = common is null && !isArrival && writer.TimeMax > 0 ? present : since;
+        if (StoreLineages.Join(writer.Histories, peer.Histories, joinedSince) is { } joined)
+        {
+            writer.SetHistories(joined);
+        }
+
+        if (members.Find(peer.Node.Span) is { } member)
+        {
+            member.KeepsEvents = true;
+            member.SharedSince = joinedSince;
+        }
+
+        if (_transfer is { } current
+            && (IsBehind || reorderBuffer.Count == 0 || now - current.AskedAt < _shortResponseTimeout))
+        {
+            return;
+        }
+
+        _transfer = null;
+        if (common is not null && clusterTime > before + BlockChecksums.BlockSize)
+        {
+            FallBehind(now);
+        }
+
+        ulong floor = Math.Max(eventState.TimeMin, Math.Max(peer.Floor, writer.Floor));
+        ulong from = Math.Max(since, floor);
+
+        // A peer that joined the cluster later lacks events that other members have.
+        ulong wantedFrom = StoreLineages.OwnSince(writer.Histories, peer.Histories) ?? since;
+        ulong missingFrom = Math.Max(eventState.MissedFrom ?? (writer.TimeMax + 1), wantedFrom);
+        if (IsBehind && writer.HasPast && from > missingFrom && AskAnother(now))
+        {
+            return;
+        }
+
+        if (IsBehind && common is not null && from > missingFrom)
+        {
+            RecordLoss(missingFrom, from);
+        }
+
+        reorderBuffer.FetchedFrom = Math.Max(wantedFrom, floor);
+        StoreTransfer transfer = new(peer, Node.Random.NextUInt64()) { TakenFrom = from };
+        FindDifferences(transfer, writer.HasDamage ? Math.Max(peer.Floor, writer.Floor) : from, now);
+        if (transfer.Ranges.Count == 0 || writer.IsRejected)
+        {
+            Finish(now);
+            return;
+        }
+
+        _transfer = transfer;
+        _reportAt = now + _reportInterval;
+        AskForNext(now);
+    }
+
+    /// <summary>A peer has sent events in its state that its store lacks, or has no store.</summary>
+    /// <param name="isWhole">The state has everything that this node missed.</param>
+    /// <returns>False if these events must wait, because another peer may have older ones.</returns>
+    public bool BeginReplay(bool isWhole, Instant now)
+    {
+        IsReplaying = isWhole ? !IsBehind || _transfer is null : _transfer is null && !AskAnother(now);
+        return IsReplaying;
+    }
+
+    /// <summary>
+    /// Releases the waiting live events that precede a later event in the state being replayed.
+    /// </summary>
+    public void ReleaseUntil(ulong time, Instant now)
+    {
+        while (_held.Count > 0 && _held.First is { } first && first.LamportTime <= time)
+        {
+            // Gossip may bring events from before the arrival of a new node while it has not met a peer yet.
+            _held.Remove(_held.Min);
+            if (first.LamportTime >= eventState.TimeMin)
+            {
+                reorderBuffer.Add(first, now);
+            }
+        }
+    }
+
+    /// <param name="isCaughtUp">
+    /// The node need not ask for more. If it was behind, the live events are released now.
+    /// </param>
+    public void EndReplay(bool isCaughtUp, Instant now)
+    {
+        IsReplaying = false;
+        if (isCaughtUp && _transfer is null)
+        {
+            Finish(now);
+        }
+    }
+
+    /// <summary>Sends a peer the events that it asked for.</summary>
+    public void Respond(in StoreRequest request)
+    {
+        if (_responseCount >= Limits.StoreResponseCountMax || members.Find(request.Node) is not { } member)
+        {
+            return;
+        }
+
+        _responseCount++;
+        (ulong token, ulong from, ulong to) = (request.Token, request.From, request.To);
+        ulong hiddenFrom = unsent.HiddenFrom;
+        NodeAddress address = member.Address;
+        writer.Run((store, _) =>
+        {
+            using ByteBuffer records = new();
+            ulong next = store.CopyTimes(from, to, Limits.StorePieceSize, records, hiddenFrom);
+            ByteBuffer message = new();
+            message.WriteByte((byte)SerfMessageType.StoreResponse);
+            StoreResponse.Write(token, next, records.Written, message);
+            return at =>
+            {
+                _responseCount--;
+                peers.Send(address, message.Written, at, static (_, _) => { });
+                message.Dispose();
+            };
+        });
+    }
+
+    /// <summary>Accepts a piece that this node asked for.</summary>
+    public void HandleResponse(in StoreResponse piece, Instant now)
+    {
+        if (search.HandleResponse(piece, now) || _transfer is not { IsAsked: true } transfer
+            || piece.Token != transfer.Token)
+        {
+            return;
+        }
+
+        // The next piece is asked for when this one is written. The disk may be slower than the peer.
+        ulong next = piece.Next;
+        transfer.IsAsked = !fetcher.TryTake(piece, transfer.Peer.Node, transfer.TakenFrom, now, _ =>
+            writer.Follow((error, at) => EndPiece(transfer, next, error, at)));
+        _giveUpAt = transfer.IsAsked ? _giveUpAt : Instant.Never;
+    }
+
+    public override void Advance(Instant now)
+    {
+        _giveUpAt = Instant.Never;
+        if (_transfer is { } transfer)
+        {
+            _transfer = null;
+            bool isOtherAsked = AskAnother(now);
+            string next = isOtherAsked ? ". Asking another member" : "";
+            Node.Log.Write(LogLevel.Warn, $"serf: {transfer.Peer.Node} sends no events{next}");
+            if (isOtherAsked)
+            {
+                return;
+            }
+        }
+
+        Finish(now);
+    }
+
+    private void FallBehind(Instant now)
+    {
+        if (!IsBehind)
+        {
+            eventState.IsCatchingUp = true;
+            _tryCount = 0;
+            _fetchedBefore = writer.FetchedCount;
+            _giveUpAt = now + _contactTimeout;
+        }
+    }
+
+    private void FindDifferences(StoreTransfer transfer, ulong from, Instant now)
+    {
+        List<(ulong Block, ulong Sum)> sums = transfer.Peer.Sums;
+        bool isQuiet = IsBehind || writer.HasDamage || reorderBuffer.Count >= StretchCountMin
+            || now - eventState.LastAt > _gossipTime
+            || _comparedAt == Instant.Never || now - _comparedAt > _busyInterval;
+        _comparedAt = isQuiet ? now : _comparedAt;
+        for (int index = 0; index < sums.Count; index++)
+        {
+            (ulong block, ulong sum) = sums[index];
+            bool isRecent = index >= sums.Count - 2;
+            if (block < BlockChecksums.BlockOf(from) || sum == 0 || sum == writer.Sums.SumOf(block)
+                || (_settled.Contains((block, sum)) && !writer.HasDamage) || (isRecent && !isQuiet))
+            {
+                continue;
+            }
+
+            ulong start = Math.Max(from, block * BlockChecksums.BlockSize);
+            ulong end = index == sums.Count - 1 ? ulong.MaxValue : (block + 1) * BlockChecksums.BlockSize;
+            transfer.Ranges.Add((start, end));
+            transfer.Blocks.Add((block, sum));
+        }
+    }
+
+    private void AskForNext(Instant now)
+    {
+        StoreTransfer transfer = _transfer!;
+        if (members.Find(transfer.Peer.Node.Span) is not { } member)
+        {
+            _giveUpAt = now;
+            return;
+        }
+
+        (ulong from, ulong to) = transfer.Ranges[0];
+        transfer.IsAsked = true;
+        transfer.AskedAt = now;
+        _giveUpAt = now + _responseTimeout;
+        fetcher.Ask(
+            member, transfer.Token, from, to, now, at => _giveUpAt = _transfer == transfer ? at : _giveUpAt);
+    }
+
+    private void EndPiece(StoreTransfer transfer, ulong next, string? error, Instant now)
+    {
+        if (_transfer != transfer)
+        {
+            return;
+        }
+
+        if (error is not null)
+        {
+            // The disk may be full. The next state exchange starts over.
+            Node.ThrottledLog.Write(now, LogLevel.Err, $"serf: Event store: missed events not written: {error}");
+            _transfer = null;
+            Finish(now);
+            return;
+        }
+
+        (ulong from, ulong to) = transfer.Ranges[0];
+        if (next <= from)
+        {
+            // The peer is faulty, and would answer the next request in the same way.
+            _giveUpAt = now;
+            return;
+        }
+
+        if (next < to)
+        {
+            transfer.Ranges[0] = (next, to);
+        }
+        else
+        {
+            transfer.Ranges.RemoveAt(0);
+        }
+
+        if (transfer.Ranges.Count > 0)
+        {
+            if (now >= _reportAt)
+            {
+                _reportAt = now + _reportInterval;
+                Node.Log.Write(
+                    LogLevel.Info,
+                    $"serf: Catching up on user events from {transfer.Peer.Node}: "
+                    + $"{writer.FetchedCount - _fetchedBefore} so far, "
+                    + $"next is time {transfer.Ranges[0].From} of {eventState.Clock.Time - 1}");
+            }
+
+            AskForNext(now);
+            return;
+        }
+
+        foreach ((ulong block, ulong sum) in transfer.Blocks)
+        {
+            // If too many events wait for earlier ones, they are dropped, and the peer must be asked again.
+            if (sum != writer.Sums.SumOf(block) && reorderBuffer.Count == 0
+                && _settled.Count < Limits.StoreSettledCountMax)
+            {
+                _settled.Add((block, sum));
+            }
+        }
+
+        _transfer = null;
+        Finish(now);
+    }
+
+    // Ends a catch-up, even one that found no peer, and releases the live events that were held back.
+    private void Finish(Instant now)
+    {
+        _tryCount = 0;
+        reorderBuffer.FetchedFrom = 0;
+        eventState.MissedFrom = eventState.IsContacted ? null : eventState.MissedFrom;
+        if (!IsBehind)
+        {
+            return;
+        }
+
+        _giveUpAt = Instant.Never;
+        ulong count = writer.FetchedCount - _fetchedBefore;
+        if (count > 0)
+        {
+            Node.Log.Write(LogLevel.Info, $"serf: Caught up on {count} missed user events");
+        }
+
+        eventState.IsCatchingUp = false;
+        ReleaseUntil(ulong.MaxValue, now);
+        List<Action<Instant>> calls = [.. _waitingCalls];
+        _waitingCalls.Clear();
+        calls.ForEach(call => call(now));
+    }
+
+    private void RecordLoss(ulong from, ulong to)
+    {
+        LostCount += to - from;
+        Node.Log.Write(
+            LogLevel.Warn,
+            $"serf: user events were missed: no member still has the events from time {from} "
+            + $"to {to - 1}");
+    }
+
+    /// <summary>
+    /// Exchanges states with another member, because a peer was silent or its events do not reach back far
+    /// enough.
+    /// </summary>
+    /// <returns>False if there is no other member, or enough were asked.</returns>
+    private bool AskAnother(Instant now)
+    {
+        List<ClusterMember> others = members.FindOthers(
+            static member => member.Status == MemberStatus.Alive && member.MayKeepEvents);
+        if (_tryCount >= TryCountMax || others.Count == 0)
+        {
+            return false;
+        }
+
+        Node.Swim.PushPull(others[Node.Random.Next(others.Count)].Address, join: false, now);
+        _tryCount++;
+        _giveUpAt = now + _contactTimeout;
+        return true;
+    }
+}

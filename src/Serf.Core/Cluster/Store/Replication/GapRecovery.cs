@@ -1,0 +1,358 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.Membership;
+
+namespace Serf.Cluster.Store.Replication;
+
+/// <summary>
+/// Looks for missing events that later events from the same sender are waiting for
+/// (<see cref="ReorderBuffer"/>). It asks the members in turn, the sender first, and does not wait for silent
+/// members. An event is considered lost when all reachable members have reported that they lack it.
+/// </summary>
+internal sealed class GapRecovery(
+    NodeContext node,
+    UserEventState eventState,
+    StoreWriter writer,
+    ReorderBuffer reorderBuffer,
+    EventFetcher fetcher,
+    IMemberView members,
+    PeerClient peers)
+    : NodePart(node)
+{
+    // Gossip rounds in which a message reaches all members without eager gossip.
+    private const int TickCount = 5;
+
+    // Time between two questions.
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(100);
+
+    // The interval between questions after the first few quick ones. When gossip is slow, some event is
+    // always missing, and each question asks for all of them.
+    private static readonly TimeSpan _steadyInterval = TimeSpan.FromSeconds(1);
+
+    // A member that has not answered is asked again after this time.
+    private static readonly TimeSpan _repeatInterval = TimeSpan.FromSeconds(2);
+
+    // How long an event must be missing before it can be considered lost. Until then it may still be in
+    // flight to the members that were asked.
+    private static readonly TimeSpan _shortTimeout = TimeSpan.FromSeconds(1);
+
+    // How long the search waits for silent members, and for a sender that has failed. A short network failure
+    // or a restart is over by then.
+    private static readonly TimeSpan _longTimeout = TimeSpan.FromSeconds(30);
+
+    // Enough answers: if this many members lack an event, it has not spread, and only its sender may have
+    // it.
+    private const int ResponseCountMax = 16;
+
+    // Lamport times that are asked for together, because events usually go missing in groups.
+    private const int GroupSize = 64;
+
+    // Groups that one member is asked for in a row. Longer gaps are left to CatchUp.
+    private const int FetchCountMax = 16;
+
+    // The alive members, and the senders of missing events by the hash of their names.
+    private List<ClusterMember> _reachable = [];
+    private readonly Dictionary<uint, ClusterMember> _senders = [];
+    private Instant _dueAt = new(long.MinValue);
+    private Instant _lastAt = SwimMember.LongAgo;
+    private Instant _searchingSince;
+
+    // The questions so far use up the steady rate until this time.
+    private Instant _paidAt = SwimMember.LongAgo;
+
+    // The search begins after this time, because gossip repeats a lost message sooner.
+    private readonly TimeSpan _askDelay =
+        node.Swim.Options.GossipInterval * (node.Swim.Options.EagerGossip ? 1 : TickCount);
+
+    public override Instant Deadline => reorderBuffer.Count > 0 ? _dueAt : Instant.Never;
+
+    public override void Advance(Instant now)
+    {
+        _dueAt = now + _interval;
+        if (eventState.IsCatchingUp)
+        {
+            return;
+        }
+
+        if (now - _lastAt > _shortTimeout)
+        {
+            // The node was paused or catching up in the meantime, and has not asked any member.
+            _searchingSince = now;
+        }
+
+        _lastAt = now;
+        reorderBuffer.ReleaseReady();
+        List<WaitingEvents> waiting = reorderBuffer.Waiting.FindAll(one => IsDue(one, now));
+        if (waiting.Count == 0)
+        {
+            return;
+        }
+
+        FindMembers(waiting);
+        Instant answered = AnsweredAt();
+        waiting.RemoveAll(one => TryGiveUp(one, answered, now));
+        if (_paidAt - now < ResponseCountMax * _steadyInterval)
+        {
+            Ask(waiting, answered, now);
+        }
+        else
+        {
+            _dueAt = now + (_steadyInterval / 2);
+        }
+    }
+
+    /// <summary>
+    /// The disk has refused an event. That may have been an event that the search found, so discard earlier
+    /// answers.
+    /// </summary>
+    public void Restart() => _lastAt = SwimMember.LongAgo;
+
+    /// <summary>Accepts a piece that a peer has sent.</summary>
+    /// <returns>False if this part has not asked for it.</returns>
+    public bool HandleResponse(in StoreResponse piece, Instant now)
+    {
+        ulong token = piece.Token;
+        if (_reachable.Find(one => one.Requests?.Token == token) is not { Requests: { } requests } member)
+        {
+            return false;
+        }
+
+        ulong next = piece.Next;
+        _ = fetcher.TryTake(piece, member.Name, Math.Max(requests.From, eventState.TimeMin), now, at =>
+        {
+            if (requests.Token == token && next > requests.Next && next < requests.End)
+            {
+                requests.Next = next;
+                AskFor(member, requests, at);
+            }
+            else if (requests.Token == token)
+            {
+                AskForNext(member, requests, at);
+            }
+        });
+        return true;
+    }
+
+    // Before that, gossip is expected to bring the event.
+    private bool IsDue(WaitingEvents waiting, Instant now) => waiting.Since + _askDelay <= now;
+
+    // Only answers to later questions count for the event that is missing.
+    private Instant WantedSince(WaitingEvents waiting, Instant now) =>
+        Instant.Max(waiting.WantedSince(now), _searchingSince);
+
+    private static uint HashOf(ClusterMember member) => EventOrigin.HashOf(member.Name.Span);
+
+    // The members that can be asked, and the senders of the missing events.
+    private void FindMembers(List<WaitingEvents> waiting)
+    {
+        HashSet<uint> senders = [.. waiting.ConvertAll(static one => one.Sender)];
+        _reachable = members.FindOthers(static member => member.Status == MemberStatus.Alive);
+        _senders.Clear();
+        foreach (ClusterMember sender in members.FindOthers(one => senders.Contains(HashOf(one))))
+        {
+            _senders[HashOf(sender)] = sender;
+        }
+    }
+
+    /// <returns>Enough members have answered a question that was asked at this time or later. They lack the
+    /// events that were missing then.</returns>
+    private Instant AnsweredAt()
+    {
+        // A node that cannot reach any other member is partitioned, and cannot know yet whether an event is
+        // lost.
+        List<Instant> responses = _reachable.ConvertAll(
+            static member => member.Requests?.AnsweredAt ?? SwimMember.LongAgo);
+        responses.Sort();
+        return responses.Count == 0
+            ? SwimMember.LongAgo
+            : responses[Math.Max(0, responses.Count - ResponseCountMax)];
+    }
+
+    /// <summary>Releases the waiting events if the event that they wait for is lost.</summary>
+    private bool TryGiveUp(WaitingEvents waiting, Instant answered, Instant now)
+    {
+        Instant since = WantedSince(waiting, now);
+        TimeSpan time = now - Instant.Max(waiting.Since, _searchingSince);
+        bool isLate = time >= _longTimeout;
+
+        // While packets arrive in one direction only, a node that has restarted gets events of members that
+        // it cannot meet. The sender may therefore be unknown here.
+        ClusterMember? sender = _senders.GetValueOrDefault(waiting.Sender);
+        bool mayComeFromSender =
+            sender?.Status != MemberStatus.Left && !(sender?.Requests?.AnsweredAt >= since);
+        if (!isLate && (time < _shortTimeout || answered < since || mayComeFromSender))
+        {
+            return false;
+        }
+
+        string reason = isLate
+            ? $"was not found in {_longTimeout.TotalSeconds} s"
+            : "was not found on any reachable member";
+        Node.ThrottledLog.Write(
+            now,
+            isLate ? LogLevel.Warn : LogLevel.Info,
+            $"serf: The user event of time {waiting.MissingTime} {reason}. "
+                + $"Handlers continue with later events from its sender");
+        reorderBuffer.GiveUp(waiting.Sender);
+        return true;
+    }
+
+    private void Ask(List<WaitingEvents> waiting, Instant answered, Instant now)
+    {
+        Instant latest = SwimMember.LongAgo;
+        foreach (WaitingEvents one in waiting)
+        {
+            Instant since = WantedSince(one, now);
+            latest = Instant.Max(latest, since);
+            if (_senders.TryGetValue(one.Sender, out ClusterMember? sender)
+                && sender.Status == MemberStatus.Alive && MayAsk(sender, since, now))
+            {
+                if (sender.SharedSince is null && sender.Requests?.Token is null
+                    && one.MissingTime >= OwnSince())
+                {
+                    // The sender has a store, or its event would not name the previous event. No state
+                    // exchange is needed to find that out.
+                    sender.SharedSince = OwnSince();
+                }
+
+                Ask(sender, now);
+                return;
+            }
+        }
+
+        // Members that are known to run this program come first. Other members may run it without showing it,
+        // and have a store too.
+        ClusterMember? next = null;
+        int start = _reachable.Count > 0 ? Node.Random.Next(_reachable.Count) : 0;
+        for (int step = 0; step < _reachable.Count && answered < latest; step++)
+        {
+            ClusterMember member = _reachable[(start + step) % _reachable.Count];
+            next = next is not { MayKeepEvents: true } && MayAsk(member, latest, now)
+                && (next is null || member.MayKeepEvents) ? member : next;
+        }
+
+        if (next is not null)
+        {
+            Ask(next, now);
+        }
+    }
+
+    /// <param name="since">When the event was first missing.</param>
+    private static bool MayAsk(ClusterMember member, Instant since, Instant now) =>
+        member.Requests is not { } asked || (asked.AnsweredAt < since
+            && (asked.AskedAt < since || now - asked.AskedAt >= _repeatInterval));
+
+    private void Ask(ClusterMember member, Instant now)
+    {
+        _paidAt = Instant.Max(_paidAt, now) + _steadyInterval;
+        GapRequests requests = member.Requests ??= new GapRequests();
+        requests.AskedAt = now;
+        if (member.SharedSince is { } since && requests.Token is null)
+        {
+            Begin(member, requests, since, now);
+            return;
+        }
+
+        // A state exchange reveals whether the member has a store, and what part of its past is shared with
+        // this node.
+        member.SharedSince = null;
+        peers.Exchange(member.Address, now, (outcome, at) =>
+        {
+            if (outcome.Error is null && member.SharedSince is { } shared)
+            {
+                Begin(member, requests, shared, at);
+            }
+            else if (outcome.Error is null)
+            {
+                requests.AnsweredAt = Instant.Max(requests.AnsweredAt, now);
+            }
+        });
+    }
+
+    // From this Lamport time on, no event comes from the separate past of another cluster.
+    private ulong OwnSince()
+    {
+        ulong since = eventState.TimeMin;
+        foreach (StoreLineage one in writer.Histories)
+        {
+            since = Math.Max(since, one.Since);
+        }
+
+        return since;
+    }
+
+    private void Begin(ClusterMember member, GapRequests requests, ulong from, Instant now)
+    {
+        requests.Begin(from, Node.Random.NextUInt64(), now);
+        AskForNext(member, requests, now);
+    }
+
+    // Ask one at a time: an event that is found may itself lack a predecessor.
+    private void AskForNext(ClusterMember member, GapRequests requests, Instant now)
+    {
+        foreach (WaitingEvents one in reorderBuffer.Waiting)
+        {
+            ulong group = one.MissingTime / GroupSize;
+            if (IsDue(one, now) && one.MissingTime >= requests.From
+                && requests.Tried.Count < FetchCountMax && requests.Tried.Add(group))
+            {
+                requests.Next = Math.Max(group * GroupSize, requests.From);
+                requests.End = (group + 1) * GroupSize;
+                AskFor(member, requests, now);
+                return;
+            }
+        }
+
+        requests.Token = null;
+        if (requests.Tried.Count < FetchCountMax)
+        {
+            requests.AnsweredAt = Instant.Max(requests.AnsweredAt, requests.BegunAt);
+        }
+        else
+        {
+            // A long range is missing. The exchange makes CatchUp compare both stores and fetch the range
+            // from its start.
+            peers.Exchange(member.Address, now, static (_, _) => { });
+        }
+    }
+
+    private void AskFor(ClusterMember member, GapRequests requests, Instant now) => fetcher.Ask(
+        member, requests.Token!.Value, requests.Next, requests.End, now, static _ => { });
+}
+
+/// <summary>The questions of <see cref="GapRecovery"/> to one member, asked one at a time.</summary>
+internal sealed class GapRequests
+{
+    public Instant AskedAt { get; set; } = SwimMember.LongAgo;
+
+    /// <summary>The member lacks all events that were missing at this time.</summary>
+    public Instant AnsweredAt { get; set; } = SwimMember.LongAgo;
+
+    /// <summary>Belongs to the current questions. Null if the member has answered all of them.</summary>
+    public ulong? Token { get; set; }
+
+    public Instant BegunAt { get; private set; }
+
+    /// <summary>Earlier events are not fetched.</summary>
+    public ulong From { get; private set; }
+
+    /// <summary>The first Lamport time of the last question.</summary>
+    public ulong Next { get; set; }
+
+    /// <summary>The first Lamport time after that question's group.</summary>
+    public ulong End { get; set; }
+
+    /// <summary>All groups of Lamport times that were asked for.</summary>
+    public HashSet<ulong> Tried { get; } = [];
+
+    public void Begin(ulong from, ulong token, Instant now)
+    {
+        (From, Token, BegunAt) = (from, token, now);
+        Tried.Clear();
+    }
+}

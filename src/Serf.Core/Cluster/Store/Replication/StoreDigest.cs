@@ -1,0 +1,100 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Store.Replication;
+
+/// <summary>
+/// The summary of its event store that a node sends in a state exchange
+/// (<c>docs/protocol/extensions.md#event-stores</c>). The original ignores it.
+/// </summary>
+internal sealed class StoreDigest
+{
+    private const byte Version = 1;
+
+    public required ByteString Node { get; init; }
+
+    /// <summary>The store has no events of earlier Lamport times.</summary>
+    public required ulong Floor { get; init; }
+
+    public List<StoreLineage> Histories { get; } = [];
+
+    /// <summary>The sums of all blocks that have events, in their order.</summary>
+    public List<(ulong Block, ulong Sum)> Sums { get; } = [];
+
+    /// <summary>The latest Lamport time that the digest names. An honest node's clock has reached
+    /// it.</summary>
+    public ulong TimeMax
+    {
+        get
+        {
+            ulong time = Floor;
+            foreach (StoreLineage lineage in Histories)
+            {
+                time = Math.Max(time, lineage.Since);
+            }
+
+            return Sums.Count == 0 ? time : Math.Max(time, Sums[^1].Block * BlockChecksums.BlockSize);
+        }
+    }
+
+    /// <summary>The store has all events of its cluster from this Lamport time on.</summary>
+    public ulong WholeFrom => Math.Max(StoreLineage.FirstOf(Histories), Floor);
+
+    public void Write(ByteBuffer output)
+    {
+        output.WriteByte(Version);
+        Varint.WriteText(Node.Span, output);
+        Varint.Write(Floor, output);
+        Varint.Write((ulong)Histories.Count, output);
+        foreach (StoreLineage lineage in Histories)
+        {
+            Varint.WriteFixed(lineage.Id, sizeof(ulong), output);
+            Varint.Write(lineage.Since, output);
+        }
+
+        Varint.Write((ulong)Sums.Count, output);
+        ulong before = 0;
+        foreach ((ulong block, ulong sum) in Sums)
+        {
+            Varint.Write(block - before, output);
+            Varint.WriteFixed(sum, sizeof(ulong), output);
+            before = block;
+        }
+    }
+
+    /// <returns>Null if the bytes are damaged, or of a later version.</returns>
+    public static StoreDigest? Read(ReadOnlySpan<byte> source)
+    {
+        VarintReader parts = new(source);
+        if (parts.Fixed(sizeof(byte)) != Version)
+        {
+            return null;
+        }
+
+        StoreDigest digest = new() { Node = ByteString.Copy(parts.Text()), Floor = parts.Number() };
+        ulong historyCount = parts.Number(Limits.StoreHistoryCountMax);
+        for (ulong index = 0; index < historyCount; index++)
+        {
+            digest.Histories.Add(new StoreLineage(parts.Fixed(sizeof(ulong)), parts.Number()));
+        }
+
+        // Each sum takes at least nine bytes, so the count cannot make this allocate more memory than the
+        // message's size.
+        ulong sumCount = parts.Number();
+        ulong block = 0;
+        for (ulong index = 0; index < sumCount && !parts.IsDamaged; index++)
+        {
+            ulong step = parts.Number(BlockChecksums.BlockOf(ulong.MaxValue) - block);
+            if (step == 0 && index > 0)
+            {
+                return null;
+            }
+
+            block += step;
+            digest.Sums.Add((block, parts.Fixed(sizeof(ulong))));
+        }
+
+        return parts.IsDamaged ? null : digest;
+    }
+}

@@ -1,0 +1,26 @@
+using System;
+using System.Collections.Generic;
+
+namespace Serf.Cluster.Store.Replication;
+
+/// <summary>
+/// A past that a store shares with other stores. Two stores with a common history exchange all events since
+/// the later of their two start times. Stores without a common history belong to formerly separate clusters,
+/// and do not exchange past events.
+/// </summary>
+/// <param name="Id">A random number.</param>
+/// <param name="Since">The Lamport time from which the store has the events of this history.</param>
+public readonly record struct StoreLineage(ulong Id, ulong Since)
+{
+    /// <returns>The earliest time of the histories; the highest number if there is none.</returns>
+    internal static ulong FirstOf(IReadOnlyList<StoreLineage> histories)
+    {
+        ulong first = ulong.MaxValue;
+        foreach (StoreLineage lineage in histories)
+        {
+            first = Math.Min(first, lineage.Since);
+        }
+
+        return first;
+    }
+}

@@ -1,0 +1,59 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Store.Replication;
+
+/// <summary>Decides which part of the past two stores share (<see cref="StoreLineage"/>).</summary>
+internal static class StoreLineages
+{
+    /// <returns>
+    /// The first Lamport time from which both stores have the same events; null if they share no history.
+    /// </returns>
+    public static ulong? SharedSince(IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other) =>
+        FirstOfCommon(own, other, static (mine, theirs) => Math.Max(mine.Since, theirs.Since));
+
+    /// <returns>
+    /// The first Lamport time from which this store has a common history; null if there is no common history.
+    /// The peer may have less of that history, while other members have as much as this store.
+    /// </returns>
+    public static ulong? OwnSince(IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other) =>
+        FirstOfCommon(own, other, static (mine, _) => mine.Since);
+
+    /// <summary>Adopts a peer's histories, starting at the time from which both stores share them.</summary>
+    /// <param name="shared">
+    /// The current time if the stores share no history: they have a common past from now on.
+    /// </param>
+    /// <returns>The store's histories; null if there is nothing new.</returns>
+    public static List<StoreLineage>? Join(
+        IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other, ulong shared)
+    {
+        List<StoreLineage> joined = [.. own];
+        foreach (StoreLineage theirs in other)
+        {
+            if (joined.Count < Limits.StoreHistoryCountMax && !joined.Exists(mine => mine.Id == theirs.Id))
+            {
+                joined.Add(theirs with { Since = Math.Max(theirs.Since, shared) });
+            }
+        }
+
+        return joined.Count > own.Count ? joined : null;
+    }
+
+    private static ulong? FirstOfCommon(
+        IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other, Func<StoreLineage, StoreLineage,
+        ulong> sinceOf)
+    {
+        ulong? first = null;
+        foreach (StoreLineage mine in own)
+        {
+            foreach (StoreLineage theirs in other)
+            {
+                ulong since = sinceOf(mine, theirs);
+                first = mine.Id == theirs.Id ? Math.Min(first ?? since, since) : first;
+            }
+        }
+
+        return first;
+    }
+}

@@ -1,0 +1,71 @@
+using Serf.Cluster.Events;
+using Serf.Cluster.Snapshot;
+using Serf.Primitives;
+using Serf.Swim.Membership;
+
+namespace Serf.Cluster;
+
+/// <summary>The past user events that the node knows. The parts of this directory share it.</summary>
+internal sealed class UserEventState(EventBuffer buffer)
+{
+    public LamportClock Clock { get; } = new();
+
+    /// <summary>Recent events, to recognise duplicates and to replay.</summary>
+    public EventBuffer Buffer { get; } = buffer;
+
+    /// <summary>
+    /// Earlier events are not delivered: a snapshot shows that they were delivered before, or a join asked to
+    /// skip them.
+    /// </summary>
+    public ulong TimeMin { get; set; }
+
+    /// <summary>
+    /// The node's stay in a cluster before this start. Null if there was none, and once it is clear whether
+    /// the node has returned to that cluster.
+    /// </summary>
+    public PreviousMembership? LastStay { get; set; }
+
+    /// <summary>
+    /// The node was in a cluster before this start, as a snapshot or an event store shows.
+    /// </summary>
+    public bool HasPast { get; set; }
+
+    /// <summary>
+    /// The node has come back to its cluster, and wants the events from this time on. Null if it was not
+    /// away, and once it has received them.
+    /// </summary>
+    public ulong? MissedFrom { get; set; }
+
+    /// <summary>
+    /// The node has received a peer's state. Until then its clock is not synced with any cluster.
+    /// </summary>
+    public bool IsContacted { get; set; }
+
+    /// <summary>The clock after that first state. The node has seen the changes of members since.</summary>
+    public ulong ContactedAt { get; set; }
+
+    /// <summary>A new node never receives events before this time. 0 if its name has a past.</summary>
+    public ulong NewSince { get; set; }
+
+    /// <summary>Missed events are being fetched from another node's event store.</summary>
+    public bool IsCatchingUp { get; set; }
+
+    /// <summary>When the last event was accepted.</summary>
+    public Instant LastAt { get; set; } = SwimMember.LongAgo;
+
+    /// <summary>The earliest Lamport time whose events are accepted.</summary>
+    public ulong Floor => Buffer.Floor(Clock.Time);
+
+    /// <summary>The earliest Lamport time that peers accept.</summary>
+    public ulong PeerFloor => Clock.Time - ulong.Min(Clock.Time, Limits.PeerEventTimeCount);
+
+    /// <summary>
+    /// The Lamport time from which a node without a past receives events from the cluster that it meets.
+    /// </summary>
+    /// <param name="replays">The node wants the recent events, as many as the original sends.</param>
+    public static ulong ArrivalTime(ulong clusterTime, bool replays) =>
+        clusterTime - (replays ? ulong.Min(clusterTime, Limits.PeerEventTimeCount) : 0);
+
+    public EventVerdict Offer(UserEvent userEvent) =>
+        Buffer.Offer(userEvent.LamportTime, userEvent.WireName.Span, userEvent.Payload, Clock.Time, out _);
+}

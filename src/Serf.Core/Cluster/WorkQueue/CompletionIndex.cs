@@ -1,0 +1,124 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Store.Replication;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// The jobs that need no further run: a grow-only set of tombstones with 8 bytes each, in blocks of Lamport
+/// times. The latest jobs also have their done marks here.
+/// </summary>
+/// <param name="countMax">With more tombstones, the blocks that were begun first are forgotten.</param>
+internal sealed class CompletionIndex(long countMax)
+{
+    // A key is the time within its block, followed by the upper bits of the hash.
+    private const int TimeBits = 10;
+
+    private readonly Dictionary<ulong, List<ulong>> _blocks = [];
+    private readonly Queue<ulong> _blockOrder = new();
+    private readonly Dictionary<EventId, JobCompletion[]> _completions = [];
+    private readonly Queue<EventId> _completionOrder = new();
+
+    public long Count { get; private set; }
+
+    /// <summary>Earlier blocks may have been forgotten, and are not fetched from other nodes.</summary>
+    public ulong Floor { get; set; }
+
+    public BlockChecksums Sums { get; } = new();
+
+    /// <summary>The blocks in the order in which they were begun.</summary>
+    public IReadOnlyCollection<ulong> Blocks => _blockOrder;
+
+    public static ulong KeyOf(EventId id) => (id.Time << (64 - TimeBits)) | (id.Hash >> TimeBits);
+
+    public bool Contains(EventId id) =>
+        _blocks.TryGetValue(BlockChecksums.BlockOf(id.Time), out List<ulong>? keys)
+        && keys.BinarySearch(KeyOf(id)) >= 0;
+
+    public ulong[] KeysOf(ulong block) => _blocks.TryGetValue(block, out List<ulong>? keys) ? [.. keys] : [];
+
+    /// <returns>False if the tombstone is known.</returns>
+    public bool Add(EventId id) => Add(BlockChecksums.BlockOf(id.Time), KeyOf(id));
+
+    /// <inheritdoc cref="Add(EventId)"/>
+    public bool Add(ulong block, ulong key)
+    {
+        if (!_blocks.TryGetValue(block, out List<ulong>? keys))
+        {
+            Trim();
+            _blocks.Add(block, keys = []);
+            _blockOrder.Enqueue(block);
+        }
+
+        // Honest nodes send a few events with one Lamport time at most.
+        int index = keys.BinarySearch(key);
+        if (index >= 0 || keys.Count >= Limits.CompletionsPerBlockMax)
+        {
+            return false;
+        }
+
+        keys.Insert(~index, key);
+        Sums.Add(block, Mix(key));
+        Count++;
+        Trim();
+        return true;
+    }
+
+    /// <summary>The job has another ID now, and a job of another node may have this one.</summary>
+    public void Remove(EventId id)
+    {
+        ulong block = BlockChecksums.BlockOf(id.Time);
+        if (_blocks.TryGetValue(block, out List<ulong>? keys) && keys.Remove(KeyOf(id)))
+        {
+            Sums.Subtract(block, Mix(KeyOf(id)));
+            Count--;
+        }
+    }
+
+    /// <returns>The marks of a recent job, in the order of their arrival.</returns>
+    public JobCompletion[] CompletionsOf(EventId id) => _completions.GetValueOrDefault(id, []);
+
+    /// <returns>Null without a tombstone. The mark of an old job has no node, time or outcome.</returns>
+    public JobCompletion? Find(EventId id) => !Contains(id) ? null
+        : Array.FindIndex(CompletionsOf(id), static completion => completion.IsFinal) is >= 0 and int index
+            ? CompletionsOf(id)[index]
+        : new JobCompletion(id, JobOutcome.Skipped, Node: 0, At: 0);
+
+    /// <returns>False if the mark is known.</returns>
+    public bool Remember(JobCompletion completion)
+    {
+        JobCompletion[] known = CompletionsOf(completion.Id);
+        if (Array.IndexOf(known, completion) >= 0)
+        {
+            return false;
+        }
+
+        if (known.Length == 0)
+        {
+            if (_completionOrder.Count >= Limits.DoneJobCountMax)
+            {
+                _completions.Remove(_completionOrder.Dequeue());
+            }
+
+            _completionOrder.Enqueue(completion.Id);
+        }
+
+        _completions[completion.Id] = [.. known.AsSpan(known.Length >= Limits.MarksPerJobMax ? 1 : 0), completion];
+        return true;
+    }
+
+    private static ulong Mix(ulong key) => new EventId(1, key).Mixed;
+
+    private void Trim()
+    {
+        while (_blockOrder.Count > 1 && (Count > countMax || _blockOrder.Count > Limits.JobBlockCountMax))
+        {
+            ulong block = _blockOrder.Dequeue();
+            _blocks.Remove(block, out List<ulong>? keys);
+            Count -= keys!.Count;
+            Sums.Subtract(block, Sums.SumOf(block));
+            Floor = Math.Max(Floor, block + 1);
+        }
+    }
+}

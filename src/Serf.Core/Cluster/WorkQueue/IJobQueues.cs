@@ -1,0 +1,120 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// The work queues of the cluster as operators see and change them. Each node answers from its own replica.
+/// Calls come on the node's thread.
+/// </summary>
+public interface IJobQueues
+{
+    /// <summary>This node takes no further jobs until it is resumed or restarted.</summary>
+    bool IsDraining { get; }
+
+    /// <summary>The jobs that this node's handlers hold. A draining node is idle at 0.</summary>
+    int HeldCount { get; }
+
+    /// <summary>
+    /// Why this node waits for other members, such as <c>until most members answer</c>; or empty.
+    /// </summary>
+    string PauseOf(Instant now);
+
+    /// <summary>
+    /// The queues, and the names with events that no handler has received, ordered by name.
+    /// </summary>
+    List<QueueSummary> Summarize(Instant now);
+
+    /// <returns>Null if the name is no queue and has no unhandled events.</returns>
+    QueueSummary? Summarize(ByteString name, Instant now);
+
+    /// <summary>The waiting and running jobs of a name; a cheap call.</summary>
+    int CountOpen(ByteString name);
+
+    /// <summary>Whether events of this name are jobs; a cheap call.</summary>
+    bool IsQueue(ByteString name);
+
+    /// <summary>Lists jobs, oldest first.</summary>
+    /// <param name="name">Empty for all queues.</param>
+    /// <param name="phase">Null for all.</param>
+    List<JobInfo> List(ByteString name, JobPhase? phase, int countMax);
+
+    /// <returns>Null if the job has ended or is unknown.</returns>
+    JobInfo? Find(EventId id);
+
+    /// <returns>
+    /// Null unless the job has succeeded, expired or been cancelled. The mark of an old job has node 0, and
+    /// then says nothing about the outcome.
+    /// </returns>
+    JobCompletion? FindEnd(EventId id);
+
+    /// <summary>
+    /// Whether the job is waiting or running, or may be: the node is still reading its store.
+    /// </summary>
+    bool MayBeOpen(EventId id);
+
+    /// <summary>Lets a failed job wait again, with all its attempts.</summary>
+    /// <param name="retry">Its number must not be 0. Repeating a number has no effect.</param>
+    /// <returns>Null, or why the job is not retried.</returns>
+    string? Retry(EventId id, RetryRequest retry, Instant now);
+
+    /// <summary>Ends a job on all nodes. A run in progress continues, but is not retried.</summary>
+    /// <returns>Null, or why the job is not cancelled.</returns>
+    string? Cancel(EventId id, Instant now);
+
+    /// <summary>Makes a name a queue before any node has a <c>one:</c> handler for it.</summary>
+    /// <returns>Null, or why that has failed.</returns>
+    string? Create(ByteString name, Instant now);
+
+    /// <summary>Cancels all jobs of a queue without workers. Later events of its name are not jobs.</summary>
+    /// <returns>Null, or why that has failed.</returns>
+    string? Delete(ByteString name, Instant now);
+
+    void SetDraining(bool isDraining, Instant now);
+
+    /// <summary>
+    /// Waits until the changes so far are on this node's disk, and known to all live members.
+    /// </summary>
+    /// <param name="onCompleted">Called within a few seconds, with null or with what is missing.</param>
+    void Confirm(Action<string?> onCompleted, Instant now);
+}
+
+/// <summary>The state of one queue.</summary>
+/// <param name="IsQueue">
+/// False for events that no handler has received. They become jobs with a worker.
+/// </param>
+/// <param name="WaitingCount">Includes the jobs that wait for a retry, and those of dead nodes.</param>
+/// <param name="OldestAt">
+/// When the oldest waiting job was sent, in milliseconds since 1970; 0 for none.
+/// </param>
+/// <param name="SucceededCount">Since the start of this agent.</param>
+/// <param name="Workers">The live nodes with a <c>one:</c> handler for the name, ordered by name.</param>
+public sealed record QueueSummary(
+    ByteString Name, bool IsQueue, int WaitingCount, int RunningCount, int FailedCount, long OldestAt,
+    long SucceededCount, int SucceededInLastMinute, List<WorkerSummary> Workers);
+
+/// <summary>A node that runs jobs of a queue.</summary>
+/// <param name="IsDraining">It takes no jobs, on request or because it is stopping.</param>
+/// <param name="IsBackingOff">Several jobs in a row have failed there, and it pauses between jobs.</param>
+public sealed record WorkerSummary(ByteString Node, int RunningCount, bool IsDraining, bool IsBackingOff);
+
+/// <summary>A job that has not ended.</summary>
+/// <param name="SentAt">Milliseconds since 1970.</param>
+/// <param name="Node">
+/// The node that runs it or ran it last; empty for none. A hash if its name is unknown.
+/// </param>
+/// <param name="Phase">Differs from that of the state if the job's holder is gone.</param>
+public sealed record JobInfo(
+    EventId Id, UserEvent Event, long SentAt, JobPhase Phase, string Node, JobState State)
+{
+    /// <summary>A handler of this node has the job.</summary>
+    public bool IsHeldHere { get; init; }
+
+    /// <summary>It has failed on a live member with a release before 1.14, which retries it itself.</summary>
+    public bool HasEarlierWorker { get; init; }
+
+    /// <summary>The runs that have begun.</summary>
+    public int AttemptCount => State.RunCount + (State.Phase == JobPhase.Running ? 1 : 0);
+}

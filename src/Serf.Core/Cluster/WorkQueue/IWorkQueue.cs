@@ -1,0 +1,67 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Handlers;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// The work queue as <c>one:</c> handlers use it. Calls come on the node's thread, and take effect in their
+/// order.
+/// </summary>
+public interface IWorkQueue
+{
+    /// <summary>
+    /// The handler is free. The request lasts until the next <see cref="IJobHandler.Give"/>.
+    /// </summary>
+    /// <param name="names">Its queues.</param>
+    /// <param name="count">How many jobs it wants; 0 cancels the request.</param>
+    void Want(IJobHandler handler, List<ByteString> names, int count, Instant now);
+
+    /// <summary>A run has ended.</summary>
+    /// <param name="isOver">If the run has failed, the job is given up.</param>
+    void Finish(JobLease lease, RunOutcome outcome, bool isOver, Instant now);
+
+    /// <summary>The job goes back to all workers. That does not count as an attempt.</summary>
+    void Release(JobLease lease, Instant now);
+
+    /// <summary>The handler is gone. It still releases the jobs that it is given.</summary>
+    void Remove(IJobHandler handler, Instant now);
+
+    /// <summary>Takes over the jobs that a handler has left open under a release before 1.14.</summary>
+    /// <param name="first">The position of its first open event in the event store.</param>
+    /// <param name="isOpen">Tests a position. May be called from any thread.</param>
+    void Inherit(List<ByteString> names, ulong first, Predicate<ulong> isOpen, Instant now);
+
+    /// <summary>Another handler catches up on stored events, which therefore are not jobs.</summary>
+    /// <param name="first">The position of the first one.</param>
+    void OnHandlerResumed(List<EventFilter> filters, ulong first, Instant now);
+}
+
+/// <summary>
+/// A <c>one:</c> handler as the work queue uses it. Calls come on the node's thread, and must not call the
+/// node.
+/// </summary>
+public interface IJobHandler
+{
+    /// <summary>Its runs count towards the limit of processes that run at the same time.</summary>
+    bool StartsProcesses { get; }
+
+    /// <summary>Assigns jobs to this handler exclusively. It finishes or releases each of them.</summary>
+    void Give(List<HandlerInvocation> runs);
+
+    /// <summary>Asks for all jobs back that have not begun.</summary>
+    void Recall();
+}
+
+/// <summary>The right to run a job once. Any thread may pass it on.</summary>
+public sealed class JobLease
+{
+    internal JobLease(Job job, int failureCount) => (Job, FailureCount) = (job, failureCount);
+
+    /// <inheritdoc cref="JobState.FailureCount"/>
+    public int FailureCount { get; }
+
+    /// <summary>Only the node's thread uses this.</summary>
+    internal Job Job { get; }
+}

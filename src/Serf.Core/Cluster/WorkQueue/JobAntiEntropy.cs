@@ -1,0 +1,277 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.Store.Replication;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Anti-entropy for the job table: fetches the blocks in which a member's table differs
+/// (<c>docs/protocol/queue.md#comparing-tables</c>). That is how new members get the open jobs and the
+/// completions, and how lost updates are repaired.
+/// </summary>
+/// <param name="unsent">Null without an event store.</param>
+internal sealed class JobAntiEntropy(
+    NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, JobClassifier classifier,
+    JobUpdater updater, UnsentEvents? unsent)
+    : NodePart(node)
+{
+    private static readonly TimeSpan _responseTimeout = TimeSpan.FromSeconds(3);
+
+    // Tables always differ while jobs come and go.
+    private static readonly TimeSpan _delay = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _shortDelay = TimeSpan.FromMilliseconds(20);
+
+    // Unhandled events are fetched for this long after the first contact, from a node that joins with some,
+    // and from one that stops.
+    private static readonly TimeSpan _arrivalTime = TimeSpan.FromMinutes(1);
+
+    // A member that this node meets later than this after its first contact has joined on its own.
+    private static readonly TimeSpan _joinTime = TimeSpan.FromSeconds(5);
+
+    // Members whose tables are still to be fetched. The first one is next.
+    private readonly List<QueuePeer> _candidates = [];
+    private Transfer? _transfer;
+    private int _unhandledFetchCount;
+
+    /// <summary>Runs when a member's table has been fetched.</summary>
+    public Action<Instant>? Fetched { get; set; }
+
+    /// <summary>
+    /// Runs when a member has asked for a part of this node's table, or has stored all of it.
+    /// </summary>
+    public Action<QueuePeer, TableSection, Instant>? Asked { get; set; }
+
+    // Until then this node's early events may get other IDs.
+    private bool IsSettled => eventState.IsContacted && (unsent is null || unsent.HiddenFrom == ulong.MaxValue);
+
+    public void HandleHello(JobHello hello, QueuePeer peer, Instant now)
+    {
+        bool handsOver = hello.Has(HelloTraits.HandsOver);
+        bool differs = hello.Sum != table.Sum && hello.Sum != 0;
+        peer.BringsEvents ??= hello.UnhandledSum != 0 && peer.MetAt > peers.MetAt + _joinTime;
+        if (!handsOver && !differs && classifier.IsInformed && !WantsUnhandled(hello, peer, now))
+        {
+            return;
+        }
+
+        // A fetch that began earlier may miss the last jobs of a node that stops.
+        peer.HandsOver |= handsOver;
+        _candidates.Remove(peer);
+        _candidates.Insert(handsOver ? 0 : _candidates.Count, peer);
+        if (_candidates.Count > Limits.JobFetchCandidateCountMax)
+        {
+            _candidates.RemoveAt(_candidates.Count - 1);
+        }
+
+        DueAt = _transfer is not null || (DueAt != Instant.Never && !handsOver) ? DueAt : now;
+    }
+
+    /// <summary>A member is gone. It is asked only if it sends another hello.</summary>
+    public void Forget(ByteString member) => _candidates.RemoveAll(peer => peer.Member.Name == member);
+
+    /// <summary>Answers a member.</summary>
+    public void HandleRequest(JobTableRequest request, QueuePeer peer, Instant now)
+    {
+        if (!IsSettled)
+        {
+            return;
+        }
+
+        Asked?.Invoke(peer, request.Section, now);
+        if (request.Section == TableSection.Stored)
+        {
+            return;
+        }
+
+        request.Queues.ForEach(entry => classifier.Merge(entry, now));
+        using ByteBuffer records = new();
+        if (request is { Section: TableSection.Unhandled, From.Time: 0 })
+        {
+            table.Queues.FindAll(static one => one.DroppedCount > 0).ForEach(queue => queue.Write(records));
+        }
+
+        EventId? next = Copy(request, records);
+        List<QueueEntry> queues = request.Section == TableSection.Tombstones ? Entries() : [];
+        peers.Stream(peer, new JobTableResponse(request.Token, next, queues, records.Written.ToArray()), now);
+    }
+
+    public void HandleResponse(JobTableResponse piece, QueuePeer peer, Instant now)
+    {
+        if (_transfer is not { } transfer || transfer.Peer != peer || transfer.Token != piece.Token)
+        {
+            return;
+        }
+
+        piece.Queues.ForEach(entry => classifier.Merge(entry, now));
+        Add(piece.Records, transfer.IsHandover, now);
+        if (piece.Next is { } next && EventId.Compare(next, transfer.From) > 0)
+        {
+            Ask(transfer with { From = next }, now);
+        }
+        else if (transfer.Section < transfer.Last)
+        {
+            Ask(transfer with { Section = transfer.Section + 1, From = default }, now);
+        }
+        else
+        {
+            Finish(transfer, now);
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        (_transfer, DueAt) = (null, Instant.Never);
+        if (_candidates.Count > 0 && !IsSettled)
+        {
+            DueAt = now + _shortDelay;
+            return;
+        }
+
+        while (_transfer is null && _candidates is [{ Hello: { } hello } peer, ..])
+        {
+            _candidates.RemoveAt(0);
+            bool isWhole = peer.HandsOver || WantsUnhandled(hello, peer, now);
+            if (isWhole || hello.Sum != table.Sum || !classifier.IsInformed)
+            {
+                _unhandledFetchCount += isWhole && !peer.HandsOver ? 1 : 0;
+                EventId from = new(table.Completions.Floor * BlockChecksums.BlockSize, 0);
+                TableSection last = isWhole ? TableSection.Unhandled : TableSection.Jobs;
+                Ask(new Transfer(peer, TableSection.Tombstones, from, last, peer.HandsOver), now);
+                (peer.HandsOver, peer.BringsEvents) = (false, false);
+            }
+        }
+    }
+
+    private bool WantsUnhandled(JobHello hello, QueuePeer peer, Instant now) =>
+        table.Journal is not null && hello.UnhandledSum != 0
+        && hello.UnhandledSum != table.UnhandledSums.Total
+        && (peer.BringsEvents == true
+            || (now < peers.MetAt + _arrivalTime && _unhandledFetchCount < Limits.JobFetchCandidateCountMax));
+
+    private List<QueueEntry> Entries() => table.Queues
+        .FindAll(static queue => queue.Epoch > 0 || queue.HandledUntil > 0)
+        .ConvertAll(static queue => queue.Entry);
+
+    private BlockChecksums SumsOf(TableSection section) => section switch
+    {
+        TableSection.Tombstones => table.Completions.Sums,
+        TableSection.Jobs => table.JobSums,
+        _ => table.UnhandledSums,
+    };
+
+    private void Ask(Transfer transfer, Instant now)
+    {
+        transfer = transfer with { Token = Node.Random.NextUInt64() };
+        (_transfer, DueAt) = (transfer, now + _responseTimeout);
+        BlockChecksums own = SumsOf(transfer.Section);
+        List<(ulong Block, ulong Sum)> sums = [];
+        for (int index = own.IndexFrom(BlockChecksums.BlockOf(transfer.From.Time));
+            index < own.Count && sums.Count < Limits.JobBlockCountMax; index++)
+        {
+            sums.Add(own.At(index));
+        }
+
+        List<QueueEntry> queues = transfer.Section == TableSection.Tombstones ? Entries() : [];
+        peers.Stream(
+            transfer.Peer,
+            new JobTableRequest(transfer.Token, transfer.Section, transfer.From, queues, sums),
+            now,
+            failed: at => DueAt = _transfer == transfer ? at : DueAt);
+    }
+
+    private void Finish(Transfer transfer, Instant now)
+    {
+        _transfer = null;
+        DueAt = now + (_candidates.Exists(static peer => peer.HandsOver) ? default : _delay);
+        Fetched?.Invoke(now);
+        if (transfer.IsHandover)
+        {
+            table.Journal?.Sync(at =>
+            {
+                if (table.Journal.Error is null && table.JobSize + table.UnhandledSize < 2 * table.Room)
+                {
+                    peers.Stream(transfer.Peer, new JobTableRequest(0, TableSection.Stored, default, [], []), at);
+                }
+            });
+        }
+    }
+
+    /// <returns>The first ID that has not fitted; null if all have.</returns>
+    private EventId? Copy(JobTableRequest request, ByteBuffer records)
+    {
+        HashSet<(ulong Block, ulong Sum)> known = [.. request.Sums];
+        BlockChecksums own = SumsOf(request.Section);
+        for (int index = own.IndexFrom(BlockChecksums.BlockOf(request.From.Time)); index < own.Count; index++)
+        {
+            ulong block = own.At(index).Block;
+            if (known.Contains(own.At(index)))
+            {
+                continue;
+            }
+
+            if (request.Section == TableSection.Tombstones)
+            {
+                if (records.Length >= Limits.StorePieceSize)
+                {
+                    return new EventId(block * BlockChecksums.BlockSize, 0);
+                }
+
+                JobRecord.WriteTombstones(block, table.Completions.KeysOf(block), records);
+                continue;
+            }
+
+            List<Job> jobs =
+                table.JobsOf(block, one => one.IsDeclared == (request.Section == TableSection.Jobs));
+            jobs.RemoveAll(job => EventId.Compare(job.Id, request.From) < 0);
+            foreach (Job job in jobs)
+            {
+                if (records.Length >= Limits.StorePieceSize)
+                {
+                    return job.Id;
+                }
+
+                JobRecord.Of(job).Write(records, isForPeer: true);
+            }
+        }
+
+        return null;
+    }
+
+    private void Add(ReadOnlySpan<byte> records, bool isHandover, Instant now)
+    {
+        UserEvent? before = null;
+        while (StoreRecord.TryRead(ref records, out StoreRecord record))
+        {
+            if (record.Kind == (byte)JobRecordKind.Tombstones)
+            {
+                ulong[] keys = JobRecord.ReadTombstones(record.Body, out ulong block);
+                if (block >= table.Completions.Floor
+                    && Node.IsPlausible(block * BlockChecksums.BlockSize, eventState.Clock.Time, now))
+                {
+                    updater.Apply(block, keys, now);
+                }
+            }
+            else if (record.Kind == (byte)JobRecordKind.Job && JobRecord.Read(record.Body, before) is { } job
+                && Node.IsPlausible(job.Event.LamportTime, eventState.Clock.Time, now))
+            {
+                before = job.Event;
+                classifier.Accept(job, now);
+            }
+            else if (record.Kind == (byte)JobRecordKind.Queue && isHandover)
+            {
+                VarintReader parts = new(record.Body);
+                classifier.RecordDropped(QueueEntry.Read(ref parts), parts.Number(uint.MaxValue));
+            }
+        }
+    }
+
+    /// <param name="Last">The last section that is wanted.</param>
+    private sealed record Transfer(
+        QueuePeer Peer, TableSection Section, EventId From, TableSection Last, bool IsHandover)
+    {
+        public ulong Token { get; init; }
+    }
+}

@@ -1,0 +1,292 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Handlers;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>The state of one <c>one:</c> handler on the node's thread.</summary>
+internal sealed class JobConsumer(IJobHandler handler)
+{
+    public IJobHandler Handler { get; } = handler;
+
+    /// <summary>The names of its queues. The one that has waited longest for its turn is first.</summary>
+    public List<ByteString> Names { get; } = [];
+
+    /// <summary>How many jobs the handler wants now.</summary>
+    public int WantedCount { get; set; }
+}
+
+/// <summary>
+/// The jobs that this node's handlers hold, and what follows from their runs: a completion, a retry, or the
+/// end as a failed job (<c>docs/protocol/queue.md#attempts</c>).
+/// </summary>
+internal sealed class JobAttempts(
+    NodeContext node, QueuePeers peers, JobTable table, JobUpdater updater, WorkerRegistry registry,
+    JobClassifier classifier)
+    : NodePart(node)
+{
+    /// <summary>A job is given up when this many nodes have died while they held it.</summary>
+    public const int CrashCountMax = 3;
+
+    private const int DelaySecondsMax = 60;
+
+    // The updates that fit into one packet.
+    private const int WitnessCountMax = 32;
+
+    // Most jobs end sooner, and need no message about their start.
+    private static readonly TimeSpan _announceDelay = TimeSpan.FromMilliseconds(100);
+
+    private readonly List<(Job Job, JobState State)> _unannounced = [];
+    private readonly List<JobUpdate> _untold = [];
+    private bool _hasSynced;
+
+    /// <summary>The one that has waited longest for a job is first.</summary>
+    public List<JobConsumer> Consumers { get; } = [];
+
+    public List<Job> Held { get; } = [];
+
+    private uint Self => peers.Self.Hash;
+
+    public JobConsumer ConsumerOf(IJobHandler handler)
+    {
+        if (Consumers.Find(known => known.Handler == handler) is not { } consumer)
+        {
+            Consumers.Insert(0, consumer = new JobConsumer(handler));
+        }
+
+        return consumer;
+    }
+
+    /// <summary>This node has won the jobs.</summary>
+    public void Give(JobConsumer consumer, List<Job> won, Instant now)
+    {
+        // Winning a running job proves that its holder is gone. It is taken in a later round, alone.
+        List<Job> taken = won.FindAll(static job => job.State.Phase == JobPhase.Waiting);
+        won.FindAll(static job => job.State.Phase == JobPhase.Running).ForEach(job => RecordCrash(job, now));
+        if (taken is not [{ } first, ..])
+        {
+            return;
+        }
+
+        List<HandlerInvocation> runs = taken.ConvertAll(job => BeginAttempt(job, consumer, now));
+        consumer.WantedCount = 0;
+        consumer.Names.Remove(first.Queue.Name);
+        consumer.Names.Add(first.Queue.Name);
+        Consumers.Remove(consumer);
+        Consumers.Add(consumer);
+        DueAt = Instant.Min(DueAt, now + _announceDelay);
+
+        // The job may take the machine down, and must still be counted.
+        if (table.Journal is { } journal && (!_hasSynced || first.State.CrashCount > 0))
+        {
+            _hasSynced = true;
+            journal.Sync(_ => consumer.Handler.Give(runs));
+        }
+        else
+        {
+            consumer.Handler.Give(runs);
+        }
+    }
+
+    /// <summary>The node that held the job has died. That may be this node, before its restart.</summary>
+    public void RecordCrash(Job job, Instant now)
+    {
+        JobState last = job.State;
+        bool isOver = last.CrashCount + 1 >= CrashCountMax;
+        updater.Publish(
+            job,
+            last with
+            {
+                Phase = isOver ? JobPhase.Failed : JobPhase.Waiting,
+                At = Node.WallTime,
+                RunCount = Increment(last.RunCount),
+                CrashCount = (byte)Math.Min(last.CrashCount + 1, CrashCountMax),
+                Reason = ByteString.FromText(isOver
+                    ? $"{CrashCountMax} agents have ended during its runs"
+                    : RunOutcome.Interrupted.Failure!),
+            },
+            now);
+        ReportIfFailed(job, now);
+    }
+
+    /// <inheritdoc cref="IWorkQueue.Release"/>
+    public void Release(Job job, Instant now)
+    {
+        if (TryEndLease(job))
+        {
+            updater.Publish(job, job.State with { Phase = JobPhase.Waiting, At = Node.WallTime }, now);
+        }
+    }
+
+    /// <inheritdoc cref="IWorkQueue.Finish"/>
+    public void Finish(Job job, RunOutcome outcome, bool isOver, Instant now)
+    {
+        bool isOwn = TryEndLease(job);
+        JobState last = job.State;
+        RecordOutcome(job, outcome, now);
+        if (outcome.IsSuccess || (outcome.IsExpired && !table.Completions.Contains(job.Id)))
+        {
+            JobOutcome end = outcome.IsSuccess ? JobOutcome.Ok : JobOutcome.Expired;
+            JobCompletion completion = new(job.Id, end, Self, Node.WallTime);
+            updater.Publish(completion, now);
+            TellWitness(job, new JobUpdate(job.Id, completion, null));
+        }
+        else if (isOwn)
+        {
+            uint[] failedOn = [Self, .. Array.FindAll(last.FailedOn, other => other != Self)];
+            updater.Publish(
+                job,
+                last with
+                {
+                    Phase = isOver ? JobPhase.Failed : JobPhase.Waiting,
+                    At = Node.WallTime,
+                    RunCount = Increment(last.RunCount),
+                    FailureCount = Increment(last.FailureCount),
+                    DelaySeconds = (byte)Math.Min(Math.Pow(2, last.FailureCount), DelaySecondsMax),
+                    FailedOn = failedOn[..Math.Min(failedOn.Length, JobState.FailedOnCountMax)],
+                    Reason = ReasonOf(outcome),
+                },
+                now);
+            ReportIfFailed(job, now);
+        }
+    }
+
+    /// <summary>
+    /// Whether no other worker suits the job better. A worker that has not failed the job is best, and one
+    /// that fails all jobs is worst.
+    /// </summary>
+    public bool IsBestWorker(Job job, List<QueuePeer> others, Instant now)
+    {
+        int own = RankOf(job, Self, job.Queue.Backoff.IsActive(now));
+        return own == 0 || !others.Exists(peer =>
+            !peer.Hello!.Has(HelloTraits.Draining | HelloTraits.Stopping) && !peer.IsUnresponsive(now)
+            && job.Event.Target?.Selects(peer.Member.Name, peer.Member.Tags) != false
+            && RankOf(job, peer.Hash, peer.Hello.Find(job.Queue.Name)!.Value.IsBackingOff) < own);
+    }
+
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        _unannounced.FindAll(static one => one.Job.Holder is not null && one.Job.State == one.State)
+            .ForEach(one => updater.Send(new JobUpdate(one.Job.Id, null, one.State), now));
+        _unannounced.Clear();
+    }
+
+    private static int RankOf(Job job, uint worker, bool isBackingOff) =>
+        (isBackingOff ? 4 : 0)
+            + (Array.IndexOf(job.State.FailedOn, worker) switch { < 0 => 0, 0 => 3, _ => 2 });
+
+    private static ushort Increment(ushort count) => (ushort)Math.Min(count + 1, ushort.MaxValue);
+
+    // The failure, and the last line of the output.
+    private static ByteString ReasonOf(RunOutcome outcome)
+    {
+        ReadOnlySpan<byte> output = outcome.Output.AsSpan().TrimEnd("\r\n "u8);
+        ReadOnlySpan<byte> line = output[(output.LastIndexOf((byte)'\n') + 1)..];
+        byte[] failure = ByteText.ToBytes(outcome.Failure!);
+        return JobState.Shorten(line.IsEmpty ? failure : [.. failure, .. ": "u8, .. line]);
+    }
+
+    private HandlerInvocation BeginAttempt(Job job, JobConsumer consumer, Instant now)
+    {
+        JobState last = job.State;
+        job.Holder = consumer;
+        Held.Add(job);
+        JobState running = last with { Turn = last.Turn + 1, Phase = JobPhase.Running, Node = Self };
+        updater.Merge(job, running with { At = Node.WallTime, DelaySeconds = 0 }, now);
+        _unannounced.Add((job, job.State));
+        TellWitness(job, new JobUpdate(job.Id, null, job.State));
+        return new HandlerInvocation(job.Event, Node.Name, Node.Tags)
+        {
+            Attempt = last.RunCount + 1,
+            Lease = new JobLease(job, last.FailureCount),
+            Retry = Node.Effects.Gate?.AdmitJob(job.Event, last.Retry, Node.Effects.WallTime),
+        };
+    }
+
+    // Updates for all members are batched. If the next job ends this agent at once, one member must already
+    // know what it has begun and finished: whoever takes these jobs next asks all members.
+    private void TellWitness(Job job, JobUpdate update)
+    {
+        _untold.Add(update);
+        if (_untold.Count > 1)
+        {
+            return;
+        }
+
+        Node.Later(now =>
+        {
+            QueuePeer? witness = peers.Find(job.Sender) is { IsAlive: true, ReplicatesJobs: true } sender
+                && sender.Hash != Self
+                    ? sender
+                    : peers.Others.Find(static peer => peer.ReplicatesJobs);
+            for (int start = 0; witness is not null && start < _untold.Count; start += WitnessCountMax)
+            {
+                int count = Math.Min(WitnessCountMax, _untold.Count - start);
+                peers.Send(witness, new JobUpdates(Token: 0, _untold.GetRange(start, count)), now);
+            }
+
+            _untold.Clear();
+        });
+    }
+
+    /// <returns>False if the job has ended, or if another node has taken it over.</returns>
+    private bool TryEndLease(Job job)
+    {
+        job.Holder = null;
+        return Held.Remove(job) && table.Find(job.Id) == job
+            && job.State.Phase == JobPhase.Running && job.State.Node == Self;
+    }
+
+    // A job that has failed before says little about this node.
+    private void RecordOutcome(Job job, RunOutcome outcome, Instant now)
+    {
+        WorkerBackoff backoff = job.Queue.Backoff;
+        bool wasActive = backoff.IsActive(now);
+        if (outcome.IsSuccess)
+        {
+            backoff.RecordSuccess(now);
+        }
+        else if (!outcome.IsFinal && job.State.FailedOn.Length == 0)
+        {
+            backoff.RecordFailure(outcome.Duration, now);
+        }
+
+        if (backoff.IsActive(now) != wasActive)
+        {
+            registry.OnChanged(now);
+            Node.Log.Write(
+                wasActive ? LogLevel.Info : LogLevel.Warn,
+                wasActive
+                    ? $"serf: Work queue: a job of '{job.Queue.Name}' has succeeded, no longer backing off"
+                    : $"serf: Work queue: {backoff.FailureCount} jobs of '{job.Queue.Name}' in a row have "
+                        + "failed on this node, backing off");
+        }
+    }
+
+    private void ReportIfFailed(Job job, Instant now)
+    {
+        if (job.State.Phase != JobPhase.Failed)
+        {
+            return;
+        }
+
+        Node.Log.Write(
+            LogLevel.Err,
+            $"serf: Work queue: job {job.Queue.Name} {job.Id} is kept as failed: "
+            + GoText.Quote(job.State.Reason.Span));
+        if (job.Queue.Failed.Count > Limits.FailedJobCountMax)
+        {
+            Job oldest = job.Queue.Failed.Min!;
+            classifier.LostCount++;
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: dropping failed job {oldest.Queue.Name} {oldest.Id}: a queue keeps "
+                + $"{Limits.FailedJobCountMax} failed jobs");
+            updater.Publish(new JobCompletion(oldest.Id, JobOutcome.Skipped, Self, Node.WallTime), now);
+        }
+    }
+}

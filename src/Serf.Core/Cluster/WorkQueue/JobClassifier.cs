@@ -1,0 +1,340 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Store;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.Membership;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Decides which events are jobs, and adds them to the table (<c>docs/protocol/queue.md#queues</c>). An event
+/// is a job if its name is a queue. An event that no handler in the cluster receives becomes a job when its
+/// name becomes a queue.
+/// </summary>
+internal sealed class JobClassifier(
+    NodeContext node, UserEventState eventState, JobTable table, WorkerRegistry registry, JobUpdater updater)
+{
+    // A member's handlers may be this much older than its first message about them.
+    private static readonly TimeSpan _helloDelay = TimeSpan.FromMilliseconds(100);
+
+    private Instant _fullLoggedAt = SwimMember.LongAgo;
+
+    /// <summary>Runs when a queue has been declared or deleted.</summary>
+    public Action<JobQueue, Instant>? EpochChanged { get; set; }
+
+    /// <summary>Runs for each new job.</summary>
+    public Action<Job, Instant>? Added { get; set; }
+
+    /// <summary>
+    /// The node knows which events the cluster has handled, and may declare its own queues. Otherwise a
+    /// deploy that it has missed could turn into a job.
+    /// </summary>
+    public bool IsInformed { get; private set; }
+
+    /// <summary>This node was the first to declare a queue.</summary>
+    public bool HasFounded { get; private set; }
+
+    /// <summary>Jobs that this node has given up for lack of room.</summary>
+    public ulong LostCount { get; set; }
+
+    /// <summary>Sets the queues for which this node has a <c>one:</c> handler.</summary>
+    public void Configure(List<ByteString> names, Instant now)
+    {
+        table.Queues.ForEach(static queue => queue.HasOwnHandler = false);
+        foreach (ByteString name in names)
+        {
+            JobQueue? queue = table.QueueOf(name);
+            queue?.HasOwnHandler = true;
+            queue?.Backoff.Reset();
+            if (queue is null)
+            {
+                node.Log.Write(
+                    LogLevel.Err, $"serf: Work queue: no room for queue '{name}': too many queues");
+            }
+        }
+
+        table.Queues.ForEach(SetRole);
+        if (IsInformed)
+        {
+            Inform(now);
+        }
+    }
+
+    /// <inheritdoc cref="IsInformed"/>
+    public void Inform(Instant now)
+    {
+        IsInformed = true;
+        foreach (JobQueue queue in table.Queues.FindAll(static one => one.HasOwnHandler && !one.IsDeclared))
+        {
+            HasFounded |= !table.HasQueues;
+            SetEpoch(queue, queue.Epoch + 1, now);
+        }
+
+        DeleteConverted(now);
+    }
+
+    /// <summary>
+    /// Deletes the empty queues whose last <c>one:</c> handler has become a <c>user:</c> handler. Their
+    /// events would otherwise pile up as jobs, although they are handled.
+    /// </summary>
+    public void DeleteConverted(Instant now)
+    {
+        foreach (JobQueue queue in table.Queues.FindAll(one => IsInformed
+            && one is { Role: QueueRole.Converted, IsDeclared: true } && !registry.MayHaveWorker(one.Name)))
+        {
+            queue.Role = QueueRole.None;
+            table.OnChanged(queue);
+            if (queue.Size > 0)
+            {
+                node.Log.Write(
+                    LogLevel.Warn,
+                    $"serf: Work queue: '{queue.Name}' has jobs but no worker any more. Its events keep "
+                    + "becoming jobs until you run 'serf queue -delete'");
+                continue;
+            }
+
+            SetEpoch(queue, queue.Epoch + 1, now);
+            registry.Announce(queue, now);
+        }
+    }
+
+    /// <summary>
+    /// A member with a release before 1.14 has ended an event as a job, so its name is a queue from then on.
+    /// </summary>
+    /// <returns>Null if the name has ceased to be a queue since.</returns>
+    public JobQueue? DeclareFrom(UserEvent ended, Instant now)
+    {
+        if (table.QueueOf(ended.Name) is not { } queue || (queue.Epoch > 0 && !queue.IsDeclared)
+            || (registry.HandlesByName(queue) && !queue.HasOwnHandler))
+        {
+            return null;
+        }
+
+        queue.HandledUntil = Math.Min(queue.HandledUntil, Math.Max(ended.LamportTime, 1) - 1);
+        if (!queue.IsDeclared)
+        {
+            SetEpoch(queue, 1, now);
+            registry.Announce(queue, now);
+        }
+
+        return queue;
+    }
+
+    /// <summary>A member that stops has dropped events that no handler had received.</summary>
+    public void RecordDropped(QueueEntry entry, ulong count)
+    {
+        if (entry.Name.Length <= Limits.UserEventSizeMax
+            && table.QueueOf(entry.Name) is { IsDeclared: false } queue)
+        {
+            queue.DroppedCount = Math.Max(queue.DroppedCount, count);
+            table.OnChanged(queue);
+        }
+    }
+
+    /// <inheritdoc cref="IWorkQueue.OnHandlerResumed"/>
+    public void OnHandlerResumed(List<EventFilter> filters, ulong first, Instant now)
+    {
+        foreach (JobQueue queue in table.Queues.FindAll(static one => !one.IsDeclared))
+        {
+            if (queue.Open.Max is { Event: { Position: not EventStore.NoPosition } newest } job
+                && newest.Position >= first && filters.Exists(filter => filter.Names(newest)))
+            {
+                table.RecordHandled(queue, job.Id.Time);
+                registry.Announce(queue, now);
+            }
+        }
+    }
+
+    /// <summary>Merges what a member knows about a name.</summary>
+    public void Merge(QueueEntry entry, Instant now)
+    {
+        if (entry.Name.Length <= Limits.UserEventSizeMax && table.QueueOf(entry.Name) is { } queue)
+        {
+            table.RecordHandled(queue, entry.HandledUntil);
+            if (entry.Epoch > queue.Epoch)
+            {
+                // A queue that has a worker cannot be deleted.
+                bool isNeeded = queue is { HasOwnHandler: true, IsDeclared: true };
+                SetEpoch(queue, isNeeded ? entry.Epoch | 1 : entry.Epoch, now);
+            }
+        }
+    }
+
+    public void SetEpoch(JobQueue queue, ulong epoch, Instant now)
+    {
+        queue.Role = queue.Role == QueueRole.Converted ? QueueRole.None : queue.Role;
+        queue.NeedsScan = epoch % 2 == 1 && (queue.NeedsScan || !queue.IsDeclared);
+        table.SetEpoch(queue, epoch);
+        if (queue is { IsDeclared: true, UnkeptCount: > 0 })
+        {
+            node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: {queue.UnkeptCount} events of '{queue.Name}' that this node has sent "
+                + "may be lost, because no live member had an event store. See 'serf queue -list'");
+            (LostCount, queue.UnkeptCount) = (LostCount + queue.UnkeptCount, 0);
+        }
+
+        EpochChanged?.Invoke(queue, now);
+    }
+
+    /// <summary>A member has told its handlers. They may have received the latest events already.</summary>
+    /// <param name="since">When the member may have started with them.</param>
+    public void RecordHandlers(JobHello hello, Instant since)
+    {
+        foreach (JobQueue queue in table.Queues)
+        {
+            if (queue is { IsDeclared: false, Open.Max: { } newest } && hello.Handles(queue.Hash)
+                && since <= newest.CameAt + _helloDelay)
+            {
+                table.RecordHandled(queue, newest.Id.Time);
+            }
+        }
+    }
+
+    /// <summary>Takes an event that the node has accepted.</summary>
+    public void Accept(UserEvent userEvent, Instant now)
+    {
+        ulong time = userEvent.LamportTime;
+        JobQueue? queue = table.Find(userEvent.Name);
+        bool hasStore = table.Journal is not null;
+
+        // Without a store, the event gets another ID at the first contact, and nobody is told.
+        if (!hasStore && !eventState.IsContacted)
+        {
+            return;
+        }
+
+        // A node that was down fetches events from before the declaration, too.
+        bool isOwn = userEvent.Sender == node.Name && !userEvent.IsFetched;
+        bool isCertain = queue is { IsDeclared: true }
+            ? isOwn || time > queue.HandledUntil
+            : queue is { HasOwnHandler: true }
+                && (isOwn || (eventState.IsContacted && time >= eventState.ContactedAt));
+        if (!isCertain && registry.IsHandled(userEvent.Name, queue))
+        {
+            if ((queue ?? table.QueueOf(userEvent.Name)) is { } handled)
+            {
+                // While this node was away, the others may have seen no handler for the event.
+                bool isLate = userEvent.IsFetched && eventState.IsCatchingUp && !handled.IsDeclared
+                    && time > handled.HandledUntil && registry.HandlesByName(handled);
+                table.RecordHandled(handled, time);
+                if (isLate)
+                {
+                    registry.Announce(handled, now);
+                }
+            }
+        }
+        else if ((isCertain || (hasStore && !(time <= queue?.HandledUntil)))
+            && (queue ?? table.QueueOf(userEvent.Name)) is { } kept)
+        {
+            Job? job = Add(kept, userEvent, now);
+            job?.IsCertain = isCertain;
+        }
+        else if (isOwn && !hasStore && !registry.HasLiveStore)
+        {
+            (queue ?? table.QueueOf(userEvent.Name))?.UnkeptCount += 1;
+        }
+    }
+
+    /// <summary>Takes a job from another member's table.</summary>
+    public void Accept(JobRecord record, Instant now)
+    {
+        record.Event.Position = EventStore.NoPosition;
+        if (table.QueueOf(record.Event.Name) is { } queue
+            && (queue.IsDeclared || record.Event.LamportTime > queue.HandledUntil)
+            && (table.Find(record.Event.Id) ?? Add(queue, record.Event, now)) is { } job)
+        {
+            updater.Merge(job, record.State, now);
+        }
+    }
+
+    /// <returns>Null if the job has ended, or if there is no room.</returns>
+    public Job? Add(JobQueue queue, UserEvent userEvent, Instant now)
+    {
+        EventId id = userEvent.Id;
+        if (table.Find(id) is { } known)
+        {
+            // The copy from the event store has its position, and this node's decision about its signature.
+            known.Event = known.Event.Position == EventStore.NoPosition ? userEvent : known.Event;
+            return known;
+        }
+
+        if (table.Completions.Contains(id))
+        {
+            return null;
+        }
+
+        long wallTime = node.WallTime;
+        long age = userEvent.AcceptedAt == 0 ? 0 : Math.Clamp(wallTime - userEvent.AcceptedAt, 0, int.MaxValue);
+        Job job = new(id, userEvent, queue)
+        {
+            AcceptedAt = userEvent.AcceptedAt == 0 ? wallTime : userEvent.AcceptedAt,
+            CameAt = now + -TimeSpan.FromMilliseconds(age),
+            AskAt = now,
+        };
+        if (!table.TryAdd(job))
+        {
+            ReportFull(job, now);
+            return null;
+        }
+
+        if (table.Find(id) is null)
+        {
+            return null;
+        }
+
+        Added?.Invoke(job, now);
+        updater.ApplyEarlierFailure(job, now);
+        return job;
+    }
+
+    /// <returns>Why this node does not send another event of that name; null if it does.</returns>
+    public EventRejection? RejectionOf(ReadOnlySpan<byte> wireName)
+    {
+        if (table.JobSize < registry.SendingRoom && table.Journal?.Error is null)
+        {
+            return null;
+        }
+
+        ByteString name = new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false).Name;
+        return table.Find(name) is not { IsDeclared: true } queue ? null
+            : table.Journal?.Error is { } error ? new EventRejection(EventRejectionKind.Unwritten, error)
+            : table.HasRoomFor(queue, registry.SendingRoom) ? null
+            : new EventRejection(
+                EventRejectionKind.Overload,
+                $"no room in work queue '{name}': {queue.Open.Count} jobs are open and {queue.Failed.Count} "
+                + "have failed. See 'serf queue', or raise event_store_size");
+    }
+
+    private void SetRole(JobQueue queue)
+    {
+        QueueRole role = (queue.HasOwnHandler, registry.HandlesByName(queue)) switch
+        {
+            (true, false) => QueueRole.Worker,
+            (false, true) when queue.Role != QueueRole.None => QueueRole.Converted,
+            _ => QueueRole.None,
+        };
+        if (role != queue.Role)
+        {
+            queue.Role = role;
+            table.OnChanged(queue);
+        }
+    }
+
+    // A job from another member's table is still there, and is fetched again when there is room.
+    private void ReportFull(Job job, Instant now)
+    {
+        bool isReplica = job.Event is { Position: EventStore.NoPosition, IsFetched: true };
+        LostCount += isReplica ? 0UL : 1;
+        if (now - _fullLoggedAt >= TimeSpan.FromMinutes(1))
+        {
+            _fullLoggedAt = now;
+            node.Log.Write(
+                LogLevel.Err,
+                $"serf: Work queue: no room for further jobs of '{job.Queue.Name}', such as {job.Id}. They "
+                + "are lost unless another member has them. Raise event_store_size");
+        }
+    }
+}

@@ -1,0 +1,261 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Writes the <see cref="JobTable"/> to an append-only file in the event store's directory, and compacts the
+/// file when most of it is outdated (<c>docs/protocol/queue.md#journal</c>). A new job needs no sync: the
+/// event store has it, and <see cref="JournalProgress.Position"/> says from where to look.
+/// </summary>
+internal sealed class JobJournal(
+    NodeContext node, StoreWriter writer, JobTable table, JournalProgress progress)
+    : NodePart(node)
+{
+    public const string File = "jobs";
+    public const byte Version = 1;
+
+    private const int BufferSizeMax = 64 * 1024;
+    private const int WasteMin = 256 * 1024;
+
+    private static readonly TimeSpan _syncInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(5);
+
+    private readonly ByteBuffer _records = new();
+    private Instant _dirtyAt = Instant.Never;
+    private Instant _lastAt;
+    private bool _isFlushQueued;
+    private bool _needsSync;
+
+    // On the thread of the store: a write has failed, so later records would follow a gap.
+    private bool _hasGap;
+
+    public JournalProgress Progress => progress;
+
+    /// <summary>The bytes in the file; null if it must be written anew.</summary>
+    public long? FileSize { get; set; }
+
+    /// <summary>Why the last write has failed; null if it has not.</summary>
+    public string? Error { get; private set; }
+
+    public override Instant Deadline => _dirtyAt;
+
+    /// <summary>Something has changed that need not be written at once.</summary>
+    public void OnChanged() => _dirtyAt = Instant.Min(_dirtyAt, _lastAt + _syncInterval);
+
+    public void Write(Job job)
+    {
+        JobRecord.Of(job).Write(_records);
+        _needsSync |= job.Queue.IsDeclared;
+        OnChanged();
+        if (_records.Length >= BufferSizeMax)
+        {
+            FlushSoon();
+        }
+    }
+
+    public void WriteState(Job job)
+    {
+        int start = StoreRecord.Begin((byte)JobRecordKind.State, _records);
+        JobCompletion.WriteId(job.Id, _records);
+        job.State.Write(_records);
+        End(start);
+    }
+
+    public void Write(JobCompletion completion)
+    {
+        int start = StoreRecord.Begin((byte)JobRecordKind.Completion, _records);
+        completion.Write(_records);
+        End(start);
+    }
+
+    public void Write(ulong block, ulong[] keys)
+    {
+        JobRecord.WriteTombstones(block, keys, _records);
+        _needsSync = true;
+        FlushSoon();
+    }
+
+    public void WriteRetime(EventId stored, ulong time)
+    {
+        int start = StoreRecord.Begin((byte)JobRecordKind.Retime, _records);
+        JobCompletion.WriteId(stored, _records);
+        Varint.Write(time, _records);
+        End(start);
+    }
+
+    public void Write(JobQueue queue)
+    {
+        Write(queue, _records);
+        _needsSync = true;
+        FlushSoon();
+    }
+
+    /// <summary>Writes and syncs everything so far.</summary>
+    /// <param name="onCompleted">Runs afterwards, also if the disk has failed; see <see cref="Error"/>.</param>
+    public void Sync(Action<Instant>? onCompleted = null)
+    {
+        _needsSync = true;
+        Save(onCompleted);
+    }
+
+    public override void Advance(Instant now)
+    {
+        (_lastAt, _dirtyAt) = (now, Instant.Never);
+        Save(onCompleted: null);
+    }
+
+    private static void Write(JobQueue queue, ByteBuffer output)
+    {
+        queue.Write(output);
+        queue.IsUnsaved = false;
+    }
+
+    private void End(int start)
+    {
+        StoreRecord.End(start, _records);
+        _needsSync = true;
+        FlushSoon();
+    }
+
+    // The records of one call of the node share a write.
+    private void FlushSoon()
+    {
+        OnChanged();
+        if (!_isFlushQueued)
+        {
+            _isFlushQueued = true;
+            Node.Later(_ =>
+            {
+                _isFlushQueued = false;
+                Append(syncs: false, onCompleted: null);
+            });
+        }
+    }
+
+    private void Save(Action<Instant>? onCompleted)
+    {
+        long needed = table.JobSize + table.UnhandledSize + (sizeof(ulong) * table.Completions.Count);
+        if (FileSize is null || FileSize > (2 * needed) + WasteMin)
+        {
+            Compact(onCompleted);
+        }
+        else
+        {
+            table.Queues.FindAll(static queue => queue.IsUnsaved).ForEach(queue => Write(queue, _records));
+            progress.Write(table, _records);
+            Append(_needsSync, onCompleted);
+        }
+
+        _needsSync = false;
+    }
+
+    private void Append(bool syncs, Action<Instant>? onCompleted)
+    {
+        byte[] bytes = FileSize is null ? [] : _records.Written.ToArray();
+        _records.Clear();
+        FileSize += bytes.Length;
+        if (bytes.Length == 0)
+        {
+            return;
+        }
+
+        writer.Run((store, _) =>
+        {
+            string? error =
+                _hasGap ? null : store.Directory.Append(File, bytes) ?? (syncs ? store.Directory.Sync(File) : null);
+            _hasGap |= error is not null;
+            return error is null ? onCompleted : now => EndWrite(error, onCompleted, now);
+        });
+    }
+
+    // The node's thread only copies references. The thread of the store encodes them.
+    private void Compact(Action<Instant>? onCompleted)
+    {
+        ByteBuffer output = new();
+        int start = StoreRecord.Begin((byte)JobRecordKind.Head, output);
+        output.WriteByte(Version);
+        StoreRecord.End(start, output);
+        progress.Write(table, output);
+        List<JobRecord> jobs = [];
+        foreach (JobQueue queue in table.Queues)
+        {
+            Write(queue, output);
+            jobs.AddRange(new List<Job>([.. queue.Open, .. queue.Failed]).ConvertAll(JobRecord.Of));
+        }
+
+        List<(ulong Block, ulong[] Keys)> tombstones = new List<ulong>(table.Completions.Blocks)
+            .ConvertAll(block => (block, table.Completions.KeysOf(block)));
+        _records.Clear();
+        FileSize = 0;
+        writer.Run((store, _) =>
+        {
+            tombstones.ForEach(block => JobRecord.WriteTombstones(block.Block, block.Keys, output));
+            jobs.ForEach(job => job.Write(output));
+            string? error = store.Directory.Replace(File, output.Written);
+            int size = output.Length;
+            output.Dispose();
+            _hasGap = error is not null;
+            return now =>
+            {
+                FileSize += size;
+                EndWrite(error, onCompleted, now);
+            };
+        });
+    }
+
+    private void EndWrite(string? error, Action<Instant>? onCompleted, Instant now)
+    {
+        if (error is not null)
+        {
+            if (Error is null && table.HasQueues)
+            {
+                Node.Log.Write(LogLevel.Err, $"serf: Work queue: jobs are kept only in memory: {error}");
+            }
+
+            (FileSize, _lastAt, _dirtyAt) = (null, now + _retryInterval, now + _retryInterval);
+        }
+
+        Error = error;
+        onCompleted?.Invoke(now);
+    }
+}
+
+/// <summary>What the journal records besides the table.</summary>
+internal sealed class JournalProgress
+{
+    /// <summary>The table has seen all events before this position of the event store.</summary>
+    public ulong Position { get; set; }
+
+    /// <summary>A release without a journal has written the events before this position.</summary>
+    public ulong InheritedEnd { get; set; }
+
+    /// <summary>The other workers that were alive, see <see cref="EventOrigin.HashOf"/>.</summary>
+    public List<uint> Workers { get; set; } = [];
+
+    public void Read(ref VarintReader parts, JobTable table)
+    {
+        (Position, InheritedEnd, Workers) = (parts.Number(), parts.Number(), []);
+        (table.UnknownUntil, table.Completions.Floor) = (parts.Number(), parts.Number());
+        while (parts.Rest.Length >= sizeof(uint))
+        {
+            Workers.Add((uint)parts.Fixed(sizeof(uint)));
+        }
+    }
+
+    public void Write(JobTable table, ByteBuffer output)
+    {
+        int start = StoreRecord.Begin((byte)JobRecordKind.Progress, output);
+        Varint.Write(Position, output);
+        Varint.Write(InheritedEnd, output);
+        Varint.Write(table.UnknownUntil, output);
+        Varint.Write(table.Completions.Floor, output);
+        Workers[..Math.Min(Workers.Count, Limits.RememberedWorkerCountMax)]
+            .ForEach(worker => Varint.WriteFixed(worker, sizeof(uint), output));
+        StoreRecord.End(start, output);
+    }
+}

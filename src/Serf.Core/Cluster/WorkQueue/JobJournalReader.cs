@@ -1,0 +1,152 @@
+using System;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Repair;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.Membership;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Fills a <see cref="JobTable"/> from the journal and the event store when the node is made.
+/// </summary>
+internal sealed class JobJournalReader(EventStore store, JobTable table, ILog log)
+{
+    private UserEvent? _lastEvent;
+
+    public JournalProgress Progress { get; } = new() { Position = store.Start };
+
+    /// <summary>The store has no journal: it is new, or a release before 1.14 has written it.</summary>
+    public bool IsMissing { get; private set; }
+
+    /// <returns>The size of the file; null if it must be written anew.</returns>
+    /// <exception cref="SerfException">A later release has written the file.</exception>
+    public long? Read()
+    {
+        long? size = null;
+        if (StoreSalvage.Find(store.Directory, JobJournal.File) is { } file)
+        {
+            size = Read(file);
+        }
+        else
+        {
+            IsMissing = true;
+            (Progress.Position, Progress.InheritedEnd) = (store.End, store.End);
+            table.UnknownUntil = store.TimeMax;
+        }
+
+        // After a power failure, new events reuse the positions of those that the store has lost.
+        Progress.InheritedEnd = Math.Min(Progress.InheritedEnd, store.End);
+        bool isAhead = Progress.Position > store.End;
+        Progress.Position = Math.Min(Progress.Position, store.End);
+
+        // An earlier release writes its marks only to the event store, also after a rollback.
+        bool lacksCompletions = false;
+        store.VisitMarksFrom(IsMissing ? 0 : Progress.Position, completion =>
+        {
+            if (completion.IsFinal && !table.Completions.Contains(completion.Id))
+            {
+                lacksCompletions = true;
+                table.End(completion);
+            }
+        });
+        return isAhead || lacksCompletions ? null : size;
+    }
+
+    private long? Read(StoreFile file)
+    {
+        using ByteBuffer content = new();
+        int size = (int)Math.Min(file.Size, Limits.JobJournalSizeMax);
+        if (store.Directory.Read(file.Name, 0, size, content) is not null)
+        {
+            content.Clear();
+            StoreSalvage.Read(store.Directory, file, content);
+        }
+
+        ReadOnlySpan<byte> rest = content.Written;
+        long damagedSize = file.Size - content.Length;
+        int restSize = rest.Length;
+        while (StoreSalvage.TryFind(ref rest, out StoreRecord record))
+        {
+            damagedSize += restSize - rest.Length - record.Whole.Length;
+            restSize = rest.Length;
+            Load(record);
+        }
+
+        // A crash may leave part of a record at the end. Any other damage may have taken jobs.
+        if (damagedSize > 0)
+        {
+            log.Write(
+                LogLevel.Err,
+                $"serf: Event store: {damagedSize} bytes of the jobs file are damaged. "
+                + "The jobs are restored from the stored events and from other members");
+            Progress.Position = store.Start;
+        }
+
+        return damagedSize > 0 || restSize > 0 ? null : file.Size;
+    }
+
+    private void Load(in StoreRecord record)
+    {
+        VarintReader parts = new(record.Body);
+        switch ((JobRecordKind)record.Kind)
+        {
+            case JobRecordKind.Head when record.Body is not [JobJournal.Version]:
+                throw new SerfException("the jobs file of the event store was written by a later version");
+            case JobRecordKind.Queue:
+                QueueEntry entry = QueueEntry.Read(ref parts);
+                if (table.QueueOf(entry.Name) is { } queue)
+                {
+                    table.RecordHandled(queue, entry.HandledUntil);
+                    table.SetEpoch(queue, entry.Epoch);
+                    (queue.DroppedCount, ulong flags) = (parts.Number(), parts.Number());
+                    (queue.NeedsScan, queue.Role) = ((flags & 1) != 0, (QueueRole)((flags >> 1) & 3));
+                }
+
+                break;
+            case JobRecordKind.Job when JobRecord.Read(record.Body, _lastEvent) is { } job:
+                Load(job);
+                break;
+            case JobRecordKind.State when table.Find(JobCompletion.ReadId(ref parts)) is { } known:
+                table.SetState(known, JobState.Read(ref parts));
+                break;
+            case JobRecordKind.Tombstones:
+                ulong[] keys = JobRecord.ReadTombstones(record.Body, out ulong block);
+                table.End(block, keys);
+                break;
+            case JobRecordKind.Completion when JobCompletion.Read(ref parts) is { IsFinal: true } completion:
+                table.Completions.Remember(completion);
+                table.End(completion);
+                break;
+            case JobRecordKind.Retime:
+                table.Retime(JobCompletion.ReadId(ref parts), parts.Number(Limits.LamportTimeMax - 1));
+                break;
+            case JobRecordKind.Progress:
+                Progress.Read(ref parts, table);
+                break;
+        }
+    }
+
+    private void Load(JobRecord record)
+    {
+        UserEvent userEvent = _lastEvent = record.Event;
+        userEvent.Position = userEvent.Position < store.End ? userEvent.Position : EventStore.NoPosition;
+        EventId id = userEvent.Id;
+        if (table.Find(id) is { } known)
+        {
+            known.Event = userEvent;
+        }
+        else if (!table.Completions.Contains(id) && table.QueueOf(userEvent.Name) is { } queue)
+        {
+            table.Restore(new Job(id, userEvent, queue)
+            {
+                State = record.State,
+                AcceptedAt = record.AcceptedAt,
+                CameAt = SwimMember.LongAgo,
+                NeedsClaim = record.State.Turn > 0,
+                AskAt = SwimMember.LongAgo,
+            });
+        }
+    }
+}

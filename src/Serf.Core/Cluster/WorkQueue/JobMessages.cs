@@ -1,0 +1,282 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>News about one job. It has either a mark or a state.</summary>
+public readonly record struct JobUpdate(EventId Id, JobCompletion? Completion, JobState? State)
+{
+    private const int CompletionSizeMax = 24;
+
+    /// <summary>About the bytes that it takes in a message.</summary>
+    internal int Size => CompletionSizeMax + (State?.SizeMax ?? 0);
+
+    /// <summary>What a release before 1.14 is told; null for nothing.</summary>
+    internal JobCompletion? ForEarlierRelease =>
+        Completion ?? (State!.Phase == JobPhase.Failed ? State.FailureCompletion(Id) : null);
+}
+
+/// <summary>Done marks and job states.</summary>
+/// <param name="Token">Echoed in the receipt; 0 if none is wanted.</param>
+public sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : JobMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.JobUpdates;
+
+    internal static JobUpdates Read(ref VarintReader parts)
+    {
+        JobUpdates message = new(parts.Number(), []);
+        while (!parts.Rest.IsEmpty && message.Updates.Count < Limits.JobsPerMessageMax)
+        {
+            EventId id = JobCompletion.ReadId(ref parts);
+            message.Updates.Add(parts.Number(1) == 0
+                ? new JobUpdate(id, JobCompletion.ReadEnd(id, ref parts), null)
+                : new JobUpdate(id, null, JobState.Read(ref parts)));
+        }
+
+        return message;
+    }
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.Write(Token, output);
+        foreach (JobUpdate update in Updates)
+        {
+            JobCompletion.WriteId(update.Id, output);
+            output.WriteByte(update.Completion is null ? (byte)1 : (byte)0);
+            update.Completion?.WriteEnd(output);
+            update.State?.Write(output);
+        }
+    }
+}
+
+/// <summary>The facts about a node in its <see cref="JobHello"/>.</summary>
+[Flags]
+public enum HelloTraits
+{
+    None = 0,
+
+    /// <summary>The message answers a hello, and gets no answer.</summary>
+    Reply = 1,
+
+    HasStore = 2,
+
+    /// <summary>A handler of the node receives user events of any name.</summary>
+    HandlesAll = 4,
+
+    /// <summary>The node takes no jobs, on request.</summary>
+    Draining = 8,
+
+    /// <summary>The agent is about to exit.</summary>
+    Stopping = 16,
+
+    /// <summary>The node knows all that the cluster has done before its last restart.</summary>
+    Current = 32,
+
+    /// <summary>The node asks the receiver to fetch its table now.</summary>
+    HandsOver = 64,
+
+    /// <summary>The agent holds no job, and all members have its updates. Claims need not ask it.</summary>
+    Stopped = 128,
+}
+
+/// <summary>A queue for which a node has a <c>one:</c> handler.</summary>
+public readonly record struct WorkerEntry(QueueEntry Queue, bool IsBackingOff);
+
+/// <summary>Tells a member about this node's handlers, and whether their tables differ.</summary>
+/// <param name="Session">Differs after each start of the agent.</param>
+/// <param name="Version">Rises when the traits or the handlers change.</param>
+/// <param name="Seen">The <see cref="Stamp"/> of the receiver's latest hello; 0 for none.</param>
+/// <param name="Sum">See <see cref="JobTable.Sum"/>.</param>
+/// <param name="UnhandledSum">The total of <see cref="JobTable.UnhandledSums"/>.</param>
+/// <param name="Handled">The hashes of the names in its <c>user:NAME</c> handlers.</param>
+public sealed record JobHello(
+    ulong Session, ulong Version, ulong Seen, HelloTraits Traits, ulong Sum, ulong UnhandledSum,
+    List<uint> Handled, List<WorkerEntry> Queues) : JobMessage
+{
+    private const byte NoWorker = 2;
+
+    /// <summary>The last names whose entries have changed on the node, out of the order of events.</summary>
+    public List<QueueEntry> Changed { get; init; } = [];
+
+    /// <summary>See <see cref="JobTable.Room"/>.</summary>
+    public long Room { get; init; }
+
+    public ulong Stamp => Session + Version;
+
+    internal override SerfMessageType Type => SerfMessageType.JobHello;
+
+    public bool Has(HelloTraits any) => (Traits & any) != 0;
+
+    /// <param name="name">The hash of an event's name.</param>
+    public bool Handles(uint name) => Has(HelloTraits.HandlesAll) || Handled.Contains(name);
+
+    /// <returns>Null unless the node has a <c>one:</c> handler for the name.</returns>
+    public WorkerEntry? Find(ByteString name) =>
+        Queues.FindIndex(one => one.Queue.Name == name) is >= 0 and int index ? Queues[index] : null;
+
+    internal static JobHello Read(ref VarintReader parts)
+    {
+        JobHello hello = new(
+            parts.Number(), parts.Number(), parts.Number(), (HelloTraits)parts.Number(int.MaxValue),
+            parts.Fixed(sizeof(ulong)), parts.Fixed(sizeof(ulong)), [], [])
+        {
+            Room = (long)parts.Number(uint.MaxValue),
+        };
+        for (ulong count = parts.Number(Limits.JobNameCountMax); count > 0; count--)
+        {
+            hello.Handled.Add((uint)parts.Fixed(sizeof(uint)));
+        }
+
+        for (int size = parts.Rest.Length; !parts.Rest.IsEmpty && hello.Queues.Count < Limits.JobNameCountMax
+            && size - parts.Rest.Length < Limits.StorePieceSize;)
+        {
+            (QueueEntry queue, ulong role) = (QueueEntry.Read(ref parts), parts.Number(NoWorker));
+            if (role == NoWorker)
+            {
+                hello.Changed.Add(queue);
+            }
+            else
+            {
+                hello.Queues.Add(new WorkerEntry(queue, IsBackingOff: role == 1));
+            }
+        }
+
+        return hello;
+    }
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.Write(Session, output);
+        Varint.Write(Version, output);
+        Varint.Write(Seen, output);
+        Varint.Write((ulong)Traits, output);
+        Varint.WriteFixed(Sum, sizeof(ulong), output);
+        Varint.WriteFixed(UnhandledSum, sizeof(ulong), output);
+        Varint.Write((ulong)Room, output);
+        Varint.Write((ulong)Handled.Count, output);
+        Handled.ForEach(name => Varint.WriteFixed(name, sizeof(uint), output));
+        foreach (WorkerEntry worker in Queues)
+        {
+            worker.Queue.Write(output);
+            output.WriteByte(worker.IsBackingOff ? (byte)1 : (byte)0);
+        }
+
+        foreach (QueueEntry queue in Changed)
+        {
+            queue.Write(output);
+            output.WriteByte(NoWorker);
+        }
+    }
+}
+
+/// <summary>The parts of a job table, in the order in which a node fetches them.</summary>
+public enum TableSection : byte
+{
+    Tombstones = 0,
+    Jobs = 1,
+    Unhandled = 2,
+
+    /// <summary>Only in a request: the node has written all sections to its disk.</summary>
+    Stored = 3,
+}
+
+/// <summary>Asks a member for the blocks of its table that differ from this node's.</summary>
+/// <param name="From">The first ID that is wanted.</param>
+/// <param name="Queues">The names that this node knows; only in the first request.</param>
+/// <param name="Sums">This node's sums for the section, in the order of their blocks.</param>
+public sealed record JobTableRequest(
+    ulong Token, TableSection Section, EventId From, List<QueueEntry> Queues,
+    List<(ulong Block, ulong Sum)> Sums) : JobMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.JobTableRequest;
+
+    internal static JobTableRequest Read(ref VarintReader parts)
+    {
+        JobTableRequest request = new(
+            parts.Number(), (TableSection)parts.Number((ulong)TableSection.Stored),
+            JobCompletion.ReadId(ref parts),
+            ReadQueues(ref parts), []);
+        while (!parts.Rest.IsEmpty && request.Sums.Count < Limits.JobBlockCountMax)
+        {
+            request.Sums.Add((parts.Number(), parts.Fixed(sizeof(ulong))));
+        }
+
+        return request;
+    }
+
+    internal static List<QueueEntry> ReadQueues(ref VarintReader parts)
+    {
+        List<QueueEntry> queues = [];
+        for (ulong count = parts.Number(Limits.JobNameCountMax); count > 0; count--)
+        {
+            queues.Add(QueueEntry.Read(ref parts));
+        }
+
+        return queues;
+    }
+
+    internal static void WriteQueues(List<QueueEntry> queues, ByteBuffer output)
+    {
+        Varint.Write((ulong)queues.Count, output);
+        queues.ForEach(queue => queue.Write(output));
+    }
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.Write(Token, output);
+        output.WriteByte((byte)Section);
+        JobCompletion.WriteId(From, output);
+        WriteQueues(Queues, output);
+        foreach ((ulong block, ulong sum) in Sums)
+        {
+            Varint.Write(block, output);
+            Varint.WriteFixed(sum, sizeof(ulong), output);
+        }
+    }
+}
+
+/// <summary>The answer to a <see cref="JobTableRequest"/>.</summary>
+/// <param name="Next">Where the next request continues; null at the end of the section.</param>
+/// <param name="Records">Jobs or tombstones, as in the journal.</param>
+public sealed record JobTableResponse(ulong Token, EventId? Next, List<QueueEntry> Queues, byte[] Records)
+    : JobMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.JobTableResponse;
+
+    internal static JobTableResponse Read(ref VarintReader parts) => new(
+        parts.Number(),
+        parts.Number(1) == 1 ? JobCompletion.ReadId(ref parts) : null,
+        JobTableRequest.ReadQueues(ref parts),
+        parts.Text().ToArray());
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.Write(Token, output);
+        output.WriteByte(Next is null ? (byte)0 : (byte)1);
+        if (Next is { } next)
+        {
+            JobCompletion.WriteId(next, output);
+        }
+
+        JobTableRequest.WriteQueues(Queues, output);
+        Varint.WriteText(Records, output);
+    }
+}
+
+/// <summary>A message that packets did not get answered. The receiver answers over TCP for a while.</summary>
+public sealed record StreamedMessage(JobMessage Inner) : JobMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.JobStreamed;
+
+    internal static StreamedMessage? Read(ref VarintReader parts)
+    {
+        SerfMessageType type = (SerfMessageType)parts.Fixed(sizeof(byte));
+        return type != SerfMessageType.JobStreamed && ReadBody(type, ref parts) is { } inner
+            ? new(inner)
+            : null;
+    }
+
+    private protected override void WriteBody(ByteBuffer output) => Inner.WriteUnnamed(output);
+}

@@ -1,0 +1,147 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Store.Format;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// The events of one name in the <see cref="JobTable"/>. They are jobs if the name is declared as a queue.
+/// Otherwise they are events that no handler has received, and become jobs with the declaration.
+/// </summary>
+internal sealed class JobQueue(ByteString name)
+{
+    public ByteString Name { get; } = name;
+
+    /// <summary>See <see cref="EventOrigin.HashOf"/>.</summary>
+    public uint Hash { get; } = EventOrigin.HashOf(name.Span);
+
+    /// <summary>Rises by one when the queue is declared or deleted. The highest value wins.</summary>
+    public ulong Epoch { get; set; }
+
+    public bool IsDeclared => Epoch % 2 == 1;
+
+    /// <summary>The last Lamport time at which an event went to handlers other than <c>one:</c>.</summary>
+    public ulong HandledUntil { get; set; }
+
+    /// <summary>This node has a <c>one:</c> handler for the name.</summary>
+    public bool HasOwnHandler { get; set; }
+
+    /// <summary>What this node's handlers for the name have been since the epoch began.</summary>
+    public QueueRole Role { get; set; }
+
+    /// <summary>The event store is still to be searched for events from before the declaration.</summary>
+    public bool NeedsScan { get; set; }
+
+    /// <summary>Events that were dropped for lack of room before the declaration.</summary>
+    public ulong DroppedCount { get; set; }
+
+    /// <summary>The journal has older values of the properties above.</summary>
+    public bool IsUnsaved { get; set; }
+
+    /// <summary>Events that this node has sent while no live member had an event store.</summary>
+    public ulong UnkeptCount { get; set; }
+
+    /// <summary>The waiting and running jobs, oldest first.</summary>
+    public SortedSet<Job> Open { get; } = new(Job.ById);
+
+    public SortedSet<Job> Failed { get; } = new(Job.ById);
+
+    /// <summary>The open jobs whose phase is <see cref="JobPhase.Running"/>.</summary>
+    public SortedSet<Job> Running { get; } = new(Job.ById);
+
+    /// <summary>The sum of <see cref="Job.Size"/>.</summary>
+    public long Size { get; set; }
+
+    public WorkerBackoff Backoff { get; } = new();
+
+    public CompletionRate Rate => field ??= new();
+
+    public QueueEntry Entry => new(Name, Epoch, HandledUntil);
+
+    /// <summary>The open jobs, backwards from a point between the oldest and the newest one.</summary>
+    /// <param name="fraction">0 for the oldest job, 1 for the newest.</param>
+    public IEnumerable<Job> OpenBackwardsFrom(double fraction)
+    {
+        (Job oldest, ulong span) = (Open.Min!, Open.Max!.Id.Time - Open.Min!.Id.Time);
+        ulong time = oldest.Id.Time + Math.Min((ulong)(span * fraction), span);
+        return Open.GetViewBetween(oldest, new Job(new(time, ulong.MaxValue), oldest.Event, this)).Reverse();
+    }
+
+    /// <summary>Writes the journal record of the properties.</summary>
+    public void Write(ByteBuffer output)
+    {
+        int start = StoreRecord.Begin((byte)JobRecordKind.Queue, output);
+        Entry.Write(output);
+        Varint.Write(DroppedCount, output);
+        output.WriteByte((byte)((NeedsScan ? 1 : 0) | ((int)Role << 1)));
+        StoreRecord.End(start, output);
+    }
+
+    /// <summary>Adds the open and the failed jobs in a range of Lamport times to a list.</summary>
+    /// <param name="last">The last time, inclusive.</param>
+    public void Collect(ulong first, ulong last, List<Job> jobs)
+    {
+        if ((Open.Min ?? Failed.Min) is { } any)
+        {
+            Job lower = new(new EventId(first, 0), any.Event, this);
+            Job upper = new(new EventId(last, ulong.MaxValue), any.Event, this);
+            jobs.AddRange(Open.GetViewBetween(lower, upper));
+            jobs.AddRange(Failed.GetViewBetween(lower, upper));
+        }
+    }
+}
+
+internal enum QueueRole : byte
+{
+    None = 0,
+
+    /// <summary>The node has a <c>one:</c> handler for the name, and no <c>user:NAME</c> handler.</summary>
+    Worker = 1,
+
+    /// <summary>That handler has been changed into a <c>user:NAME</c> handler.</summary>
+    Converted = 2,
+}
+
+/// <summary>What nodes tell each other about a name.</summary>
+/// <param name="Epoch">See <see cref="JobQueue.Epoch"/>.</param>
+/// <param name="HandledUntil">See <see cref="JobQueue.HandledUntil"/>.</param>
+public readonly record struct QueueEntry(ByteString Name, ulong Epoch, ulong HandledUntil)
+{
+    internal static QueueEntry Read(ref VarintReader parts) => new(
+        ByteString.Copy(parts.Text()), parts.Number(uint.MaxValue), parts.Number(Limits.LamportTimeMax - 1));
+
+    internal void Write(ByteBuffer output)
+    {
+        Varint.WriteText(Name.Span, output);
+        Varint.Write(Epoch, output);
+        Varint.Write(HandledUntil, output);
+    }
+}
+
+/// <summary>Counts the jobs of a queue that have succeeded, in total and in the last minute.</summary>
+internal sealed class CompletionRate
+{
+    private const int Seconds = 60;
+
+    private readonly (long Second, int Count)[] _counts = new (long, int)[Seconds];
+
+    public long Total { get; private set; }
+
+    public void Add(Instant now)
+    {
+        long second = SecondOf(now);
+        ref (long Second, int Count) slot = ref _counts[second % Seconds];
+        slot = (second, slot.Second == second ? slot.Count + 1 : 1);
+        Total++;
+    }
+
+    public int InLastMinute(Instant now)
+    {
+        int count = 0;
+        Array.ForEach(_counts, slot => count += SecondOf(now) - slot.Second < Seconds ? slot.Count : 0);
+        return count;
+    }
+
+    private static long SecondOf(Instant now) => Math.Abs(now.Nanoseconds / 1_000_000_000);
+}

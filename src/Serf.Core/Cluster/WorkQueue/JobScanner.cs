@@ -1,0 +1,281 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.Store.Replication;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Looks for jobs in the event store: among the events that the journal lacks after a crash, among the
+/// earlier events of a new queue, and among those that a release before 1.14 has left open.
+/// </summary>
+internal sealed class JobScanner(
+    NodeContext node, StoreWriter writer, JobTable table, JobClassifier classifier, JobUpdater updater)
+{
+    // New Lamport times of early events, for those that a scan has read but not yet added.
+    private readonly Dictionary<EventId, ulong> _retimed = [];
+    private readonly HashSet<JobQueue> _adopting = [];
+    private readonly HashSet<ByteString> _searched = new(ByteString.Comparer);
+    private bool _isLookingUp;
+    private ulong _liveEnd;
+    private int _scanCount;
+    private bool _isRecovering = true;
+
+    /// <summary>Runs when a scan has added jobs, which other members may lack.</summary>
+    public Action<Instant>? Found { get; set; }
+
+    public bool IsScanning => _scanCount > 0;
+
+    private JobJournal Journal => table.Journal!;
+
+    /// <param name="end">The position after the last event at the start.</param>
+    public void Start(ulong end)
+    {
+        _liveEnd = end;
+        ulong inheritedEnd = Journal.Progress.InheritedEnd;
+        Scan(Math.Max(Journal.Progress.Position, inheritedEnd), end, static _ => true, classifier.Accept, _ =>
+        {
+            _isRecovering = false;
+            Journal.Progress.Position = _liveEnd;
+            Journal.OnChanged();
+        });
+        table.Queues.ForEach(Adopt);
+        if (table.Completions.Count > 0 && inheritedEnd > 0)
+        {
+            FindQueues(0, inheritedEnd, static _ => true);
+        }
+    }
+
+    /// <summary>
+    /// A member with a release before 1.14 has ended jobs. It does not tell its handlers, so this node may
+    /// not know that their name is a queue.
+    /// </summary>
+    public void RecordEarlierCompletions(List<JobCompletion> completions)
+    {
+        int index = completions.FindIndex(
+            completion => completion.IsFinal && table.Find(completion.Id) is not { Queue.IsDeclared: true });
+        if (index < 0 || _isLookingUp)
+        {
+            return;
+        }
+
+        _isLookingUp = true;
+        writer.Run((store, _) =>
+        {
+            UserEvent? ended = store.Find(completions[index].Id, []);
+            return _ =>
+            {
+                _isLookingUp = false;
+                if (ended is not null && _searched.Count < Limits.JobNameCountMax
+                    && _searched.Add(ended.Name))
+                {
+                    FindQueues(ended.Position, ulong.MaxValue, userEvent => userEvent.Name == ended.Name);
+                }
+            };
+        });
+    }
+
+    /// <summary>The table has seen a live event.</summary>
+    public void RecordLive(ulong position)
+    {
+        _liveEnd = position + 1;
+        Journal.Progress.Position = _isRecovering ? Journal.Progress.Position : _liveEnd;
+        Journal.OnChanged();
+    }
+
+    public void RecordRetimed(EventId stored, ulong time)
+    {
+        if (IsScanning)
+        {
+            _retimed[stored] = time;
+        }
+    }
+
+    /// <summary>Adds the events of a new queue that had no room in memory.</summary>
+    public void Adopt(JobQueue queue)
+    {
+        if (!queue.NeedsScan || !_adopting.Add(queue))
+        {
+            return;
+        }
+
+        ByteString name = queue.Name;
+        ulong foundCount = 0;
+        EventId? unknown = null;
+        bool isUpgraded = table.UnknownUntil > queue.HandledUntil && !queue.HasOwnHandler;
+        Scan(
+            queue.DroppedCount > 0 || isUpgraded ? 0 : ulong.MaxValue,
+            ulong.MaxValue,
+            userEvent => userEvent.Name == name,
+            (userEvent, now) =>
+            {
+                if (userEvent.LamportTime > Math.Max(queue.HandledUntil, table.UnknownUntil)
+                    && queue.IsDeclared)
+                {
+                    foundCount += Add(queue, userEvent, now) ? 1UL : 0;
+                }
+                else if (isUpgraded && userEvent.LamportTime > queue.HandledUntil)
+                {
+                    unknown = userEvent.Id;
+                }
+            },
+            _ => EndAdoption(queue, foundCount, unknown));
+    }
+
+    /// <inheritdoc cref="IWorkQueue.Inherit"/>
+    public void Inherit(List<ByteString> names, ulong first, Predicate<ulong> isOpen) => Scan(
+        first,
+        Journal.Progress.InheritedEnd,
+        userEvent => names.Contains(userEvent.Name) && isOpen(userEvent.Position),
+        (userEvent, now) =>
+        {
+            // A job before the floor may have ended and been forgotten since the first start.
+            if (BlockChecksums.BlockOf(userEvent.LamportTime) >= table.Completions.Floor
+                && table.Find(userEvent.Name) is { } queue)
+            {
+                Add(queue, userEvent, now);
+            }
+        },
+        static _ => { });
+
+    private bool Add(JobQueue queue, UserEvent userEvent, Instant now)
+    {
+        bool isKnown = table.Find(userEvent.Id) is not null;
+        return classifier.Add(queue, userEvent, now) is not null && !isKnown;
+    }
+
+    // From its first event with a tombstone on, a name was a queue, and its other events are open jobs.
+    private void FindQueues(ulong from, ulong to, Predicate<UserEvent> isWanted)
+    {
+        Dictionary<ByteString, JobQueue?> found = new(ByteString.Comparer);
+        Scan(from, to, isWanted, AddScanned, static _ => { });
+
+        void AddScanned(UserEvent userEvent, Instant now)
+        {
+            if (!found.TryGetValue(userEvent.Name, out JobQueue? queue))
+            {
+                if (table.Completions.Contains(userEvent.Id))
+                {
+                    found.Add(userEvent.Name, classifier.DeclareFrom(userEvent, now));
+                }
+            }
+            else if (queue is { IsDeclared: true }
+                && BlockChecksums.BlockOf(userEvent.LamportTime) >= table.Completions.Floor)
+            {
+                Add(queue, userEvent, now);
+            }
+        }
+    }
+
+    /// <param name="unknown">The last event of which nobody knows whether it has had a handler.</param>
+    private void EndAdoption(JobQueue queue, ulong foundCount, EventId? unknown)
+    {
+        _adopting.Remove(queue);
+        if (unknown is { } id && table.Find(id) is null && !table.Completions.Contains(id))
+        {
+            node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: the stored events of '{queue.Name}' up to {id} are from before the "
+                + "upgrade, and may have had a handler. If they are waiting jobs, start one of their earlier "
+                + "workers with its event store, or send them again");
+        }
+
+        ulong lostCount = queue.DroppedCount - Math.Min(queue.DroppedCount, foundCount);
+        if (lostCount > 0)
+        {
+            classifier.LostCount += lostCount;
+            node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: {lostCount} events that were sent before '{queue.Name}' had a worker are "
+                + "no longer on this node. They are lost unless another member has them");
+        }
+
+        (queue.NeedsScan, queue.DroppedCount) = (false, 0);
+        table.OnChanged(queue);
+    }
+
+    /// <param name="isWanted">Runs on the thread of the store.</param>
+    /// <param name="take">Receives each wanted event, under the time at which other nodes know it.</param>
+    private void Scan(
+        ulong from, ulong to, Predicate<UserEvent> isWanted, Action<UserEvent, Instant> take,
+        Action<Instant> onCompleted)
+    {
+        long sizeBefore = table.JobSize;
+        _scanCount++;
+        Read(from);
+
+        // One chunk at a time, so that new events need not wait.
+        void Read(ulong position) => writer.Run((store, _) =>
+        {
+            List<UserEvent> events = [];
+            bool isOver = position >= Math.Min(to, store.End);
+            if (!isOver)
+            {
+                store.Read(ref position, events);
+                events.RemoveAll(userEvent => userEvent.Position >= to || !isWanted(userEvent));
+            }
+
+            List<JobCompletion> completions = OpenCompletionsOf(events, store);
+            return now =>
+            {
+                AddScanned(events, completions, take, now);
+                if (isOver)
+                {
+                    End(onCompleted, sizeBefore, now);
+                }
+                else
+                {
+                    Read(position);
+                }
+            };
+        });
+    }
+
+    // The table has the final marks already.
+    private static List<JobCompletion> OpenCompletionsOf(List<UserEvent> events, EventStore store)
+    {
+        List<JobCompletion> completions = [];
+        foreach (ulong block in new SortedSet<ulong>(
+            events.ConvertAll(static userEvent => BlockChecksums.BlockOf(userEvent.LamportTime))))
+        {
+            store.VisitMarks(block, completions.Add);
+        }
+
+        completions.RemoveAll(static completion => completion.IsFinal);
+        return completions;
+    }
+
+    private void AddScanned(
+        List<UserEvent> events, List<JobCompletion> completions, Action<UserEvent, Instant> take, Instant now)
+    {
+        completions.FindAll(static completion => completion.Outcome == JobOutcome.Retimed)
+            .ForEach(completion => _retimed[completion.Id] = (ulong)completion.At);
+        events.ForEach(one => take(_retimed.TryGetValue(one.Id, out ulong time) ? one.At(time) : one, now));
+        foreach (JobCompletion completion in completions.FindAll(
+            static completion => completion.Outcome == JobOutcome.Failed))
+        {
+            table.Completions.Remember(completion);
+            if (table.Find(completion.Id) is { State.Turn: 0 } job)
+            {
+                updater.ApplyEarlierFailure(job, now);
+            }
+        }
+    }
+
+    private void End(Action<Instant> onCompleted, long sizeBefore, Instant now)
+    {
+        if (--_scanCount == 0)
+        {
+            _retimed.Clear();
+        }
+
+        onCompleted(now);
+        if (table.JobSize > sizeBefore)
+        {
+            Found?.Invoke(now);
+        }
+    }
+}

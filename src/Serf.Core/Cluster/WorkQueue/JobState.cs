@@ -1,0 +1,120 @@
+using System;
+using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>The phases of one turn of a job, in their order.</summary>
+public enum JobPhase : byte
+{
+    /// <summary>A node holds the job, unless that node has died.</summary>
+    Running = 0,
+
+    Waiting = 1,
+
+    /// <summary>The job is given up, and is kept until somebody retries or cancels it.</summary>
+    Failed = 2,
+}
+
+/// <summary>The words for <see cref="JobPhase"/> in the output, over RPC and over HTTP.</summary>
+public static class JobPhases
+{
+    public static string Label(this JobPhase phase) =>
+        phase == JobPhase.Running ? "running" : phase == JobPhase.Waiting ? "waiting" : "failed";
+}
+
+/// <summary>
+/// The replicated state of an open job: a last-writer-wins register, ordered by <see cref="IsAfter"/>
+/// (<c>docs/protocol/queue.md#job-states</c>).
+/// </summary>
+/// <param name="Turn">Rises each time that a node takes the job, and with each requested retry.</param>
+/// <param name="Node">The node of this turn, see <see cref="EventOrigin.HashOf"/>.</param>
+/// <param name="At">When the phase began, in milliseconds since 1970.</param>
+public sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
+{
+    internal const int FailedOnCountMax = 4;
+    internal const int ReasonSizeMax = 120;
+
+    public static JobState New { get; } = new(0, JobPhase.Waiting, 0, 0);
+
+    /// <summary>Runs that have failed or were interrupted, ever.</summary>
+    public ushort RunCount { get; init; }
+
+    /// <summary>Runs that have failed since the job was sent, or since the last requested retry.</summary>
+    public ushort FailureCount { get; init; }
+
+    /// <summary>How often a node has died while it held the job, in the same time.</summary>
+    public byte CrashCount { get; init; }
+
+    /// <summary>How long the job waits before its next run.</summary>
+    public byte DelaySeconds { get; init; }
+
+    /// <summary>The last nodes on which the job has failed, the latest first.</summary>
+    public uint[] FailedOn { get; init; } = [];
+
+    /// <summary>Why the last run has failed; empty if none has.</summary>
+    public ByteString Reason { get; init; }
+
+    /// <summary>The last requested retry; the default for none.</summary>
+    public RetryRequest Retry { get; init; }
+
+    /// <summary>Differs between any two states of a job, for the sums that nodes compare.</summary>
+    internal ulong Mixed => new EventId((ulong)At, ((((ulong)Turn << 2) | (byte)Phase) << 32) | Node).Mixed;
+
+    /// <summary>An upper bound for the bytes that <see cref="Write"/> writes.</summary>
+    internal int SizeMax => 56 + Reason.Length + (Retry.Signature is null ? 0 : Signature.Size);
+
+    public bool IsAfter(JobState other) => Turn != other.Turn ? Turn > other.Turn
+        : Phase != other.Phase ? Phase > other.Phase
+        : At != other.At ? At > other.At
+        : Node > other.Node;
+
+    internal static JobState Read(ref VarintReader parts)
+    {
+        // The limit leaves room for further turns.
+        JobState state = new(
+            (uint)parts.Number(int.MaxValue),
+            (JobPhase)parts.Number((ulong)JobPhase.Failed),
+            (uint)parts.Fixed(sizeof(uint)),
+            (long)parts.Number(long.MaxValue))
+        {
+            RunCount = (ushort)parts.Number(ushort.MaxValue),
+            FailureCount = (ushort)parts.Number(ushort.MaxValue),
+            CrashCount = (byte)parts.Number(byte.MaxValue),
+            DelaySeconds = (byte)parts.Number(byte.MaxValue),
+            Reason = Shorten(parts.Text()),
+            Retry = new RetryRequest(parts.Number(), Signature.Read(parts.Text())),
+            FailedOn = new uint[parts.Number(FailedOnCountMax)],
+        };
+        for (int index = 0; index < state.FailedOn.Length; index++)
+        {
+            state.FailedOn[index] = (uint)parts.Fixed(sizeof(uint));
+        }
+
+        return state.Turn == 0 ? New : state;
+    }
+
+    internal static ByteString Shorten(ReadOnlySpan<byte> reason) =>
+        ByteString.Copy(reason[..Math.Min(reason.Length, ReasonSizeMax)]);
+
+    internal void Write(ByteBuffer output)
+    {
+        Varint.Write(Turn, output);
+        Varint.Write((ulong)Phase, output);
+        Varint.WriteFixed(Node, sizeof(uint), output);
+        Varint.Write((ulong)At, output);
+        Varint.Write(RunCount, output);
+        Varint.Write(FailureCount, output);
+        Varint.Write(CrashCount, output);
+        Varint.Write(DelaySeconds, output);
+        Varint.WriteText(Reason.Span, output);
+        Varint.Write(Retry.Number, output);
+        Varint.WriteText(Retry.Signature is { } signature ? signature.Bytes : [], output);
+        Varint.Write((ulong)FailedOn.Length, output);
+        Array.ForEach(FailedOn, node => Varint.WriteFixed(node, sizeof(uint), output));
+    }
+
+    /// <summary>The state of a failed job as the history and earlier releases know it.</summary>
+    internal JobCompletion FailureCompletion(EventId id) => new(id, JobOutcome.Failed, Node, At);
+}

@@ -1,0 +1,295 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Store.Replication;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// This node's replica of the cluster's jobs (<c>docs/protocol/queue.md#the-job-table</c>). Each change goes
+/// to the journal. The table decides nothing about runs.
+/// </summary>
+/// <param name="room">The bytes of jobs beyond which senders are refused.</param>
+internal sealed class JobTable(long room)
+{
+    private readonly Dictionary<EventId, Job> _jobs = [];
+    private readonly Dictionary<ByteString, JobQueue> _byName = new(ByteString.Comparer);
+
+    /// <summary>Null without an event store, and while the journal is being read.</summary>
+    public JobJournal? Journal { get; set; }
+
+    public List<JobQueue> Queues { get; } = [];
+
+    /// <summary>The open jobs that have a time limit, the earliest first.</summary>
+    public SortedSet<Job> Expiring { get; } = new(Job.ByExpiry);
+
+    public CompletionIndex Completions { get; } = new(room / 32);
+
+    /// <summary>Over the jobs of the declared queues, with their states.</summary>
+    public BlockChecksums JobSums { get; } = new();
+
+    /// <summary>Over the events of the other names.</summary>
+    public BlockChecksums UnhandledSums { get; } = new();
+
+    public long Room => room;
+
+    /// <summary>The bytes of all jobs.</summary>
+    public long JobSize { get; private set; }
+
+    /// <summary>The bytes of all events that are not jobs yet.</summary>
+    public long UnhandledSize { get; private set; }
+
+    /// <summary>
+    /// Up to this Lamport time, nobody knows whether an event in the store has had a handler. Such an event
+    /// does not become a job.
+    /// </summary>
+    public ulong UnknownUntil { get; set; }
+
+    public bool HasQueues => Queues.Exists(static queue => queue.Epoch > 0);
+
+    /// <summary>Equal on two nodes that have the same queues, jobs and completions.</summary>
+    public ulong Sum
+    {
+        get
+        {
+            ulong sum = JobSums.Total + Completions.Sums.Total;
+            Queues.ForEach(one => sum += one.Epoch == 0 ? 0 : new EventId(one.Epoch, one.Hash).Mixed);
+            return sum;
+        }
+    }
+
+    public Job? Find(EventId id) => _jobs.GetValueOrDefault(id);
+
+    public JobQueue? Find(ByteString name) => _byName.GetValueOrDefault(name);
+
+    /// <returns>Null if there are too many queues.</returns>
+    public JobQueue? QueueOf(ByteString name)
+    {
+        if (!_byName.TryGetValue(name, out JobQueue? queue)
+            && (Queues.Count < Limits.JobNameCountMax || TryForgetName()))
+        {
+            _byName.Add(name, queue = new JobQueue(name));
+            Queues.Add(queue);
+        }
+
+        return queue;
+    }
+
+    /// <summary>Whether a sender may add a job. A long queue leaves some room to the short ones.</summary>
+    /// <param name="limit">The <see cref="Room"/> of the node that has to store it.</param>
+    public bool HasRoomFor(JobQueue queue, long limit) =>
+        JobSize < limit || (queue.Size < limit / 16 && JobSize < limit * 3 / 2);
+
+    /// <returns>False if the table is full. Other nodes may have a larger one.</returns>
+    public bool TryAdd(Job job)
+    {
+        bool isJob = job.Queue.IsDeclared || job.Queue.HasOwnHandler;
+        if (isJob && JobSize + UnhandledSize >= 2 * room)
+        {
+            return false;
+        }
+
+        Restore(job);
+        Journal?.Write(job);
+        return true;
+    }
+
+    /// <summary>Adds a job that this node has accepted before, even if its room has shrunk since.</summary>
+    public void Restore(Job job)
+    {
+        bool isJob = job.Queue.IsDeclared || job.Queue.HasOwnHandler;
+        Link(job);
+        while (!isJob && UnhandledSize > room / 2 && LongestUnhandled() is { Open.Min: { } oldest } longest)
+        {
+            Unlink(oldest);
+            longest.DroppedCount++;
+            OnChanged(longest);
+        }
+    }
+
+    public void SetState(Job job, JobState state)
+    {
+        bool moves = (state.Phase == JobPhase.Failed) != (job.State.Phase == JobPhase.Failed);
+        Count(job, isAdded: false, moves);
+        job.State = state;
+        Count(job, isAdded: true, moves);
+        Journal?.WriteState(job);
+    }
+
+    /// <summary>Records a final mark.</summary>
+    /// <returns>The job, if it was open.</returns>
+    public Job? End(JobCompletion completion)
+    {
+        if (Completions.Add(completion.Id))
+        {
+            Journal?.Write(completion);
+        }
+
+        Job? job = Find(completion.Id);
+        if (job is not null)
+        {
+            Unlink(job);
+        }
+
+        return job;
+    }
+
+    /// <summary>Records tombstones of one block.</summary>
+    /// <returns>The jobs that were open.</returns>
+    public List<Job> End(ulong block, ulong[] keys)
+    {
+        ulong[] added = Array.FindAll(keys, key => Completions.Add(block, key));
+        List<Job> ended = added.Length == 0 ? [] : JobsOf(block, static _ => true);
+        ended.RemoveAll(job => !Completions.Contains(job.Id));
+        ended.ForEach(Unlink);
+        Journal?.Write(block, added);
+        return ended;
+    }
+
+    /// <summary>Other nodes receive an early event of this node under another Lamport time.</summary>
+    public void Retime(EventId stored, ulong time)
+    {
+        EventId sent = stored with { Time = time };
+        Journal?.WriteRetime(stored, time);
+        if (Completions.Contains(stored))
+        {
+            Completions.Remove(stored);
+            Completions.Add(sent);
+        }
+
+        if (Find(stored) is { } job)
+        {
+            Unlink(job);
+            (job.Id, job.Event, job.Round) = (sent, job.Event.At(time), null);
+            if (Find(sent) is null && !Completions.Contains(sent))
+            {
+                Link(job);
+            }
+        }
+    }
+
+    public void SetEpoch(JobQueue queue, ulong epoch)
+    {
+        List<Job> jobs = epoch == queue.Epoch ? [] : [.. queue.Open, .. queue.Failed];
+        jobs.ForEach(job => Count(job, isAdded: false, moves: false));
+        queue.Epoch = epoch;
+        jobs.ForEach(job => Count(job, isAdded: true, moves: false));
+        Journal?.Write(queue);
+    }
+
+    /// <summary>A handler has received an event of this name. It and earlier ones are not jobs.</summary>
+    public void RecordHandled(JobQueue queue, ulong time)
+    {
+        // A member that learns of a queue late may take its first jobs for handled events.
+        if (time <= queue.HandledUntil || queue.IsDeclared)
+        {
+            return;
+        }
+
+        queue.HandledUntil = time;
+        OnChanged(queue);
+        if (queue.Size > 0)
+        {
+            List<Job> handled = [];
+            queue.Collect(0, time, handled);
+            handled.FindAll(static job => !job.IsCertain).ForEach(Unlink);
+
+            // The dropped events were older than these.
+            queue.DroppedCount = handled.Count > 0 ? 0 : queue.DroppedCount;
+        }
+    }
+
+    /// <summary>A property of the queue has changed, and is written soon.</summary>
+    public void OnChanged(JobQueue queue)
+    {
+        queue.IsUnsaved = true;
+        Journal?.OnChanged();
+    }
+
+    /// <returns>The jobs of a block of Lamport times, ordered by ID.</returns>
+    public List<Job> JobsOf(ulong block, Predicate<JobQueue> isWanted)
+    {
+        List<Job> jobs = [];
+        ulong first = block * BlockChecksums.BlockSize;
+        Queues.FindAll(isWanted).ForEach(
+            queue => queue.Collect(first, first + BlockChecksums.BlockSize - 1, jobs));
+        jobs.Sort(Job.ById);
+        return jobs;
+    }
+
+    private void Link(Job job)
+    {
+        _jobs.Add(job.Id, job);
+        Count(job, isAdded: true, moves: true);
+    }
+
+    /// <summary>Removes a job without a tombstone.</summary>
+    public void Unlink(Job job)
+    {
+        _jobs.Remove(job.Id);
+        Count(job, isAdded: false, moves: true);
+    }
+
+    /// <param name="moves">The job also enters or leaves its sorted set.</param>
+    private void Count(Job job, bool isAdded, bool moves)
+    {
+        JobQueue queue = job.Queue;
+        int size = isAdded ? job.Size : -job.Size;
+        queue.Size += size;
+        JobSize += queue.IsDeclared ? size : 0;
+        UnhandledSize += queue.IsDeclared ? 0 : size;
+        ulong sum = job.Id.Mixed ^ job.State.Mixed;
+        (queue.IsDeclared ? JobSums : UnhandledSums).Subtract(
+            BlockChecksums.BlockOf(job.Id.Time), isAdded ? unchecked(0 - sum) : sum);
+        if (moves)
+        {
+            Place(job.State.Phase == JobPhase.Failed ? queue.Failed : queue.Open, job, isAdded);
+        }
+
+        if (moves && job is { ExpiresAt: < long.MaxValue, State.Phase: not JobPhase.Failed })
+        {
+            Place(Expiring, job, isAdded);
+        }
+
+        if (job.State.Phase == JobPhase.Running)
+        {
+            Place(queue.Running, job, isAdded);
+        }
+    }
+
+    private static void Place(SortedSet<Job> set, Job job, bool isAdded) =>
+        _ = isAdded ? set.Add(job) : set.Remove(job);
+
+    private JobQueue? LongestUnhandled()
+    {
+        JobQueue? longest = null;
+        foreach (JobQueue queue in Queues)
+        {
+            bool isSpare = queue is { IsDeclared: false, HasOwnHandler: false };
+            longest = isSpare && queue.Size > (longest?.Size ?? 0) ? queue : longest;
+        }
+
+        return longest;
+    }
+
+    // Clients can invent any number of names. The shortest one goes, and the oldest among equals.
+    private bool TryForgetName()
+    {
+        JobQueue? shortest = null;
+        foreach (JobQueue queue in Queues)
+        {
+            bool isSpare = queue is { IsDeclared: false, HasOwnHandler: false };
+            shortest = isSpare && !(shortest?.Size <= queue.Size) ? queue : shortest;
+        }
+
+        if (shortest is not null)
+        {
+            new List<Job>([.. shortest.Open, .. shortest.Failed]).ForEach(Unlink);
+            UnknownUntil = Math.Max(UnknownUntil, shortest.HandledUntil);
+            _byName.Remove(shortest.Name);
+            Queues.Remove(shortest);
+        }
+
+        return shortest is not null;
+    }
+}

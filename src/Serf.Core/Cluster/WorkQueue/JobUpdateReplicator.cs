@@ -1,0 +1,168 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// How far one member has received the done marks of this node. Marks are counted from the start.
+/// </summary>
+internal sealed class ReplicationCursor(long next)
+{
+    /// <summary>The member has confirmed all earlier marks.</summary>
+    public long Next { get; set; } = next;
+
+    /// <summary>The end of the marks that were sent last.</summary>
+    public long SentEnd { get; set; }
+
+    /// <summary>When marks are sent again if there is no receipt.</summary>
+    public Instant RepeatAt { get; set; }
+
+    /// <summary>When they were first sent.</summary>
+    public Instant SentAt { get; set; }
+
+    /// <summary>How often they were sent.</summary>
+    public int SendCount { get; set; }
+}
+
+/// <summary>
+/// Sends the done marks and job states of this node to all members, until each has confirmed them
+/// (<c>docs/protocol/queue.md#updates</c>). A member that was down or partitioned receives them when it
+/// returns.
+/// </summary>
+internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : NodePart(node)
+{
+    // How many earlier marks a new member receives.
+    private const int PastCount = 1024;
+
+    // The bytes of the updates in one message.
+    private const int BatchSize = 1152;
+
+    // Marks are batched for this long, plus a millisecond per member in a large cluster. The first mark after
+    // a pause is sent at once.
+    private static readonly TimeSpan _gatherTime = TimeSpan.FromMilliseconds(50);
+
+    private readonly List<JobUpdate> _completions = [];
+
+    // The number of the first mark in the list, and the end of those that have been sent.
+    private long _first;
+    private long _sentEnd;
+
+    // Added to a number to get a token. Receipts from before this node's restart do not match.
+    private ulong? _salt;
+    private Instant _nextAt;
+
+    /// <summary>The number of updates so far.</summary>
+    public long End => _first + _completions.Count;
+
+    /// <summary>There are other members, live or not, and none has confirmed the last update.</summary>
+    public bool IsUnconfirmed =>
+        End > 0 && peers.All.Count > 1 && !peers.All.Exists(peer => peer.Completions?.Next >= End);
+
+    /// <summary>Other living members, and how many of them lack marks of this node.</summary>
+    public (int All, int Behind) CountPeers() => (peers.Others.Count, Lacking(End).Count);
+
+    /// <summary>
+    /// The living members that have not confirmed the first <paramref name="end"/> updates.
+    /// </summary>
+    public List<QueuePeer> Lacking(long end) => peers.Others.FindAll(peer => CursorOf(peer).Next < end);
+
+    public void Add(JobUpdate update, Instant now)
+    {
+        if (_completions.Count >= Limits.SentMarkCountMax)
+        {
+            _completions.RemoveRange(0, PastCount);
+            _first += PastCount;
+        }
+
+        _completions.Add(update);
+        Schedule(now);
+    }
+
+    /// <summary>
+    /// A member has returned. What it has missed while it was down says nothing about it now.
+    /// </summary>
+    public static void OnPeerReturned(QueuePeer peer) => peer.Completions?.SendCount = 0;
+
+    /// <summary>Schedules a check for members that lack marks.</summary>
+    public void Schedule(Instant now) =>
+        DueAt = _completions.Count == 0 ? DueAt : Instant.Min(DueAt, Instant.Max(now, _nextAt));
+
+    public void HandleAck(UpdateAck receipt, QueuePeer peer, Instant now)
+    {
+        if (peer.Completions is not { SendCount: > 0 } cursor || receipt.Token != TokenOf(cursor))
+        {
+            return;
+        }
+
+        (cursor.Next, cursor.SendCount, cursor.RepeatAt) = (cursor.SentEnd, 0, now);
+        if (EndOfBatch(Math.Max(cursor.Next, _first)) < End)
+        {
+            Send(peer, cursor, now);
+        }
+
+        if (cursor.Next < End)
+        {
+            Schedule(now);
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        List<QueuePeer> others = peers.Others;
+        _nextAt = now + TimeSpan.FromMilliseconds(Math.Max(_gatherTime.TotalMilliseconds, others.Count));
+        DueAt = Instant.Never;
+        foreach (QueuePeer peer in others)
+        {
+            ReplicationCursor cursor = CursorOf(peer);
+            if (cursor.Next < End)
+            {
+                if (cursor.SendCount == 0 || cursor.RepeatAt <= now)
+                {
+                    Send(peer, cursor, now);
+                }
+
+                DueAt = Instant.Min(DueAt, Instant.Max(cursor.RepeatAt, _nextAt));
+            }
+        }
+
+        _sentEnd = End;
+    }
+
+    private ReplicationCursor CursorOf(QueuePeer peer) =>
+        peer.Completions ??= new ReplicationCursor(Math.Max(_sentEnd - PastCount, 0));
+
+    private ulong TokenOf(ReplicationCursor cursor) =>
+        (_salt ??= (Node.Random.NextUInt64() >> 32) + 1) + (ulong)cursor.SentEnd;
+
+    private void Send(QueuePeer peer, ReplicationCursor cursor, Instant now)
+    {
+        // A retransmission has the same marks, so that a late receipt for the first message is still valid.
+        long from = Math.Max(cursor.Next, _first);
+        if (cursor.SendCount == 0 || cursor.SentEnd <= from)
+        {
+            (cursor.SentEnd, cursor.SentAt) = (EndOfBatch(from), cursor.SendCount == 0 ? now : cursor.SentAt);
+        }
+
+        int attempt = cursor.SendCount++;
+        cursor.RepeatAt = now + QueuePeers.TimeoutOf(attempt);
+        List<JobUpdate> updates = _completions.GetRange((int)(from - _first), (int)(cursor.SentEnd - from));
+        JobMessage message = peer.ReplicatesJobs && updates.Exists(static update => update.State is not null)
+            ? new JobUpdates(TokenOf(cursor), updates)
+            : new JobCompletions(TokenOf(cursor), updates
+                .FindAll(static update => update.ForEarlierRelease is not null)
+                .ConvertAll(static update => update.ForEarlierRelease!.Value));
+        peers.Send(peer, message, now, attempt);
+    }
+
+    private long EndOfBatch(long from)
+    {
+        long end = from;
+        for (int size = 0; end < End && (size += _completions[(int)(end - _first)].Size) <= BatchSize;)
+        {
+            end++;
+        }
+
+        return end;
+    }
+}

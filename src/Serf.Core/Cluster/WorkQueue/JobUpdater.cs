@@ -1,0 +1,198 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.History;
+using Serf.Cluster.Store.Format;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Applies done marks and job states to the table and the history, and sends this node's own to the other
+/// members.
+/// </summary>
+/// <param name="writer">Null without an event store.</param>
+internal sealed class JobUpdater(
+    NodeContext node, UserEventState eventState, JobTable table, LeaseGrantor grantor, JobUpdateReplicator replicator,
+    StoreWriter? writer)
+{
+    private readonly ByteBuffer _notes = new();
+
+    // Jobs whose tombstones have come before their marks. Only a mark says whether a job has succeeded.
+    private readonly Dictionary<EventId, JobQueue> _unmarked = [];
+
+    /// <summary>Runs when a job has a new state.</summary>
+    public Action<Job, Instant>? Changed { get; set; }
+
+    /// <summary>Runs when a job has left the table.</summary>
+    public Action<Job, Instant>? OnCompleted { get; set; }
+
+    /// <summary>Applies a mark of this node.</summary>
+    public void Publish(JobCompletion completion, Instant now)
+    {
+        if (Apply(completion, now))
+        {
+            Send(new JobUpdate(completion.Id, completion, null), now);
+        }
+    }
+
+    /// <summary>Applies a state that this node has made.</summary>
+    public void Publish(Job job, JobState state, Instant now)
+    {
+        if (Merge(job, state, now))
+        {
+            Send(new JobUpdate(job.Id, null, state), now);
+        }
+    }
+
+    // Before its first contact, a node's events may still be assigned new IDs.
+    public void Send(JobUpdate update, Instant now)
+    {
+        if (eventState.IsContacted)
+        {
+            replicator.Add(update, now);
+        }
+    }
+
+    public void Apply(JobUpdate update, Instant now)
+    {
+        if (update.Completion is { } completion)
+        {
+            Apply(completion, now);
+        }
+        else if (table.Find(update.Id) is { } job)
+        {
+            Merge(job, update.State!, now);
+        }
+        else if (update.State!.Phase == JobPhase.Failed && !table.Completions.Contains(update.Id))
+        {
+            Record(update.State.FailureCompletion(update.Id));
+        }
+    }
+
+    /// <returns>Whether the mark is new.</returns>
+    public bool Apply(JobCompletion completion, Instant now)
+    {
+        // A mark without a node stands for a tombstone.
+        bool isNew = completion.Node != 0 && Record(completion);
+        if (!completion.IsFinal)
+        {
+            if (isNew && table.Find(completion.Id) is { } failed)
+            {
+                ApplyEarlierFailure(failed, now);
+            }
+
+            return isNew;
+        }
+
+        grantor.End(completion.Id);
+        Job? job = table.End(completion);
+        JobQueue? queue = _unmarked.Remove(completion.Id, out JobQueue? earlier) ? earlier : job?.Queue;
+        if (completion.Outcome == JobOutcome.Ok)
+        {
+            queue?.Rate.Add(now);
+        }
+
+        if (job is not null)
+        {
+            OnCompleted?.Invoke(job, now);
+        }
+
+        return isNew;
+    }
+
+    public void Apply(ulong block, ulong[] keys, Instant now)
+    {
+        foreach (Job job in table.End(block, keys))
+        {
+            if (_unmarked.Count >= Limits.DoneJobCountMax)
+            {
+                _unmarked.Clear();
+            }
+
+            _unmarked[job.Id] = job.Queue;
+            grantor.End(job.Id);
+            OnCompleted?.Invoke(job, now);
+        }
+    }
+
+    /// <returns>False if the job has this state or a later one, or has ended.</returns>
+    public bool Merge(Job job, JobState state, Instant now)
+    {
+        if (!state.IsAfter(job.State) || table.Find(job.Id) != job)
+        {
+            return false;
+        }
+
+        table.SetState(job, state);
+        job.NeedsClaim = true;
+        if (state.Phase != JobPhase.Running)
+        {
+            grantor.Withdraw(job.Id, now);
+        }
+
+        if (state.Phase == JobPhase.Failed)
+        {
+            Record(state.FailureCompletion(job.Id));
+        }
+
+        Changed?.Invoke(job, now);
+        return true;
+    }
+
+    /// <summary>
+    /// Gives up a job that has a failed mark. Releases before 1.14 send a mark instead of a state, and do not
+    /// know that a job can be retried afterwards.
+    /// </summary>
+    public void ApplyEarlierFailure(Job job, Instant now)
+    {
+        JobCompletion[] completions = table.Completions.CompletionsOf(job.Id);
+        int index = Array.FindIndex(completions, static completion => completion.Outcome == JobOutcome.Failed);
+        if (index >= 0 && job.State is { Phase: not JobPhase.Failed, Retry.Number: 0 })
+        {
+            Merge(
+                job,
+                new JobState(job.State.Turn + 1, JobPhase.Failed, completions[index].Node, completions[index].At)
+                {
+                    RunCount = 1,
+                    FailedOn = [completions[index].Node],
+                },
+                now);
+        }
+    }
+
+    /// <summary>Writes a mark to the event store, for the history and for earlier releases.</summary>
+    public void WriteNote(JobCompletion completion, bool isAgain)
+    {
+        if (writer is null)
+        {
+            return;
+        }
+
+        // New marks are gathered until the current call ends.
+        if (_notes.Length == 0)
+        {
+            node.Later(now =>
+            {
+                writer.AddMarks(_notes.Written.ToArray(), now);
+                _notes.Clear();
+            });
+        }
+
+        AuxiliaryRecords.Write(completion, isAgain, _notes);
+    }
+
+    private bool Record(JobCompletion completion)
+    {
+        bool isAgain = completion.IsRun && Array.Exists(
+            table.Completions.CompletionsOf(completion.Id), static earlier => earlier.Outcome == JobOutcome.Ok);
+        if (!table.Completions.Remember(completion))
+        {
+            return false;
+        }
+
+        WriteNote(completion, isAgain);
+        node.Effects.JobEnded(HistoryEntry.Of(completion, isAgain));
+        return true;
+    }
+}

@@ -1,0 +1,236 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// A message of the work queue (<c>docs/protocol/queue.md#messages</c>). Each begins with the name of the
+/// member that sends it.
+/// </summary>
+public abstract record JobMessage
+{
+    internal abstract SerfMessageType Type { get; }
+
+    /// <returns>Null if the message is damaged.</returns>
+    public static JobMessage? Read(
+        SerfMessageType type, ReadOnlySpan<byte> body, out ReadOnlySpan<byte> from)
+    {
+        VarintReader parts = new(body);
+        from = parts.Text();
+        JobMessage? message = ReadBody(type, ref parts);
+        return parts.IsDamaged || !parts.Rest.IsEmpty ? null : message;
+    }
+
+    /// <summary>Whether messages of this type belong to the work queue.</summary>
+    public static bool HasType(SerfMessageType type) => type
+        is (>= SerfMessageType.LeaseRequest and <= SerfMessageType.JobStreamed)
+        or (>= SerfMessageType.JobHello and <= SerfMessageType.JobTableResponse);
+
+    /// <summary>Writes the whole message, with its type.</summary>
+    public void Write(ReadOnlySpan<byte> from, ByteBuffer output)
+    {
+        output.WriteByte((byte)Type);
+        Varint.WriteText(from, output);
+        WriteBody(output);
+    }
+
+    internal void WriteUnnamed(ByteBuffer output)
+    {
+        output.WriteByte((byte)Type);
+        WriteBody(output);
+    }
+
+    private protected static JobMessage? ReadBody(SerfMessageType type, ref VarintReader parts) =>
+        type switch
+        {
+            SerfMessageType.LeaseRequest => LeaseRequest.Read(ref parts),
+            SerfMessageType.LeaseResponse => LeaseResponse.Read(ref parts),
+            SerfMessageType.JobNotification => new JobNotification((uint)parts.Fixed(sizeof(uint)), parts.Number()),
+            SerfMessageType.JobCompletions => JobCompletions.Read(ref parts),
+            SerfMessageType.UpdateAck => new UpdateAck(parts.Number()),
+            SerfMessageType.JobStreamed => StreamedMessage.Read(ref parts),
+            SerfMessageType.JobHello => JobHello.Read(ref parts),
+            SerfMessageType.JobUpdates => JobUpdates.Read(ref parts),
+            SerfMessageType.JobTableRequest => JobTableRequest.Read(ref parts),
+            SerfMessageType.JobTableResponse => JobTableResponse.Read(ref parts),
+            _ => null,
+        };
+
+    private protected abstract void WriteBody(ByteBuffer output);
+}
+
+/// <summary>The purpose of an <see cref="LeaseRequest"/>.</summary>
+public enum LeaseRequestKind : byte
+{
+    /// <summary>To the sender of the items: "give me some of these".</summary>
+    Take = 0,
+
+    /// <summary>To any member: "I take the first of these, unless you object".</summary>
+    Claim = 1,
+
+    /// <summary>To the sender of the items: "I still have these". It gets no answer.</summary>
+    Renew = 2,
+}
+
+/// <summary>Asks a member about items of one name.</summary>
+/// <param name="Token">Echoed in the answer.</param>
+/// <param name="Count">How many of the items the asking member wants; 0 if it only wants their state.</param>
+/// <param name="Name">The hash of the items' name.</param>
+public sealed record LeaseRequest(ulong Token, LeaseRequestKind Kind, int Count, uint Name, List<EventId> Ids)
+    : JobMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.LeaseRequest;
+
+    internal static LeaseRequest Read(ref VarintReader parts)
+    {
+        LeaseRequest request = new(
+            parts.Number(),
+            (LeaseRequestKind)parts.Number((ulong)LeaseRequestKind.Renew),
+            (int)parts.Number(Limits.JobsPerMessageMax),
+            (uint)parts.Fixed(sizeof(uint)),
+            []);
+        while (!parts.Rest.IsEmpty && request.Ids.Count < Limits.JobsPerMessageMax)
+        {
+            request.Ids.Add(JobCompletion.ReadId(ref parts));
+        }
+
+        return request;
+    }
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.Write(Token, output);
+        output.WriteByte((byte)Kind);
+        Varint.Write((ulong)Count, output);
+        Varint.WriteFixed(Name, sizeof(uint), output);
+        Ids.ForEach(id => JobCompletion.WriteId(id, output));
+    }
+}
+
+/// <summary>The knowledge of one member about one item.</summary>
+public enum LeaseStatus : byte
+{
+    /// <summary>The member knows of no node that has the item, and does not give it out.</summary>
+    Free = 0,
+
+    /// <summary>The sender gives the item to the node that asks.</summary>
+    Granted = 1,
+
+    /// <summary>Another node has it, or is about to.</summary>
+    Taken = 2,
+
+    Done = 3,
+
+    /// <summary>The sender gives it to the next node that wants it.</summary>
+    Open = 4,
+}
+
+/// <summary>The answer to an <see cref="LeaseRequest"/>.</summary>
+/// <param name="WaitingCount">
+/// If not 0, the sender will call when it has a new item, and this many nodes are waiting for its call.
+/// </param>
+/// <param name="Jobs">
+/// One for each item of the question. For a done item it includes the mark, without the ID.
+/// </param>
+public sealed record LeaseResponse(
+    ulong Token, int WaitingCount, List<(LeaseStatus State, JobCompletion Completion)> Jobs)
+    : JobMessage
+{
+    // In place of an item's state: the job's state comes first.
+    private const byte HasState = 8;
+
+    /// <summary>The states of claimed jobs that have had a turn, with their places in the items.</summary>
+    public List<(int Index, JobState State)> States { get; init; } = [];
+
+    internal override SerfMessageType Type => SerfMessageType.LeaseResponse;
+
+    internal static LeaseResponse Read(ref VarintReader parts)
+    {
+        LeaseResponse response = new(parts.Number(), (int)parts.Number(int.MaxValue), []);
+        while (!parts.Rest.IsEmpty && response.Jobs.Count < Limits.JobsPerMessageMax)
+        {
+            bool hasState = parts.Rest[0] == HasState;
+            if (hasState)
+            {
+                _ = parts.Number();
+                response.States.Add((response.Jobs.Count, JobState.Read(ref parts)));
+            }
+
+            LeaseStatus state = (LeaseStatus)parts.Number((ulong)LeaseStatus.Open);
+            response.Jobs.Add(
+                (state, state == LeaseStatus.Done ? JobCompletion.ReadEnd(default, ref parts) : default));
+        }
+
+        return response;
+    }
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.Write(Token, output);
+        Varint.Write((ulong)WaitingCount, output);
+        int next = 0;
+        for (int index = 0; index < Jobs.Count; index++)
+        {
+            if (next < States.Count && States[next].Index == index)
+            {
+                output.WriteByte(HasState);
+                States[next++].State.Write(output);
+            }
+
+            (LeaseStatus state, JobCompletion completion) = Jobs[index];
+            output.WriteByte((byte)state);
+            if (state == LeaseStatus.Done)
+            {
+                completion.WriteEnd(output);
+            }
+        }
+    }
+}
+
+/// <summary>A sender has a new item for a node that waits.</summary>
+/// <param name="Name">The hash of the item's name.</param>
+/// <param name="Time">Its Lamport time. Earlier items of that name are given out.</param>
+public sealed record JobNotification(uint Name, ulong Time) : JobMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.JobNotification;
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.WriteFixed(Name, sizeof(uint), output);
+        Varint.Write(Time, output);
+    }
+}
+
+/// <summary>Items that have ended.</summary>
+/// <param name="Token">Echoed in the receipt.</param>
+public sealed record JobCompletions(ulong Token, List<JobCompletion> Completions) : JobMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.JobCompletions;
+
+    internal static JobCompletions Read(ref VarintReader parts)
+    {
+        JobCompletions completions = new(parts.Number(), []);
+        while (!parts.Rest.IsEmpty && completions.Completions.Count < Limits.JobsPerMessageMax)
+        {
+            completions.Completions.Add(JobCompletion.Read(ref parts));
+        }
+
+        return completions;
+    }
+
+    private protected override void WriteBody(ByteBuffer output)
+    {
+        Varint.Write(Token, output);
+        Completions.ForEach(completion => completion.Write(output));
+    }
+}
+
+/// <summary>The answer to <see cref="JobCompletions"/>.</summary>
+public sealed record UpdateAck(ulong Token) : JobMessage
+{
+    internal override SerfMessageType Type => SerfMessageType.UpdateAck;
+
+    private protected override void WriteBody(ByteBuffer output) => Varint.Write(Token, output);
+}

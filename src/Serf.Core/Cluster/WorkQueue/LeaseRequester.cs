@@ -1,0 +1,494 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Gets items for the free handlers of this node (<c>docs/protocol/queue.md</c>). It asks the sender of an
+/// item. If the sender does not give the item out, it claims the item from all members.
+/// </summary>
+internal sealed class LeaseRequester(
+    NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, JobAttempts attempts,
+    WorkerRegistry registry, MinorityGuard guard)
+    : NodePart(node)
+{
+    // A handler waits this long for one answer before it asks other members, too.
+    private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(100);
+
+    // An item that another node has is left alone for at least this long. Not shorter than
+    // LeaseRound.Lifetime: a claim to which this node has agreed must be over before this node asks.
+    private static readonly TimeSpan _takenDelay = LeaseRound.Lifetime;
+
+    // Taken together, the nodes that wait for one sender or watch one item ask about once in this interval.
+    private static readonly TimeSpan _waiterInterval = TimeSpan.FromMilliseconds(200);
+
+    // The first item of a sender that returns may come before the news of its return.
+    private static readonly TimeSpan _senderTimeout = TimeSpan.FromSeconds(3);
+
+    // Time for the members to hear of a node that has just joined, and for the node to hear of them.
+    private static readonly TimeSpan _meetingTime = TimeSpan.FromSeconds(2);
+
+    // Jobs that are looked at to fill one question.
+    private const int LookCountMax = 256;
+
+    private readonly List<LeaseRound> _rounds = [];
+
+    // The senders whose call this node waits for, and how many nodes wait there.
+    private readonly Dictionary<(uint Sender, uint Name), int> _waiting = [];
+    private Instant _renewAt = Instant.Never;
+    private bool _isClosed;
+
+    /// <summary>The most handlers with processes of their own that may hold jobs at the same time.</summary>
+    public int ProcessCountMax { get; set; } = int.MaxValue;
+
+    public int RoundCount => _rounds.Count;
+
+    public override Instant Deadline =>
+        Instant.Min(Instant.Min(DueAt, _renewAt), Earliest(_rounds, static round => round.RepeatAt));
+
+    private bool TakesJobs => !_isClosed && (registry.Traits & HelloTraits.Draining) == 0;
+
+    /// <summary>The agent is about to exit, and takes no more jobs.</summary>
+    public void Close(Instant now)
+    {
+        _isClosed = true;
+        OnTraitsChanged(now);
+    }
+
+    /// <summary>The node may have begun or ceased to take jobs.</summary>
+    public void OnTraitsChanged(Instant now)
+    {
+        if (!TakesJobs)
+        {
+            new List<LeaseRound>(_rounds).ForEach(End);
+            attempts.Consumers.ForEach(static consumer => consumer.Handler.Recall());
+        }
+
+        Wake(now);
+    }
+
+    /// <summary>A handler is gone.</summary>
+    public void Abandon(JobConsumer consumer, Instant now)
+    {
+        _rounds.FindAll(round => round.Consumer == consumer).ForEach(End);
+        Wake(now);
+    }
+
+    /// <summary>Looks for items as soon as the current call has ended.</summary>
+    public void Wake(Instant now) => DueAt = Instant.Min(DueAt, now);
+
+    /// <summary>The table has a new job.</summary>
+    public void OnJobAdded(Job job, Instant now)
+    {
+        if (_waiting.TryGetValue((job.Sender, job.Queue.Hash), out int count))
+        {
+            // The sender may have restarted, or its call may get lost.
+            job.AskAt = now + _timeout + Node.Random.NextDelay(_waiterInterval * count);
+            job.AwaitsCall = true;
+        }
+
+        Wake(job.Queue.HasOwnHandler ? job.AskAt : Instant.Never);
+    }
+
+    /// <summary>A job that this node does not hold has a new state.</summary>
+    public void OnJobState(Job job, Instant now)
+    {
+        if (job.State.Phase == JobPhase.Running)
+        {
+            PutOff(job, peers.Find(job.State.Node), now);
+            return;
+        }
+
+        // A claim to which this node has agreed may still be under way. Its owner objects to a second one.
+        (job.Round, job.Witness, job.AwaitsCall) = (null, null, false);
+        Contest(job, now + TimeSpan.FromSeconds(job.State.DelaySeconds), needsClaim: true);
+        Wake(job.AskAt);
+    }
+
+    /// <summary>Another node has the item, or is about to.</summary>
+    /// <param name="witness">Null for its sender.</param>
+    public void PutOff(Job job, QueuePeer? witness, Instant now)
+    {
+        int waiterCount = _waiting.GetValueOrDefault((job.Sender, job.Queue.Hash), (peers.Alive.Count + 3) / 4);
+        (job.Round, job.Witness, job.AwaitsCall) = (null, witness, false);
+        job.AskAt = now + _takenDelay + Node.Random.NextDelay(_waiterInterval * waiterCount);
+        Wake(now);
+    }
+
+    /// <summary>A member has come or gone.</summary>
+    public void OnMembersChanged(bool isGone, Instant now)
+    {
+        // The answers so far may be missing a required one.
+        _rounds.FindAll(static round => round.Target is not { IsAlive: true }).ForEach(End);
+        if (isGone)
+        {
+            // The member may have held any of the items.
+            TimeSpan spread = TimeSpan.FromMilliseconds(10 * peers.Alive.Count);
+            VisitOwn(job => job.AskAt = job.AskAt <= now || job.State.DelaySeconds > 0
+                ? job.AskAt
+                : Instant.Min(job.AskAt, now + _takenDelay + Node.Random.NextDelay(spread)));
+        }
+
+        Wake(now);
+    }
+
+    /// <summary>A member has told news about itself.</summary>
+    public void OnHello(QueuePeer peer, Instant now)
+    {
+        if (peer.StoppedAt != Instant.Never)
+        {
+            _rounds.FindAll(round => round.Awaited.Contains(peer)).ForEach(End);
+        }
+
+        Wake(now);
+    }
+
+    /// <summary>A sender has items from a Lamport time on.</summary>
+    public void HandleNotification(JobNotification call, QueuePeer sender, Instant now)
+    {
+        if (!_waiting.Remove((sender.Hash, call.Name)))
+        {
+            return;
+        }
+
+        VisitOwn(job =>
+        {
+            if (job.AwaitsCall && job.Sender == sender.Hash && job.Queue.Hash == call.Name
+                && job.Id.Time >= call.Time)
+            {
+                (job.AskAt, job.AwaitsCall) = (now, false);
+            }
+        });
+        Wake(now);
+    }
+
+    /// <returns>Null if the answer is late, repeated or wrong.</returns>
+    public LeaseRound? RoundOf(LeaseResponse response, QueuePeer from, Instant now) =>
+        _rounds.Find(round => round.Request.Token == response.Token) is { } found && now < found.EndAt
+        && found.Jobs.Count == response.Jobs.Count && found.Awaited.Contains(from)
+            ? found
+            : null;
+
+    /// <summary>Handles an answer whose done items have been closed already.</summary>
+    public void HandleResponse(LeaseResponse response, QueuePeer from, Instant now)
+    {
+        if (RoundOf(response, from, now) is not { } round)
+        {
+            return;
+        }
+
+        round.Awaited.Remove(from);
+        from.EndSilence();
+        bool isToSender = round.Request.Kind == LeaseRequestKind.Take;
+        if (isToSender)
+        {
+            RecordWaiting(round.Request, response.WaitingCount, from, now);
+        }
+
+        List<Job> won = [];
+        for (int index = 0; index < round.Jobs.Count; index++)
+        {
+            Job job = round.Jobs[index];
+            bool isInRound = job.Round == round;
+            switch (response.Jobs[index].State)
+            {
+                case LeaseStatus.Taken when isInRound || job is { Round: null, Holder: null }:
+                    PutOff(job, isToSender ? null : from, now);
+                    break;
+                case LeaseStatus.Granted when isInRound && isToSender:
+                    won.Add(job);
+                    break;
+                case LeaseStatus.Free when isInRound && round.Target is not null:
+                    job.Witness = null;
+                    Contest(job, now, isToSender || job.NeedsClaim);
+                    break;
+            }
+        }
+
+        FinishIfComplete(round, won, now);
+    }
+
+    /// <param name="won">Items that their sender has given.</param>
+    private void FinishIfComplete(LeaseRound round, List<Job> won, Instant now)
+    {
+        if (round.Awaited.Count == 0 || round.Left.Count == 0)
+        {
+            won = round.Target is null ? round.Left : won;
+            End(round);
+            attempts.Give(round.Consumer, won, now);
+            _renewAt =
+                attempts.Held.Count == 0 ? _renewAt : Instant.Min(_renewAt, now + (LeaseGrantor.LeaseTime / 4));
+            Wake(now);
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        if (_renewAt <= now)
+        {
+            RenewLeases(now);
+        }
+
+        _rounds.FindAll(round => round.EndAt <= now).ForEach(End);
+
+        // Each claim waits briefly for a silent member, because the member may be reachable again.
+        List<LeaseRound> slow = _rounds.FindAll(one => one.Target is null && one.BegunAt + _timeout <= now);
+        foreach (LeaseRound round in slow)
+        {
+            if (guard.TakesFrom(now) != Instant.Never)
+            {
+                round.Awaited.RemoveWhere(peer => peer.IsSilent(now));
+                FinishIfComplete(round, [], now);
+            }
+        }
+
+        DueAt = Instant.Never;
+        foreach (JobConsumer consumer in attempts.Consumers)
+        {
+            if (consumer.WantedCount > 0 && TakesJobs && HasProcess(consumer))
+            {
+                DueAt = Instant.Min(DueAt, Seek(consumer, now));
+            }
+        }
+
+        _rounds.FindAll(round => round.RepeatAt <= now).ForEach(round => Send(round, now));
+    }
+
+    // Handlers that compete for too few processes take turns, in the order of the list.
+    private bool HasProcess(JobConsumer consumer) =>
+        !consumer.Handler.StartsProcesses || attempts.Consumers.Count <= ProcessCountMax
+        || attempts.Consumers.FindAll(other => other != consumer && other.Handler.StartsProcesses
+            && (attempts.Held.Exists(job => job.Holder == other)
+                || _rounds.Exists(round => round.Consumer == other)))
+            .Count < ProcessCountMax;
+
+    private void VisitOwn(Action<Job> visit)
+    {
+        foreach (JobQueue queue in table.Queues.FindAll(static queue => queue.HasOwnHandler))
+        {
+            foreach (Job job in queue.Open)
+            {
+                visit(job);
+            }
+        }
+    }
+
+    /// <summary>Begins a round for the first of the handler's queues that has a job for it.</summary>
+    /// <returns>When to look again.</returns>
+    private Instant Seek(JobConsumer consumer, Instant now)
+    {
+        List<LeaseRound> rounds = _rounds.FindAll(round => round.Consumer == consumer);
+        if (rounds is [.., { } last] && now < last.BegunAt + _timeout)
+        {
+            return last.BegunAt + _timeout;
+        }
+
+        Instant next = Instant.Never;
+        foreach (ByteString name in consumer.Names)
+        {
+            if (table.Find(name) is not { HasOwnHandler: true, Open.Count: > 0 } queue)
+            {
+                continue;
+            }
+
+            // The node must know the members that it has to ask, and they must know that they have to ask it.
+            Instant takesFrom = guard.TakesFrom(now);
+            guard.Report(isFelt: !eventState.IsCatchingUp && queue.Open.Min!.CameAt < takesFrom);
+            bool isReady = queue.IsDeclared && !eventState.IsCatchingUp && peers.Self.IsAlive;
+            next = Instant.Min(next, isReady && guard.Pause.Length == 0 ? next : now + _timeout);
+            if (now < queue.Backoff.Until)
+            {
+                next = Instant.Min(next, queue.Backoff.Until);
+            }
+            else if (isReady && takesFrom != Instant.Never
+                && ((queue.Backoff.Probe is { } point
+                        && TryBegin(consumer, queue.OpenBackwardsFrom(point), takesFrom, rounds, now, ref next))
+                    || TryBegin(consumer, queue.Open, takesFrom, rounds, now, ref next)))
+            {
+                return now + _timeout;
+            }
+        }
+
+        return next;
+    }
+
+    /// <summary>Begins a round about the first job that may be asked for, and similar jobs.</summary>
+    /// <param name="next">Lowered to the time at which a job may be asked for.</param>
+    private bool TryBegin(
+        JobConsumer consumer, IEnumerable<Job> jobs, Instant takesFrom, List<LeaseRound> rounds, Instant now,
+        ref Instant next)
+    {
+        List<Job> batch = [];
+        List<QueuePeer>? workers = null;
+        (QueuePeer? Target, LeaseRequestKind Kind) way = default;
+        int lookCount = 0;
+        foreach (Job job in jobs)
+        {
+            if (batch.Count == Limits.JobsPerMessageMax || (batch.Count > 0 && ++lookCount > LookCountMax))
+            {
+                break;
+            }
+
+            if (job.Holder is not null || job.Round is not null || job.CameAt < takesFrom)
+            {
+                continue;
+            }
+
+            Instant at = job.AskAt <= now && !Suits(job, ref workers, now) ? now + _takenDelay : job.AskAt;
+            (QueuePeer? Target, LeaseRequestKind Kind) own = at <= now ? RouteOf(job, now, out at) : default;
+            if (at > now)
+            {
+                next = Instant.Min(next, at);
+            }
+            else if (batch.Count == 0 ? !IsAsked(rounds, own.Target) : own == way && !RunsAlone(job))
+            {
+                way = own;
+                batch.Add(job);
+                lookCount = RunsAlone(job) ? LookCountMax : lookCount;
+            }
+        }
+
+        if (batch.Count > 0)
+        {
+            Begin(consumer, batch, way.Target, way.Kind, now);
+        }
+
+        return batch.Count > 0;
+    }
+
+    // If a node dies, all jobs that it holds are suspected. Taking them apart finds the one to blame.
+    private static bool RunsAlone(Job job) => job.State is { CrashCount: > 0, Phase: JobPhase.Waiting };
+
+    private static bool IsOnLastAttempt(Job job) => job.State.CrashCount >= JobAttempts.CrashCountMax - 1;
+
+    private bool Suits(Job job, ref List<QueuePeer>? workers, Instant now) =>
+        job.Event.Target?.Selects(Node.Name, Node.Tags) != false
+        && !(IsOnLastAttempt(job)
+            && (attempts.Held.Exists(IsOnLastAttempt)
+                || _rounds.Exists(round => round.Left.Exists(IsOnLastAttempt))))
+        && (job.State.FailedOn.Length == 0 || job.State.Phase == JobPhase.Running
+            || attempts.IsBestWorker(job, workers ??= registry.WorkersOf(job.Queue.Name), now));
+
+    private static bool IsAsked(List<LeaseRound> rounds, QueuePeer? target) =>
+        rounds.Exists(round => round.Target == target);
+
+    /// <param name="at">When the question may be asked.</param>
+    /// <returns>The member to ask about an item; none for all members.</returns>
+    private (QueuePeer? Target, LeaseRequestKind Kind) RouteOf(Job job, Instant now, out Instant at)
+    {
+        at = now;
+        if (job.Witness is { IsAlive: true } witness && !witness.IsSilent(now)
+            && !witness.HasStoppedAfter(job))
+        {
+            return (witness, LeaseRequestKind.Claim);
+        }
+
+        if (!job.NeedsClaim)
+        {
+            QueuePeer? sender = peers.Find(job.Sender);
+            if (sender is { IsAlive: true } && !sender.IsSilent(now) && !sender.HasStoppedAfter(job))
+            {
+                return (sender, LeaseRequestKind.Take);
+            }
+
+            if (job.Sender != 0 && sender?.Member.Status != MemberStatus.Alive
+                && now < job.CameAt + _senderTimeout)
+            {
+                at = job.CameAt + _senderTimeout;
+                return default;
+            }
+
+            Contest(job, now, needsClaim: true);
+        }
+
+        at = Instant.Max(job.AskAt, peers.MetAt == Instant.Never ? now : peers.MetAt + _meetingTime);
+        return (null, LeaseRequestKind.Claim);
+    }
+
+    // Each node waits for a different time. The first claim then stops most other nodes from claiming too.
+    private void Contest(Job job, Instant now, bool needsClaim)
+    {
+        job.NeedsClaim = needsClaim;
+        job.AskAt = now + Node.Random.NextDelay(TimeSpan.FromMilliseconds(peers.Alive.Count));
+    }
+
+    private void Begin(JobConsumer consumer, List<Job> jobs, QueuePeer? target, LeaseRequestKind kind, Instant now)
+    {
+        bool isLook = target is not null && kind == LeaseRequestKind.Claim;
+        int count = isLook ? 0 : Math.Min(consumer.WantedCount, jobs.Count);
+        LeaseRequest request = new(
+            Node.Random.NextUInt64(), kind, count, jobs[0].Queue.Hash,
+            jobs.ConvertAll(static job => job.Id));
+        LeaseRound round = new(consumer, request, jobs, target, now);
+
+        // A claim lists more items than it claims, so that a node that was away learns sooner which items are
+        // done.
+        jobs[..(target is null ? count : jobs.Count)].ForEach(job => job.Round = round);
+        round.Awaited.UnionWith(
+            target is null ? peers.Alive.FindAll(peer => !jobs.TrueForAll(peer.HasStoppedAfter)) : [target]);
+        _rounds.Add(round);
+    }
+
+    private void Send(LeaseRound round, Instant now)
+    {
+        round.Postpone(now);
+        foreach (QueuePeer peer in round.Target is { } target ? [target] : peers.Alive)
+        {
+            if (round.Awaited.Contains(peer))
+            {
+                peer.RecordAsked(round.Request.Token, now);
+                peers.Send(peer, round.Request, now, round.SendCount - 1);
+            }
+        }
+    }
+
+    private void End(LeaseRound round)
+    {
+        _rounds.Remove(round);
+        round.Left.ForEach(static job => job.Round = null);
+    }
+
+    private void RecordWaiting(LeaseRequest request, int count, QueuePeer sender, Instant now)
+    {
+        if (count == 0)
+        {
+            // The sender has more items, and will not call about them.
+            HandleNotification(new JobNotification(request.Name, request.Ids[0].Time), sender, now);
+            return;
+        }
+
+        if (_waiting.Count >= Limits.JobLineCountMax)
+        {
+            _waiting.Clear();
+        }
+
+        _waiting[(sender.Hash, request.Name)] = Math.Min(count, peers.Alive.Count);
+    }
+
+    // The senders answer for the items of this node, so that other free nodes need not ask all members.
+    private void RenewLeases(Instant now)
+    {
+        _renewAt = attempts.Held.Count == 0 ? Instant.Never : now + (LeaseGrantor.LeaseTime / 4);
+        List<Job> held = [.. attempts.Held];
+        while (held is [{ } first, ..])
+        {
+            List<Job> same = held.FindAll(job => job.Sender == first.Sender);
+            same = same[..Math.Min(same.Count, Limits.JobsPerMessageMax)];
+            held.RemoveAll(same.Contains);
+            List<EventId> ids = same.ConvertAll(static job => job.Id);
+            LeaseRequest kept = new(Token: 0, LeaseRequestKind.Renew, Count: 0, Name: 0, ids);
+            if (peers.Find(first.Sender) is { IsAlive: true } sender)
+            {
+                peers.Send(sender, kept, now);
+            }
+
+            // An item that is done and still runs here may have two senders (JobCollisionResolver).
+            if (ids.FindAll(id => table.Completions.Contains(id)) is { Count: > 0 } done)
+            {
+                peers.Alive.ForEach(peer => peers.Send(peer, kept with { Ids = done }, now));
+            }
+        }
+    }
+}

@@ -1,0 +1,83 @@
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>Answers the questions of members, and of this node itself, about who may run a job.</summary>
+internal sealed class LeaseResponder(
+    QueuePeers peers, JobTable table, LeaseGrantor grantor, JobCollisionResolver collisions,
+    LeaseRequester leaseRequester)
+{
+    public void HandleRequest(LeaseRequest request, QueuePeer requester, Instant now)
+    {
+        if (request.Kind == LeaseRequestKind.Renew)
+        {
+            request.Ids.ForEach(id => Renew(id, requester, now));
+            return;
+        }
+
+        LeaseResponse response = new(request.Token, 0, new(request.Ids.Count));
+        int givenCount = 0;
+        foreach (EventId id in request.Ids)
+        {
+            Job? job = table.Find(id);
+            bool isFailed = job is { State.Phase: JobPhase.Failed };
+            bool isClaimed = request.Kind == LeaseRequestKind.Claim && response.Jobs.Count < request.Count;
+            JobCompletion? completion = isFailed && !requester.ReplicatesJobs
+                ? job!.State.FailureCompletion(id)
+                : table.Completions.Find(id);
+            LeaseStatus state = completion is not null ? LeaseStatus.Done
+                : job is { Holder: not null } || collisions.Holds(id) ? LeaseStatus.Taken
+                : request.Kind == LeaseRequestKind.Claim ? DecideClaim(id, job, requester, isClaimed, now)
+                : job is { State.Turn: > 0 } && grantor.HolderOf(id, now) is null ? LeaseStatus.Free
+                : grantor.Grant(id, requester, givenCount < request.Count, now);
+            givenCount += state == LeaseStatus.Granted ? 1 : 0;
+
+            // The winner of a claim must continue from the latest state that any member has.
+            if (isClaimed && requester.ReplicatesJobs && job is { State.Turn: > 0 })
+            {
+                response.States.Add((response.Jobs.Count, job.State));
+            }
+
+            response.Jobs.Add((state, completion ?? default));
+        }
+
+        int waitingCount = request.Kind == LeaseRequestKind.Take
+            ? grantor.RecordAsked(request, requester, isServed: givenCount > 0)
+            : 0;
+        peers.Send(requester, response with { WaitingCount = waitingCount }, now);
+    }
+
+    private void Renew(EventId id, QueuePeer holder, Instant now)
+    {
+        collisions.OnLeaseRenewed(id, now);
+        if (!table.Completions.Contains(id) && !collisions.Holds(id))
+        {
+            grantor.Lease(id, holder, now + LeaseGrantor.LeaseTime);
+        }
+    }
+
+    // Two nodes that claim one job each need the other's consent. A node that consents gives up its own
+    // claim, so at most one of them wins.
+    private LeaseStatus DecideClaim(EventId id, Job? job, QueuePeer requester, bool isClaimed, Instant now)
+    {
+        QueuePeer self = peers.Self;
+        Job? own = requester == self ? null : job;
+        bool comesFirst = (self.Hash ^ id.Mixed) < (requester.Hash ^ id.Mixed);
+        if ((grantor.HolderOf(id, now) is { } holder && holder != requester)
+            || (own?.Round is { Target: null } && (comesFirst || !isClaimed)))
+        {
+            return LeaseStatus.Taken;
+        }
+
+        if (isClaimed)
+        {
+            grantor.Withdraw(id, now);
+            if (own is not null)
+            {
+                leaseRequester.PutOff(own, requester, now);
+            }
+        }
+
+        return LeaseStatus.Free;
+    }
+}

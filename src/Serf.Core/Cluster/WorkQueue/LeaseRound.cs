@@ -1,0 +1,49 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// One question about items, to one member or to all. It is repeated until they have answered.
+/// </summary>
+/// <param name="jobs">As in the question.</param>
+/// <param name="target">Null for all members.</param>
+internal sealed class LeaseRound(
+    JobConsumer consumer, LeaseRequest request, List<Job> jobs, QueuePeer? target, Instant now)
+{
+    /// <summary>Later answers are ignored, because they may be stale.</summary>
+    public static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(1);
+
+    private TimeSpan _delay = TimeSpan.FromMilliseconds(20);
+
+    public JobConsumer Consumer { get; } = consumer;
+
+    public LeaseRequest Request { get; } = request;
+
+    public List<Job> Jobs { get; } = jobs;
+
+    public QueuePeer? Target { get; } = target;
+
+    /// <summary>The members whose answers are missing.</summary>
+    public HashSet<QueuePeer> Awaited { get; } = [];
+
+    public Instant BegunAt { get; } = now;
+
+    public Instant EndAt => BegunAt + Lifetime;
+
+    /// <summary>How often the question was sent.</summary>
+    public int SendCount { get; private set; }
+
+    public Instant RepeatAt { get; private set; } = now;
+
+    /// <summary>The items that the round still covers.</summary>
+    public List<Job> Left => Jobs.FindAll(job => job.Round == this);
+
+    public void Postpone(Instant now)
+    {
+        RepeatAt = Instant.Min(now + _delay, EndAt);
+        _delay *= 2;
+        SendCount++;
+    }
+}

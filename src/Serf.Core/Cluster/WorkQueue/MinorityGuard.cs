@@ -1,0 +1,141 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.Membership;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Keeps this node from jobs that workers out of its reach may run, or may have run
+/// (<c>docs/protocol/queue.md#waiting-for-absent-members</c>). Each wait ends after a minute, because the
+/// others may be gone for good.
+/// </summary>
+internal sealed class MinorityGuard(NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table)
+{
+    private static readonly TimeSpan _waitTime = TimeSpan.FromMinutes(1);
+
+    // Counting takes time in a large cluster.
+    private static readonly TimeSpan _countLifetime = TimeSpan.FromMilliseconds(100);
+
+    // The workers that were alive when this node stopped, and have not been seen since.
+    private List<uint> _absent = [];
+    private Instant _startedAt;
+    private Instant _aloneAt = Instant.Never;
+    private Instant _minoritySince = Instant.Never;
+    private Instant _countedUntil = SwimMember.LongAgo;
+    private Instant _takesFrom;
+    private string _logged = "";
+
+    /// <summary>No worker from before this node's restart is missing.</summary>
+    public bool HasAllWorkers => _absent.Count == 0;
+
+    /// <summary>A member has said that it is <see cref="HelloTraits.Current"/>.</summary>
+    public bool HasCurrentPeer { get; private set; }
+
+    /// <summary>Why this node does not take all jobs; empty if it does.</summary>
+    public string Pause { get; private set; } = "";
+
+    /// <param name="expectsPeers">The node was in a cluster before, or is about to join one.</param>
+    public void Start(bool expectsPeers, Instant now)
+    {
+        (_startedAt, _aloneAt) = (now, expectsPeers ? now + _waitTime : now);
+        _absent = [.. table.Journal?.Progress.Workers ?? []];
+    }
+
+    /// <summary>The node still expects to meet its cluster.</summary>
+    public bool AwaitsCluster(Instant now) =>
+        (!eventState.IsContacted || peers.MetAt == Instant.Never) && now < _aloneAt;
+
+    /// <summary>A member has come or gone, or has sent a hello.</summary>
+    public void OnChanged(JobHello? hello, Instant now)
+    {
+        _countedUntil = SwimMember.LongAgo;
+        HasCurrentPeer |= hello?.Has(HelloTraits.Current) == true;
+        _absent.RemoveAll(hash => HasCurrentPeer || now >= _startedAt + _waitTime
+            || peers.Find(hash) is { IsAlive: true });
+        if (table.Journal is { } journal && table.HasQueues)
+        {
+            List<QueuePeer> workers = peers.Others.FindAll(peer => peer.Hello is { } known
+                ? known.Queues.Count > 0
+                : journal.Progress.Workers.Contains(peer.Hash));
+            List<uint> hashes = [.. _absent, .. workers.ConvertAll(static peer => peer.Hash)];
+            if (!new HashSet<uint>(hashes).SetEquals(journal.Progress.Workers))
+            {
+                journal.Progress.Workers = hashes;
+                journal.OnChanged();
+            }
+        }
+    }
+
+    /// <returns>Only jobs that were sent from this time on may be taken.</returns>
+    public Instant TakesFrom(Instant now)
+    {
+        if (now >= _countedUntil)
+        {
+            if (_absent.Count > 0)
+            {
+                OnChanged(null, now);
+            }
+
+            (_takesFrom, Pause) = Decide(now);
+            _countedUntil = Pause.Length == 0 ? now + _countLifetime : now;
+        }
+
+        return _takesFrom;
+    }
+
+    /// <summary>Logs the pause once, when it has kept a handler from a job.</summary>
+    public void Report(bool isFelt)
+    {
+        if (Pause != _logged && (isFelt || Pause.Length == 0))
+        {
+            _logged = Pause;
+            node.Log.Write(
+                LogLevel.Info,
+                Pause.Length == 0 ? "serf: Work queue resumed" : $"serf: Work queue paused {Pause}");
+        }
+    }
+
+    private (Instant, string) Decide(Instant now)
+    {
+        // A peer that is about to end may have sent a state without any living member.
+        if (AwaitsCluster(now))
+        {
+            return (Instant.Never, "until this node joins its cluster (up to 1 minute)");
+        }
+
+        List<QueuePeer> lost = peers.All.FindAll(peer => IsLost(peer, now));
+        bool isMinority = IsMinority(lost);
+        _minoritySince = isMinority ? Instant.Min(_minoritySince, now) : Instant.Never;
+        return isMinority && lost.Exists(static peer => peer.IsAlive)
+                ? (Instant.Never, "until most members answer")
+            : isMinority
+                ? (_minoritySince, "for earlier jobs, because most members are gone (up to 1 minute)")
+            : _absent.Count > 0 ? (_startedAt, "for earlier jobs until all workers are back (up to 1 minute)")
+            : (new Instant(long.MinValue), "");
+    }
+
+    // A node that has announced its end runs no jobs behind a partition.
+    private static bool IsLost(QueuePeer peer, Instant now) => peer.IsAlive
+        ? peer.IsUnresponsive(now)
+        : peer.Member is { Status: MemberStatus.Failed, Release.SharesWork: true }
+            && now < peer.Member.LeaveTime + _waitTime && peer.Hello?.Has(HelloTraits.Stopping) != true;
+
+    private bool IsMinority(List<QueuePeer> lost)
+    {
+        if (!lost.Exists(static peer => peer.Hello is not { Queues.Count: 0 }))
+        {
+            return false;
+        }
+
+        // Of two equal halves, the one with the first name goes on. A closed port proves that an agent is
+        // dead.
+        List<QueuePeer> reached = peers.Alive.FindAll(peer => !lost.Contains(peer));
+        return reached.Count != lost.Count ? reached.Count < lost.Count
+            : lost[0].Member.Name < reached[0].Member.Name
+                && lost.Exists(
+                    peer => peer.IsAlive || node.Swim.Find(peer.Member.Name.Span)?.Witness.IsEmpty != false);
+    }
+}

@@ -1,0 +1,328 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <inheritdoc cref="IJobQueues"/>
+/// <param name="scanner">Null without an event store.</param>
+internal sealed class QueueAdministration(
+    NodeContext node, QueuePeers peers, JobTable table, JobClassifier classifier, JobUpdater updater,
+    JobAttempts attempts, WorkerRegistry registry, MinorityGuard guard, LeaseRequester requester,
+    JobUpdateReplicator replicator,
+    JobScanner? scanner)
+    : NodePart(node), IJobQueues
+{
+    // For a member that confirms nothing at all in this time.
+    private static readonly TimeSpan _confirmTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _confirmInterval = TimeSpan.FromMilliseconds(5);
+
+    private readonly List<Confirmation> _confirmations = [];
+    private bool _hasChangedQueue;
+
+    public bool IsDraining => (registry.Traits & HelloTraits.Draining) != 0;
+
+    public int HeldCount => attempts.Held.Count;
+
+    public string PauseOf(Instant now)
+    {
+        guard.TakesFrom(now);
+        return table.Queues.Exists(static queue => queue.HasOwnHandler) ? guard.Pause : "";
+    }
+
+    public List<QueueSummary> Summarize(Instant now)
+    {
+        List<QueueSummary> all = table.Queues.FindAll(IsShown).ConvertAll(queue => Summarize(queue, now));
+        all.Sort(static (left, right) => left.Name.CompareTo(right.Name));
+        return all;
+    }
+
+    public QueueSummary? Summarize(ByteString name, Instant now) =>
+        table.Find(name) is { } queue && IsShown(queue) ? Summarize(queue, now) : null;
+
+    public int CountOpen(ByteString name) => table.Find(name)?.Open.Count ?? 0;
+
+    public bool IsQueue(ByteString name) =>
+        table.Find(name) is { IsDeclared: true } or { HasOwnHandler: true };
+
+    public List<JobInfo> List(ByteString name, JobPhase? phase, int countMax)
+    {
+        List<Job> jobs = [];
+        foreach (JobQueue queue in table.Queues.FindAll(
+            one => name.IsEmpty ? IsQueue(one.Name) : one.Name == name))
+        {
+            Collect(phase == JobPhase.Running ? queue.Running : phase == JobPhase.Failed ? [] : queue.Open);
+            Collect(phase is null or JobPhase.Failed ? queue.Failed : []);
+        }
+
+        jobs.Sort(Job.ById);
+        return jobs[..Math.Min(jobs.Count, countMax)].ConvertAll(Describe);
+
+        void Collect(SortedSet<Job> set)
+        {
+            int start = jobs.Count;
+            foreach (Job job in set)
+            {
+                if (jobs.Count - start >= countMax)
+                {
+                    break;
+                }
+
+                if (phase is null || peers.PhaseOf(job) == phase)
+                {
+                    jobs.Add(job);
+                }
+            }
+        }
+    }
+
+    public JobInfo? Find(EventId id) => table.Find(id) is { } job ? Describe(job) : null;
+
+    public JobCompletion? FindEnd(EventId id) => table.Completions.Find(id);
+
+    public bool MayBeOpen(EventId id) => table.Find(id) is { } job
+        ? job.State.Phase != JobPhase.Failed
+        : scanner is { IsScanning: true } && !table.Completions.Contains(id);
+
+    public string? Retry(EventId id, RetryRequest retry, Instant now)
+    {
+        if (table.Find(id) is not { } job)
+        {
+            return Absence(id);
+        }
+
+        JobState last = job.State;
+        if (last.Retry.Number == retry.Number)
+        {
+            return null;
+        }
+
+        if (last.Phase != JobPhase.Failed)
+        {
+            return $"job {id} has not failed: it is {peers.PhaseOf(job).Label()}";
+        }
+
+        if (job.ExpiresAt < Node.WallTime)
+        {
+            return $"job {id} has expired: send it again, or cancel it";
+        }
+
+        if (retry.Signature?.SignedAt <= last.Retry.Signature?.SignedAt)
+        {
+            return SignatureGate.Rejected + "the signature was used before";
+        }
+
+        if (Node.Effects.Gate?.AdmitJob(job.Event, retry, Node.Effects.WallTime)?.Rejection is { } rejection)
+        {
+            return SignatureGate.Rejected + rejection;
+        }
+
+        if (EarlierWorkerOf(job) is { } earlier && WorkersOf(job.Queue, now).Count == 0)
+        {
+            return $"job {id} has failed on {earlier.Name}, whose release {earlier.Release} needs "
+                + $"'serf event -retry={id}'";
+        }
+
+        // The operator has probably repaired something.
+        job.Queue.Backoff.Reset();
+        updater.Publish(
+            job,
+            last with
+            {
+                Turn = last.Turn + 1,
+                Phase = JobPhase.Waiting,
+                At = Node.WallTime,
+                FailureCount = 0,
+                CrashCount = 0,
+                DelaySeconds = 0,
+                Retry = retry,
+            },
+            now);
+        return null;
+    }
+
+    public string? Cancel(EventId id, Instant now)
+    {
+        if (table.Find(id) is null)
+        {
+            return Absence(id);
+        }
+
+        updater.Publish(new JobCompletion(id, JobOutcome.Skipped, peers.Self.Hash, Node.WallTime), now);
+        return null;
+    }
+
+    public string? Create(ByteString name, Instant now)
+    {
+        if (table.Journal is null
+            && !peers.Others.Exists(static peer => peer.Hello?.Has(HelloTraits.HasStore) == true))
+        {
+            return "no live member has an event store";
+        }
+
+        if (!classifier.IsInformed)
+        {
+            return "this node has not heard from its cluster yet";
+        }
+
+        if (name.IsEmpty || name.Length > Node.Options.UserEventSizeMax
+            || table.QueueOf(name) is not { } queue)
+        {
+            return "the name is empty or too long, or there are too many queues";
+        }
+
+        classifier.SetEpoch(queue, queue.Epoch | 1, now);
+        registry.Announce(queue, now);
+        _hasChangedQueue = true;
+        return null;
+    }
+
+    public string? Delete(ByteString name, Instant now)
+    {
+        if (table.Find(name) is not { } queue || !IsShown(queue))
+        {
+            return $"there is no queue named '{name}'";
+        }
+
+        if (WorkersOf(queue, now) is [{ } worker, ..])
+        {
+            return $"queue '{name}' has a worker: remove the one: handler from {worker.Node} first";
+        }
+
+        if (peers.Others.Find(static peer => !peer.ReplicatesJobs)?.Member is { } earlier)
+        {
+            return $"{earlier.Name} may be a worker of '{name}': its release {earlier.Release} does not tell";
+        }
+
+        new List<Job>([.. queue.Open, .. queue.Failed]).ForEach(job => Cancel(job.Id, now));
+        classifier.SetEpoch(queue, queue.Epoch + (queue.Epoch % 2), now);
+        registry.Announce(queue, now);
+        _hasChangedQueue = true;
+        return null;
+    }
+
+    public void SetDraining(bool isDraining, Instant now)
+    {
+        registry.Traits =
+            isDraining ? registry.Traits | HelloTraits.Draining : registry.Traits & ~HelloTraits.Draining;
+        registry.OnChanged(now);
+        requester.OnTraitsChanged(now);
+    }
+
+    public void Confirm(Action<string?> onCompleted, Instant now)
+    {
+        Confirmation call = new(onCompleted, replicator.End, _hasChangedQueue, Until: default);
+        _hasChangedQueue = false;
+        if (table.Journal is { } journal)
+        {
+            journal.Sync(Await);
+        }
+        else
+        {
+            Await(now);
+        }
+
+        void Await(Instant at)
+        {
+            _confirmations.Add(call with { Until = at + _confirmTimeout });
+            DueAt = at;
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        foreach (Confirmation call in _confirmations.ToArray())
+        {
+            // A long list of updates takes its time, as long as the members keep confirming.
+            List<QueuePeer> behind = replicator.Lacking(call.UpdateEnd);
+            bool isUnderWay = behind.Exists(peer => !peer.IsUnresponsive(now));
+            behind.AddRange(registry.Uninformed().FindAll(peer => call.NeedsHello && !behind.Contains(peer)));
+            behind.RemoveAll(static peer => peer.StoppedAt != Instant.Never);
+            if (behind.Count == 0 || (call.Until <= now && !isUnderWay))
+            {
+                _confirmations.Remove(call);
+                string more = behind.Count > 1 ? $" and {behind.Count - 1} more" : "";
+                string? error = behind.Count == 0
+                    ? table.Journal?.Error
+                    : $"{behind[0].Member.Name}{more} did not confirm it";
+                Node.Later(_ => call.OnCompleted(error));
+            }
+        }
+
+        DueAt = _confirmations.Count == 0 ? Instant.Never : now + _confirmInterval;
+    }
+
+    private static bool IsShown(JobQueue queue) => queue.IsDeclared || queue.HasOwnHandler || queue.Size > 0;
+
+    // Such a worker repeats its own failed job when it is asked for its results, and takes no other retry.
+    private ClusterMember? EarlierWorkerOf(Job job) =>
+        job.State.Phase == JobPhase.Failed
+        && peers.Find(job.State.Node) is { IsAlive: true, ReplicatesJobs: false } peer
+            ? peer.Member
+            : null;
+
+    private string Absence(EventId id) =>
+        table.Completions.Contains(id) ? $"job {id} has ended already" : $"there is no job {id}";
+
+    private JobInfo Describe(Job job)
+    {
+        uint hash = job.State.Node;
+        string name = hash == 0 ? "" : peers.Find(hash)?.Member.Name.ToString() ?? $"{hash:x8}";
+        JobPhase phase = peers.PhaseOf(job);
+        JobState state =
+            phase == JobPhase.Waiting && job.Event.Target is { } target && !HasWorker(job, target)
+            ? job.State with { Reason = ByteString.FromText($"no worker matches {target}") }
+            : job.State;
+        return new JobInfo(job.Id, job.Event, job.AcceptedAt, phase, name, state)
+        {
+            IsHeldHere = job.Holder is not null,
+            HasEarlierWorker = EarlierWorkerOf(job) is not null,
+        };
+    }
+
+    private bool HasWorker(Job job, EventTarget target) =>
+        (job.Queue.HasOwnHandler && target.Selects(Node.Name, Node.Tags))
+        || registry.WorkersOf(job.Queue.Name)
+            .Exists(peer => target.Selects(peer.Member.Name, peer.Member.Tags));
+
+    private QueueSummary Summarize(JobQueue queue, Instant now)
+    {
+        int runningCount =
+            new List<Job>(queue.Running).FindAll(job => peers.PhaseOf(job) == JobPhase.Running).Count;
+        return new QueueSummary(
+            queue.Name,
+            IsQueue(queue.Name),
+            queue.Open.Count - runningCount,
+            runningCount,
+            queue.Failed.Count,
+            List(queue.Name, JobPhase.Waiting, 1) is [{ } oldest] ? oldest.SentAt : 0,
+            queue.Rate.Total,
+            queue.Rate.InLastMinute(now),
+            WorkersOf(queue, now));
+    }
+
+    private List<WorkerSummary> WorkersOf(JobQueue queue, Instant now)
+    {
+        List<WorkerSummary> workers = [];
+        List<Job> running = [.. queue.Running];
+        foreach (QueuePeer peer in peers.Alive)
+        {
+            JobHello? hello = peer == peers.Self ? registry.HelloFor(peer, HelloTraits.None, now) : peer.Hello;
+            if (hello?.Find(queue.Name) is { } entry)
+            {
+                workers.Add(new WorkerSummary(
+                    peer.Member.Name,
+                    running.FindAll(job => job.State.Node == peer.Hash).Count,
+                    hello.Has(HelloTraits.Draining | HelloTraits.Stopping),
+                    entry.IsBackingOff));
+            }
+        }
+
+        return workers;
+    }
+
+    private sealed record Confirmation(Action<string?> OnCompleted, long UpdateEnd, bool NeedsHello, Instant Until);
+}

@@ -1,0 +1,250 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Swim.Membership;
+using Serf.Swim.PushPull;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>A member that knows the messages of the work queue. It may be this node.</summary>
+internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant metAt)
+{
+    // A live member that leaves questions unanswered for this long is waited for only briefly: a firewall may
+    // drop the packets between two nodes that can reach each other through a third node.
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
+
+    // After a longer pause between two questions, the silence timer restarts.
+    private static readonly TimeSpan _delayMax = TimeSpan.FromSeconds(5);
+
+    // How long a member may leave updates unconfirmed before it counts as out of reach.
+    private static readonly TimeSpan _receiptTimeout = TimeSpan.FromSeconds(1.5);
+
+    // How long messages go over TCP to a member whose packets were not answered.
+    private static readonly TimeSpan _streamTime = TimeSpan.FromSeconds(10);
+
+    private Instant _streamUntil = SwimMember.LongAgo;
+    private Instant _silentSince = Instant.Never;
+    private Instant _askedAt;
+    private uint _askedIncarnation;
+
+    // The first question without an answer, until its round is over.
+    private (ulong Token, Instant Until) _awaited;
+
+    public ClusterMember Member { get; } = member;
+
+    /// <summary>See <see cref="EventOrigin.HashOf"/>.</summary>
+    public uint Hash { get; } = EventOrigin.HashOf(member.Name.Span);
+
+    /// <summary>A member that is leaving may still have items, and knows marks.</summary>
+    public bool IsAlive => Member is
+    {
+        Status: MemberStatus.Alive or MemberStatus.Leaving, IsErased: false, Release.SharesWork: true,
+    };
+
+    /// <summary>
+    /// How far the member has received the done marks of this node; null before the first ones.
+    /// </summary>
+    public ReplicationCursor? Completions { get; set; }
+
+    /// <summary>When this node first dealt with the member.</summary>
+    public Instant MetAt { get; } = metAt;
+
+    /// <summary>The member and this node have job tables, and know the messages of release 1.14.</summary>
+    public bool ReplicatesJobs => Member.Release.ReplicatesJobs && node.Options.Release.ReplicatesJobs;
+
+    /// <summary>The member's latest hello; null before the first, and for this node itself.</summary>
+    public JobHello? Hello { get; set; }
+
+    /// <summary>
+    /// When the member said that it is <see cref="HelloTraits.Stopped"/>; never if it has not, or is back.
+    /// </summary>
+    public Instant StoppedAt { get; set; } = Instant.Never;
+
+    /// <summary>The session before the member's last restart. Its hellos may arrive late.</summary>
+    public ulong? EndedSession { get; set; }
+
+    public HelloState Greeting { get; set; }
+
+    /// <summary>The member is stopping, and waits for this node to fetch its table.</summary>
+    public bool HandsOver { get; set; }
+
+    /// <summary>The member has joined with unhandled events. Null before its first hello.</summary>
+    public bool? BringsEvents { get; set; }
+
+    /// <summary>The connections to the member that are open in place of packets.</summary>
+    public int StreamCount { get; set; }
+
+    private uint Incarnation => node.Swim.Find(Member.Name.Span)?.Incarnation ?? 0;
+
+    public bool IsSilent(Instant now) => _silentSince + _timeout <= now && IsSameSilence(now);
+
+    /// <summary>
+    /// The member's agent has exited, although it may not have failed yet, and has no part in the job. A
+    /// later job may be from its next start.
+    /// </summary>
+    public bool HasStoppedAfter(Job job) => job.CameAt < StoppedAt && StoppedAt != Instant.Never;
+
+    /// <summary>The member answers no questions, or confirms no updates.</summary>
+    public bool IsUnresponsive(Instant now) =>
+        IsSilent(now) || (Completions is { SendCount: > 0 } cursor && cursor.SentAt + _receiptTimeout <= now);
+
+    /// <summary>The member has sent a <see cref="StreamedMessage"/>.</summary>
+    public void RecordStreamed(Instant now) => _streamUntil = now + _streamTime;
+
+    public bool NeedsStream(Instant now) => now < _streamUntil;
+
+    public void RecordAsked(ulong token, Instant now)
+    {
+        _awaited = now < _awaited.Until ? _awaited : (token, now + LeaseRound.Lifetime);
+        _silentSince = _silentSince != Instant.Never && IsSameSilence(now) ? _silentSince : now;
+        (_askedAt, _askedIncarnation) = (now, Incarnation);
+    }
+
+    /// <summary>A member whose answers all come too late is as silent as one that sends none.</summary>
+    public void RecordResponse(ulong token, Instant now)
+    {
+        if (token == _awaited.Token && now < _awaited.Until)
+        {
+            EndSilence();
+        }
+    }
+
+    public void EndSilence() => (_silentSince, _awaited) = (Instant.Never, default);
+
+    // A member that was silent while it was down must be waited for when it is back. It returns with another
+    // incarnation, even if it was only suspected.
+    private bool IsSameSilence(Instant now) =>
+        now <= _askedAt + _delayMax && Incarnation == _askedIncarnation;
+}
+
+/// <summary>The members that take part in the work queue, and how to send to them.</summary>
+internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerClient calls)
+{
+    // A message that was sent this often without an answer also goes over TCP.
+    private const int PacketAttemptCount = 3;
+
+    // Leaves room for the checksum, the label and encryption in a packet of 1,400 bytes.
+    private const int PacketSizeMax = 1300;
+
+    private readonly Dictionary<uint, QueuePeer> _byHash = [];
+    private List<QueuePeer>? _all;
+    private List<QueuePeer>? _alive;
+    private List<QueuePeer>? _others;
+    private Instant _changedAt;
+    private int _streamCount;
+
+    /// <summary>Handles the messages that this node sends to itself.</summary>
+    public Action<JobMessage, QueuePeer, Instant>? Loopback { get; set; }
+
+    public QueuePeer Self => Of(members.Find(node.Name.Span)!);
+
+    /// <summary>When this node first heard of another live node.</summary>
+    public Instant MetAt { get; private set; } = Instant.Never;
+
+    /// <summary>The live peers, including this node, ordered by name.</summary>
+    public List<QueuePeer> Alive => _alive ??= All.FindAll(static peer => peer.IsAlive);
+
+    /// <summary>The same without this node.</summary>
+    public List<QueuePeer> Others => _others ??= Alive.FindAll(peer => peer.Member.Name != node.Name);
+
+    /// <summary>The members of any status and release, ordered by name.</summary>
+    public List<QueuePeer> All
+    {
+        get
+        {
+            if (_all is null)
+            {
+                _all = new List<ClusterMember>(members.All).ConvertAll(Of);
+                _byHash.Clear();
+                _all.ForEach(peer => _byHash.TryAdd(peer.Hash, peer));
+            }
+
+            return _all;
+        }
+    }
+
+    /// <summary>How long to wait for the answer to a message that was sent this often before.</summary>
+    public static TimeSpan TimeoutOf(int attempt) => TimeSpan.FromMilliseconds(100 << Math.Min(attempt, 5));
+
+    public void OnChanged(ByteString name, Instant now)
+    {
+        (_all, _alive, _others, _changedAt) = (null, null, null, now);
+        MetAt = name == node.Name ? MetAt : Instant.Min(MetAt, now);
+    }
+
+    /// <returns>Null for a non-member and a failed member. One that has left may still run.</returns>
+    public QueuePeer? FindUnfailed(ReadOnlySpan<byte> name) =>
+        members.Find(name) is { IsErased: false, Release.SharesWork: true } member
+        && member.Status != MemberStatus.Failed
+            ? Of(member)
+            : null;
+
+    /// <summary>Finds a member of any status and release by the hash of its name.</summary>
+    public QueuePeer? Find(uint hash) => All.Count > 0 ? _byHash.GetValueOrDefault(hash) : null;
+
+    /// <summary>The phase of a job, which waits again if the node that held it is gone.</summary>
+    public JobPhase PhaseOf(Job job) => job.Holder is not null ? JobPhase.Running
+        : job.State.Phase == JobPhase.Running && Find(job.State.Node) is not { IsAlive: true }
+            ? JobPhase.Waiting
+        : job.State.Phase;
+
+    /// <summary>
+    /// Sends a message that may get lost: in a packet, and over TCP where packets do not do.
+    /// </summary>
+    /// <param name="attempt">How often the message was sent before.</param>
+    public void Send(QueuePeer peer, JobMessage message, Instant now, int attempt = 0)
+    {
+        if (peer.Member.Name == node.Name)
+        {
+            node.Later(at => Loopback!(message, peer, at));
+            return;
+        }
+
+        node.Scratch.Clear();
+        message.Write(node.Name.Span, node.Scratch);
+        if (node.Scratch.Length > PacketSizeMax)
+        {
+            Stream(peer, message, now);
+            return;
+        }
+
+        // With a checksum, because one wrong bit could end a job that no node has run.
+        node.Swim.SendUserMessage(peer.Member.Address, node.Scratch.Written, checksum: true);
+        bool isUnanswered = attempt >= PacketAttemptCount;
+        if (isUnanswered || peer.NeedsStream(now))
+        {
+            Stream(peer, isUnanswered && peer.ReplicatesJobs ? new StreamedMessage(message) : message, now);
+        }
+    }
+
+    /// <summary>Sends a message over TCP.</summary>
+    /// <param name="failed">Runs if the message has not left this node.</param>
+    public void Stream(QueuePeer peer, JobMessage message, Instant now, Action<Instant>? failed = null)
+    {
+        using ByteBuffer bytes = new();
+        message.Write(node.Name.Span, bytes);
+        bool hasRoom =
+            peer.StreamCount < Limits.JobStreamsPerMemberMax && _streamCount < Limits.JobStreamCountMax;
+        if (hasRoom && calls.Send(peer.Member.Address, bytes.Written, now, Ended) != StreamId.None)
+        {
+            (peer.StreamCount, _streamCount) = (peer.StreamCount + 1, _streamCount + 1);
+        }
+        else if (failed is not null)
+        {
+            node.Later(failed);
+        }
+
+        void Ended(PeerOutcome outcome, Instant at)
+        {
+            (peer.StreamCount, _streamCount) = (peer.StreamCount - 1, _streamCount - 1);
+            if (outcome.Error is not null)
+            {
+                failed?.Invoke(at);
+            }
+        }
+    }
+
+    private QueuePeer Of(ClusterMember member) => member.Queue ??= new QueuePeer(node, member, _changedAt);
+}

@@ -1,0 +1,155 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Swim.Membership;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Prepares the end of the agent (<c>docs/protocol/queue.md#stopping</c>): it waits for the running jobs, for
+/// the members to confirm this node's updates, and for one member to store this node's table.
+/// </summary>
+internal sealed class QueueShutdown(
+    NodeContext node, QueuePeers peers, JobTable table, JobAttempts attempts, JobUpdateReplicator replicator,
+    JobCollisionResolver collisions,
+    WorkerRegistry registry)
+    : NodePart(node)
+{
+    private const int HandoverCountMax = 3;
+
+    // How long to wait for all members to confirm this node's updates, and how long for any one member.
+    private static readonly TimeSpan _allTimeout = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan _anyTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(10);
+
+    // How long a member may pause while it fetches the table.
+    private static readonly TimeSpan _handoverTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly List<QueuePeer> _asked = [];
+    private Action<Instant>? _onCompleted;
+    private Instant _endAt = Instant.Never;
+    private Instant _idleSince = Instant.Never;
+    private Instant _handoverUntil = SwimMember.LongAgo;
+    private bool _isHandedOver;
+
+    private bool IsIdle => attempts.Held.Count == 0 && collisions.IsIdle;
+
+    /// <inheritdoc cref="SerfNode.FinishJobs"/>
+    public void Begin(TimeSpan limit, Action<Instant> onCompleted, Instant now)
+    {
+        bool hasTable =
+            table.Journal is null ? table.JobSize > 0 : table.HasQueues || table.UnhandledSize > 0;
+        _isHandedOver |= !registry.IsActive || !hasTable;
+        WarnOfDropped();
+        if (IsIdle && _isHandedOver && replicator.CountPeers().Behind == 0)
+        {
+            onCompleted(now);
+            return;
+        }
+
+        registry.Traits |= HelloTraits.Stopping;
+        registry.OnChanged(now);
+        _onCompleted += onCompleted;
+        _endAt = Instant.Min(_endAt, now + limit);
+        DueAt = now;
+    }
+
+    public void RecordAsked(QueuePeer peer, TableSection section, Instant now)
+    {
+        if (_asked.Contains(peer))
+        {
+            _handoverUntil = now + _handoverTimeout;
+            _isHandedOver |= section == TableSection.Stored;
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        _idleSince = IsIdle ? Instant.Min(_idleSince, now) : Instant.Never;
+        if (IsIdle && !_isHandedOver && _handoverUntil <= now)
+        {
+            HandOver(now);
+        }
+
+        (int all, int behind) = replicator.CountPeers();
+        bool isTold = _idleSince + (behind == 0 ? default : behind < all ? _allTimeout : _anyTimeout) <= now;
+        DueAt = now + _interval;
+
+        // A table that is being fetched is worth more than the limit, which is meant for the runs.
+        if ((isTold && _isHandedOver) || (_endAt <= now && (_isHandedOver || !IsIdle)))
+        {
+            if (IsIdle && behind == 0)
+            {
+                registry.Traits |= HelloTraits.Stopped;
+                registry.OnChanged(now);
+            }
+
+            Node.Later(_onCompleted!);
+            (_onCompleted, _endAt, DueAt) = (null, Instant.Never, Instant.Never);
+        }
+    }
+
+    private void HandOver(Instant now)
+    {
+        List<QueuePeer> stores = peers.Others.FindAll(peer => peer.ReplicatesJobs && !_asked.Contains(peer)
+            && peer.Hello?.Has(HelloTraits.HasStore) != false);
+        QueuePeer? next = stores.Find(static peer => peer.Hello?.Has(HelloTraits.Stopping) == false)
+            ?? stores.Find(static _ => true);
+        if (next is null || _asked.Count >= HandoverCountMax)
+        {
+            _isHandedOver = true;
+            WarnOfJobs();
+            return;
+        }
+
+        _asked.Add(next);
+        _handoverUntil = now + _handoverTimeout;
+        peers.Stream(
+            next,
+            registry.HelloFor(next, HelloTraits.HandsOver | HelloTraits.Reply, now),
+            now,
+            failed: at => _handoverUntil = _asked[^1] == next ? at : _handoverUntil);
+    }
+
+    private void WarnOfDropped()
+    {
+        foreach (JobQueue queue in table.Queues.FindAll(static one => one.DroppedCount > 0))
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: {queue.DroppedCount} events of '{queue.Name}' that no handler has "
+                + "received had no room in memory, and are not handed over. If they are jobs, keep this "
+                + "event store until the queue has a worker");
+        }
+    }
+
+    private void WarnOfJobs()
+    {
+        if (replicator.IsUnconfirmed)
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                "serf: Work queue: no other member has confirmed the last results of this node's jobs. They "
+                + "can run again if the others go on without this node");
+        }
+
+        List<JobQueue> unhandled = table.Queues.FindAll(static one => !one.IsDeclared && one.Size > 0);
+        if (unhandled.Count > 0 && peers.Others.Count > 0)
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                "serf: Work queue: no other member stores the events that no handler has received, such as "
+                + $"those of '{unhandled[0].Name}'. If they are jobs, keep this event store");
+        }
+
+        foreach (JobQueue queue in table.Queues.FindAll(static one => one.IsDeclared && one.Size > 0))
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: no other member has confirmed that it stores the {queue.Open.Count} "
+                + $"open and {queue.Failed.Count} failed jobs of '{queue.Name}'. "
+                + (table.Journal is null ? "They may be lost" : "Keep this event store"));
+        }
+    }
+}

@@ -1,0 +1,472 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>Sizes of the tables of the work queue. All are empty when no job is open.</summary>
+internal readonly record struct WorkQueueSizes(int Open, int Held, int Rounds, int Leases);
+
+/// <summary>
+/// The work queue of a node (<c>docs/protocol/queue.md</c>). It makes the parts of this directory, and passes
+/// them the calls of handlers and the messages of members.
+/// </summary>
+internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
+{
+    // A node that cannot fetch any member's table declares its queues after this time.
+    private static readonly TimeSpan _informTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _informInterval = TimeSpan.FromMilliseconds(100);
+
+    private readonly UserEventState _eventState;
+    private readonly QueuePeers _peers;
+    private readonly JobTable _table;
+    private readonly JobUpdateReplicator _replicator;
+    private readonly JobUpdater _updater;
+    private readonly WorkerRegistry _registry;
+    private readonly JobClassifier _classifier;
+    private readonly JobScanner? _scanner;
+    private readonly JobAntiEntropy _antiEntropy;
+    private readonly MinorityGuard _guard;
+    private readonly JobAttempts _attempts;
+    private readonly LeaseRequester _requester;
+    private readonly LeaseResponder _responses;
+    private readonly QueueShutdown _shutdown;
+    private readonly NodePart[] _parts;
+
+    // The end of the event store at the start, and whether an earlier release has used the store last.
+    private readonly ulong _storeEnd;
+    private readonly bool _isUpgraded;
+    private readonly bool _hadQueues;
+    private bool _isUsed;
+
+    /// <param name="store">Null for none. Read here for the last time, before it is handed over.</param>
+    /// <exception cref="SerfException">A later release has written the journal.</exception>
+    public WorkQueueCoordinator(
+        NodeContext node, UserEventState eventState, IMemberView members, PeerClient calls, EventStore? store,
+        StoredDelivery? stored)
+        : base(node)
+    {
+        _eventState = eventState;
+        _peers = new QueuePeers(node, members, calls) { Loopback = Dispatch };
+        _table = new JobTable(Math.Min((store?.SizeMax ?? StoreOptions.SizeDefault) / 2, Limits.JobRoomMax));
+        Grantor = new LeaseGrantor(node, _peers);
+        _replicator = new JobUpdateReplicator(node, _peers);
+        _updater = new JobUpdater(node, eventState, _table, Grantor, _replicator, stored?.Writer);
+        _registry = new WorkerRegistry(node, members, _peers, _table);
+        _classifier = new JobClassifier(node, eventState, _table, _registry, _updater);
+        if (store is not null && stored is not null)
+        {
+            JobJournalReader reader = new(store, _table, node.Log);
+            long? size = reader.Read();
+            _table.Journal = new JobJournal(node, stored.Writer, _table, reader.Progress) { FileSize = size };
+            (_storeEnd, _isUpgraded, _hadQueues) =
+                (store.End, reader.IsMissing && store.HasPast, _table.HasQueues);
+            _registry.Traits = HelloTraits.HasStore;
+            _scanner = new JobScanner(node, stored.Writer, _table, _classifier, _updater)
+            {
+                Found = now => _registry.OnChanged(now, isForced: true),
+            };
+        }
+
+        _antiEntropy = new JobAntiEntropy(node, eventState, _peers, _table, _classifier, _updater, stored?.Unsent);
+        _guard = new MinorityGuard(node, eventState, _peers, _table);
+        _attempts = new JobAttempts(node, _peers, _table, _updater, _registry, _classifier);
+        _requester = new LeaseRequester(node, eventState, _peers, _table, _attempts, _registry, _guard);
+        Collisions = new JobCollisionResolver(node, _peers, _table.Completions, Grantor, _updater.Publish);
+        _responses = new LeaseResponder(_peers, _table, Grantor, Collisions, _requester);
+        _shutdown = new QueueShutdown(node, _peers, _table, _attempts, _replicator, Collisions, _registry);
+        Administration = new QueueAdministration(
+            node, _peers, _table, _classifier, _updater, _attempts, _registry, _guard, _requester, _replicator,
+            _scanner);
+        (_updater.Changed, _updater.OnCompleted) = (OnJobState, OnEnded);
+        (_classifier.Added, _classifier.EpochChanged) = (_requester.OnJobAdded, OnEpochChanged);
+        (_antiEntropy.Fetched, _antiEntropy.Asked) = (Inform, _shutdown.RecordAsked);
+        JobExpiry expiry = new(node, _peers, _table, _updater, Grantor, _guard);
+        _parts = [Grantor, _requester, _attempts, _replicator, Collisions, _registry, _antiEntropy, _shutdown, expiry,
+            Administration];
+        _parts = _table.Journal is null ? _parts : [.. _parts, _table.Journal];
+    }
+
+    public LeaseGrantor Grantor { get; }
+
+    public JobCollisionResolver Collisions { get; }
+
+    public QueueAdministration Administration { get; }
+
+    /// <summary>The host has <c>one:</c> handlers.</summary>
+    public bool HasHandlers => _table.Queues.Exists(static queue => queue.HasOwnHandler);
+
+    /// <inheritdoc cref="JobClassifier.LostCount"/>
+    public ulong LostCount => _classifier.LostCount;
+
+    /// <summary>How much unfinished work the parts remember.</summary>
+    public WorkQueueSizes Tables
+    {
+        get
+        {
+            int openCount = 0;
+            _table.Queues.ForEach(queue => openCount += queue.IsDeclared ? queue.Open.Count : 0);
+            return new(openCount, _attempts.Held.Count, _requester.RoundCount, Grantor.LeaseCount);
+        }
+    }
+
+    // The node asks for this after each packet, and most clusters have no event store.
+    public override Instant Deadline
+    {
+        get
+        {
+            Instant next = DueAt;
+            for (int index = 0; _isUsed && index < _parts.Length; index++)
+            {
+                next = Instant.Min(next, _parts[index].Deadline);
+            }
+
+            return next;
+        }
+    }
+
+    /// <inheritdoc cref="SerfNode.ConfigureJobs"/>
+    public void Configure(List<EventFilter> filters, int processCountMax, Instant now)
+    {
+        _requester.ProcessCountMax = processCountMax;
+        _registry.Configure(filters, now);
+        _classifier.Configure(
+            filters.FindAll(static one => one.IsForJobs).ConvertAll(static one => one.Name), now);
+        _registry.OnChanged(now);
+        _requester.Wake(now);
+    }
+
+    public void Start(Instant now)
+    {
+        _guard.Start(Node.Options.ExpectsPeers || _eventState.HasPast, now);
+        if (_scanner is null)
+        {
+            return;
+        }
+
+        OnStoreSeen(now);
+        _scanner.Start(_storeEnd);
+        foreach (JobQueue queue in _table.Queues)
+        {
+            new List<Job>(queue.Running).ForEach(job => OnJobState(job, now));
+        }
+
+        // Under the earlier release, all events for the node's `one:` handlers were jobs.
+        if (_isUpgraded || !_guard.AwaitsCluster(now))
+        {
+            Inform(now);
+        }
+
+        DueAt = _classifier.IsInformed ? DueAt : now;
+    }
+
+    /// <summary>This node or a member has an event store.</summary>
+    public void OnStoreSeen(Instant now)
+    {
+        _isUsed = true;
+        _registry.Activate(now);
+    }
+
+    /// <summary>A member has joined, gone or changed its metadata.</summary>
+    public void OnMemberChanged(ByteString name, bool isGone, Instant now)
+    {
+        _peers.OnChanged(name, now);
+        if (_isUsed && !isGone && _peers.FindUnfailed(name.Span) is { IsAlive: true } peer)
+        {
+            JobUpdateReplicator.OnPeerReturned(peer);
+        }
+
+        if (isGone)
+        {
+            _antiEntropy.Forget(name);
+        }
+
+        _replicator.Schedule(now);
+        _registry.OnMemberChanged(name, now);
+        if (_table.HasQueues || _attempts.Consumers.Count > 0)
+        {
+            OnWorkersChanged(null, now);
+            _requester.OnMembersChanged(isGone, now);
+        }
+    }
+
+    /// <summary>The node has accepted an event. Handlers have not received it yet.</summary>
+    public void Accept(UserEvent userEvent, Instant now)
+    {
+        if (Node.Options.Release.SharesWork)
+        {
+            _classifier.Accept(userEvent, now);
+            _scanner?.RecordLive(userEvent.Position);
+        }
+    }
+
+    /// <inheritdoc cref="JobClassifier.RejectionOf"/>
+    public EventRejection? RejectionOf(ReadOnlySpan<byte> wireName) => _classifier.RejectionOf(wireName);
+
+    /// <summary>Other nodes receive an early event of this node under another Lamport time.</summary>
+    public void Retime(EventId stored, EventId sent, Instant now)
+    {
+        JobCompletion? completion = _table.Completions.Find(stored);
+        _updater.WriteNote(new JobCompletion(stored, JobOutcome.Retimed, 0, (long)sent.Time), isAgain: false);
+        _scanner?.RecordRetimed(stored, sent.Time);
+        _table.Retime(stored, sent.Time);
+        if (completion is { Node: not 0 } known)
+        {
+            _updater.Publish(known with { Id = sent }, now);
+        }
+    }
+
+    public void Want(IJobHandler handler, List<ByteString> names, int count, Instant now)
+    {
+        JobConsumer consumer = _attempts.ConsumerOf(handler);
+        consumer.Names.RemoveAll(name => !names.Contains(name));
+        consumer.Names.AddRange(names.FindAll(name => !consumer.Names.Contains(name)));
+        consumer.WantedCount = Math.Min(count, Limits.JobsPerMessageMax);
+        _requester.Wake(now);
+    }
+
+    public void Finish(JobLease lease, RunOutcome outcome, bool isOver, Instant now)
+    {
+        _attempts.Finish(lease.Job, outcome, isOver, now);
+        _requester.Wake(now);
+    }
+
+    public void Release(JobLease lease, Instant now)
+    {
+        _attempts.Release(lease.Job, now);
+        _requester.Wake(now);
+    }
+
+    public void Remove(IJobHandler handler, Instant now)
+    {
+        _requester.Abandon(_attempts.ConsumerOf(handler), now);
+        _attempts.Consumers.Remove(_attempts.ConsumerOf(handler));
+    }
+
+    public void Inherit(List<ByteString> names, ulong first, Predicate<ulong> isOpen, Instant now)
+    {
+        if (first < _table.Journal?.Progress.InheritedEnd)
+        {
+            _scanner!.Inherit(names, first, isOpen);
+        }
+    }
+
+    public void OnHandlerResumed(List<EventFilter> filters, ulong first, Instant now) =>
+        _classifier.OnHandlerResumed(filters, first, now);
+
+    /// <summary>The event is a job that has neither ended nor failed.</summary>
+    public bool IsOpen(EventId id) =>
+        _table.Find(id) is { Queue.IsDeclared: true, State.Phase: not JobPhase.Failed };
+
+    /// <summary>
+    /// A member has reported its runs. A release before 1.14 sends no mark when a requested retry succeeds.
+    /// </summary>
+    public void RecordReport(EventId id, ClusterMember member, EventReport report, Instant now)
+    {
+        if (report.IsSuccess && member.Queue is { ReplicatesJobs: false } peer
+            && _table.Find(id)?.State.FailedOn is [uint last, ..] && last == peer.Hash)
+        {
+            _updater.Publish(new JobCompletion(id, JobOutcome.Ok, last, Node.WallTime), now);
+        }
+    }
+
+    /// <inheritdoc cref="SerfNode.FinishJobs"/>
+    public void BeginEnd(TimeSpan limit, Action<Instant> onCompleted, Instant now)
+    {
+        _requester.Close(now);
+        _shutdown.Begin(limit, onCompleted, now);
+    }
+
+    /// <summary>The node has shut down.</summary>
+    public void Close() => _table.Journal?.Sync();
+
+    /// <returns>False if the message cannot be decoded.</returns>
+    public bool HandleMessage(SerfMessageType type, ReadOnlySpan<byte> body, Instant now)
+    {
+        JobMessage? message = JobMessage.Read(type, body, out ReadOnlySpan<byte> name);
+        if (message is not null && !Node.Name.Equals(name) && _peers.FindUnfailed(name) is { } from)
+        {
+            OnStoreSeen(now);
+            Dispatch(message, from, now);
+        }
+
+        return message is not null;
+    }
+
+    public override void Advance(Instant now)
+    {
+        foreach (NodePart part in _parts)
+        {
+            if (part.Deadline <= now)
+            {
+                part.Advance(now);
+            }
+        }
+
+        if (DueAt <= now)
+        {
+            bool hasSource = _peers.Others.Exists(static peer => peer.ReplicatesJobs);
+            DueAt = now + _informInterval;
+            if (!_guard.AwaitsCluster(now) && (!hasSource || _peers.MetAt + _informTimeout <= now))
+            {
+                Inform(now);
+            }
+        }
+    }
+
+    private void Inform(Instant now)
+    {
+        if (!_classifier.IsInformed && HasHandlers
+            && _peers.Others.Find(static one => !one.ReplicatesJobs)?.Member is { } earlier)
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: Work queue: {earlier.Name} runs release {earlier.Release}, which does not hand over "
+                + "its waiting jobs. Upgrade it in place, or let them finish, before you remove it");
+        }
+
+        DueAt = Instant.Never;
+        _classifier.Inform(now);
+    }
+
+    private void Dispatch(JobMessage message, QueuePeer from, Instant now)
+    {
+        switch (message)
+        {
+            case StreamedMessage streamed:
+                from.RecordStreamed(now);
+                Dispatch(streamed.Inner, from, now);
+                break;
+            // A node that is not asked in claims must not take a job.
+            case LeaseRequest leaseRequest when from.IsAlive:
+                from.StoppedAt = Instant.Never;
+                _responses.HandleRequest(leaseRequest, from, now);
+                break;
+            case LeaseResponse response:
+                from.RecordResponse(response.Token, now);
+                HandleLeaseResponse(response, from, now);
+                break;
+            case JobNotification call:
+                _requester.HandleNotification(call, from, now);
+                break;
+            case JobCompletions done:
+                _scanner?.RecordEarlierCompletions(from.ReplicatesJobs ? [] : done.Completions);
+                done.Completions.ForEach(completion => _updater.Apply(completion, now));
+                _peers.Send(from, new UpdateAck(done.Token), now);
+                break;
+            case JobUpdates updates:
+                updates.Updates.ForEach(update => _updater.Apply(update, now));
+                if (updates.Token != 0)
+                {
+                    _peers.Send(from, new UpdateAck(updates.Token), now);
+                }
+
+                break;
+            case UpdateAck receipt:
+                _replicator.HandleAck(receipt, from, now);
+                break;
+            case JobHello hello when from.ReplicatesJobs:
+                HandleHello(hello, from, now);
+                break;
+            case JobTableRequest request when from.ReplicatesJobs:
+                _antiEntropy.HandleRequest(request, from, now);
+                break;
+            case JobTableResponse piece:
+                _antiEntropy.HandleResponse(piece, from, now);
+                break;
+        }
+    }
+
+    private void HandleHello(JobHello hello, QueuePeer from, Instant now)
+    {
+        JobHello? last = from.Hello;
+        hello.Queues.ForEach(worker => _classifier.Merge(worker.Queue, now));
+        hello.Changed.ForEach(queue => _classifier.Merge(queue, now));
+        if (!_registry.HandleHello(hello, from, now))
+        {
+            return;
+        }
+
+        if (last?.Stamp != hello.Stamp)
+        {
+            _classifier.RecordHandlers(hello, last is null ? from.MetAt : now);
+            OnWorkersChanged(hello, now);
+            _requester.OnHello(from, now);
+            _classifier.DeleteConverted(now);
+        }
+
+        _antiEntropy.HandleHello(hello, from, now);
+    }
+
+    private void HandleLeaseResponse(LeaseResponse response, QueuePeer from, Instant now)
+    {
+        if (_requester.RoundOf(response, from, now) is not { Request.Ids: { } ids } round)
+        {
+            return;
+        }
+
+        response.States.ForEach(one => _updater.Merge(round.Jobs[one.Index], one.State, now));
+        for (int index = 0; index < ids.Count; index++)
+        {
+            if (response.Jobs[index] is not (LeaseStatus.Done, JobCompletion completion))
+            {
+                continue;
+            }
+
+            _updater.Apply(completion with { Id = ids[index] }, now);
+
+            // An earlier release does not know that a failed job has been retried.
+            if (!completion.IsFinal)
+            {
+                response.Jobs[index] = (LeaseStatus.Free, default);
+            }
+        }
+
+        _requester.HandleResponse(response, from, now);
+    }
+
+    private void OnWorkersChanged(JobHello? hello, Instant now)
+    {
+        _guard.OnChanged(hello, now);
+        if (_guard.HasAllWorkers && (_hadQueues || _classifier.HasFounded || _guard.HasCurrentPeer)
+            && (_registry.Traits & HelloTraits.Current) == 0)
+        {
+            _registry.Traits |= HelloTraits.Current;
+            _registry.OnChanged(now);
+        }
+    }
+
+    private void OnEpochChanged(JobQueue queue, Instant now)
+    {
+        _scanner?.Adopt(queue);
+        OnWorkersChanged(null, now);
+        _registry.OnChanged(now);
+        _requester.Wake(now);
+    }
+
+    private void OnJobState(Job job, Instant now)
+    {
+        if (job is { Holder: null, State.Phase: JobPhase.Running } && job.State.Node == _peers.Self.Hash)
+        {
+            _attempts.RecordCrash(job, now);
+        }
+        else if (job.Holder is null)
+        {
+            _requester.OnJobState(job, now);
+        }
+    }
+
+    private static void OnEnded(Job job, Instant now)
+    {
+        job.Round = null;
+        job.Holder?.Handler.Recall();
+    }
+}

@@ -1,0 +1,252 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Cluster.WorkQueue;
+
+/// <summary>
+/// Knows the handlers of all members, and tells them this node's (<c>docs/protocol/queue.md#hello</c>). A
+/// cluster without any event store has no queues, and sends none of these messages.
+/// </summary>
+internal sealed class WorkerRegistry(NodeContext node, IMemberView members, QueuePeers peers, JobTable table)
+    : NodePart(node)
+{
+    // A large cluster is told in groups, so that the answers do not arrive all at once.
+    private const int BurstCount = 64;
+    private static readonly TimeSpan _burstDelay = TimeSpan.FromMilliseconds(20);
+
+    // How often one random member is asked to compare its table, while there are queues.
+    private static readonly TimeSpan _comparisonInterval = TimeSpan.FromSeconds(5);
+
+    // Earlier changes of queues spread only when nodes compare their tables.
+    private const int ChangedCountMax = 8;
+
+    private readonly List<JobQueue> _changed = [];
+    private List<uint> _handled = [];
+    private List<uint> _named = [];
+    private ulong _session;
+    private ulong _version;
+    private string _told = "";
+    private Instant _compareAt = Instant.Never;
+
+    // The names that any member handles; null after a change.
+    private (HashSet<uint> Names, bool IsAll)? _coverage;
+    private long? _storeRoom;
+
+    /// <summary>The traits of this node. Call <see cref="OnChanged"/> after setting them.</summary>
+    public HelloTraits Traits { get; set; }
+
+    /// <summary>The cluster has an event store, so members need to know each other's handlers.</summary>
+    public bool IsActive { get; private set; }
+
+    /// <summary>
+    /// The room for the jobs that this node sends: its own, or without a store that of the largest store.
+    /// </summary>
+    public long SendingRoom =>
+        table.Journal is null && HasLiveStore ? Math.Min(_storeRoom!.Value, table.Room) : table.Room;
+
+    /// <summary>Another live member has an event store.</summary>
+    public bool HasLiveStore => (_storeRoom ??= FindStoreRoom()) > 0;
+
+    public override Instant Deadline => Instant.Min(DueAt, _compareAt);
+
+    public void Activate(Instant now)
+    {
+        if (!IsActive && Node.Options.Release.ReplicatesJobs)
+        {
+            (IsActive, _session) = (true, (Node.Random.NextUInt64() >> 16) + 1);
+            OnChanged(now);
+        }
+    }
+
+    /// <param name="filters">Those of all handlers of this node.</param>
+    public void Configure(List<EventFilter> filters, Instant now)
+    {
+        filters = filters.FindAll(static filter => filter.Type is "user" or "*");
+        _named =
+            [.. new SortedSet<uint>(filters.ConvertAll(static one => EventOrigin.HashOf(one.Name.Span)))];
+        bool isAll =
+            filters.Exists(static one => one.Name.IsEmpty) || _named.Count > Limits.JobNameCountMax;
+        _handled = isAll ? [] : _named;
+        Traits = (Traits & ~HelloTraits.HandlesAll) | (isAll ? HelloTraits.HandlesAll : HelloTraits.None);
+        _coverage = null;
+        OnChanged(now);
+    }
+
+    /// <summary>Tells all members if this node's traits or queues differ from what they know.</summary>
+    /// <param name="isForced">Tells them in any case, so that they compare their tables.</param>
+    public void OnChanged(Instant now, bool isForced = false)
+    {
+        if (!IsActive)
+        {
+            return;
+        }
+
+        string facts = $"{(int)Traits} {string.Join(',', _handled)} " + string.Join(
+            ',', OwnQueues(now).ConvertAll(
+                static one => $"{one.Queue.Name} {one.Queue.Epoch} {one.IsBackingOff}"));
+        if (facts != _told || isForced)
+        {
+            (_told, _version, DueAt) = (facts, _version + 1, Instant.Min(DueAt, now));
+            peers.Alive.ForEach(static peer => peer.Greeting = default);
+        }
+
+        if (_compareAt == Instant.Never && table.HasQueues)
+        {
+            _compareAt = now + _comparisonInterval;
+        }
+    }
+
+    /// <summary>Tells all members a change of a name that they cannot derive from the events.</summary>
+    public void Announce(JobQueue queue, Instant now)
+    {
+        _changed.Remove(queue);
+        _changed.Add(queue);
+        _changed.RemoveRange(0, Math.Max(_changed.Count - ChangedCountMax, 0));
+        OnChanged(now, isForced: true);
+    }
+
+    /// <summary>The live members that have not confirmed this node's latest hello.</summary>
+    public List<QueuePeer> Uninformed() =>
+        peers.Others.FindAll(peer => IsActive && peer.ReplicatesJobs && !peer.Greeting.IsConfirmed);
+
+    /// <summary>A member has come, gone or changed.</summary>
+    public void OnMemberChanged(ByteString name, Instant now)
+    {
+        (_coverage, _storeRoom) = (null, null);
+        if (IsActive)
+        {
+            // After a rollback, the member's last hello is no longer true.
+            QueuePeer? peer = members.Find(name.Span)?.Queue;
+            peer?.Hello = peer.ReplicatesJobs ? peer.Hello : null;
+            peer?.Greeting = default;
+            DueAt = Instant.Min(DueAt, now);
+        }
+    }
+
+    /// <summary>
+    /// Whether a handler other than <c>one:</c> receives events of a name, here or on another member. A
+    /// member that cannot tell its handlers is assumed to have one.
+    /// </summary>
+    public bool IsHandled(ByteString name, JobQueue? queue)
+    {
+        (HashSet<uint> names, bool isAll) = _coverage ??= FindCoverage();
+        return isAll || (names.Count > 0 && names.Contains(queue?.Hash ?? EventOrigin.HashOf(name.Span)));
+    }
+
+    /// <summary>Whether this node has a <c>user:NAME</c> handler for exactly this name.</summary>
+    public bool HandlesByName(JobQueue queue) => _named.Contains(queue.Hash);
+
+    /// <summary>Whether another member that has not left has a <c>one:</c> handler, or may have.</summary>
+    public bool MayHaveWorker(ByteString name) => peers.All.Exists(peer =>
+        peer != peers.Self && peer.Member is { Status: not MemberStatus.Left, Release.SharesWork: true }
+        && (peer.Hello is not { } hello || hello.Find(name) is not null));
+
+    /// <returns>The other live members that have a <c>one:</c> handler for a name.</returns>
+    public List<QueuePeer> WorkersOf(ByteString name) =>
+        peers.Alive.FindAll(peer => peer.Hello?.Find(name) is not null);
+
+    /// <returns>False if the hello is older than one that came before.</returns>
+    public bool HandleHello(JobHello hello, QueuePeer peer, Instant now)
+    {
+        Activate(now);
+        JobHello? last = peer.Hello;
+        if (hello.Session == peer.EndedSession
+            || (last?.Session == hello.Session && last.Version > hello.Version))
+        {
+            return false;
+        }
+
+        if (last is not null && last.Session != hello.Session && last.Has(HelloTraits.Stopping))
+        {
+            peer.EndedSession = last.Session;
+        }
+
+        (_coverage, _storeRoom) = peer.Hello?.Stamp == hello.Stamp ? (_coverage, _storeRoom) : (null, null);
+        peer.StoppedAt = hello.Has(HelloTraits.Stopped) ? Instant.Min(peer.StoppedAt, now) : Instant.Never;
+        peer.Hello = hello;
+        peer.Greeting = peer.Greeting with { IsConfirmed = hello.Seen == _session + _version };
+        if (!hello.Has(HelloTraits.Reply))
+        {
+            Send(peer, HelloTraits.Reply, now);
+        }
+
+        // The member's next hello may confirm the reply.
+        DueAt = peer.Greeting.IsConfirmed ? DueAt : Instant.Min(DueAt, now + _burstDelay);
+        return true;
+    }
+
+    public void Send(QueuePeer peer, HelloTraits further, Instant now, int attempt = 0) =>
+        peers.Send(peer, HelloFor(peer, further, now), now, attempt);
+
+    public JobHello HelloFor(QueuePeer peer, HelloTraits further, Instant now) => new(
+        _session, _version, peer.Hello?.Stamp ?? 0, Traits | further, table.Sum, table.UnhandledSums.Total,
+        _handled, OwnQueues(now))
+    {
+        Room = table.Room,
+        Changed = _changed.ConvertAll(static queue => queue.Entry),
+    };
+
+    public override void Advance(Instant now)
+    {
+        List<QueuePeer> others = peers.Others.FindAll(static peer => peer.ReplicatesJobs);
+        if (_compareAt <= now)
+        {
+            _compareAt = now + (_comparisonInterval / 2) + Node.Random.NextDelay(_comparisonInterval);
+            OnChanged(now);
+            if (others.Count > 0)
+            {
+                others[Node.Random.Next(others.Count)].Greeting = default;
+            }
+        }
+
+        DueAt = Instant.Never;
+        int sentCount = 0;
+        foreach (QueuePeer peer in others.FindAll(static peer => !peer.Greeting.IsConfirmed))
+        {
+            int attempt = peer.Greeting.SendCount;
+            if ((attempt == 0 || peer.Greeting.RepeatAt <= now) && sentCount++ < BurstCount)
+            {
+                peer.Greeting = new HelloState(false, attempt + 1, now + QueuePeers.TimeoutOf(attempt));
+                Send(peer, HelloTraits.None, now, attempt);
+            }
+
+            DueAt = Instant.Min(DueAt, Instant.Max(peer.Greeting.RepeatAt, now + _burstDelay));
+        }
+    }
+
+    private List<WorkerEntry> OwnQueues(Instant now) => table.Queues
+        .FindAll(static queue => queue.HasOwnHandler)
+        .ConvertAll(queue => new WorkerEntry(queue.Entry, queue.Backoff.IsActive(now)));
+
+    private long FindStoreRoom()
+    {
+        long room = 0;
+        peers.Others.ForEach(peer =>
+            room = peer.Hello?.Has(HelloTraits.HasStore) == true ? Math.Max(room, peer.Hello.Room) : room);
+        return room;
+    }
+
+    // A failed member may come back and fetch the event.
+    private (HashSet<uint>, bool) FindCoverage()
+    {
+        HashSet<uint> names = [.. _handled];
+        bool isAll = (Traits & HelloTraits.HandlesAll) != 0;
+        foreach (ClusterMember member in IsActive ? members.All : [])
+        {
+            if (member.Status != MemberStatus.Left && member.Name != Node.Name)
+            {
+                isAll |= !member.Release.ReplicatesJobs
+                    || member.Queue?.Hello?.Has(HelloTraits.HandlesAll) == true;
+                names.UnionWith(member.Queue?.Hello?.Handled ?? []);
+            }
+        }
+
+        return (names, isAll);
+    }
+}
+
+/// <summary>Whether a member has this node's latest <see cref="JobHello"/>.</summary>
+internal readonly record struct HelloState(bool IsConfirmed, int SendCount, Instant RepeatAt);

@@ -1,0 +1,26 @@
+namespace Serf.Primitives.Diagnostics;
+
+/// <summary>
+/// Receives log lines. The text begins with the subsystem, as in <c>serf: EventMemberJoin: n1 127.0.0.1</c>.
+/// It does not contain the level. Called on the node thread only.
+/// </summary>
+public interface ILog
+{
+    void Write(LogLevel level, string text);
+
+    /// <summary>
+    /// Writes a multi-line message, such as a list of errors. <see cref="Write"/> would join it into one
+    /// line.
+    /// </summary>
+    void WriteLines(LogLevel level, string text) => Write(level, text);
+}
+
+/// <summary>Levels of a log line, lowest first.</summary>
+public enum LogLevel : byte
+{
+    Trace,
+    Debug,
+    Info,
+    Warn,
+    Err,
+}

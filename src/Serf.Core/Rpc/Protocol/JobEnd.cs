@@ -1,0 +1,37 @@
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.WorkQueue;
+
+namespace Serf.Rpc.Protocol;
+
+/// <summary>A job that has ended, as clients see it.</summary>
+/// <param name="State">
+/// <c>succeeded</c>, <c>cancelled</c> or <c>expired</c>; <c>ended</c> if the outcome is no longer known.
+/// </param>
+/// <param name="Node">The node that has ended it; empty if unknown. A hash for a former member.</param>
+/// <param name="At">Milliseconds since 1970; 0 if unknown.</param>
+public sealed record JobEnd(EventId Id, string State, string Node, long At)
+{
+    public static JobEnd Of(JobCompletion mark, IReadOnlyList<MemberInfo> members)
+    {
+        if (mark.Node == 0)
+        {
+            return new JobEnd(mark.Id, "ended", "", 0);
+        }
+
+        string node = $"{mark.Node:x8}";
+        foreach (MemberInfo member in members)
+        {
+            node = EventOrigin.HashOf(member.Name.Span) == mark.Node ? member.Name.ToString() : node;
+        }
+
+        string state = mark.Outcome switch
+        {
+            JobOutcome.Ok => "succeeded",
+            JobOutcome.Skipped => "cancelled",
+            _ => mark.OutcomeText,
+        };
+        return new JobEnd(mark.Id, state, node, mark.At);
+    }
+}

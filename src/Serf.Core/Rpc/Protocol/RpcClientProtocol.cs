@@ -1,0 +1,144 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Wire.Codec;
+
+namespace Serf.Rpc.Protocol;
+
+/// <summary>One reply or stream record.</summary>
+/// <param name="Sequence">The number of the command that it belongs to.</param>
+/// <param name="Error">The server's error message; empty on success.</param>
+/// <param name="IsRecord">Whether it is a stream record and not the reply.</param>
+/// <param name="Body">The value after the header; empty if there is none.</param>
+public sealed record RpcResponse(ulong Sequence, string Error, bool IsRecord, byte[] Body);
+
+/// <summary>
+/// The client's side of one connection. It numbers requests from 1, writes them, and matches each answer to
+/// its request (<c>docs/rpc.md#common-mistakes</c>). The caller sends and receives the bytes.
+/// </summary>
+public sealed class RpcClientProtocol : IDisposable
+{
+    private readonly Dictionary<ulong, RpcResponseForm> _open = [];
+    private readonly RpcInput _input = new();
+    private readonly ByteBuffer _output = new();
+    private ResponseHeader? _header;
+    private ulong _sequenceLast;
+
+    /// <summary>Why the server can no longer be understood; null while all is well.</summary>
+    public string? Error { get; private set; }
+
+    /// <summary>Requests written and not yet sent.</summary>
+    public ReadOnlySpan<byte> Outgoing => _output.Written;
+
+    /// <summary><see cref="Outgoing"/> has been sent.</summary>
+    public void Sent() => _output.Clear();
+
+    public void Dispose()
+    {
+        _input.Dispose();
+        _output.Dispose();
+    }
+
+    /// <param name="command">Has no body.</param>
+    /// <returns>The number of the request.</returns>
+    public ulong Send(RpcCommand command)
+    {
+        Invariant.Holds(!command.HasBody);
+        return Begin(command);
+    }
+
+    /// <inheritdoc cref="Send"/>
+    public ulong Send<TRequest>(RpcCommand<TRequest> command, in TRequest request)
+        where TRequest : struct, IRecord
+    {
+        ulong sequence = Begin(command);
+        RpcCodec.Write(_output, request);
+        return sequence;
+    }
+
+    public void Receive(ReadOnlySpan<byte> bytes) => _input.Add(bytes);
+
+    /// <summary>
+    /// Takes the next complete answer, if there is one. After a <see cref="Error"/>, no more answers are
+    /// returned.
+    /// </summary>
+    public bool TryTake(out RpcResponse? response)
+    {
+        response = null;
+        while (Error is null && response is null && TryTakeObject(out ReadOnlySpan<byte> value))
+        {
+            if (_header is { } header)
+            {
+                _header = null;
+                bool isRecord = _open[header.Sequence] == RpcResponseForm.Record;
+                if (!isRecord)
+                {
+                    _open.Remove(header.Sequence);
+                }
+
+                response = new(header.Sequence, header.Error, isRecord, value.ToArray());
+            }
+            else
+            {
+                response = TakeHeader(value);
+            }
+        }
+
+        if (response is null)
+        {
+            _input.Forget();
+        }
+
+        return response is not null;
+    }
+
+    private RpcResponse? TakeHeader(ReadOnlySpan<byte> value)
+    {
+        if (WireCodec.Read(value, out ResponseHeader header) != ReadStatus.Ok)
+        {
+            Error = "invalid response header";
+            return null;
+        }
+
+        if (!_open.TryGetValue(header.Sequence, out RpcResponseForm expected))
+        {
+            Error = "response to no request";
+            return null;
+        }
+
+        bool hasBody = expected is RpcResponseForm.Body or RpcResponseForm.Record
+            && !RpcNames.IsHeaderOnly(header.Error);
+        if (hasBody)
+        {
+            _header = header;
+            return null;
+        }
+
+        // A stopped stream stays in the table, because some of its records may still be in flight.
+        if (expected == RpcResponseForm.Opening && header.Error.Length == 0)
+        {
+            _open[header.Sequence] = RpcResponseForm.Record;
+        }
+        else
+        {
+            _open.Remove(header.Sequence);
+        }
+
+        return new(header.Sequence, header.Error, false, []);
+    }
+
+    private bool TryTakeObject(out ReadOnlySpan<byte> value)
+    {
+        ReadStatus status = _input.Take(Limits.RpcResponseSizeMax, out value);
+        Error = status is ReadStatus.Ok or ReadStatus.NeedMore ? null : "invalid response";
+        return status == ReadStatus.Ok;
+    }
+
+    private ulong Begin(RpcCommand command)
+    {
+        _sequenceLast++;
+        _open.Add(_sequenceLast, command.Response);
+        RpcCodec.Write(_output, new RequestHeader(command.Name, _sequenceLast));
+        return _sequenceLast;
+    }
+}

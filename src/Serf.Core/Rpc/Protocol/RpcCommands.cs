@@ -1,0 +1,97 @@
+using Serf.Primitives;
+using Serf.Wire.Codec;
+
+namespace Serf.Rpc.Protocol;
+
+/// <summary>The next thing that a client gets for a command.</summary>
+public enum RpcResponseForm : byte
+{
+    /// <summary>A reply without a body.</summary>
+    Plain,
+
+    /// <summary>A reply with a body.</summary>
+    Body,
+
+    /// <summary>A reply without a body, and then records.</summary>
+    Opening,
+
+    /// <summary>A record.</summary>
+    Record,
+}
+
+/// <summary>A command of the protocol, for the client and for the agent.</summary>
+/// <param name="hasBody">Whether the request has a body.</param>
+public class RpcCommand(string name, RpcResponseForm response = RpcResponseForm.Plain, bool hasBody = false)
+{
+    public ByteString Name { get; } = ByteString.FromText(name);
+
+    public RpcResponseForm Response => response;
+
+    public bool HasBody => hasBody;
+
+    /// <summary>The read-only token permits it: it sends nothing, changes nothing and shows no key.</summary>
+    public bool IsReadOnly { get; init; }
+}
+
+/// <summary>A command whose request has the body <typeparamref name="TRequest"/>.</summary>
+public sealed class RpcCommand<TRequest>(string name, RpcResponseForm response = RpcResponseForm.Plain)
+    : RpcCommand(name, response, hasBody: true)
+    where TRequest : struct, IRecord;
+
+/// <summary>All commands (<c>docs/protocol/rpc.md#commands</c>).</summary>
+public static class RpcCommands
+{
+    public static readonly RpcCommand<HandshakeRequest> Handshake = new("handshake") { IsReadOnly = true };
+    public static readonly RpcCommand<AuthRequest> Auth = new("auth") { IsReadOnly = true };
+    public static readonly RpcCommand<EventRequest> Event = new("event");
+    public static readonly RpcCommand<ForceLeaveRequest> ForceLeave = new("force-leave");
+    public static readonly RpcCommand<JoinRequest> Join = new("join", RpcResponseForm.Body);
+    public static readonly RpcCommand Members = new("members", RpcResponseForm.Body) { IsReadOnly = true };
+    public static readonly RpcCommand<MembersFilteredRequest> MembersFiltered =
+        new("members-filtered", RpcResponseForm.Body) { IsReadOnly = true };
+    public static readonly RpcCommand<TagsRequest> Tags = new("tags");
+    public static readonly RpcCommand<StreamRequest> Stream =
+        new("stream", RpcResponseForm.Opening) { IsReadOnly = true };
+
+    /// <summary>Not read-only, because the log quotes configuration files and the input of clients.</summary>
+    public static readonly RpcCommand<MonitorRequest> Monitor = new("monitor", RpcResponseForm.Opening);
+    public static readonly RpcCommand<StopRequest> Stop = new("stop") { IsReadOnly = true };
+    public static readonly RpcCommand Leave = new("leave");
+    public static readonly RpcCommand Reload = new("reload", RpcResponseForm.Body);
+
+    /// <summary>Fails, with the reason, unless the node has joined. Needs no token.</summary>
+    public static readonly RpcCommand Ready = new("ready") { IsReadOnly = true };
+    public static readonly RpcCommand<RespondRequest> Respond = new("respond");
+    public static readonly RpcCommand Stats = new("stats", RpcResponseForm.Body) { IsReadOnly = true };
+    public static readonly RpcCommand<QueryRequest> Query = new("query", RpcResponseForm.Opening);
+    public static readonly RpcCommand<ChangeKeysRequest> InstallKey = new("install-key", RpcResponseForm.Body);
+    public static readonly RpcCommand<ChangeKeysRequest> UseKey = new("use-key", RpcResponseForm.Body);
+    public static readonly RpcCommand<ChangeKeysRequest> RemoveKey = new("remove-key", RpcResponseForm.Body);
+    public static readonly RpcCommand ListKeys = new("list-keys", RpcResponseForm.Body);
+    public static readonly RpcCommand<CoordinateRequest> GetCoordinate =
+        new("get-coordinate", RpcResponseForm.Body) { IsReadOnly = true };
+    public static readonly RpcCommand Handlers = new("handlers", RpcResponseForm.Body) { IsReadOnly = true };
+    public static readonly RpcCommand<SkipHandlerRequest> SkipHandler =
+        new("skip-handler", RpcResponseForm.Body);
+
+    /// <summary>Sends an event. The answer has its ID.</summary>
+    public static readonly RpcCommand<EventRequest> Publish = new("publish", RpcResponseForm.Body);
+    public static readonly RpcCommand<PublishToRequest> PublishTo = new("publish-to", RpcResponseForm.Body);
+    public static readonly RpcCommand<FollowRunsRequest> Runs =
+        new("runs", RpcResponseForm.Opening) { IsReadOnly = true };
+    public static readonly RpcCommand<HistoryRequest> History =
+        new("history", RpcResponseForm.Opening) { IsReadOnly = true };
+    public static readonly RpcCommand<RotateKeysRequest> RotateKeys = new("rotate-keys", RpcResponseForm.Body);
+    public static readonly RpcCommand<OnceRequest> Once = new("once", RpcResponseForm.Body);
+    public static readonly RpcCommand<OnceRunRequest> OnceRun = new("once-run");
+    public static readonly RpcCommand ResetVoters = new("reset-voters", RpcResponseForm.Body);
+    public static readonly RpcCommand Queues = new("queues", RpcResponseForm.Body) { IsReadOnly = true };
+    public static readonly RpcCommand<JobsRequest> Jobs =
+        new("jobs", RpcResponseForm.Body) { IsReadOnly = true };
+    public static readonly RpcCommand<RetryJobsRequest> RetryJobs = new("retry-jobs", RpcResponseForm.Body);
+    public static readonly RpcCommand<NamedJob> CancelJob = new("cancel-job", RpcResponseForm.Body);
+    public static readonly RpcCommand<QueueRequest> CreateQueue = new("create-queue", RpcResponseForm.Body);
+    public static readonly RpcCommand<QueueRequest> DeleteQueue = new("delete-queue", RpcResponseForm.Body);
+    public static readonly RpcCommand Drain = new("drain", RpcResponseForm.Body);
+    public static readonly RpcCommand Resume = new("resume", RpcResponseForm.Body);
+}

@@ -1,0 +1,186 @@
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Wire.Codec;
+
+namespace Serf.Rpc.Protocol;
+
+// The requests and replies of the commands for work queues: docs/protocol/rpc.md#queues.
+
+/// <summary>Body of <c>jobs</c>.</summary>
+/// <param name="Name">Empty for all queues.</param>
+/// <param name="State">Empty for all states.</param>
+/// <param name="Limit">0 for the most that a reply can have.</param>
+/// <param name="Id">If not empty, only this job, which may have ended.</param>
+/// <param name="IsBrief">The payloads are left out.</param>
+public record struct JobsRequest(ByteString Name, string State, int Limit, string Id, bool IsBrief) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        IsBrief = fields.Flag(4, "Brief"u8, IsBrief);
+        Id = fields.Text(3, "ID"u8, Id);
+        Limit = fields.Number(2, "Limit"u8, Limit);
+        Name = fields.Text(0, "Name"u8, Name);
+        State = fields.Text(1, "State"u8, State);
+    }
+}
+
+/// <summary>Body of <c>cancel-job</c>, and an entry of <see cref="RetryJobsRequest"/>.</summary>
+/// <param name="Signature">Of a retry; null for none.</param>
+public record struct NamedJob(string Id, byte[]? Signature = null) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Id = fields.Text(0, "ID"u8, Id);
+        Signature = fields.Includes(Signature is not null) ? fields.Bytes(1, "Signature"u8, Signature) : null;
+    }
+}
+
+/// <summary>Body of <c>retry-jobs</c>.</summary>
+public record struct RetryJobsRequest(IReadOnlyList<NamedJob> Jobs) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Jobs = fields.Records(0, "Jobs"u8, Jobs);
+}
+
+/// <summary>Body of <c>create-queue</c> and <c>delete-queue</c>.</summary>
+public record struct QueueRequest(ByteString Name) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Name = fields.Text(0, "Name"u8, Name);
+}
+
+/// <summary>Reply to the commands that change queues or jobs.</summary>
+/// <param name="Count">The jobs that were retried or cancelled.</param>
+/// <param name="Running">The nodes on which cancelled jobs are still running, separated by commas.</param>
+/// <param name="Unconfirmed">Why the change may be missing on a disk or on a member; or empty.</param>
+public record struct QueueChange(int Count, string Running = "", string Unconfirmed = "") : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Count = fields.Number(0, "Count"u8, Count);
+        Running = fields.Text(1, "Running"u8, Running);
+        Unconfirmed = fields.Text(2, "Unconfirmed"u8, Unconfirmed);
+    }
+}
+
+/// <summary>Reply to <c>queues</c>. The fields are those of <see cref="IJobQueues"/>.</summary>
+/// <param name="NotReadyReason">Why the node has not joined its cluster; or empty.</param>
+public record struct QueueList(
+    IReadOnlyList<RpcQueue> Queues, bool IsDraining, int HeldCount, string Pause, string NotReadyReason) : IRecord
+{
+    public readonly List<QueueSummary> Summaries =>
+        new List<RpcQueue>(Queues ?? []).ConvertAll(static queue => queue.Summary);
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        IsDraining = fields.Flag(1, "Draining"u8, IsDraining);
+        HeldCount = fields.Number(2, "Held"u8, HeldCount);
+        NotReadyReason = fields.Text(4, "Obstacle"u8, NotReadyReason);
+        Pause = fields.Text(3, "Pause"u8, Pause);
+        Queues = fields.Records(0, "Queues"u8, Queues);
+    }
+}
+
+/// <summary>One queue of a <see cref="QueueList"/>.</summary>
+public record struct RpcQueue(QueueSummary Summary) : IRecord
+{
+    private static readonly QueueSummary _empty = new(default, false, 0, 0, 0, 0, 0, 0, []);
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        QueueSummary queue = Summary ?? _empty;
+        List<RpcWorker> workers = queue.Workers.ConvertAll(static worker => new RpcWorker(worker));
+        Summary = queue with
+        {
+            FailedCount = fields.Number(4, "Failed"u8, queue.FailedCount),
+            IsQueue = fields.Flag(1, "IsQueue"u8, queue.IsQueue),
+            SucceededInLastMinute = fields.Number(7, "LastMinute"u8, queue.SucceededInLastMinute),
+            Name = fields.Text(0, "Name"u8, queue.Name),
+            OldestAt = fields.Number(5, "OldestAt"u8, queue.OldestAt),
+            RunningCount = fields.Number(3, "Running"u8, queue.RunningCount),
+            SucceededCount = fields.Number(6, "Succeeded"u8, queue.SucceededCount),
+            WaitingCount = fields.Number(2, "Waiting"u8, queue.WaitingCount),
+            Workers = new List<RpcWorker>(fields.Records(8, "Workers"u8, workers))
+                .ConvertAll(static worker => worker.Summary),
+        };
+    }
+}
+
+/// <summary>One worker of an <see cref="RpcQueue"/>.</summary>
+public record struct RpcWorker(WorkerSummary Summary) : IRecord
+{
+    private static readonly WorkerSummary _empty = new(default, 0, false, false);
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        WorkerSummary worker = Summary ?? _empty;
+        Summary = worker with
+        {
+            IsBackingOff = fields.Flag(3, "BackingOff"u8, worker.IsBackingOff),
+            IsDraining = fields.Flag(2, "Draining"u8, worker.IsDraining),
+            Node = fields.Text(0, "Node"u8, worker.Node),
+            RunningCount = fields.Number(1, "Running"u8, worker.RunningCount),
+        };
+    }
+}
+
+/// <summary>Reply to <c>jobs</c>.</summary>
+/// <param name="HasMore">Further jobs match the request.</param>
+/// <param name="NotReadyReason">Why the node has not joined its cluster; or empty.</param>
+public record struct JobList(IReadOnlyList<RpcJob> Jobs, bool HasMore, string NotReadyReason) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Jobs = fields.Records(0, "Jobs"u8, Jobs);
+        HasMore = fields.Flag(1, "More"u8, HasMore);
+        NotReadyReason = fields.Text(2, "Obstacle"u8, NotReadyReason);
+    }
+}
+
+/// <summary>A <see cref="JobInfo"/> or a <see cref="JobEnd"/>.</summary>
+/// <param name="Since">When the state began, in milliseconds since 1970; 0 for a new job.</param>
+public record struct RpcJob(
+    string Id, string State, string Node, long Since, ByteString Name = default, long SentAt = 0,
+    int AttemptCount = 0, ByteString Reason = default, byte[]? Payload = null) : IRecord
+{
+    private readonly EventId ParsedId => EventId.TryParse(Id, out EventId id) ? id : default;
+
+    public static RpcJob Of(JobInfo job) => new(
+        job.Id.ToString(), job.Phase.Label(), job.Node, job.State.At, job.Event.Name, job.SentAt,
+        job.AttemptCount, job.State.Reason, job.Event.Payload);
+
+    public static RpcJob Of(JobEnd end) => new(end.Id.ToString(), end.State, end.Node, end.At);
+
+    /// <returns>Null if the word names no state of an open or failed job.</returns>
+    public static JobPhase? PhaseOf(string state) => state switch
+    {
+        "waiting" => JobPhase.Waiting,
+        "running" => JobPhase.Running,
+        "failed" => JobPhase.Failed,
+        _ => null,
+    };
+
+    /// <returns>Null if the job has ended.</returns>
+    public readonly JobInfo? ToInfo() => PhaseOf(State) is not { } phase ? null : new JobInfo(
+        ParsedId,
+        new UserEvent(ParsedId.Time, Name, Payload, coalesce: false),
+        SentAt,
+        phase,
+        Node,
+        JobState.New with { At = Since, Reason = Reason, RunCount = ushort.CreateSaturating(AttemptCount) });
+
+    public readonly JobEnd ToEnd() => new(ParsedId, State, Node, Since);
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        AttemptCount = fields.Number(6, "Attempts"u8, AttemptCount);
+        Id = fields.Text(0, "ID"u8, Id);
+        Name = fields.Text(4, "Name"u8, Name);
+        Node = fields.Text(2, "Node"u8, Node);
+        Payload = fields.Bytes(8, "Payload"u8, Payload);
+        Reason = fields.Text(7, "Reason"u8, Reason);
+        SentAt = fields.Number(5, "SentAt"u8, SentAt);
+        Since = fields.Number(3, "Since"u8, Since);
+        State = fields.Text(1, "State"u8, State);
+    }
+}

@@ -1,0 +1,64 @@
+using Serf.Cluster.Queries;
+
+namespace Serf.Rpc.Protocol;
+
+/// <summary>Kinds of records and error strings, verbatim (<c>docs/protocol/rpc.md#commands</c>).</summary>
+public static class RpcNames
+{
+    /// <summary>Kinds of records of a query.</summary>
+    public const string Ack = "ack";
+    public const string Response = "response";
+    public const string Done = "done";
+
+    /// <summary>Kinds of records of a query for clients that ask for reports.</summary>
+    public const string NoHandler = "no-handler";
+    public const string NoOutput = "no-output";
+    public const string Failed = "failed";
+    public const string TooLong = "too-long";
+    public const string Missing = "missing";
+    public const string Asked = "asked";
+    public const string Overtaken = "overtaken";
+
+    /// <summary>Outcomes of <c>once</c>.</summary>
+    public const string Won = "won";
+    public const string Taken = "taken";
+    public const string Busy = "busy";
+    public const string NoMajority = "no-majority";
+
+    public const string UnsupportedCommand = "Unsupported command";
+    public const string HandshakeRequired = "Handshake required";
+    public const string AuthenticationRequired = "Authentication required";
+    public const string InvalidToken = "Invalid authentication token";
+    public const string ReadOnlyToken = "Permission denied: the token is read-only";
+    public const string RequestTooLarge = "Request too large or too deeply nested";
+    public const string InvalidFilter = "Invalid event filter";
+    public const string RespondFailed = "failed to respond to key query: ";
+    public const string ReservedQueryName = "Queries cannot contain the '_serf_' prefix";
+    public const string NoSuchHandler = "no handler has this command";
+
+    /// <summary>The prefix of the reason why an agent has not joined.</summary>
+    public const string NotJoined = "the agent has not joined its cluster yet: ";
+
+    /// <summary>The prefix of the error of <c>ready</c>.</summary>
+    public const string NotReady = "the agent is not ready: ";
+
+    /// <summary>The reason why a node that has joined is no longer ready.</summary>
+    public const string Leaving = "leaving";
+
+    /// <summary>The one version of the protocol.</summary>
+    public const int Version = 1;
+
+    /// <summary>Whether an error is sent without the body that its command normally has.</summary>
+    public static bool IsHeaderOnly(string error) =>
+        error is HandshakeRequired or AuthenticationRequired or UnsupportedCommand;
+
+    /// <returns>Null for an unknown reason.</returns>
+    public static string? KindOf(QuerySilence reason) => reason switch
+    {
+        QuerySilence.NoHandler => NoHandler,
+        QuerySilence.NoOutput => NoOutput,
+        QuerySilence.Failed => Failed,
+        QuerySilence.TooLong => TooLong,
+        _ => null,
+    };
+}

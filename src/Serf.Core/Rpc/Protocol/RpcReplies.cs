@@ -1,0 +1,541 @@
+using System;
+using System.Collections;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Keys;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Coordinates;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Swim.Membership;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
+
+namespace Serf.Rpc.Protocol;
+
+// The replies of agents, and the records of streams: docs/protocol/rpc.md#commands.
+
+/// <summary>
+/// The header of every reply and record (<c>docs/protocol/rpc.md#headers</c>).
+/// </summary>
+/// <param name="Error">Empty on success.</param>
+public record struct ResponseHeader(string Error, ulong Sequence) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Error = fields.Text(0, "Error"u8, Error);
+        Sequence = fields.Number(1, "Seq"u8, Sequence);
+    }
+}
+
+/// <summary>Reply to <c>join</c>.</summary>
+/// <param name="Count">The addresses that have answered.</param>
+public record struct JoinReply(int Count) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Count = fields.Number(0, "Num"u8, Count);
+}
+
+/// <summary>Reply to <c>members</c> and <c>members-filtered</c>.</summary>
+public struct MembersReply(IReadOnlyList<RpcMember> members) : IRecord
+{
+    public IReadOnlyList<RpcMember> Members = members;
+
+    /// <summary>Why the agent does not know the members of its cluster yet; empty if it does.</summary>
+    public string NotReadyReason = "";
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Members = fields.Records(0, "Members"u8, Members);
+        if (fields.Includes(NotReadyReason is { Length: > 0 }))
+        {
+            NotReadyReason = fields.Text(1, "Obstacle"u8, NotReadyReason ?? "");
+        }
+    }
+}
+
+/// <summary>A member as clients see it (<c>docs/protocol/rpc.md#members</c>).</summary>
+/// <param name="Status">The string that the agent sends, such as <c>alive</c>.</param>
+public record struct RpcMember(
+    ByteString Name, NodeAddress Address, Tags Tags, string Status, NodeVersions Versions) : IRecord
+{
+    internal RpcMember(MemberInfo member, bool isDetailed)
+        : this(member.Name, member.Address, member.Tags, member.Status.Label(), member.Versions)
+    {
+        IsDetailed = isDetailed;
+        if (isDetailed)
+        {
+            Release = member.Release.ToString();
+            Since = member.Since;
+            Reason = member.Reason;
+            HasUnknownTags = member.HasUnknownTags;
+        }
+    }
+
+    /// <summary>Whether to write the fields below. Only clients of this program ask for them.</summary>
+    public bool IsDetailed { get; set; }
+
+    /// <summary>The release of Serf.Native that the member runs. Empty if it runs another program.</summary>
+    public string Release { get; set; } = "";
+
+    /// <inheritdoc cref="MemberInfo.Since"/>
+    public long Since { get; set; }
+
+    /// <inheritdoc cref="MemberInfo.Reason"/>
+    public string Reason { get; set; } = "";
+
+    /// <inheritdoc cref="MemberInfo.HasUnknownTags"/>
+    public bool HasUnknownTags { get; set; }
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        byte[]? ip = fields.Bytes(1, "Addr"u8, IpOf(Address));
+        NodeVersions versions = Versions;
+        byte delegateCur = fields.Number(10, "DelegateCur"u8, versions.DelegateCur);
+        byte delegateMax = fields.Number(9, "DelegateMax"u8, versions.DelegateMax);
+        byte delegateMin = fields.Number(8, "DelegateMin"u8, versions.DelegateMin);
+        Name = fields.Text(0, "Name"u8, Name);
+        ushort port = fields.Number(2, "Port"u8, (ushort)Address.Port);
+        byte protocolCur = fields.Number(7, "ProtocolCur"u8, versions.ProtocolCur);
+        byte protocolMax = fields.Number(6, "ProtocolMax"u8, versions.ProtocolMax);
+        byte protocolMin = fields.Number(5, "ProtocolMin"u8, versions.ProtocolMin);
+        if (fields.Includes(IsDetailed))
+        {
+            Reason = fields.Text(13, "Reason"u8, Reason);
+            Release = fields.Text(11, "Release"u8, Release);
+            Since = fields.Number(12, "Since"u8, Since);
+        }
+
+        Status = fields.Text(4, "Status"u8, Status);
+
+        // A member without tags has an empty map, where a request has nil.
+        Tags? tags = Tags ?? Tags.Empty;
+        fields.Tags(3, "Tags"u8, ref tags);
+        Tags = tags ?? Tags.Empty;
+        HasUnknownTags = fields.Flag(14, "UnknownTags"u8, HasUnknownTags, isOptional: true);
+
+        // Bytes that are not a valid address are treated as no address, as in the original's client.
+        Address = NodeAddress.TryFromBytes(ip, port, out NodeAddress address)
+            ? address
+            : default(NodeAddress).WithPort(port);
+        Versions = new(protocolMin, protocolMax, protocolCur, delegateMin, delegateMax, delegateCur);
+    }
+
+    private static byte[]? IpOf(NodeAddress address)
+    {
+        if (address.IpSize == 0)
+        {
+            return null;
+        }
+
+        byte[] ip = new byte[address.IpSize];
+        address.WriteIp(ip);
+        return ip;
+    }
+}
+
+/// <summary>Makes the records of members one by one, because clusters are large.</summary>
+public sealed class RpcMembers(IReadOnlyList<MemberInfo> members, bool isDetailed = false)
+    : IReadOnlyList<RpcMember>
+{
+    public int Count => members.Count;
+
+    public RpcMember this[int index] => new(members[index], isDetailed);
+
+    public IEnumerator<RpcMember> GetEnumerator()
+    {
+        for (int index = 0; index < Count; index++)
+        {
+            yield return this[index];
+        }
+    }
+
+    IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
+}
+
+/// <summary>Reply to <c>stats</c>. The names of its fields are not fixed, so it has a reader of its own:
+/// <see cref="RpcCodec.ReadStats"/>.</summary>
+/// <param name="sections">In order of their names.</param>
+internal struct StatsReply(IReadOnlyList<KeyValuePair<string, Tags>> sections) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        foreach ((string name, Tags entries) in sections)
+        {
+            Tags? section = entries;
+            fields.Tags(0, ByteText.ToBytes(name), ref section);
+        }
+    }
+}
+
+/// <summary>Reply to <c>get-coordinate</c>.</summary>
+public ref struct CoordinateReply : IRecord
+{
+    public CoordinateMessage Coordinate;
+
+    /// <summary>Whether the agent knows the coordinate.</summary>
+    public bool IsKnown;
+
+    internal CoordinateReply(Coordinate? coordinate)
+    {
+        IsKnown = coordinate is not null;
+        Coordinate = coordinate is null ? default : CoordinateTracker.MessageOf(coordinate);
+    }
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        fields.Record(0, "Coord"u8, ref Coordinate);
+        fields.Flag(1, "Ok"u8, ref IsKnown);
+    }
+}
+
+/// <summary>Reply to the key commands.</summary>
+public ref struct KeyReply : IRecord
+{
+    /// <summary>Encoded map from keys to numbers of nodes, or empty.</summary>
+    public ReadOnlySpan<byte> Keys;
+
+    /// <summary>Errors and warnings by node.</summary>
+    public Tags? Messages;
+
+    public int ErrorCount;
+    public int NodeCount;
+    public int ResponseCount;
+
+    /// <param name="hasKeys">Writes the map of keys, even an empty one. Only the reply to <c>list-keys</c>
+    /// has it.</param>
+    internal KeyReply(KeyReport report, bool hasKeys)
+    {
+        Keys = hasKeys ? Encode(report.Keys) : default;
+        Messages = Tags.From(report.Messages);
+        ErrorCount = report.ErrorCount;
+        NodeCount = report.NodeCount;
+        ResponseCount = report.ResponseCount;
+    }
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        fields.List<StatusTimeElement>(1, "Keys"u8, ref Keys);
+        fields.Tags(0, "Messages"u8, ref Messages);
+        fields.Number(3, "NumErr"u8, ref ErrorCount);
+        fields.Number(2, "NumNodes"u8, ref NodeCount);
+        fields.Number(4, "NumResp"u8, ref ResponseCount);
+    }
+
+    private static byte[] Encode(SortedDictionary<string, int> keys) => MsgpackWriter.ToBytes(
+        (ref MsgpackWriter writer) =>
+        {
+            writer.WriteMapHeader(keys.Count);
+            foreach ((string key, int count) in keys)
+            {
+                writer.WriteText(ByteText.ToBytes(key));
+                writer.WriteSigned(count);
+            }
+        },
+        modern: true);
+}
+
+/// <summary>Reply to <c>rotate-keys</c>: the steps that were done.</summary>
+public record struct RotateKeysReply(IReadOnlyList<ByteString> Lines) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        IReadOnlyList<ByteString>? lines = Lines ?? [];
+        fields.Texts(0, "Lines"u8, ref lines);
+        Lines = lines ?? [];
+    }
+}
+
+/// <summary>Reply to <c>publish</c>: the ID of the event, or nothing if it was refused.</summary>
+public record struct PublishReply(string Id) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Id = fields.Text(0, "ID"u8, Id);
+}
+
+/// <summary>Reply to <c>handlers</c>: the event handlers in the order of the configuration.</summary>
+/// <param name="EventCount">The user events that the agent has received since its start.</param>
+public record struct HandlerList(IReadOnlyList<HandlerState> Handlers, long EventCount) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        EventCount = fields.Number(1, "EventCount"u8, EventCount);
+        Handlers = fields.Records(0, "Handlers"u8, Handlers);
+    }
+}
+
+/// <summary>The state of one event handler (<c>docs/protocol/rpc.md#handlers</c>).</summary>
+/// <param name="Events">The filters as configured, separated by commas.</param>
+/// <param name="Waiting">
+/// Events in memory, and those in the event store that the handler has not read yet. Some unread events may
+/// not concern the handler.
+/// </param>
+/// <param name="Position">
+/// The position of the next event in the event store; -1 if the handler does not read the store.
+/// </param>
+/// <param name="LastStatus">
+/// The outcome of the last run: <c>ok</c>, the reason for a failure, or empty for none.
+/// </param>
+/// <param name="Pause">
+/// Why the next run waits: <c>until TIME</c>, or <c>for process 123 of an earlier agent</c>. Empty otherwise.
+/// </param>
+public record struct HandlerState(
+    string Events, string Command, bool IsWorker, bool IsRunning, long Waiting, long Position,
+    string LastStatus, string Pause = "", string Job = "") : IRecord
+{
+    /// <summary>
+    /// When the run in progress began, in milliseconds of the agent's monotonic clock. It is not sent.
+    /// </summary>
+    public long BegunAt { get; init; }
+
+    /// <summary>The work queues whose jobs wait for the handler; null for none. It is not sent.</summary>
+    public List<ByteString>? Queues { get; init; }
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Command = fields.Text(1, "Command"u8, Command);
+        Events = fields.Text(0, "Events"u8, Events);
+        Job = fields.Text(8, "Item"u8, Job);
+        LastStatus = fields.Text(6, "LastStatus"u8, LastStatus);
+        Pause = fields.Text(7, "Pause"u8, Pause);
+        Position = fields.Number(5, "Position"u8, Position);
+        IsRunning = fields.Flag(3, "Running"u8, IsRunning);
+        Waiting = fields.Number(4, "Waiting"u8, Waiting);
+        IsWorker = fields.Flag(2, "Worker"u8, IsWorker);
+    }
+}
+
+/// <summary>Reply to <c>skip-handler</c>: the events that the handler will not get.</summary>
+public record struct SkipHandlerReply(long Count) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Count = fields.Number(0, "Skipped"u8, Count);
+}
+
+/// <summary>A record of <c>monitor</c>.</summary>
+public record struct LogRecord(string Line) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Line = fields.Text(0, "Log"u8, Line);
+}
+
+/// <summary>A record of <c>query</c> (<c>docs/protocol/rpc.md#query-records</c>).</summary>
+public record struct QueryRecord(string Kind, ByteString From, byte[]? Payload) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        From = fields.Text(1, "From"u8, From);
+        Payload = fields.Bytes(2, "Payload"u8, Payload);
+        Kind = fields.Text(0, "Type"u8, Kind);
+    }
+}
+
+/// <summary>
+/// A record of <c>stream</c> (<c>docs/protocol/rpc.md#event-records</c>). Agents only write it.
+/// </summary>
+/// <param name="id">The number by which a client answers a query.</param>
+internal struct StreamRecord(SerfEvent serfEvent, ulong id) : IRecord
+{
+    // By the number of the event's kind.
+    private static readonly ByteString[] _labels = Array.ConvertAll(
+        Enum.GetValues<SerfEventKind>(), static kind => ByteString.FromText(kind.Label()));
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        UserEvent? user = serfEvent as UserEvent;
+        if (user is not null)
+        {
+            fields.Flag(0, "Coalesce"u8, user.Coalesce);
+        }
+
+        fields.Text(1, "Event"u8, _labels[(int)serfEvent.Kind]);
+        if (serfEvent is MemberEvent changed)
+        {
+            fields.Records(2, "Members"u8, new RpcMembers(changed.Members));
+            return;
+        }
+
+        QueryEvent? query = serfEvent as QueryEvent;
+        if (query is not null)
+        {
+            fields.Number(3, "ID"u8, id);
+        }
+
+        fields.Number(4, "LTime"u8, user?.LamportTime ?? query!.LamportTime);
+        fields.Text(5, "Name"u8, user?.Name ?? query!.Name);
+        fields.Bytes(6, "Payload"u8, user is null ? query!.Payload : user.Payload);
+    }
+}
+
+/// <summary>
+/// A record of <c>runs</c> (<c>docs/protocol/rpc.md#runs</c>): the report of one node, or the end.
+/// </summary>
+/// <param name="State">Empty at the end.</param>
+public record struct RunsRecord(
+    ByteString Node, string State, bool KeepsEvents, IReadOnlyList<ResultRecord> Results, string Nearest = "",
+    string Signer = "") : IRecord
+{
+    private static readonly (RunState State, string Name)[] _states =
+    [
+        (RunState.Unknown, "unknown"), (RunState.NoHandler, "no-handler"), (RunState.Merged, "merged"),
+        (RunState.Waiting, "waiting"), (RunState.Ended, "ended"), (RunState.Silent, "silent"),
+        (RunState.Down, "down"), (RunState.Foreign, "foreign"), (RunState.NotRun, "not-run"),
+        (RunState.Queued, "queued"), (RunState.Elsewhere, "elsewhere"), (RunState.Taken, "taken"),
+        (RunState.JoinedLater, "joined-later"),
+    ];
+
+    public RunsRecord(ByteString node, EventReport report)
+        : this(
+            node,
+            NameOf(report.State),
+            report.KeepsEvents,
+            new List<HandlerResult>(report.Results).ConvertAll(static result => new ResultRecord(result)),
+            report.Nearest,
+            report.Signer)
+    {
+        (IsJob, HasRunJob, ReplacedBy) = (report.IsJob, report.HasRunJob, report.ReplacedBy?.ToString());
+        (OutOfOrderWith, AllowsAnyOrder) = (report.OutOfOrderWith?.ToString(), report.AllowsAnyOrder);
+    }
+
+    /// <inheritdoc cref="EventReport.OutOfOrderWith"/>
+    public string? OutOfOrderWith { get; set; }
+
+    /// <inheritdoc cref="EventReport.AllowsAnyOrder"/>
+    public bool AllowsAnyOrder { get; set; }
+
+    /// <inheritdoc cref="EventReport.HasRunJob"/>
+    public bool HasRunJob { get; set; }
+
+    /// <inheritdoc cref="EventReport.IsJob"/>
+    public bool IsJob { get; set; }
+
+    /// <inheritdoc cref="EventReport.ReplacedBy"/>
+    public string? ReplacedBy { get; set; }
+
+    public static string NameOf(RunState state) =>
+        Array.Find(_states, entry => entry.State == state).Name ?? "unknown";
+
+    /// <returns>Null at the end.</returns>
+    public readonly EventReport? ToReport()
+    {
+        string name = State;
+        return name.Length == 0
+            ? null
+            : new EventReport(
+                Array.Find(_states, entry => entry.Name == name).State,
+                new List<ResultRecord>(Results).ConvertAll(static record => record.Result),
+                KeepsEvents)
+            {
+                Nearest = Nearest ?? "",
+                Signer = Signer ?? "",
+                IsJob = IsJob,
+                HasRunJob = HasRunJob,
+                ReplacedBy = EventId.TryParse(ReplacedBy, out EventId newer) ? newer : null,
+                OutOfOrderWith = EventId.TryParse(OutOfOrderWith, out EventId other) ? other : null,
+                AllowsAnyOrder = AllowsAnyOrder,
+            };
+    }
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        AllowsAnyOrder = fields.Flag(10, "AnyOrder"u8, AllowsAnyOrder, isOptional: true);
+        IsJob = fields.Flag(6, "Item"u8, IsJob, isOptional: true);
+        KeepsEvents = fields.Flag(2, "KeepsEvents"u8, KeepsEvents);
+        if (fields.Includes(Nearest is { Length: > 0 }))
+        {
+            Nearest = fields.Text(4, "Nearest"u8, Nearest ?? "");
+        }
+
+        Node = fields.Text(0, "Node"u8, Node);
+        if (fields.Includes(OutOfOrderWith is { Length: > 0 }))
+        {
+            OutOfOrderWith = fields.Text(9, "OutOfOrderWith"u8, OutOfOrderWith ?? "");
+        }
+
+        HasRunJob = fields.Flag(8, "RanItem"u8, HasRunJob, isOptional: true);
+        if (fields.Includes(ReplacedBy is { Length: > 0 }))
+        {
+            ReplacedBy = fields.Text(7, "ReplacedBy"u8, ReplacedBy ?? "");
+        }
+
+        Results = fields.Records(3, "Results"u8, Results);
+        Signer = fields.Includes(Signer is { Length: > 0 }) ? fields.Text(5, "Signer"u8, Signer ?? "") : "";
+        State = fields.Text(1, "State"u8, State);
+    }
+}
+
+/// <summary>The run of one handler.</summary>
+public record struct ResultRecord(HandlerResult Result) : IRecord
+{
+    private static readonly HandlerResult _empty = new("", 0, "", default, 0, [], IsOver: false);
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        HandlerResult result = Result ?? _empty;
+        Result = result with
+        {
+            Attempt = fields.Number(1, "Attempt"u8, result.Attempt),
+            Command = fields.Text(0, "Command"u8, result.Command),
+            Duration = fields.Duration(3, "Duration"u8, result.Duration),
+            EndedAt = fields.Number(4, "EndedAt"u8, result.EndedAt),
+            Failure = fields.Text(2, "Failure"u8, result.Failure),
+            Output = fields.Bytes(5, "Output"u8, result.Output) ?? [],
+            IsOver = fields.Flag(6, "Over"u8, result.IsOver),
+            RetrySigner = fields.Includes(result.RetrySigner.Length > 0)
+                ? fields.Text(7, "RetrySigner"u8, result.RetrySigner)
+                : "",
+        };
+    }
+}
+
+/// <summary>A record of <c>history</c> (<c>docs/protocol/rpc.md#history</c>).</summary>
+/// <param name="Entry">At the end, an entry without a kind.</param>
+public record struct HistoryRecord(HistoryEntry Entry) : IRecord
+{
+    private static readonly HistoryEntry _end = new(0, "", "");
+
+    public readonly bool IsEnd => Entry.Kind.Length == 0;
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        HistoryEntry entry = Entry ?? _end;
+        Entry = entry with
+        {
+            IsAgain = fields.Flag(9, "Again"u8, entry.IsAgain, isOptional: true),
+            At = fields.Number(0, "At"u8, entry.At),
+            Command = fields.Text(7, "Command"u8, entry.Command),
+            Detail = fields.Text(6, "Detail"u8, entry.Detail),
+            Duration = fields.Duration(8, "Duration"u8, entry.Duration),
+            Id = IdOf(fields.Text(3, "ID"u8, entry.Id == default ? "" : entry.Id.ToString())),
+            Kind = fields.Text(1, "Kind"u8, entry.Kind),
+            QueryTime =
+                fields.Includes(entry.QueryTime > 0) ? fields.Number(12, "LTime"u8, entry.QueryTime) : 0,
+            Name = fields.Text(2, "Name"u8, entry.Name),
+            Payload = fields.Bytes(4, "Payload"u8, entry.Payload),
+            Sender = fields.Number(5, "Sender"u8, entry.Sender),
+            SenderName = fields.Includes(entry.SenderName.Length > 0)
+                ? fields.Text(11, "SenderName"u8, entry.SenderName)
+                : "",
+            Signer =
+                fields.Includes(entry.Signer.Length > 0) ? fields.Text(13, "Signer"u8, entry.Signer) : "",
+            Target =
+                fields.Includes(entry.Target.Length > 0) ? fields.Text(10, "Target"u8, entry.Target) : "",
+        };
+    }
+
+    private static EventId IdOf(string text) => EventId.TryParse(text, out EventId id) ? id : default;
+}
+
+/// <summary>Receives the history. It must not call the node.</summary>
+public interface IHistorySink
+{
+    /// <summary>False while the reader is too slow for more old entries.</summary>
+    bool HasRoom { get; }
+
+    void Add(HistoryEntry entry);
+
+    /// <summary>The sink gets no more entries.</summary>
+    /// <param name="error">
+    /// Empty if the sink received all entries. With <see cref="HistoryRequest.Follow"/>, the history never
+    /// ends successfully.
+    /// </param>
+    void Ended(string error = "");
+}

@@ -1,0 +1,273 @@
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Primitives;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
+
+namespace Serf.Rpc.Protocol;
+
+// The requests of clients: docs/protocol/rpc.md#commands.
+
+/// <summary>The header of every request (<c>docs/protocol/rpc.md#headers</c>).</summary>
+public record struct RequestHeader(ByteString Command, ulong Sequence) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Command = fields.Text(0, "Command"u8, Command);
+        Sequence = fields.Number(1, "Seq"u8, Sequence);
+    }
+}
+
+/// <summary>Body of <c>handshake</c>.</summary>
+public record struct HandshakeRequest(int Version) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Version = fields.Number(0, "Version"u8, Version);
+}
+
+/// <summary>Body of <c>auth</c>.</summary>
+public record struct AuthRequest(ByteString Token) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Token = fields.Text(0, "AuthKey"u8, Token);
+}
+
+/// <summary>Body of <c>event</c> and <c>publish</c>.</summary>
+/// <param name="Payload">Null if none was given.</param>
+/// <param name="Lifetime">Seconds after which no handler runs for the event; 0 for no limit.</param>
+public record struct EventRequest(
+    ByteString Name, byte[]? Payload, bool Coalesce, uint Lifetime = 0) : IRecord
+{
+    /// <summary>The nodes that the event is for; null for all. See <see cref="PublishToRequest"/>.</summary>
+    public EventTarget? Target { get; init; }
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Coalesce = fields.Flag(2, "Coalesce"u8, Coalesce);
+        if (fields.Includes(Lifetime != 0))
+        {
+            Lifetime = fields.Number(3, "Lifetime"u8, Lifetime);
+        }
+
+        Name = fields.Text(0, "Name"u8, Name);
+        Payload = fields.Bytes(1, "Payload"u8, Payload);
+    }
+}
+
+/// <summary>
+/// Body of <c>publish-to</c>. It is a command of its own, because an agent that ignored the filters would run
+/// the event everywhere.
+/// </summary>
+public record struct PublishToRequest(
+    ByteString Name, byte[]? Payload, bool Coalesce, uint Lifetime, IReadOnlyList<ByteString> FilterNodes,
+    Tags FilterTags) : IRecord
+{
+    public static int EntryCountMax => Limits.RpcListCountMax;
+
+    public readonly EventRequest Event => new(Name, Payload, Coalesce, Lifetime)
+    {
+        Target = new EventTarget(FilterNodes ?? [], FilterTags ?? Tags.Empty),
+    };
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Coalesce = fields.Flag(2, "Coalesce"u8, Coalesce);
+        FilterNodes = fields.Texts(4, "FilterNodes"u8, FilterNodes);
+        FilterTags = fields.Tags(5, "FilterTags"u8, FilterTags);
+        Lifetime = fields.Number(3, "Lifetime"u8, Lifetime);
+        Name = fields.Text(0, "Name"u8, Name);
+        Payload = fields.Bytes(1, "Payload"u8, Payload);
+    }
+}
+
+/// <summary>Body of <c>force-leave</c>.</summary>
+public record struct ForceLeaveRequest(ByteString Node, bool Prune) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Node = fields.Text(0, "Node"u8, Node);
+        Prune = fields.Flag(1, "Prune"u8, Prune);
+    }
+}
+
+/// <summary>Body of <c>join</c>.</summary>
+public record struct JoinRequest(IReadOnlyList<ByteString> Existing, bool Replay) : IRecord
+{
+    public static int EntryCountMax => Limits.RpcListCountMax;
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Existing = fields.Texts(0, "Existing"u8, Existing);
+        Replay = fields.Flag(1, "Replay"u8, Replay);
+    }
+}
+
+/// <summary>Body of <c>members-filtered</c>: regular expressions.</summary>
+/// <param name="Release">An extension: asks for the fields of <see cref="RpcMember.IsDetailed"/>.</param>
+/// <param name="Unseen">An extension: also lists the nodes that only peers know.</param>
+public record struct MembersFilteredRequest(
+    Tags Tags, ByteString Status, ByteString Name, bool Release = false, bool Unseen = false) : IRecord
+{
+    public static int EntryCountMax => Limits.RpcListCountMax;
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Name = fields.Text(2, "Name"u8, Name);
+        Release = fields.Flag(3, "Release"u8, Release, isOptional: true);
+        Status = fields.Text(1, "Status"u8, Status);
+        Tags = fields.Tags(0, "Tags"u8, Tags);
+        Unseen = fields.Flag(4, "Unseen"u8, Unseen, isOptional: true);
+    }
+}
+
+/// <summary>Body of <c>tags</c>.</summary>
+public record struct TagsRequest(Tags Set, IReadOnlyList<ByteString> Delete) : IRecord
+{
+    public static int EntryCountMax => Limits.RpcListCountMax;
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Delete = fields.Texts(1, "DeleteTags"u8, Delete);
+        Set = fields.Tags(0, "Tags"u8, Set);
+    }
+}
+
+/// <summary>Body of <c>stream</c>.</summary>
+/// <param name="Filters">Event filters, separated by commas.</param>
+/// <param name="IsPassive">An extension: the client responds to no query, so nobody waits for it.</param>
+public record struct StreamRequest(ByteString Filters, bool IsPassive = false) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        IsPassive = fields.Flag(1, "Passive"u8, IsPassive, isOptional: true);
+        Filters = fields.Text(0, "Type"u8, Filters);
+    }
+}
+
+/// <summary>Body of <c>monitor</c>.</summary>
+public record struct MonitorRequest(string Level) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Level = fields.Text(0, "LogLevel"u8, Level);
+}
+
+/// <summary>Body of <c>stop</c>.</summary>
+/// <param name="Sequence">The number of the command that opened the stream.</param>
+public record struct StopRequest(ulong Sequence) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Sequence = fields.Number(0, "Stop"u8, Sequence);
+}
+
+/// <summary>Body of <c>respond</c>.</summary>
+public record struct RespondRequest(ulong Id, byte[]? Payload) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Id = fields.Number(0, "ID"u8, Id);
+        Payload = fields.Bytes(1, "Payload"u8, Payload);
+    }
+}
+
+/// <summary>Body of <c>query</c>.</summary>
+/// <param name="FilterTags">Regular expressions for the values.</param>
+/// <param name="Timeout">Nanoseconds; 0 for the default.</param>
+/// <param name="Prompt">
+/// An extension: this client handles all records before <c>done</c>, which therefore need not wait.
+/// </param>
+/// <param name="Reports">An extension: the client wants to know which nodes have no answer, and why.</param>
+public record struct QueryRequest(
+    IReadOnlyList<ByteString> FilterNodes,
+    Tags FilterTags,
+    bool RequestAck,
+    byte RelayFactor,
+    long Timeout,
+    ByteString Name,
+    byte[]? Payload,
+    bool Prompt = false,
+    bool Reports = false,
+    bool Batch = false) : IRecord
+{
+    public static int EntryCountMax => Limits.RpcListCountMax;
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Batch = fields.Flag(9, "Batch"u8, Batch, isOptional: true);
+        FilterNodes = fields.Texts(0, "FilterNodes"u8, FilterNodes);
+        FilterTags = fields.Tags(1, "FilterTags"u8, FilterTags);
+        Name = fields.Text(5, "Name"u8, Name);
+        Payload = fields.Bytes(6, "Payload"u8, Payload);
+        Prompt = fields.Flag(7, "Prompt"u8, Prompt, isOptional: true);
+        RelayFactor = fields.Number(3, "RelayFactor"u8, RelayFactor);
+        Reports = fields.Flag(8, "Reports"u8, Reports, isOptional: true);
+        RequestAck = fields.Flag(2, "RequestAck"u8, RequestAck);
+        Timeout = fields.Number(4, "Timeout"u8, Timeout);
+    }
+}
+
+/// <summary>Body of <c>install-key</c>, <c>use-key</c> and <c>remove-key</c>.</summary>
+/// <param name="Key">In base64.</param>
+public record struct ChangeKeysRequest(ByteString Key) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Key = fields.Text(0, "Key"u8, Key);
+}
+
+/// <summary>Body of <c>rotate-keys</c>.</summary>
+/// <param name="IsForced">Does not wait for members that are away, and so locks them out.</param>
+/// <param name="Allowed">Members that may get the new key although they were forced to leave.</param>
+public record struct RotateKeysRequest(bool IsForced, IReadOnlyList<ByteString> Allowed) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Allowed = fields.Includes(Allowed is { Count: > 0 }) ? fields.Texts(1, "Allow"u8, Allowed) : [];
+        IsForced = fields.Flag(0, "Force"u8, IsForced);
+    }
+}
+
+/// <summary>Body of <c>get-coordinate</c>.</summary>
+public record struct CoordinateRequest(ByteString Node) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Node = fields.Text(0, "Node"u8, Node);
+}
+
+/// <summary>Body of <c>skip-handler</c>.</summary>
+public record struct SkipHandlerRequest(string Command) : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields) => Command = fields.Text(0, "Command"u8, Command);
+}
+
+/// <summary>Body of <c>runs</c>.</summary>
+/// <param name="Follow">
+/// If true, records follow until all handlers have ended; otherwise until every node has answered.
+/// </param>
+/// <param name="Retry">Handlers whose last run failed are run again.</param>
+/// <param name="Timeout">Nanoseconds; 0 leaves it to the agent.</param>
+/// <param name="OutputSize">Bytes of each output, at most.</param>
+public record struct FollowRunsRequest(
+    string Id, bool Follow, bool Retry, long Timeout, int OutputSize, byte[]? Signature = null) : IRecord
+{
+    /// <summary>The client has the read-only token. Set by the agent, and not part of the body.</summary>
+    public bool IsReadOnly { get; set; }
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Follow = fields.Flag(1, "Follow"u8, Follow);
+        Id = fields.Text(0, "ID"u8, Id);
+        OutputSize = fields.Number(4, "OutputSize"u8, OutputSize);
+        Retry = fields.Flag(2, "Retry"u8, Retry);
+        Signature = fields.Includes(Signature is not null) ? fields.Bytes(5, "Signature"u8, Signature) : null;
+        Timeout = fields.Number(3, "Timeout"u8, Timeout);
+    }
+}
+
+/// <summary>Body of <c>history</c>.</summary>
+/// <param name="Since">Milliseconds since 1970.</param>
+/// <param name="Name">Only events of this name; empty for everything.</param>
+/// <param name="Follow">Later entries follow until the client ends the connection.</param>
+/// <param name="Node">The runs of this member are added to the past; empty for none.</param>
+public record struct HistoryRequest(long Since, string Name, bool Follow, string Node = "") : IRecord
+{
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        Follow = fields.Flag(2, "Follow"u8, Follow);
+        Name = fields.Text(1, "Name"u8, Name);
+        Node = fields.Includes(Node is { Length: > 0 }) ? fields.Text(3, "Node"u8, Node) : "";
+        Since = fields.Number(0, "Since"u8, Since);
+    }
+}

@@ -1,0 +1,163 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Keys;
+using Serf.Cluster.Members;
+using Serf.Cluster.Once;
+using Serf.Cluster.Queries;
+using Serf.Cluster.Results;
+using Serf.Cluster.WorkQueue;
+using Serf.Coordinates;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
+
+namespace Serf.Rpc.Server;
+
+/// <summary>
+/// The agent behind an <see cref="RpcSession"/>. All calls come on the node's thread. The agent calls each
+/// <c>ended</c> exactly once, either immediately or later.
+/// </summary>
+public interface IClientAgent
+{
+    ILog Log { get; }
+
+    IMetrics Metrics => NoMetrics.Instance;
+
+    /// <summary>The current time, which long-running work uses to detect that it has run too long.</summary>
+    Instant Clock => default;
+
+    /// <summary>Milliseconds since 1970.</summary>
+    long WallTime => 0;
+
+    /// <summary>Why the node does not know the members of its cluster yet; null if it does.</summary>
+    string? NotReadyReason => null;
+
+    /// <summary>The token that clients must send; empty for none.</summary>
+    ByteString AuthKey { get; }
+
+    /// <summary>The token of clients that may only read; empty for none.</summary>
+    ByteString ReadAuthKey => default;
+
+    /// <summary>The work queues of the cluster.</summary>
+    IJobQueues Jobs { get; }
+
+    /// <summary>Ordered by name.</summary>
+    IReadOnlyList<MemberInfo> Members();
+
+    /// <inheritdoc cref="SerfNode.MembersOfCluster"/>
+    IReadOnlyList<MemberInfo> MembersOfCluster() => Members();
+
+    /// <param name="onCompleted">
+    /// Called with null, or why the event was refused. A refused event is not sent to any stream.
+    /// </param>
+    void UserEvent(EventRequest request, Action<string?> onCompleted);
+
+    /// <param name="onCompleted">Called with the number of addresses that have answered.</param>
+    void Join(CallCompleted onCompleted, IReadOnlyList<ByteString> addresses, bool replay);
+
+    /// <summary>Leaves the cluster. The agent shuts down after the answer.</summary>
+    void Leave(CallCompleted onCompleted);
+
+    /// <summary>Rereads the configuration. The files are read after this call has begun.</summary>
+    void Reload(Action<ReloadReply, Instant> onCompleted) =>
+        onCompleted(ReloadReply.Of(ReloadReply.Failed, ["this agent has no configuration"], []), Clock);
+
+    /// <summary>The protected names in effect, in order, each with its signers as <c>NAME:KEY</c>.</summary>
+    IReadOnlyList<KeyValuePair<string, List<string>>> ProtectedNames => [];
+
+    void ForceLeave(CallCompleted onCompleted, ReadOnlySpan<byte> node, bool prune);
+
+    void SetTags(CallCompleted onCompleted, Tags set, IReadOnlyList<ByteString> delete);
+
+    /// <returns>Null, or the reason why the answer was refused.</returns>
+    string? Respond(QueryEvent query, ReadOnlySpan<byte> payload);
+
+    /// <summary>The network coordinate of a node; null if it is not known.</summary>
+    Coordinate? GetCoordinate(ReadOnlySpan<byte> node);
+
+    /// <param name="key">Base64; empty for a list.</param>
+    /// <param name="report">
+    /// Receives the answers of the nodes. It is complete when the call has ended.
+    /// </param>
+    void ChangeKeys(CallCompleted onCompleted, KeyOperation operation, ByteString key, KeyReport report);
+
+    /// <summary>Rotates the whole cluster to a new key.</summary>
+    /// <param name="onCompleted">
+    /// Called with null or why the rotation is not finished, and the steps that were done.
+    /// </param>
+    void RotateKeys(RotateKeysRequest request, Action<string?, List<string>> onCompleted);
+
+    /// <returns>
+    /// Null, or the reason why the query was refused. The sink and the streams then receive nothing.
+    /// </returns>
+    EventRejection? Query(QueryParameters parameters, IQuerySink sink);
+
+    /// <summary>The sink needs no more answers. The query may have ended already.</summary>
+    void AbandonQuery(IQuerySink sink);
+
+    /// <summary>Sections in order of their names.</summary>
+    IReadOnlyList<KeyValuePair<string, Tags>> Stats();
+
+    /// <summary>Sends an event whose handlers the client wants to follow.</summary>
+    /// <param name="sent">Called with the ID of the event, and null or why it was refused.</param>
+    void Publish(EventRequest request, Action<EventId, EventRejection?> sent);
+
+    /// <returns>Null, or the reason why the request was refused. The sink then receives nothing.</returns>
+    string? FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink);
+
+    void ReadHistory(HistoryRequest request, IHistorySink sink);
+
+    /// <summary>The sink needs no more records.</summary>
+    /// <param name="sink">The sink of <see cref="FollowRuns"/> or <see cref="ReadHistory"/>.</param>
+    void AbandonRecords(object sink);
+
+    /// <inheritdoc cref="SerfNode.EndRollout"/>
+    void EndRollout(QueryRollout rollout)
+    {
+    }
+
+    /// <inheritdoc cref="SerfNode.BeginOnce"/>
+    string? Once(in OnceParameters parameters, OnceClient client) => "this agent does not vote";
+
+    /// <inheritdoc cref="SerfNode.ReportOnceRun"/>
+    string? ReportOnceRun(
+        in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere) =>
+        "this agent does not vote";
+
+    /// <inheritdoc cref="SerfNode.BeginVoterReset"/>
+    void ResetVoters(Action<string?, string> onCompleted) => onCompleted("this agent does not vote", "");
+
+    HandlerList Handlers();
+
+    /// <summary>Skips the events that wait for a handler.</summary>
+    /// <param name="onCompleted">
+    /// Called with the number of skipped events, or with an error if no handler has the command.
+    /// </param>
+    void SkipHandler(CallCompleted onCompleted, string command);
+
+    /// <summary>Records a client's change in this node's log and history.</summary>
+    /// <param name="name">What was changed; empty for this node.</param>
+    void Audit(string kind, string name, string detail)
+    {
+    }
+
+    /// <summary>A client is too slow: an event, a log line or an answer was not sent to it.</summary>
+    void RecordDropped()
+    {
+    }
+
+    /// <summary>From now on <see cref="RpcSession.Deliver"/> is called with every event.</summary>
+    void AttachEvents(RpcSession session);
+
+    void DetachEvents(RpcSession session);
+
+    /// <summary>
+    /// Calls <see cref="RpcSession.DeliverLog"/> with the stored lines, oldest first, and from then on with
+    /// every new one, of all levels: the session filters.
+    /// </summary>
+    void AttachLog(RpcSession session);
+
+    void DetachLog(RpcSession session);
+}

@@ -1,0 +1,76 @@
+using System;
+using Serf.Primitives;
+
+namespace Serf.Rpc.Server;
+
+/// <summary>
+/// The session of one client, without its underlying connection. It sends through an
+/// <see cref="IRpcOutput"/>.
+/// </summary>
+public interface IClientSession
+{
+    /// <summary>False while the connection need not be read.</summary>
+    bool WantsInput { get; }
+
+    /// <summary>When <see cref="Advance"/> has something to do.</summary>
+    Instant NextDeadline { get; }
+
+    /// <summary>
+    /// Whether the client has sent all that it must send before it is served. Until then, the client may lose
+    /// its connection to a new one.
+    /// </summary>
+    bool IsGreeted { get; }
+
+    /// <summary>
+    /// Handles the next bytes. With no bytes, it continues with the bytes that arrived earlier.
+    /// </summary>
+    void Receive(ReadOnlySpan<byte> bytes, Instant now);
+
+    /// <summary>Does the work that is due.</summary>
+    void Advance(Instant now);
+
+    /// <summary>Sends the records that were kept while the client was too slow.</summary>
+    /// <returns>False while the client is still too slow.</returns>
+    bool SendLate(Instant now);
+
+    /// <summary>The client sends nothing more.</summary>
+    /// <returns>True if an answer is still to come. The session closes the connection after it.</returns>
+    bool EndInput() => false;
+
+    /// <summary>Ends the session, because its connection is closed.</summary>
+    void Closed();
+}
+
+/// <summary>The connection underlying a session.</summary>
+public interface IRpcOutput
+{
+    /// <summary>Bytes queued and not yet written.</summary>
+    long PendingSize { get; }
+
+    /// <summary>
+    /// Whether more may be queued. Otherwise commands wait, and records are dropped.
+    /// </summary>
+    bool HasRoom => PendingSize <= Limits.RpcPendingSizeMax;
+
+    /// <summary>Stream records queued and not yet written.</summary>
+    int PendingRecordCount { get; }
+
+    /// <summary>Queues a copy of one whole unit: a header, with its body if it has one.</summary>
+    /// <param name="record">
+    /// True for a stream record: it counts in <see cref="PendingRecordCount"/> until written.
+    /// </param>
+    void Send(ReadOnlySpan<byte> unit, bool record);
+
+    /// <summary>
+    /// Asks for a call of <see cref="IClientSession.SendLate"/> once the client has read what is queued.
+    /// </summary>
+    void AwaitRoom()
+    {
+    }
+
+    /// <summary>Writes what is queued, then closes.</summary>
+    void Close();
+
+    /// <summary>The client's address, for log lines.</summary>
+    string ClientText { get; }
+}

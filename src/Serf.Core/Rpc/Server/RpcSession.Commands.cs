@@ -1,0 +1,215 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Keys;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Codec;
+
+namespace Serf.Rpc.Server;
+
+/// <summary>The commands (<c>docs/protocol/rpc.md#commands</c>).</summary>
+public sealed partial class RpcSession
+{
+    private static readonly CommandTable _commands = new()
+    {
+        { RpcCommands.Handshake, static (session, request) => session.Handshake(request.Version) },
+        { RpcCommands.Auth, static (session, request) => session.Authenticate(request.Token) },
+        { RpcCommands.Event, static (session, request) => session.SendEvent(request) },
+        {
+            RpcCommands.ForceLeave,
+            static (session, request) =>
+                session._agent.ForceLeave(session.Begin(), request.Node.Span, request.Prune)
+        },
+        {
+            RpcCommands.Join,
+            static (session, request) => session._agent.Join(
+                session.Begin((error, count) => session.Reply(error, new JoinReply(count))),
+                request.Existing,
+                request.Replay)
+        },
+        {
+            RpcCommands.Members,
+            static session => session.Reply("", new MembersReply(new RpcMembers(session._agent.Members())))
+        },
+        { RpcCommands.MembersFiltered, static (session, request) => session.FilterMembers(request) },
+        {
+            RpcCommands.Tags,
+            static (session, request) =>
+                session._agent.SetTags(session.Begin(), request.Set, request.Delete)
+        },
+        { RpcCommands.Stream, static (session, request) => session.OpenStream(request) },
+        { RpcCommands.Monitor, static (session, request) => session.OpenMonitor(request.Level) },
+        { RpcCommands.Stop, static (session, request) => session.Stop(request.Sequence) },
+        { RpcCommands.Leave, static session => session.Leave() },
+        { RpcCommands.Reload, static session => session.Reload() },
+        {
+            RpcCommands.Ready,
+            static session =>
+                session.Reply(session._agent.NotReadyReason is { } reason ? RpcNames.NotReady + reason : "")
+        },
+        { RpcCommands.Respond, static (session, request) => session.Respond(request) },
+        { RpcCommands.Stats, static session => session.Reply("", new StatsReply(session._agent.Stats())) },
+        { RpcCommands.Query, static (session, request) => session.StartQuery(request) },
+        {
+            RpcCommands.InstallKey,
+            static (session, request) => session.ChangeKeys(KeyOperation.Install, request.Key)
+        },
+        {
+            RpcCommands.UseKey,
+            static (session, request) => session.ChangeKeys(KeyOperation.Use, request.Key)
+        },
+        {
+            RpcCommands.RemoveKey,
+            static (session, request) => session.ChangeKeys(KeyOperation.Remove, request.Key)
+        },
+        { RpcCommands.ListKeys, static session => session.ChangeKeys(KeyOperation.List, default) },
+        {
+            RpcCommands.GetCoordinate,
+            static (session, request) => session.Reply(
+                "", new CoordinateReply(session._agent.GetCoordinate(request.Node.Span)))
+        },
+        { RpcCommands.Handlers, static session => session.Reply("", session._agent.Handlers()) },
+        {
+            RpcCommands.SkipHandler,
+            static (session, request) => session._agent.SkipHandler(
+                session.Begin((error, count) => session.Reply(error, new SkipHandlerReply(count))),
+                request.Command)
+        },
+        { RpcCommands.Publish, static (session, request) => session.Publish(request) },
+        { RpcCommands.PublishTo, static (session, request) => session.Publish(request.Event) },
+        { RpcCommands.Runs, static (session, request) => session.FollowRuns(request) },
+        { RpcCommands.History, static (session, request) => session.ReadHistory(request) },
+        { RpcCommands.RotateKeys, static (session, request) => session.RotateKeys(request) },
+        { RpcCommands.Once, static (session, request) => session.Once(request) },
+        { RpcCommands.OnceRun, static (session, request) => session.ReportOnceRun(request) },
+        { RpcCommands.ResetVoters, static session => session.ResetVoters() },
+        { RpcCommands.Queues, static session => session.ListQueues() },
+        { RpcCommands.Jobs, static (session, request) => session.ListJobs(request) },
+        { RpcCommands.RetryJobs, static (session, request) => session.RetryJobs(request.Jobs) },
+        { RpcCommands.CancelJob, static (session, request) => session.CancelJob(request.Id) },
+        { RpcCommands.CreateQueue, static (session, request) => session.CreateQueue(request.Name) },
+        { RpcCommands.DeleteQueue, static (session, request) => session.DeleteQueue(request.Name) },
+        { RpcCommands.Drain, static session => session.SetDraining(true) },
+        { RpcCommands.Resume, static session => session.SetDraining(false) },
+    };
+
+    private delegate ReadStatus CommandWork(RpcSession session, ReadOnlySpan<byte> body);
+
+    private void Leave()
+    {
+        _isLeft = true;
+        _agent.Log.Write(LogLevel.Info, "agent.ipc: Graceful leave triggered");
+        _agent.Leave(Begin((error, _) =>
+        {
+            if (error is not null)
+            {
+                _agent.Log.Write(LogLevel.Err, "agent.ipc: leave failed: " + error);
+            }
+
+            Reply(error);
+        }));
+    }
+
+    private void Reload()
+    {
+        ReloadReply result = default;
+        CallCompleted onCompleted = Begin((_, _) => Reply("", result));
+        _agent.Reload((reply, now) =>
+        {
+            result = reply;
+            onCompleted(null, 0, now);
+        });
+    }
+
+    private void SendEvent(EventRequest request)
+    {
+        ulong sequence = _header.Sequence;
+        bool isLate = false;
+        _isReplyDue = true;
+        _agent.UserEvent(request, error =>
+        {
+            if (isLate)
+            {
+                Reply(error, sequence);
+            }
+            else
+            {
+                ReplyOnce(error);
+            }
+        });
+        isLate = true;
+        _isReplyDue = false;
+    }
+
+    private void Publish(EventRequest request)
+    {
+        ulong sequence = _header.Sequence;
+        _agent.Publish(request, (id, rejection) => Send(
+            rejection?.Text, sequence, new PublishReply(rejection is null ? id.ToString() : "")));
+    }
+
+    private void ChangeKeys(KeyOperation operation, ByteString key)
+    {
+        KeyReport report = new();
+        _agent.ChangeKeys(
+            Begin((error, _) => Reply(error, new KeyReply(report, hasKeys: operation == KeyOperation.List))),
+            operation,
+            key,
+            report);
+    }
+
+    private void RotateKeys(RotateKeysRequest request)
+    {
+        ulong sequence = _header.Sequence;
+        _agent.RotateKeys(request, (error, lines) => Send(
+            error, sequence, new RotateKeysReply(lines.ConvertAll(ByteString.FromText))));
+    }
+
+    private void FilterMembers(MembersFilteredRequest request)
+    {
+        // The original closes the connection without a reply here. Its client understands this reply too.
+        string? error = MemberFilter.Select(request, _agent, out List<MemberInfo> selected);
+        if (error is not null)
+        {
+            error = "Failed to compile regex: " + error;
+            _agent.Log.Write(LogLevel.Err, "agent.ipc: Failed to evaluate request: " + error);
+            selected.Clear();
+        }
+
+        bool isDetailed = request.Release && error is null;
+        Reply(error, new MembersReply(new RpcMembers(selected, isDetailed))
+        {
+            NotReadyReason = (isDetailed ? _agent.NotReadyReason : null) ?? "",
+        });
+    }
+
+    /// <summary>The work of a session for each command.</summary>
+    private sealed class CommandTable()
+        : Dictionary<ByteString, (RpcCommand Command, CommandWork Run)>(ByteString.Comparer)
+    {
+        public void Add(RpcCommand command, Action<RpcSession> run) => Add(
+            command.Name,
+            (command, (session, _) =>
+            {
+                run(session);
+                return ReadStatus.Ok;
+            }));
+
+        public void Add<TRequest>(RpcCommand<TRequest> command, Action<RpcSession, TRequest> run)
+            where TRequest : struct, IRecord => Add(
+            command.Name,
+            (command, (session, body) =>
+            {
+                ReadStatus status = WireCodec.Read(body, out TRequest request);
+                if (status == ReadStatus.Ok)
+                {
+                    run(session, request);
+                }
+
+                return status;
+            }));
+    }
+}

@@ -1,0 +1,220 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Queries;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Codec;
+
+namespace Serf.Rpc.Server;
+
+/// <summary>
+/// Commands whose answers are records: queries (<c>docs/protocol/rpc.md#query</c>), results of handlers and
+/// the history (<c>docs/protocol/rpc.md#runs</c>).
+/// </summary>
+public sealed partial class RpcSession
+{
+    // Time between the last answer and the end. When the original's client reads the end, it drops answers
+    // that it has not handled yet. The original's agent sends the end seconds later.
+    private static readonly TimeSpan _endDelay = TimeSpan.FromMilliseconds(100);
+
+    private static readonly TimeSpan _lookTimeout = TimeSpan.FromSeconds(2);
+
+    private void StartQuery(QueryRequest request)
+    {
+        if (IsReserved(request))
+        {
+            Reply(RpcNames.ReservedQueryName);
+            return;
+        }
+
+        if (_openQueries.Count >= Limits.RpcOpenQueryCountMax)
+        {
+            Reply("too many queries are open");
+            return;
+        }
+
+        QueryParameters parameters = new()
+        {
+            Name = request.Name,
+            Payload = request.Payload,
+            FilterNodes = request.FilterNodes,
+            FilterTags = request.FilterTags,
+            RequestAck = request.RequestAck,
+            RelayFactor = request.RelayFactor,
+            Timeout = Duration(request.Timeout),
+            EndDelay = request.Prompt ? TimeSpan.Zero : _endDelay,
+            Rollout = request.Batch ? _rollout ??= new QueryRollout() : null,
+        };
+
+        // The agent passes on answers only after this call, so none comes before the reply.
+        OpenQuery query = new(this, _header.Sequence, request.Reports, parameters.Rollout);
+        _openQueries.Add(query);
+        _isReplyDue = true;
+        EventRejection? rejection = _agent.Query(parameters, query);
+        if (rejection is not null)
+        {
+            _openQueries.Remove(query);
+        }
+
+        ReplyOnce(rejection?.Text);
+    }
+
+    // Only the cluster itself sends queries with these names. A ping is allowed: nodes just acknowledge it.
+    private static bool IsReserved(in QueryRequest request) =>
+        request.Name.Span.StartsWith("_serf_"u8)
+        && !(request.Name.Equals("_serf_ping"u8) && request.Payload is null or []);
+
+    // A non-zero time must not round to zero, which means the default.
+    private static TimeSpan Duration(long nanoseconds)
+    {
+        long ticks = nanoseconds / TimeSpan.NanosecondsPerTick;
+        return new TimeSpan(ticks == 0 ? Math.Sign(nanoseconds) : ticks);
+    }
+
+    private void FollowRuns(FollowRunsRequest request)
+    {
+        if (request.Retry && Access != ClientAccess.Full)
+        {
+            RejectReader();
+            return;
+        }
+
+        if (!EventId.TryParse(request.Id, out EventId id))
+        {
+            Reply("invalid event ID");
+            return;
+        }
+
+        if (CountOpen(isHistory: false) >= Limits.RpcRunsCountMax)
+        {
+            Reply("too many events are waited for");
+            return;
+        }
+
+        request.IsReadOnly = Access != ClientAccess.Full;
+        request.OutputSize = Math.Clamp(request.OutputSize, 0, Limits.RunOutputSizeMax);
+        RecordStream stream = new(this, _header.Sequence);
+        TimeSpan limit = request.Timeout == 0 ? _lookTimeout : Duration(request.Timeout);
+        Open(stream, _agent.FollowRuns(id, request, limit, stream));
+    }
+
+    private void ReadHistory(HistoryRequest request)
+    {
+        if (CountOpen(isHistory: true) >= Limits.RpcHistoryCountMax)
+        {
+            Reply("too many histories are open");
+            return;
+        }
+
+        RecordStream stream = new(this, _header.Sequence) { IsHistory = true };
+        Open(stream, null);
+        _agent.ReadHistory(request, stream);
+    }
+
+    private int CountOpen(bool isHistory) =>
+        _recordStreams.FindAll(open => open.IsHistory == isHistory).Count;
+
+    private void Open(RecordStream stream, string? rejection)
+    {
+        Reply(rejection);
+        if (rejection is null)
+        {
+            _recordStreams.Add(stream);
+        }
+    }
+
+    /// <summary>One query that has not ended.</summary>
+    private sealed class OpenQuery(
+        RpcSession session, ulong sequence, bool wantsReports, QueryRollout? rollout) : IQuerySink
+    {
+        private bool _isDropping;
+
+        public void Acked(ByteString name) => Pass(new QueryRecord(RpcNames.Ack, name, null));
+
+        public void Answered(ByteString name, byte[]? payload) =>
+            Pass(new QueryRecord(RpcNames.Response, name, payload));
+
+        public void Silent(ByteString name, QuerySilence reason, byte[]? detail)
+        {
+            if (wantsReports && RpcNames.KindOf(reason) is { } kind)
+            {
+                Pass(new QueryRecord(kind, name, detail));
+            }
+        }
+
+        public void Closing(int askedCount, IReadOnlyList<ByteString> missing)
+        {
+            foreach ((ByteString node, ByteString sender) in rollout?.TakeOvertaken() ?? [])
+            {
+                // Never dropped: the rollout would go on.
+                QueryRecord record = new(RpcNames.Overtaken, node, sender.Span.ToArray());
+                session.Send("", sequence, record, isRecord: true);
+            }
+
+            if (!wantsReports)
+            {
+                return;
+            }
+
+            string asked = askedCount.ToString(CultureInfo.InvariantCulture);
+            Pass(new QueryRecord(RpcNames.Asked, default, ByteText.ToBytes(asked)));
+            foreach (ByteString name in missing)
+            {
+                Pass(new QueryRecord(RpcNames.Missing, name, null));
+            }
+        }
+
+        public void Ended()
+        {
+            // Never dropped: the client waits for it.
+            if (!session._isClosed)
+            {
+                session._openQueries.Remove(this);
+            }
+
+            session.Send("", sequence, new QueryRecord(RpcNames.Done, default, null), isRecord: true);
+        }
+
+        private void Pass(QueryRecord record)
+        {
+            if (session._isClosed || session.HasRoom())
+            {
+                session.Send("", sequence, record, isRecord: true);
+                return;
+            }
+
+            session.ReportDropped("agent.ipc: Dropping query answers to ipc.client: ", isLogged: _isDropping);
+            _isDropping = true;
+        }
+    }
+
+    /// <summary>The records of one command.</summary>
+    private sealed class RecordStream(RpcSession session, ulong sequence) : IResultSink, IHistorySink
+    {
+        public bool IsHistory { get; init; }
+
+        public bool HasRoom => session._output.HasRoom;
+
+        public void Reported(ByteString node, EventReport report) =>
+            session.Send("", sequence, new RunsRecord(node, report), isRecord: true);
+
+        public void Add(HistoryEntry entry) =>
+            session.Send("", sequence, new HistoryRecord(entry), isRecord: true);
+
+        void IResultSink.Ended() => End(default(RunsRecord));
+
+        void IHistorySink.Ended(string error) => End(default(HistoryRecord), error);
+
+        private void End<TRecord>(in TRecord record, string error = "")
+            where TRecord : struct, IRecord
+        {
+            session._recordStreams.Remove(this);
+            session.Send(error, sequence, record, isRecord: true);
+        }
+    }
+}

@@ -1,0 +1,300 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Delivery;
+using Serf.Cluster.Handlers;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Rpc.Server;
+
+/// <summary>
+/// Event streams, the monitor, and the queries that were streamed (<c>docs/protocol/rpc.md#streams</c>).
+/// </summary>
+public sealed partial class RpcSession
+{
+    // By the number of the level.
+    private static readonly string[] _levelNames = ["TRACE", "DEBUG", "INFO", "WARN", "ERR"];
+
+    private readonly List<EventStream> _streams = [];
+    private readonly List<QueryToResponse> _queries = [];
+    private MemberBacklog? _late;
+    private ulong? _monitor;
+    private LogLevel _monitorLevel;
+    private ulong _queryIdLast;
+    private bool _isDroppingLogs;
+    private bool _isAttached;
+
+    /// <returns>Whether a stream of the client received the event, and the client may respond.</returns>
+    public bool Deliver(SerfEvent serfEvent, Instant now)
+    {
+        // An event in the middle of this client's own command shows that the agent has accepted the command.
+        // The reply goes first, because careless clients assume that the next message is the reply.
+        ReplyOnce("");
+
+        bool isCurrent = SendLate(now);
+        if (serfEvent is MemberEvent changed && !(isCurrent && HasRoom()))
+        {
+            KeepLate(changed);
+            return false;
+        }
+
+        // Nobody must wait for the answer of a client that may not respond.
+        return SendToAll(serfEvent, now) && Access == ClientAccess.Full;
+    }
+
+    /// <summary>
+    /// Sends the member events that a client was too slow for. It is called when the client has read what it
+    /// was sent, and before every other event.
+    /// </summary>
+    /// <returns>False while the client is still too slow.</returns>
+    public bool SendLate(Instant now)
+    {
+        if (_late is null)
+        {
+            return true;
+        }
+
+        if (!HasRoom())
+        {
+            return false;
+        }
+
+        List<MemberEvent> events = _late.Take();
+        _late = null;
+        foreach (MemberEvent memberEvent in events)
+        {
+            SendToAll(memberEvent, now);
+        }
+
+        return true;
+    }
+
+    /// <param name="line">Whole line, time stamp first, without its final newline.</param>
+    public void DeliverLog(LogLevel level, string line)
+    {
+        if (_monitor is not { } sequence || level < _monitorLevel)
+        {
+            return;
+        }
+
+        if (!HasRoom())
+        {
+            // Logged once until the client reads lines again, because this line goes to the monitor, too.
+            bool isLogged = _isDroppingLogs;
+            _isDroppingLogs = true;
+            ReportDropped("agent.ipc: Dropping logs to ipc.client: ", isLogged);
+            return;
+        }
+
+        _isDroppingLogs = false;
+        Send("", sequence, new LogRecord(line), isRecord: true);
+    }
+
+    private bool SendToAll(SerfEvent serfEvent, Instant now)
+    {
+        bool isSent = false;
+
+        // By index: writing a log line may end this session.
+        for (int index = 0; index < _streams.Count; index++)
+        {
+            if (!_streams[index].Matches(serfEvent))
+            {
+                continue;
+            }
+
+            // Room for a member event was checked earlier, and the event goes to all streams.
+            if (serfEvent is not MemberEvent && !HasRoom())
+            {
+                ReportDropped("agent.ipc: Dropping event to ipc.client: ");
+                continue;
+            }
+
+            ulong id = serfEvent is QueryEvent query ? Register(query, now) : 0;
+            isSent |= !_streams[index].IsPassive;
+            Send("", _streams[index].Sequence, new StreamRecord(serfEvent, id), isRecord: true);
+        }
+
+        return isSent;
+    }
+
+    // Without the change, the client would have the member in the wrong state permanently.
+    private void KeepLate(MemberEvent changed)
+    {
+        if (!_streams.Exists(stream => stream.Matches(changed)))
+        {
+            return;
+        }
+
+        _late ??= new MemberBacklog(Limits.LateMemberCountMax);
+        _output.AwaitRoom();
+        if (!_late.Add(changed))
+        {
+            ReportDropped("agent.ipc: Dropping event to ipc.client: ");
+        }
+    }
+
+    private void ReportDropped(string text, bool isLogged = false)
+    {
+        _agent.RecordDropped();
+        if (!isLogged)
+        {
+            _agent.Log.Write(LogLevel.Warn, text + _output.ClientText);
+        }
+    }
+
+    private void OpenStream(StreamRequest request)
+    {
+        ByteString text = request.Filters;
+        bool isShort = text.Length <= Limits.RpcFilterSizeMax;
+        List<EventFilter> filters = isShort ? [.. EventFilter.ParseList(text.Span)] : [];
+        if (!isShort || filters.Exists(static filter => !filter.IsValid))
+        {
+            Reply(RpcNames.InvalidFilter);
+        }
+        else if (_streams.Exists(open => open.Sequence == _header.Sequence))
+        {
+            Reply("Stream with given sequence exists");
+        }
+        else if (_streams.Count >= Limits.RpcStreamCountMax)
+        {
+            Reply("Too many streams");
+        }
+        else
+        {
+            // The reply first, so that no record comes before it.
+            Reply("");
+            _streams.Add(new EventStream(_header.Sequence, filters, request.IsPassive));
+            if (!_isAttached)
+            {
+                _isAttached = true;
+                _agent.AttachEvents(this);
+            }
+        }
+    }
+
+    private void OpenMonitor(string name)
+    {
+        string word = name.ToUpperInvariant();
+        int level = Array.IndexOf(_levelNames, word);
+        if (level < 0)
+        {
+            Reply("Unknown log level: " + word);
+        }
+        else if (_monitor is not null)
+        {
+            Reply("Monitor already exists");
+        }
+        else
+        {
+            Reply("");
+            _monitor = _header.Sequence;
+            _monitorLevel = (LogLevel)level;
+            _isDroppingLogs = false;
+            _agent.AttachLog(this);
+        }
+    }
+
+    private void Stop(ulong stream)
+    {
+        // A monitor and a stream may have the same number. Then both end.
+        if (_monitor == stream)
+        {
+            DetachMonitor();
+        }
+
+        int index = _streams.FindIndex(open => open.Sequence == stream);
+        if (index >= 0)
+        {
+            _streams.RemoveAt(index);
+            DetachIfIdle();
+        }
+
+        Reply("");
+    }
+
+    private void Respond(RespondRequest request)
+    {
+        Expire(_now);
+        int index = _queries.FindIndex(pending => pending.Id == request.Id);
+        if (index < 0)
+        {
+            Reply("No pending queries matching ID");
+            return;
+        }
+
+        // The query is kept until its deadline, so that a second answer gets the right error.
+        string? rejection = _agent.Respond(_queries[index].Query, request.Payload);
+        Reply(rejection is null ? "" : RpcNames.RespondFailed + rejection);
+    }
+
+    private ulong Register(QueryEvent query, Instant now)
+    {
+        Expire(now);
+        if (_queries.Count >= Limits.RpcQueryCountMax)
+        {
+            _queries.RemoveAt(0);
+        }
+
+        _queryIdLast++;
+        _queries.Add(new(_queryIdLast, query));
+        return _queryIdLast;
+    }
+
+    private void Expire(Instant now) => _queries.RemoveAll(pending => pending.Query.Deadline < now);
+
+    // The connection counts the records of all its streams together. Their limit therefore grows with the
+    // number of streams.
+    private bool HasRoom()
+    {
+        int streams = Math.Max(_streams.Count + _openQueries.Count + (_monitor is null ? 0 : 1), 1);
+        bool isShort = _output.PendingRecordCount < Limits.RpcStreamDepthMax * streams
+            || _output.PendingSize < Limits.RpcStreamSizeKept;
+        return isShort && _output.HasRoom;
+    }
+
+    private void DetachAll()
+    {
+        DetachMonitor();
+        _streams.Clear();
+        DetachIfIdle();
+        _openQueries.ForEach(_agent.AbandonQuery);
+        _openQueries.Clear();
+        _recordStreams.ForEach(_agent.AbandonRecords);
+        _recordStreams.Clear();
+        _queries.Clear();
+        if (_rollout is not null)
+        {
+            _agent.EndRollout(_rollout);
+        }
+    }
+
+    private void DetachMonitor()
+    {
+        if (_monitor is not null)
+        {
+            _monitor = null;
+            _agent.DetachLog(this);
+        }
+    }
+
+    private void DetachIfIdle()
+    {
+        if (_isAttached && _streams.Count == 0)
+        {
+            _isAttached = false;
+            _late = null;
+            _agent.DetachEvents(this);
+        }
+    }
+
+    private readonly record struct QueryToResponse(ulong Id, QueryEvent Query);
+
+    /// <summary>An open stream. It gets the events that at least one filter matches.</summary>
+    private sealed record EventStream(ulong Sequence, List<EventFilter> Filters, bool IsPassive)
+    {
+        public bool Matches(SerfEvent serfEvent) =>
+            serfEvent.Admission?.Rejection is null && Filters.Exists(filter => filter.Matches(serfEvent));
+    }
+}

@@ -1,0 +1,10 @@
+namespace Serf.Swim.Membership;
+
+/// <summary>The states of <c>docs/protocol/membership.md#member-states</c>.</summary>
+public enum MemberState : byte
+{
+    Alive = 0,
+    Suspect = 1,
+    Dead = 2,
+    Left = 3,
+}

@@ -1,0 +1,79 @@
+using System;
+using Serf.Primitives;
+using Serf.Swim.PushPull;
+
+namespace Serf.Swim.Membership;
+
+/// <summary>
+/// Brings back members that were unreachable (<c>docs/protocol/extensions.md#new-and-returning-members</c>).
+/// </summary>
+internal sealed class RejoinSync(
+    SwimContext node, LocalClaims own, ClaimVerifier verifier, OutgoingPacket packet, PushPullScheduler exchanges)
+{
+    private readonly OncePerWindow _informed = new(Limits.ReturnedCountMax);
+    private readonly OncePerWindow _takenBack = new(Limits.ReturnedCountMax);
+
+    /// <summary>Sends one packet with claims to a member that has just returned. After a partition, gossip
+    /// alone would often leave a member out until its next state exchange.</summary>
+    public void SendMembers(SwimMember member, Instant now)
+    {
+        MemberTable members = node.Members;
+        if (node.Random.Next(members.Count) >= Limits.ReturnInformantCount
+            || !_informed.Allows(member.Name, now))
+        {
+            return;
+        }
+
+        packet.Begin(member);
+        packet.TryAdd(node.EncodeAlive(node.Self));
+        int start = node.Random.Next(members.Count);
+        for (int step = 0; step < members.Count && packet.PartCount < Limits.ReturnClaimCountMax; step++)
+        {
+            SwimMember other = members[(start + step) % members.Count];
+            if (other.State == MemberState.Alive && !ReferenceEquals(other, member)
+                && !ReferenceEquals(other, node.Self))
+            {
+                packet.TryAdd(node.EncodeAlive(other));
+            }
+        }
+
+        packet.Send();
+    }
+
+    /// <summary>
+    /// A dead member pings this node, and does not know that the cluster considers it dead. A node at another
+    /// address may be a forger's victim, and is sent only a packet no larger than the ping. So is a member
+    /// that has left: it ignores the packet, unless it has restarted and the leave was of its earlier life.
+    /// </summary>
+    public void Readmit(SwimMember member, in NodeAddress address, Instant now)
+    {
+        bool isThere = member.Address == address && member.State == MemberState.Dead;
+        if (!(isThere ? exchanges.CanBegin : address.HasSameIp(node.Packet.Source))
+            || !_takenBack.Allows(member.Name, now))
+        {
+            return;
+        }
+
+        if (isThere)
+        {
+            exchanges.Begin(member.Name, address, now);
+        }
+        else
+        {
+            verifier.ProvokeRefutation(member, address);
+        }
+    }
+
+    /// <summary>
+    /// A peer pings this node, which knows no other members: this node restarted so quickly that nobody
+    /// missed it.
+    /// </summary>
+    public void SyncWithUnknownPinger(ReadOnlySpan<byte> name, in NodeAddress address, Instant now)
+    {
+        if (!own.IsLeaving && !name.IsEmpty && !node.IsSelf(name) && address.HasSameIp(node.Packet.Source)
+            && exchanges.CanBegin && _takenBack.Allows(node.Self.Name, now))
+        {
+            exchanges.Begin(default, address, now);
+        }
+    }
+}

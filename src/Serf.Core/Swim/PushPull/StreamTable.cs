@@ -1,0 +1,326 @@
+using System;
+using System.Collections.Generic;
+using System.Text;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Wire.Codec;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
+
+namespace Serf.Swim.PushPull;
+
+/// <summary>All open streams with their time limits, and the limits on those that peers have opened
+/// (<c>docs/protocol/wire.md#streams</c>).</summary>
+internal sealed class StreamTable(SwimContext node) : SwimPart(node)
+{
+    private readonly Dictionary<long, SwimStream> _all = [];
+    private readonly DeadlineIndex<SwimStream> _deadlines = new();
+    private readonly GossipStreamWriter _writer = new(
+        node.Options.Label.Span, node.Options.Compression, node.Options.Encryption);
+
+    private long _lastId;
+    private int _servedPushPullCount;
+    private int _acceptedCount;
+    private long _acceptedSize;
+
+    public override Instant Deadline => _deadlines.Earliest;
+
+    /// <summary>The part for each <see cref="StreamKind"/>. Set once, before any stream is opened.</summary>
+    public IStreamHandler[] Users { get; set; } = [];
+
+    /// <summary>
+    /// This node may dial one more stream. Accepted streams have a limit of their own, so that peers cannot
+    /// use up this limit.
+    /// </summary>
+    public bool CanDial => _all.Count - _acceptedCount < Limits.StreamCountMax;
+
+    public StreamId Accept(in NodeAddress source, Instant now)
+    {
+        if (_acceptedCount >= Limits.StreamCountMax)
+        {
+            // An honest exchange takes milliseconds. The oldest stream therefore makes room, so that idle
+            // connections cannot keep joiners out.
+            Close(FindAccepted(isLargest: false), "closed to make room for a newer stream", now);
+        }
+
+        Node.Metrics.Add(Metric.StreamAccepted, 1);
+        Node.Log.Write(LogLevel.Debug, $"memberlist: Stream connection from={source}");
+        SwimStream stream = new(StreamKind.Accepted, source, Node.Options) { IsConnected = true };
+        _acceptedCount++;
+        return Add(stream, now + Node.Options.TcpTimeout);
+    }
+
+    /// <summary>Opens a stream to its peer.</summary>
+    public StreamId Dial(SwimStream stream, Instant deadline)
+    {
+        Add(stream, deadline);
+        Node.Effects.OpenStream(stream.Id, stream.Peer);
+        return stream.Id;
+    }
+
+    public void Connected(StreamId id, in NodeAddress local, Instant now)
+    {
+        if (_all.TryGetValue(id.Value, out SwimStream? stream) && !stream.IsConnected)
+        {
+            stream.IsConnected = true;
+            stream.Local = local;
+            UserOf(stream).Connected(stream, now);
+        }
+    }
+
+    public void Received(StreamId id, ReadOnlySpan<byte> bytes, Instant now)
+    {
+        if (!_all.TryGetValue(id.Value, out SwimStream? stream) || bytes.IsEmpty)
+        {
+            return;
+        }
+
+        if (stream.Kind is StreamKind.PushPull or StreamKind.Comparison && !stream.HasReceived)
+        {
+            // The peer has read this node's state, and begins to answer.
+            ExtendTime(stream, now);
+        }
+
+        stream.HasReceived = true;
+        ReadStatus status = stream.Reader.Receive(bytes);
+        if (status == ReadStatus.NeedMore)
+        {
+            Count(stream, now);
+        }
+        else if (status == ReadStatus.Ok)
+        {
+            Complete(stream, now);
+        }
+        else
+        {
+            Reject(stream, now);
+        }
+    }
+
+    /// <summary>The peer has closed its side.</summary>
+    public void ReceivedEnd(StreamId id, Instant now)
+    {
+        if (_all.TryGetValue(id.Value, out SwimStream? stream))
+        {
+            stream.Reader.ReceiveEnd();
+            Reject(stream, now);
+        }
+    }
+
+    /// <summary>The host has closed the stream.</summary>
+    public void Failed(StreamId id, string reason, bool isRefused, Instant now)
+    {
+        if (_all.TryGetValue(id.Value, out SwimStream? stream))
+        {
+            stream.IsRefused = isRefused;
+            Forget(stream);
+            UserOf(stream).Ended(stream, reason, now);
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        while (_deadlines.First is { } stream && stream.Deadline <= now)
+        {
+            Close(stream, $"{(stream.IsConnected ? "read" : "dial")} tcp {stream.Peer}: i/o timeout", now);
+        }
+    }
+
+    /// <summary>The next phase of the stream has begun.</summary>
+    public void ExtendTime(SwimStream stream, Instant now) =>
+        _deadlines.Set(stream, now + Node.Options.TcpTimeout);
+
+    /// <summary>The peer has one more message for the accepted stream.</summary>
+    public void AwaitNext(SwimStream stream, Instant now)
+    {
+        _acceptedSize -= stream.CountedSize;
+        stream.CountedSize = 0;
+        stream.ReadNext();
+        ExtendTime(stream, now);
+    }
+
+    /// <summary>Marks the exchange whose other end is <paramref name="peer"/>: this node has reached
+    /// itself.</summary>
+    public void RecordReflection(in NodeAddress peer)
+    {
+        foreach (SwimStream stream in _all.Values)
+        {
+            stream.IsToItself |= !stream.Local.IsNone && stream.Local == peer;
+        }
+    }
+
+    /// <summary>Sends one whole message.</summary>
+    public void Send(SwimStream stream, ReadOnlySpan<byte> message)
+    {
+        using ByteBuffer output = new();
+        BeginMessage(stream, output).Write(message);
+        EndMessage(stream, output);
+    }
+
+    /// <summary>Begins a message that is written in pieces.</summary>
+    /// <param name="output">Not to be touched before <see cref="EndMessage"/>.</param>
+    /// <param name="sizeHint">The size of the message, roughly.</param>
+    /// <param name="isPacked">As for <see cref="GossipStreamWriter.Begin"/>.</param>
+    public GossipStreamWriter BeginMessage(
+        SwimStream stream, ByteBuffer output, int sizeHint = 0, bool isPacked = false)
+    {
+        bool isFirst = !stream.IsAccepted && !stream.HasSent;
+        stream.HasSent = true;
+        _writer.Begin(isFirst, output, sizeHint, stream.Reader.AgreedLabel, isPacked);
+        return _writer;
+    }
+
+    /// <returns>Bytes sent.</returns>
+    public int EndMessage(SwimStream stream, ByteBuffer output)
+    {
+        _writer.End();
+        int size = output.Length;
+        Node.Metrics.Add(Metric.StreamSent, size);
+        Node.Effects.SendStream(stream.Id, output);
+        return size;
+    }
+
+    public void WarnOfSize(string whose, int size)
+    {
+        if (size > Limits.StreamSizeWarned)
+        {
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"memberlist: {whose} node state size is ({size}) limit is ({Limits.StreamSizeMax})");
+        }
+    }
+
+    /// <param name="error">Null if the stream has done its work.</param>
+    public void Close(SwimStream stream, string? error, Instant now)
+    {
+        Node.Effects.CloseStream(stream.Id);
+        Forget(stream);
+        UserOf(stream).Ended(stream, error, now);
+    }
+
+    /// <summary>Closes a stream without a report to its user.</summary>
+    public void Drop(StreamId id)
+    {
+        if (_all.TryGetValue(id.Value, out SwimStream? stream))
+        {
+            Node.Effects.CloseStream(id);
+            Forget(stream);
+        }
+    }
+
+    public void DropAll()
+    {
+        while (_deadlines.First is { } stream)
+        {
+            Drop(stream.Id);
+        }
+    }
+
+    private IStreamHandler UserOf(SwimStream stream) => Users[(int)stream.Kind];
+
+    private StreamId Add(SwimStream stream, Instant deadline)
+    {
+        stream.Id = new StreamId(++_lastId);
+        _all.Add(stream.Id.Value, stream);
+        _deadlines.Set(stream, deadline);
+        return stream.Id;
+    }
+
+    private void Forget(SwimStream stream)
+    {
+        _all.Remove(stream.Id.Value);
+        _deadlines.Remove(stream);
+        _acceptedCount -= stream.IsAccepted ? 1 : 0;
+        _acceptedSize -= stream.CountedSize;
+        _servedPushPullCount -= stream.IsServedPushPull ? 1 : 0;
+        stream.Reader.Dispose();
+    }
+
+    private void Complete(SwimStream stream, Instant now)
+    {
+        int size = stream.Reader.EncryptedSize;
+        if (size > 0)
+        {
+            Node.Metrics.Add(Metric.RemoteStateSize, size);
+        }
+
+        WarnOfSize("Remote", size);
+        UserOf(stream).Complete(stream, now);
+    }
+
+    private void Reject(SwimStream stream, Instant now)
+    {
+        GossipStreamReader reader = stream.Reader;
+        if (stream.IsAccepted && reader.ErrReply is string text)
+        {
+            Send(stream, Node.Encode(new ErrReply { Error = Encoding.UTF8.GetBytes(text) }));
+        }
+
+        string? error = reader.Error switch
+        {
+            StreamError.Truncated => stream.IsAccepted ? null : "EOF",
+            StreamError.LabelMalformed => "failed to remove label header",
+            StreamError.LabelMismatch => "discarding stream with unacceptable label",
+            StreamError.UnknownType when stream.IsAccepted =>
+                $"{StreamServer.UnknownTypeText} ({(int)reader.Type})",
+            StreamError.UnknownType => $"received invalid msgType ({(int)reader.Type})",
+            StreamError.TooLarge => reader.ErrReply ?? "message is larger than the limit",
+            StreamError.BodyMalformed => "failed to decode the message",
+            _ => reader.ErrReply ?? "failed to read the message",
+        };
+        Close(stream, error, now);
+    }
+
+    /// <summary>Counts an accepted stream against the limits while its message is incomplete.</summary>
+    private void Count(SwimStream stream, Instant now)
+    {
+        if (!stream.IsAccepted)
+        {
+            return;
+        }
+
+        // A compressed or sealed message of more than one read is treated as a state exchange: nothing else
+        // is that long.
+        bool isPushPull = stream.Reader.Type
+            is MessageType.PushPull or MessageType.Compress or MessageType.Encrypt
+            or MessageType.Digest or MessageType.Difference;
+        if (isPushPull && !stream.IsServedPushPull)
+        {
+            if (_servedPushPullCount >= Limits.PushPullCountMax)
+            {
+                Close(stream, "too many pending push/pull requests", now);
+                return;
+            }
+
+            stream.IsServedPushPull = true;
+            _servedPushPullCount++;
+        }
+
+        int size = stream.Reader.MemorySize;
+        _acceptedSize += size - stream.CountedSize;
+        stream.CountedSize = size;
+        if (_acceptedSize > Limits.StreamTotalSizeMax)
+        {
+            Close(FindAccepted(isLargest: true), "too many bytes in unfinished streams", now);
+        }
+    }
+
+    /// <summary>
+    /// Finds the largest accepted stream, or just the oldest. Among equally large streams, the oldest wins.
+    /// </summary>
+    private SwimStream FindAccepted(bool isLargest)
+    {
+        SwimStream? found = null;
+        foreach (SwimStream stream in _all.Values)
+        {
+            if (stream.IsAccepted)
+            {
+                int more = found is null ? 1 : isLargest ? stream.CountedSize - found.CountedSize : 0;
+                found = more > 0 || (more == 0 && stream.Id.Value < found!.Id.Value) ? stream : found;
+            }
+        }
+
+        Invariant.Holds(found is not null);
+        return found;
+    }
+}

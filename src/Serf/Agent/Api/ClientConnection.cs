@@ -1,0 +1,175 @@
+using System;
+using System.Net.Sockets;
+using Serf.Host;
+using Serf.Primitives;
+using Serf.Rpc.Server;
+
+namespace Serf.Agent.Api;
+
+/// <summary>
+/// The socket of a client's session. Bytes are read from it only while the session wants more. Sending never
+/// blocks. If a client does not read, it loses records at first. It loses its connection when its unread
+/// output exceeds <see cref="Limits.StreamPendingSizeMax"/>, or the total for all clients exceeds
+/// <see cref="Limits.RpcPendingTotalSizeEnd"/>. Node thread only.
+/// </summary>
+internal sealed class ClientConnection : IRpcOutput, IStreamOwner
+{
+    private readonly ClientServer _server;
+    private readonly StreamDriver _driver;
+    private bool _resting;
+    private bool _isAwaitingRoom;
+    private bool _isWatched;
+    private bool _isUnsent;
+    private bool _closed;
+
+    /// <param name="socket">Accepted. The connection owns it.</param>
+    public ClientConnection(ClientServer server, Socket socket, Instant now)
+    {
+        _server = server;
+        AcceptedAt = now;
+        _driver = StreamDriver.Adopt(socket, this, server.Mailbox, server.Pending);
+        ClientText = ClientListener.Describe(socket);
+        Session = server.NewSession(this, now);
+    }
+
+    public Instant AcceptedAt { get; }
+
+    public IClientSession Session { get; }
+
+    public long PendingSize => _driver.PendingSize;
+
+    /// <inheritdoc/>
+    public bool HasRoom
+    {
+        get
+        {
+            long size = _driver.PendingSize;
+            return size <= Limits.RpcPendingSizeKept
+                || (size <= Limits.RpcPendingSizeMax
+                    && _server.Pending.Size <= Limits.RpcPendingTotalSizeMax);
+        }
+    }
+
+    public int PendingRecordCount => _driver.PendingRecordCount;
+
+    public string ClientText { get; }
+
+    /// <summary>Starts reading.</summary>
+    public void Start() => _driver.Read();
+
+    public void Send(ReadOnlySpan<byte> unit, bool record)
+    {
+        if (_closed)
+        {
+            return;
+        }
+
+        _driver.Add(unit, record);
+        if (!_isUnsent)
+        {
+            _isUnsent = true;
+            _server.SendLater(this);
+        }
+
+        if (!record)
+        {
+            _server.Hurry();
+        }
+    }
+
+    /// <inheritdoc/>
+    public void AwaitRoom()
+    {
+        _isAwaitingRoom = true;
+        Watch();
+    }
+
+    /// <summary>Writes all buffered output to the socket.</summary>
+    public void Flush()
+    {
+        _isUnsent = false;
+        _driver.Flush();
+    }
+
+    /// <summary>Closes the connection immediately, and drops the output that is not written yet.</summary>
+    public void Abort()
+    {
+        _driver.Abort();
+        Close();
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>
+    /// The server releases the session after this batch, because the session may be the caller.
+    /// </remarks>
+    public void Close()
+    {
+        if (!_closed)
+        {
+            _closed = true;
+            _server.CloseLater(this, _driver);
+        }
+    }
+
+    /// <summary>
+    /// Continues after the session has waited for the end of a command, or for room for its client's records.
+    /// </summary>
+    /// <returns>Whether the session has stopped waiting.</returns>
+    public bool TryReadOn(Instant now)
+    {
+        if (!_closed)
+        {
+            Session.Advance(now);
+        }
+
+        if (!_closed && _isAwaitingRoom && Session.SendLate(now))
+        {
+            _isAwaitingRoom = false;
+        }
+
+        if (!_closed && _resting && Session.WantsInput)
+        {
+            // The session first consumes the input that arrived together with the last command.
+            Session.Receive([], now);
+            if (!_closed && Session.WantsInput)
+            {
+                _resting = false;
+                Start();
+            }
+        }
+
+        _isWatched = !_closed && (_resting || _isAwaitingRoom);
+        return !_isWatched;
+    }
+
+    bool IStreamOwner.Received(StreamDriver stream, ReadOnlySpan<byte> bytes, Instant now)
+    {
+        Session.Receive(bytes, now);
+        if (!_closed && !Session.WantsInput)
+        {
+            _resting = true;
+            Watch();
+        }
+
+        return !_resting;
+    }
+
+    void IStreamOwner.Ended(StreamDriver stream, Instant now)
+    {
+        if (!Session.EndInput())
+        {
+            Close();
+        }
+    }
+
+    void IStreamOwner.Failed(StreamDriver stream, string reason, Instant now) => Close();
+
+    private void Watch()
+    {
+        if (!_isWatched)
+        {
+            _isWatched = true;
+            _server.Watch(this);
+        }
+    }
+}

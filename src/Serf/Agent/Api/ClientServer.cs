@@ -1,0 +1,268 @@
+using System;
+using System.Collections.Generic;
+using System.Net.Sockets;
+using System.Threading;
+using Serf.Host;
+using Serf.Net.Sockets;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Server;
+
+namespace Serf.Agent.Api;
+
+/// <summary>
+/// Accepts clients of one port and owns their connections. Node thread only, except for
+/// <see cref="WaitClosed"/>. The loop must run it after the node.
+/// </summary>
+internal abstract class ClientServer : IAcceptOwner, ILoopTimer
+{
+    // Records that are sent within this time share one write to the socket.
+    private static readonly TimeSpan _gathering = TimeSpan.FromMilliseconds(1);
+
+    private readonly ILog _log;
+    private readonly ClientListener _listener;
+    private readonly AcceptLoop _acceptLoop;
+    private readonly ClosingStreams _closing = new();
+    private readonly HashSet<ClientConnection> _connections = [];
+    private readonly List<ClientConnection> _resting = [];
+    private readonly List<ClientConnection> _ended = [];
+    private readonly List<ClientConnection> _unsent = [];
+    private readonly ManualResetEventSlim _allClosed = new();
+    private Instant _restingEnd = Instant.Never;
+    private Instant _sendAt;
+    private Instant _sweepAt = Instant.Never;
+    private bool _stopped;
+
+    /// <param name="listener">The server owns it.</param>
+    protected ClientServer(ClientListener listener, ILog log, NodeMailbox mailbox)
+    {
+        _log = log;
+        _listener = listener;
+        Mailbox = mailbox;
+        Address = SocketText.Address(listener.Socket.LocalEndPoint);
+        _acceptLoop = new AcceptLoop(listener.Socket, mailbox, this);
+    }
+
+    public NodeMailbox Mailbox { get; }
+
+    /// <summary>Output of all connections that clients have not read yet.</summary>
+    public StreamTotal Pending { get; } = new(Limits.RpcPendingTotalSizeEnd);
+
+    /// <summary>The bound address; none for a socket file.</summary>
+    public NodeAddress Address { get; }
+
+    public int ConnectionCount => _connections.Count;
+
+    /// <summary>Connections that may be open at the same time.</summary>
+    public int ConnectionCountMax { get; init; } = Limits.RpcConnectionCountMax;
+
+    /// <summary>
+    /// Time for the greeting. After that, a silent client is disconnected if a new client needs its slot.
+    /// </summary>
+    public TimeSpan GreetingTime { get; init; } = TimeSpan.FromSeconds(Limits.RpcGreetingSecondsMax);
+
+    public Instant NextDeadline => Instant.Min(
+        _unsent.Count == 0 ? Instant.Never : _sendAt,
+        Instant.Min(
+            Instant.Min(_restingEnd, _sweepAt),
+            Instant.Min(_acceptLoop.NextDeadline, _closing.NextDeadline)));
+
+    /// <summary>Prefix of log lines about clients: <c>agent.ipc: </c></summary>
+    protected abstract string LogPrefix { get; }
+
+    /// <summary>Interval of <see cref="IClientSession.Advance"/> for all clients; zero for never.</summary>
+    protected virtual TimeSpan SweepInterval => TimeSpan.Zero;
+
+    /// <summary>Sent to a client for which there is no room.</summary>
+    protected virtual ReadOnlySpan<byte> Rejection => default;
+
+    /// <summary>Starts to accept clients.</summary>
+    public void Start() => _acceptLoop.Start();
+
+    /// <summary>Closes the listener, and every connection after its output is written.</summary>
+    public void Stop()
+    {
+        if (_stopped)
+        {
+            return;
+        }
+
+        _stopped = true;
+        _listener.RemoveFile();
+        _acceptLoop.Stop();
+        new List<ClientConnection>(_connections).ForEach(static connection => connection.Close());
+        ReleaseEnded();
+    }
+
+    /// <summary>Main thread, after <see cref="Stop"/>: waits until all connections are closed.</summary>
+    /// <returns>False after the timeout. The process may end anyway.</returns>
+    public bool WaitClosed(TimeSpan timeout) => _allClosed.Wait(timeout);
+
+    public void Advance(Instant now)
+    {
+        _acceptLoop.Advance(now);
+        if (_sweepAt <= now)
+        {
+            Sweep(now);
+        }
+
+        SendUnsent(now);
+        ReleaseEnded();
+        _restingEnd = Instant.Never;
+        for (int index = _resting.Count - 1; index >= 0; index--)
+        {
+            if (_resting[index].TryReadOn(now))
+            {
+                _resting.RemoveAt(index);
+            }
+            else
+            {
+                _restingEnd = Instant.Min(_restingEnd, _resting[index].Session.NextDeadline);
+            }
+        }
+
+        _closing.Advance(now);
+        if (_stopped && _connections.Count + _closing.Count == 0)
+        {
+            _allClosed.Set();
+        }
+    }
+
+    void IAcceptOwner.Accepted(Socket socket, Instant now)
+    {
+        if (!HasRoom(now) && !(TryMakeRoom(now) && HasRoom(now)))
+        {
+            _log.Write(
+                LogLevel.Warn,
+                LogPrefix + "Too many clients, refused: " + ClientListener.Describe(socket));
+            Reject(socket);
+            return;
+        }
+
+        ClientConnection connection = new(this, socket, now);
+        _connections.Add(connection);
+        Accepted(connection);
+        connection.Start();
+        if (_sweepAt == Instant.Never && SweepInterval > TimeSpan.Zero)
+        {
+            _sweepAt = now + SweepInterval;
+        }
+    }
+
+    void IAcceptOwner.AcceptFailed(string reason) =>
+        _log.Write(LogLevel.Err, LogPrefix + "Failed to accept client: " + reason);
+
+    /// <summary>Creates the session for a new connection.</summary>
+    internal abstract IClientSession NewSession(ClientConnection connection, Instant now);
+
+    /// <summary>Resumes the connection when its session is ready.</summary>
+    internal void Watch(ClientConnection connection)
+    {
+        _resting.Add(connection);
+        _restingEnd = Instant.Min(_restingEnd, connection.Session.NextDeadline);
+    }
+
+    /// <summary>Flushes the connection within <see cref="_gathering"/>.</summary>
+    internal void SendLater(ClientConnection connection) => _unsent.Add(connection);
+
+    /// <summary>Flushes connections after this batch, because a client waits for an answer.</summary>
+    internal void Hurry() => _sendAt = default;
+
+    /// <summary>Closes the socket after its output is written, and the session after this batch.</summary>
+    internal void CloseLater(ClientConnection connection, StreamDriver driver)
+    {
+        _connections.Remove(connection);
+        _ended.Add(connection);
+        _closing.Close(driver);
+    }
+
+    /// <summary>A client has connected.</summary>
+    protected abstract void Accepted(ClientConnection connection);
+
+    private void Sweep(Instant now)
+    {
+        // A copy, because a session may end its connection.
+        foreach (ClientConnection connection in new List<ClientConnection>(_connections))
+        {
+            connection.Session.Advance(now);
+        }
+
+        _sweepAt = _connections.Count == 0 ? Instant.Never : now + SweepInterval;
+    }
+
+    // The refusal is so short that the kernel accepts it immediately. It is sent before the connection ends.
+    private void Reject(Socket socket)
+    {
+        try
+        {
+            if (!Rejection.IsEmpty)
+            {
+                socket.Blocking = false;
+                _ = socket.Send(Rejection, SocketFlags.None, out _);
+                socket.Shutdown(SocketShutdown.Send);
+            }
+        }
+        catch (SocketException)
+        {
+            // The client has disconnected.
+        }
+
+        socket.Dispose();
+    }
+
+    private void SendUnsent(Instant now)
+    {
+        if (_unsent.Count == 0 || now < _sendAt)
+        {
+            return;
+        }
+
+        _sendAt = now + _gathering;
+        _unsent.ForEach(static connection => connection.Flush());
+        _unsent.Clear();
+    }
+
+    // A closing connection counts, too, because it may still buffer answers for a slow client.
+    private bool HasRoom(Instant now)
+    {
+        _closing.Advance(now);
+        return _connections.Count + _closing.Count < ConnectionCountMax;
+    }
+
+    // Before a client is refused, the one that has been silent for the longest time loses its connection.
+    private bool TryMakeRoom(Instant now)
+    {
+        Instant accepted = Instant.Never;
+        ClientConnection? silent = null;
+        foreach (ClientConnection connection in _connections)
+        {
+            if (!connection.Session.IsGreeted && connection.AcceptedAt < accepted)
+            {
+                accepted = connection.AcceptedAt;
+                silent = connection;
+            }
+        }
+
+        if (silent is null || accepted + GreetingTime > now)
+        {
+            return false;
+        }
+
+        _log.Write(
+            LogLevel.Warn,
+            LogPrefix + "Too many clients, closed a silent one: " + silent.ClientText);
+        silent.Abort();
+        return true;
+    }
+
+    private void ReleaseEnded()
+    {
+        // By index, because the release of a session may close another one.
+        for (int index = 0; index < _ended.Count; index++)
+        {
+            _ended[index].Session.Closed();
+        }
+
+        _ended.Clear();
+    }
+}

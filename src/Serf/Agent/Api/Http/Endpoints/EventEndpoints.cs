@@ -1,0 +1,198 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
+using Serf.Cluster.Queries;
+using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
+using Serf.Wire.Messages;
+
+namespace Serf.Agent.Api.Http.Endpoints;
+
+/// <summary>Events and queries over HTTP (<c>docs/http.md</c>).</summary>
+internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
+{
+    private const string EventStreamType = "text/event-stream";
+
+    /// <summary>
+    /// Follows events. A client that names its last event first receives the events after it.
+    /// </summary>
+    public HttpError? Follow(HttpRequest request)
+    {
+        HttpParameters parameters = request.Parameters;
+        bool isResumed = request.LastEventId.Length > 0;
+        bool withMembers = false;
+        ByteString types = parameters.Take("type");
+        int recentCount = 0;
+        int perNameCount = 0;
+        HttpError? error = parameters.Take("members", ref withMembers)
+            ?? parameters.Take("recent", Limits.HistoryCountMax, ref recentCount)
+            ?? parameters.Take("per_name", Limits.HttpEventsPerNameMax, ref perNameCount)
+            ?? parameters.Rest();
+        List<EventFilter> filters = [.. EventFilter.ParseList(types.Span)];
+        List<string> results = [HistoryEntry.Run, HistoryEntry.Done];
+        results.RemoveAll(kind => filters.RemoveAll(filter => filter.Type == kind) == 0);
+        EventFilter? wrong = filters.Find(static filter => !filter.IsValid || filter.Type == "query");
+        EventId last = default;
+        if (isResumed && !EventId.TryParse(request.LastEventId, out last))
+        {
+            error ??= new HttpError(400, "Last-Event-ID is not a valid event ID");
+        }
+
+        error ??= wrong is not null ? new HttpError(400, $"no such type of event: {wrong}")
+            : feeds.HasRoom ? null
+            : new HttpError(503, "too many clients follow events");
+        if (error is null)
+        {
+            EventFeed feed = new(request.Session, feeds, filters, results);
+            string access = request.IsReadOnly ? "Serf-Access: read-only\r\n" : "";
+            if (request.Session.Begin(EventStreamType, feed, access))
+            {
+                feed.Start(isResumed ? last : null, withMembers, recentCount, perNameCount);
+            }
+        }
+
+        return error;
+    }
+
+    /// <summary>Reports how the handlers of all nodes have run for an event.</summary>
+    /// <param name="isRetry">Failed handlers are retried first.</param>
+    public HttpError? FollowRuns(HttpRequest request, bool isRetry)
+    {
+        TimeSpan wait = TimeSpan.Zero;
+        Expectation? counts = null;
+        Signature? signature = null;
+        HttpError? error = request.Parameters.Take("wait", ref wait)
+            ?? (isRetry ? TakeSignature(request.Parameters, out signature) : null)
+            ?? TakeCounts(request.Parameters, out counts)
+            ?? request.Parameters.Rest();
+        if (error is not null || !EventId.TryParse(request.Name.ToString(), out EventId id))
+        {
+            return error ?? new HttpError(400, "the event ID is not valid");
+        }
+
+        RunFeed feed = new(request.Session, agent, wait, counts)
+        {
+            IsRetry = isRetry, Signature = signature, IsReadOnly = request.IsReadOnly,
+        };
+        request.Session.Hold(feed);
+        feeds.Past.FindPosition(id, position => feed.Start(id, isKnown: position is not null));
+        return null;
+    }
+
+    public HttpError? SendEvent(HttpRequest request)
+    {
+        HttpParameters parameters = request.Parameters;
+        Expectation? counts = null;
+        bool coalesce = true;
+        TimeSpan expires = TimeSpan.Zero;
+        TimeSpan wait = TimeSpan.Zero;
+        List<ByteString> nodes = parameters.TakeAll("node");
+        HttpError? unreadable = TakeSignature(parameters, out Signature? signature);
+        HttpError? error = parameters.Take("tag", out Tags tags)
+            ?? unreadable
+            ?? parameters.Take("coalesce", ref coalesce)
+            ?? parameters.Take("expires", ref expires)
+            ?? parameters.Take("wait", ref wait)
+            ?? TakeCounts(parameters, out counts)
+            ?? parameters.Rest()
+            ?? (counts is null || wait != TimeSpan.Zero ? null : new HttpError(400, "counts needs wait"));
+
+        // Checked before the event is sent, because a client resends the event after an error.
+        if (error is null && wait > TimeSpan.Zero && agent.NotReadyReason is { } notReadyReason)
+        {
+            error = new HttpError(503, RpcNames.NotJoined + notReadyReason);
+        }
+
+        if (error is not null)
+        {
+            return error;
+        }
+
+        request.Hold();
+        uint lifetime = (uint)Math.Min(Math.Ceiling(expires.TotalSeconds), uint.MaxValue);
+        EventTarget? target = nodes.Count + tags.Count > 0 ? new(nodes, tags) : null;
+        ByteString name = signature?.AddTo(request.Name) ?? request.Name;
+        EventRequest order = new(name, request.Body, coalesce, lifetime) { Target = target };
+        agent.Publish(order, (id, rejected) =>
+        {
+            string sent = $$"""{"id":"{{id}}"}""" + "\n";
+            if (rejected is not null)
+            {
+                request.Session.Reject(HttpError.Of(rejected));
+            }
+            else if (wait == TimeSpan.Zero)
+            {
+                request.Session.Reply(200, HttpRouter.JsonType, ByteText.ToBytes(sent));
+            }
+            else if (!request.IsGone)
+            {
+                new RunFeed(request.Session, agent, wait, counts).Start(id, isKnown: true, sent);
+            }
+        });
+        return null;
+    }
+
+    public HttpError? SendQuery(HttpRequest request)
+    {
+        HttpParameters parameters = request.Parameters;
+        bool wantsAcks = false;
+        TimeSpan timeout = TimeSpan.Zero;
+        List<ByteString> nodes = parameters.TakeAll("node");
+        HttpError? unreadable = TakeSignature(parameters, out Signature? signature);
+        HttpError? error = parameters.Take("tag", out Tags tags)
+            ?? unreadable
+            ?? parameters.Take("ack", ref wantsAcks)
+            ?? parameters.Take("timeout", ref timeout)
+            ?? parameters.Rest();
+        if (error is null && request.Name.Span.StartsWith("_serf_"u8))
+        {
+            error = new HttpError(400, RpcNames.ReservedQueryName);
+        }
+
+        List<MemberInfo> members = nodes.Count == 0 ? [] : [.. agent.Members()];
+        foreach (ByteString node in nodes)
+        {
+            error ??= members.Exists(member => member.Name == node) ? null : MemberEndpoints.Unknown(400, node);
+        }
+
+        return error ?? QueryFeed.Begin(request.Session, agent, new QueryParameters
+        {
+            Name = signature?.AddTo(request.Name) ?? request.Name,
+            Payload = request.Body,
+            FilterNodes = nodes,
+            FilterTags = tags,
+            RequestAck = wantsAcks,
+            Timeout = timeout,
+        });
+    }
+
+    /// <param name="expectation">Null if the client wants no summary.</param>
+    private static HttpError? TakeCounts(HttpParameters parameters, out Expectation? expectation)
+    {
+        bool counts = false;
+        HttpError? error = parameters.Take("counts", ref counts);
+        ByteString text = parameters.Take("expect");
+        bool isValid = Expectation.TryParse(text.IsEmpty ? "100%" : text.ToString(), out Expectation parsed);
+        expectation = counts || !text.IsEmpty ? parsed : null;
+        return error
+            ?? (isValid ? null : new HttpError(400, "expect must be a number, a percentage or alive"));
+    }
+
+    public static HttpError? TakeSignature(HttpParameters parameters, out Signature? signature)
+    {
+        ByteString text = parameters.Take("signature");
+        byte[] bytes = new byte[Signature.Size];
+        _ = Convert.FromHexString(text.Span, bytes, out int read, out int size);
+        signature = read == text.Length ? Signature.Read(bytes.AsSpan(0, size)) : null;
+        return text.IsEmpty || signature is not null
+            ? null
+            : new HttpError(400, $"signature must be {Signature.Size} bytes in hexadecimal");
+    }
+}

@@ -1,0 +1,88 @@
+using System;
+using System.Text;
+using Serf.Agent.Results;
+using Serf.Cluster.History;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
+
+namespace Serf.Agent.Api.Http.Endpoints;
+
+/// <summary>One client that reads the history (<c>docs/http.md#history</c>).</summary>
+internal sealed class HistoryFeed(HttpSession session, IClientAgent agent, EventFeeds feeds, HistoryView view)
+    : IHistorySink, IHttpFeed
+{
+    private bool _hasBegun;
+    private bool _isOver;
+
+    public bool HasRoom => session.HasRoom;
+
+    public static HttpError? Begin(HttpRequest request, IClientAgent agent, EventFeeds feeds)
+    {
+        TimeSpan since = TimeSpan.FromHours(1);
+        bool follow = false;
+        string name = request.Parameters.Take("name").ToString();
+        string node = request.Parameters.Take("node").ToString();
+        HistoryView view = new(new RpcMembers(agent.Members()), node, feeds.Node.ToString());
+        HttpError? rejection = request.Parameters.Take("since", ref since)
+            ?? request.Parameters.Take("follow", ref follow)
+            ?? request.Parameters.Rest()
+            ?? (follow && view.Error is { } error ? new HttpError(400, error)
+                : feeds.HasRoom ? null
+                : new HttpError(503, "too many clients follow events"));
+        if (rejection is not null)
+        {
+            return rejection;
+        }
+
+        // For a node that is not a member, the answer begins with its first entry.
+        HistoryFeed feed = new(request.Session, agent, feeds, view);
+        request.Session.Hold(feed);
+        if (view.Error is not null || feed.TryBegin())
+        {
+            feeds.Others.Add(feed);
+            agent.ReadHistory(view.Request(since, name, follow), feed);
+        }
+
+        return null;
+    }
+
+    public void Add(HistoryEntry entry)
+    {
+        if (view.Takes(entry) && TryBegin())
+        {
+            session.Send(Encoding.UTF8.GetBytes(view.Json(entry)));
+        }
+    }
+
+    public void Ended(string error = "")
+    {
+        feeds.Others.Remove(this);
+        if (!_hasBegun && !_isOver)
+        {
+            session.Reject(new HttpError(400, view.Error ?? error));
+        }
+        else if (!_isOver)
+        {
+            session.End();
+        }
+    }
+
+    public void Abandoned()
+    {
+        _isOver = true;
+        feeds.Others.Remove(this);
+        agent.AbandonRecords(this);
+    }
+
+    /// <returns>Whether the client accepts entries.</returns>
+    private bool TryBegin()
+    {
+        if (!_hasBegun && !_isOver)
+        {
+            _hasBegun = true;
+            _isOver = !session.Begin(HttpRouter.LinesType, this);
+        }
+
+        return !_isOver;
+    }
+}

@@ -1,0 +1,451 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.Text;
+using System.Threading;
+using Serf.Agent.Telemetry;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
+using Serf.Wire.Messages;
+
+namespace Serf.Agent.Api.Http.Endpoints;
+
+/// <summary>
+/// The metrics in the Prometheus text format (<c>docs/monitoring.md#prometheus</c>). Node thread only.
+/// </summary>
+internal sealed class MetricsPage(
+    IClientAgent agent, ByteString node, AgentMetrics metrics, RunTotals runs)
+{
+    private const string Counter = "counter";
+    private const string Gauge = "gauge";
+    private const string Summary = "summary";
+
+    // Many readers must not stall the node.
+    private static readonly TimeSpan _keptTime = TimeSpan.FromMilliseconds(100);
+
+    private readonly double _startedAt = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() / 1000.0;
+    private readonly StringBuilder _text = new();
+    private byte[] _kept = [];
+    private Instant _keptUntil;
+
+    /// <summary>At most a tenth of a second old.</summary>
+    public ReadOnlySpan<byte> Text(Instant now)
+    {
+        if (_kept.Length == 0 || now >= _keptUntil)
+        {
+            _text.Clear();
+            WriteCluster();
+            WriteStatistics();
+            WriteSigners();
+            WriteTotals(metrics.Totals(out (Metric Metric, ByteString Name)[] names), names);
+            WriteHandlers();
+            WriteJobs(now);
+            WriteProcess();
+            _kept = Encoding.UTF8.GetBytes(_text.ToString());
+            _keptUntil = now + _keptTime;
+        }
+
+        return _kept;
+    }
+
+    private void WriteCluster()
+    {
+        Begin("serf_build_info", Gauge, "Build information for this agent.");
+        Add("serf_build_info", 1, ("node", node.ToString()), ("version", ProgramVersion.Text));
+        Begin("serf_ready", Gauge, "1 if the node is ready, as reported by /readyz.");
+        Add("serf_ready", agent.NotReadyReason is null ? 1 : 0);
+        SortedDictionary<string, int> counts = new(StringComparer.Ordinal)
+        {
+            [MemberStatus.Alive.Label()] = 0,
+            [MemberStatus.Failed.Label()] = 0,
+            [MemberStatus.Leaving.Label()] = 0,
+            [MemberStatus.Left.Label()] = 0,
+        };
+        List<MemberInfo> failed = [];
+        foreach (MemberInfo member in agent.Members())
+        {
+            if (member.Status == MemberStatus.Failed)
+            {
+                failed.Add(member);
+            }
+
+            string status = member.Status.Label();
+            counts[status] = counts.GetValueOrDefault(status) + 1;
+        }
+
+        Begin("serf_members", Gauge, "Members by status, as seen by this node.");
+        foreach ((string status, int count) in counts)
+        {
+            Add("serf_members", count, ("status", status));
+        }
+
+        WriteFailed(failed);
+    }
+
+    // The most recent failures, so that a new failure raises an alert however many old ones there are.
+    private void WriteFailed(List<MemberInfo> failed)
+    {
+        failed.Sort(static (left, right) =>
+            left.Since == right.Since ? left.Name.CompareTo(right.Name) : right.Since.CompareTo(left.Since));
+        Begin("serf_member_failed", Gauge, "1 for each of the most recently failed members.");
+        HashSet<string> names = [];
+        for (int index = 0; index < failed.Count && names.Count < Limits.MetricMemberCountMax; index++)
+        {
+            // Two names may look alike.
+            string name = VisibleText.Of(failed[index].Name.ToString());
+            if (names.Add(name))
+            {
+                Add("serf_member_failed", 1, ("member", name));
+            }
+        }
+    }
+
+    private void WriteStatistics()
+    {
+        Dictionary<string, string> stats = [];
+        foreach ((string section, Tags list) in agent.Stats())
+        {
+            // The signers may be many, and have their own metrics.
+            foreach ((ByteString key, ByteString value) in section == "signers" ? [] : list.Entries)
+            {
+                stats[$"{section}.{key}"] = value.ToString();
+            }
+        }
+
+        Begin("serf_encrypted", Gauge, "1 if the node encrypts all gossip and refuses plaintext.");
+        Add("serf_encrypted", stats.GetValueOrDefault("serf.encrypted") == "true" ? 1 : 0);
+        WriteReload(stats.GetValueOrDefault("reload.result"), stats.GetValueOrDefault("reload.time"));
+        Begin("serf_health_score", Gauge, "0 is healthy. Probe timeouts are multiplied by 1 + score.");
+        Add("serf_health_score", Number(stats, "serf.health_score"));
+        Begin("serf_queue_messages", Gauge, "Messages queued for gossip to other members.");
+        foreach (string queue in (string[])["event", "intent", "query"])
+        {
+            Add("serf_queue_messages", Number(stats, $"serf.{queue}_queue"), ("queue", queue));
+        }
+
+        Begin("serf_lost_total", Counter, "Lost or dropped items, by kind.");
+        foreach (string kind in SerfAgent.LossKinds)
+        {
+            Add("serf_lost_total", Number(stats, "loss." + kind), ("kind", kind));
+        }
+
+        Begin("serf_lost_events_total", Counter, "Events that this node or one of its handlers missed.");
+        foreach (string reason in (string[])["handler", "late", "missed", "refused"])
+        {
+            Add("serf_lost_events_total", Number(stats, $"loss.{reason}_events"), ("reason", reason));
+        }
+
+        Add("serf_lost_events_total", Number(stats, "loss.jobs"), ("reason", "jobs"));
+    }
+
+    private void WriteReload(string? result, string? time)
+    {
+        Begin("serf_last_reload_successful", Gauge, "0 if the last reload failed or was incomplete.");
+        Add("serf_last_reload_successful", result is null or ReloadReply.Ok ? 1 : 0);
+        Begin("serf_last_reload_timestamp_seconds", Gauge, "Time of the last reload; 0 before the first.");
+        Add(
+            "serf_last_reload_timestamp_seconds",
+            time is null ? 0 : DateTimeOffset.Parse(time, CultureInfo.InvariantCulture).ToUnixTimeSeconds());
+    }
+
+    private void WriteSigners()
+    {
+        Begin("serf_protected_names", Gauge, "Entries in the setting signers.");
+        Add("serf_protected_names", agent.ProtectedNames.Count);
+        Begin("serf_signer_info", Gauge, "1 for each key that may sign a protected name.");
+
+        // Two names may look alike.
+        HashSet<(string, string)> shown = [];
+        foreach ((string name, List<string> signers) in agent.ProtectedNames)
+        {
+            foreach (string signer in signers.Count > 0 ? signers : [":"])
+            {
+                if (shown.Count == Limits.ShownSignerCountMax)
+                {
+                    return;
+                }
+
+                (string Name, string Signer) series = (VisibleText.Of(name), VisibleText.Of(signer));
+                if (shown.Add(series))
+                {
+                    string[] parts = series.Signer.Split(':', 2);
+                    Add(
+                        "serf_signer_info", 1, ("name", series.Name),
+                        ("signer", parts[0]), ("key", parts[1]));
+                }
+            }
+        }
+    }
+
+    private void WriteTotals(MetricInterval totals, (Metric Metric, ByteString Name)[] names)
+    {
+        Begin("serf_member_changes_total", Counter, "Membership changes seen by this node.");
+        foreach ((Metric metric, string change) in ((Metric, string)[])
+        [
+            (Metric.MemberFailed, "failed"), (Metric.MemberJoined, "join"), (Metric.MemberLeft, "leave"),
+            (Metric.MemberUpdated, "update"),
+        ])
+        {
+            Add("serf_member_changes_total", totals[metric.Index].Count, ("change", change));
+        }
+
+        WriteNamed("serf_events_total", "User events by name.", Metric.UserEventsByName, totals, names);
+        WriteNamed("serf_queries_total", "Queries by name.", Metric.QueriesByName, totals, names);
+        Begin("serf_probe_seconds", Summary, "Ping round-trip time. Lost pings record the timeout.");
+        MetricTotals probes = totals[Metric.ProbeTime.Index];
+        Add("serf_probe_seconds_sum", probes.Sum / 1000);
+        Add("serf_probe_seconds_count", probes.Count);
+        Begin("serf_lost_pings_total", Counter, "Pings that timed out.");
+        Add("serf_lost_pings_total", totals[Metric.PingLost.Index].Count);
+        Begin("serf_udp_received_bytes_total", Counter, "Gossip bytes received over UDP.");
+        Add("serf_udp_received_bytes_total", totals[Metric.PacketReceived.Index].Sum);
+        Begin("serf_udp_sent_bytes_total", Counter, "Gossip bytes sent over UDP.");
+        Add("serf_udp_sent_bytes_total", totals[Metric.PacketSent.Index].Sum);
+    }
+
+    private void WriteNamed(
+        string metric, string help, Metric named, MetricInterval totals,
+        (Metric Metric, ByteString Name)[] names)
+    {
+        // Names that look alike share one series.
+        Dictionary<string, long> counts = [];
+        for (int index = Metric.All.Count; index < names.Length; index++)
+        {
+            if (names[index].Metric == named)
+            {
+                string name = VisibleText.Of(names[index].Name.ToString());
+                counts[name] = counts.GetValueOrDefault(name) + totals[index].Count;
+            }
+        }
+
+        Begin(metric, Counter, help);
+        foreach ((string name, long count) in counts)
+        {
+            Add(metric, count, ("name", name));
+        }
+    }
+
+    private void WriteHandlers()
+    {
+        // Prometheus sees no increase in the first value of a series, so that must be 0.
+        IReadOnlyList<HandlerState> handlers = agent.Handlers().Handlers;
+        foreach (HandlerState handler in handlers)
+        {
+            runs.Include(handler.Command);
+        }
+
+        KeyValuePair<string, (long Runs, long Failures, TimeSpan Time)>[] commands = runs.ToArray();
+        Begin("serf_handler_run_seconds", Summary, "Duration of event handler runs.");
+        foreach ((string command, (long count, _, TimeSpan time)) in commands)
+        {
+            Add("serf_handler_run_seconds_sum", time.TotalSeconds, ("command", command));
+            Add("serf_handler_run_seconds_count", count, ("command", command));
+        }
+
+        Begin("serf_handler_failures_total", Counter, "Failed event handler runs.");
+        foreach ((string command, (_, long failures, _)) in commands)
+        {
+            Add("serf_handler_failures_total", failures, ("command", command));
+        }
+
+        WriteBacklogs(handlers);
+    }
+
+    private void WriteBacklogs(IReadOnlyList<HandlerState> handlers)
+    {
+        // Two handlers may have one command.
+        SortedDictionary<string, CommandLoad> loads = new(StringComparer.Ordinal);
+        long now = Environment.TickCount64;
+        foreach (HandlerState handler in handlers)
+        {
+            string label = RunTotals.LabelOf(handler.Command);
+            CommandLoad load = loads.GetValueOrDefault(label) ?? new CommandLoad(0, 0, 0);
+            loads[label] = new CommandLoad(
+                load.Waiting + handler.Waiting,
+                load.Running + (handler.IsRunning ? 1 : 0),
+                Math.Max(load.Age, handler.IsRunning ? now - handler.BegunAt : 0));
+        }
+
+        Write("serf_handler_waiting_events", "Events waiting for an event handler.", load => load.Waiting);
+        Write("serf_handler_running", "Event handler runs in progress.", load => load.Running);
+        Write(
+            "serf_handler_oldest_run_seconds", "Age of the oldest run in progress, or 0.",
+            load => load.Age / 1000.0);
+
+        void Write(string metric, string help, Func<CommandLoad, double> value)
+        {
+            Begin(metric, Gauge, help);
+            foreach ((string command, CommandLoad load) in loads)
+            {
+                Add(metric, value(load), ("command", command));
+            }
+        }
+    }
+
+    private void WriteJobs(Instant now)
+    {
+        Begin("serf_draining", Gauge, "1 if this node has been told to take no jobs.");
+        Add("serf_draining", agent.Jobs.IsDraining ? 1 : 0);
+
+        // Clients can invent names, so only queues are labels. Names that look alike share one series.
+        SortedDictionary<string, List<QueueSummary>> queues = new(StringComparer.Ordinal);
+        long unhandledCount = 0;
+        foreach (QueueSummary queue in agent.Jobs.Summarize(now))
+        {
+            unhandledCount += queue.IsQueue ? 0 : queue.WaitingCount;
+            if (queue.IsQueue)
+            {
+                string name = VisibleText.Of(queue.Name.ToString());
+                queues[name] = [.. queues.GetValueOrDefault(name) ?? [], queue];
+            }
+        }
+
+        Begin("serf_unhandled_events", Gauge, "Kept events that no handler in the cluster has received.");
+        Add("serf_unhandled_events", unhandledCount);
+        Begin("serf_jobs", Gauge, "Jobs in the cluster, by queue and state.");
+        Write("serf_jobs", "waiting", static queue => queue.WaitingCount);
+        Write("serf_jobs", "running", static queue => queue.RunningCount);
+        Write("serf_jobs", "failed", static queue => queue.FailedCount);
+        Begin("serf_jobs_succeeded_total", Counter, "Jobs that have succeeded on any node, by queue.");
+        Write("serf_jobs_succeeded_total", "", static queue => queue.SucceededCount);
+        Begin("serf_job_workers", Gauge, "Live nodes with a handler for the queue, by state.");
+        foreach (string state in (string[])["active", "backing_off", "draining"])
+        {
+            Write(
+                "serf_job_workers",
+                state,
+                queue => queue.Workers.FindAll(one => StateOf(one) == state).Count);
+        }
+
+        Begin("serf_jobs_oldest_seconds", Gauge, "Age of the oldest waiting job, or 0.");
+        long wallTime = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+        foreach ((string name, List<QueueSummary> alike) in queues)
+        {
+            long age = 0;
+            alike.ForEach(queue => age = Math.Max(age, queue.OldestAt == 0 ? 0 : wallTime - queue.OldestAt));
+            Add("serf_jobs_oldest_seconds", age / 1000.0, ("queue", name));
+        }
+
+        static string StateOf(WorkerSummary worker) =>
+            worker.IsDraining ? "draining" : worker.IsBackingOff ? "backing_off" : "active";
+
+        void Write(string metric, string state, Func<QueueSummary, double> value)
+        {
+            foreach ((string name, List<QueueSummary> alike) in queues)
+            {
+                double sum = 0;
+                alike.ForEach(queue => sum += value(queue));
+                Add(metric, sum, state.Length == 0 ? [("queue", name)] : [("queue", name), ("state", state)]);
+            }
+        }
+    }
+
+    private void WriteProcess()
+    {
+        double threads = 0;
+        double resident = 0;
+        new RuntimeGauges().Sample((metric, value) =>
+        {
+            threads = metric == Metric.RuntimeThreads ? value : threads;
+            resident = metric == Metric.RuntimeResidentSize ? value : resident;
+        });
+        Begin("process_cpu_seconds_total", Counter, "CPU time used by the agent, in seconds.");
+        Add("process_cpu_seconds_total", Environment.CpuUsage.TotalTime.TotalSeconds);
+        Begin("process_resident_memory_bytes", Gauge, "Resident memory of the agent, in bytes.");
+        Add("process_resident_memory_bytes", resident);
+        Begin("process_start_time_seconds", Gauge, "Start time of the agent, in Unix seconds.");
+        Add("process_start_time_seconds", _startedAt);
+        Begin("process_threads", Gauge, "Number of threads in the agent.");
+        Add("process_threads", threads);
+    }
+
+    private static double Number(Dictionary<string, string> stats, string key) =>
+        double.TryParse(
+            stats.GetValueOrDefault(key), NumberStyles.None, CultureInfo.InvariantCulture, out double value)
+            ? value
+            : 0;
+
+    private void Begin(string metric, string type, string help) =>
+        _text.Append("# HELP ").Append(metric).Append(' ').Append(help)
+            .Append("\n# TYPE ").Append(metric).Append(' ').Append(type).Append('\n');
+
+    private void Add(string metric, double value, params ReadOnlySpan<(string Name, string Value)> labels)
+    {
+        _text.Append(metric);
+        char before = '{';
+        foreach ((string name, string text) in labels)
+        {
+            _text.Append(before).Append(name).Append("=\"");
+            foreach (char unit in text)
+            {
+                // The format has no escape for other control characters. Their value becomes text: \x1b.
+                _ = unit is '\\' or '"' ? _text.Append('\\').Append(unit)
+                    : unit == '\n' ? _text.Append("\\n")
+                    : unit == '\t' || !char.IsControl(unit) ? _text.Append(unit)
+                    : _text.Append(CultureInfo.InvariantCulture, $"\\\\x{(int)unit:x2}");
+            }
+
+            _text.Append('"');
+            before = ',';
+        }
+
+        _text.Append(labels.IsEmpty ? " " : "} ");
+        _text.Append(CultureInfo.InvariantCulture, $"{value}\n");
+    }
+
+    /// <param name="Age">Milliseconds.</param>
+    private sealed record CommandLoad(long Waiting, int Running, long Age);
+}
+
+/// <summary>
+/// How often each handler has run since the start, how long, and how often it has failed. Commands come from
+/// the configuration, so there are few. Any thread.
+/// </summary>
+internal sealed class RunTotals
+{
+    private readonly Lock _gate = new();
+    private readonly SortedDictionary<string, (long Runs, long Failures, TimeSpan Time)> _commands =
+        new(StringComparer.Ordinal);
+
+    /// <summary>
+    /// The command as the page shows it. Commands that differ only in bytes that are not UTF-8 share one
+    /// series.
+    /// </summary>
+    public static string LabelOf(string command) =>
+        Ascii.IsValid(command) ? command : Encoding.UTF8.GetString(Encoding.UTF8.GetBytes(command));
+
+    public void Add(string command, in RunOutcome outcome)
+    {
+        command = LabelOf(command);
+        lock (_gate)
+        {
+            (long runs, long failures, TimeSpan time) = _commands.GetValueOrDefault(command);
+            _commands[command] = (runs + 1, failures + (outcome.IsSuccess ? 0 : 1), time + outcome.Duration);
+        }
+    }
+
+    /// <summary>Lists a command, even if it has not run yet.</summary>
+    public void Include(string command)
+    {
+        command = LabelOf(command);
+        lock (_gate)
+        {
+            _commands[command] = _commands.GetValueOrDefault(command);
+        }
+    }
+
+    /// <summary>The totals of all commands, ordered by command.</summary>
+    public KeyValuePair<string, (long Runs, long Failures, TimeSpan Time)>[] ToArray()
+    {
+        lock (_gate)
+        {
+            return [.. _commands];
+        }
+    }
+}

@@ -1,0 +1,43 @@
+using Serf.Agent.Json;
+using Serf.Primitives;
+
+namespace Serf.Agent.Api.Http;
+
+/// <summary>A whole request that may be answered. As a feed, it represents one deferred response.</summary>
+internal sealed class HttpRequest(HttpSession session, HttpParameters parameters) : IHttpFeed
+{
+    public HttpSession Session => session;
+
+    public HttpParameters Parameters => parameters;
+
+    /// <summary>The name in the path, decoded; empty for none.</summary>
+    public ByteString Name { get; init; }
+
+    /// <summary>Null if it is empty.</summary>
+    public byte[]? Body { get; init; }
+
+    /// <summary>The header Last-Event-ID; empty for none.</summary>
+    public string LastEventId { get; init; } = "";
+
+    public Instant Now { get; init; }
+
+    /// <summary>The client has sent the read-only token.</summary>
+    public bool IsReadOnly { get; init; }
+
+    /// <summary>The client has not waited for the answer.</summary>
+    public bool IsGone { get; private set; }
+
+    /// <summary>The answer comes later.</summary>
+    public void Hold() => session.Hold(this);
+
+    public void Abandoned() => IsGone = true;
+
+    /// <summary>Answers with a whole JSON value, and frees it.</summary>
+    /// <returns>Null, for a route to return.</returns>
+    public HttpError? Reply(JsonWriter json, int status = 200)
+    {
+        session.Reply(status, HttpRouter.JsonType, [.. json.Written, (byte)'\n']);
+        json.Dispose();
+        return null;
+    }
+}

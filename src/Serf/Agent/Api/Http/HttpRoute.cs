@@ -1,0 +1,73 @@
+using System;
+using System.Text;
+
+namespace Serf.Agent.Api.Http;
+
+/// <summary>The permission that a client needs for a request.</summary>
+internal enum HttpRight : byte
+{
+    None,
+
+    /// <summary>Either token. The route sends nothing, changes nothing and shows no key.</summary>
+    Read,
+
+    /// <summary>The token for full access, if the agent has one.</summary>
+    Token,
+
+    /// <summary>The token, and the setting <c>http_control</c>.</summary>
+    Control,
+}
+
+/// <summary>One path of the HTTP port.</summary>
+/// <param name="line">Method and path. An asterisk matches one path segment, which is a name.</param>
+/// <param name="response">Returns null if it has answered, or will answer.</param>
+internal sealed class HttpRoute(string line, HttpRight right, Func<HttpRequest, HttpError?> response)
+{
+    private readonly byte[] _path = Encoding.ASCII.GetBytes(line[line.IndexOf('/')..]);
+    private readonly bool _isPost = line.StartsWith("POST", StringComparison.Ordinal);
+
+    public string Line => line;
+
+    public HttpRight Right => right;
+
+    /// <summary>The route uses the body. Otherwise a POST must not have a body.</summary>
+    public bool TakesBody { get; init; }
+
+    /// <summary>The header that names the methods, with its line ending.</summary>
+    public string Allow => _isPost ? "Allow: POST, OPTIONS\r\n" : "Allow: GET, HEAD, OPTIONS\r\n";
+
+    /// <param name="name">The segment that matched the asterisk, still encoded.</param>
+    public bool Matches(ReadOnlySpan<byte> path, out ReadOnlySpan<byte> name)
+    {
+        name = default;
+        ReadOnlySpan<byte> own = _path;
+        int star = own.IndexOf((byte)'*');
+        if (star < 0 || path.Length < own.Length)
+        {
+            return path.SequenceEqual(own);
+        }
+
+        name = path.Slice(star, path.Length - own.Length + 1);
+        return path.StartsWith(own[..star]) && path.EndsWith(own[(star + 1)..]) && !name.Contains((byte)'/');
+    }
+
+    /// <returns>Null if the path supports this request.</returns>
+    public HttpError? CheckMethod(in HttpHead head)
+    {
+        bool isKnown = head.IsOptions || (_isPost
+            ? head.Method.SequenceEqual("POST"u8)
+            : head.Method.SequenceEqual("GET"u8) || head.Method.SequenceEqual("HEAD"u8));
+        if (!isKnown)
+        {
+            return new HttpError(
+                405, _isPost ? "send it with POST" : "this path is read-only: use GET", Allow);
+        }
+
+        // Parameters in the body would be silently ignored.
+        return _isPost && !TakesBody && head.BodySize > 0
+            ? new HttpError(400, "this takes no body: parameters belong in the address")
+            : null;
+    }
+
+    public HttpError? Respond(HttpRequest request) => response(request);
+}

@@ -1,0 +1,216 @@
+using System;
+using System.Text;
+using Serf.Agent.Api.Http.Endpoints;
+using Serf.Cluster.Keys;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
+using Serf.Rpc.Server;
+
+namespace Serf.Agent.Api.Http;
+
+/// <summary>
+/// The content of the HTTP port: finds the answer to each request (<c>docs/http.md</c>), and decides who may
+/// access it. Node thread only.
+/// </summary>
+internal sealed class HttpRouter(
+    IClientAgent agent, HttpGate gate, TokenGuard guard, EventFeeds feeds, MetricsPage metrics,
+    IEntropy entropy)
+{
+    public const string JsonType = "application/json";
+
+    /// <summary>One JSON object per line.</summary>
+    public const string LinesType = "application/x-ndjson";
+
+    private const string TextType = "text/plain; charset=utf-8";
+
+    // Placeholder for the nonce in the dashboard. The browser accepts only a style and a script with the
+    // nonce.
+    private const string NonceMark = "NONCE-NONCE-NONCE";
+
+    /// <summary>Memory for one answer at a time.</summary>
+    public ByteBuffer Scratch { get; } = new();
+
+    public TokenGuard Guard => guard;
+
+    public Instant Now => agent.Clock;
+
+    public HttpRoute[] Routes => field ??= NewRoutes();
+
+    /// <summary>Looks at the head only, so that nothing is read for an unauthorized client.</summary>
+    /// <param name="client">The address of the client.</param>
+    /// <returns>Null if the request will be answered.</returns>
+    public HttpError? Check(in HttpHead head, string client, Instant now)
+    {
+        if (gate.CheckPlace(head) is { } error)
+        {
+            return error;
+        }
+
+        HttpRoute? route = Find(head.Path, out _);
+        ClientAccess access = AccessOf(route, head);
+        if (access == ClientAccess.None)
+        {
+            if (!head.Authorization.IsEmpty && guard.Missed(head.Authorization, now))
+            {
+                agent.Log.Write(
+                    LogLevel.Warn,
+                    $"agent.http: Many invalid tokens, the last from {client}: each has to wait now");
+            }
+
+            string text = HttpGate.HasBearer(head.Authorization)
+                ? "the token is wrong"
+                : "the header Authorization must be: Bearer TOKEN";
+            return new HttpError(401, text, "WWW-Authenticate: Bearer realm=\"serf\"\r\n");
+        }
+
+        if (route is null)
+        {
+            return head.IsForServer ? null : new HttpError(404, "nothing is here: see docs/http.md");
+        }
+
+        return route.CheckMethod(head) ?? (head.IsOptions ? null
+            : access == ClientAccess.ReadOnly && route.Right != HttpRight.Read
+                ? new HttpError(403, "the token is read-only")
+            : route.Right == HttpRight.Control ? gate.CheckControl("this")
+            : null);
+    }
+
+    /// <summary>Answers a request that has passed <see cref="Check"/>.</summary>
+    public void Respond(HttpSession session, in HttpHead head, ReadOnlySpan<byte> body, Instant now)
+    {
+        HttpRoute? route = Find(head.Path, out ReadOnlySpan<byte> rest);
+        if (route is null || head.IsOptions)
+        {
+            session.Reply(200, TextType, default, route?.Allow ?? "Allow: GET, HEAD, POST, OPTIONS\r\n");
+            return;
+        }
+
+        ByteString name = default;
+        HttpError? error = HttpParameters.Read(head.Query, out HttpParameters parameters);
+        if (error is null && !HttpParameters.TryDecode(rest, isForm: false, out name))
+        {
+            error = new HttpError(400, "a percent sign must come before two hexadecimal digits");
+        }
+
+        error ??= route.Respond(new HttpRequest(session, parameters)
+        {
+            Name = name,
+            Body = body.IsEmpty ? null : body.ToArray(),
+            LastEventId = ByteText.FromBytes(head.LastEventId),
+            Now = now,
+            IsReadOnly = AccessOf(route, head) == ClientAccess.ReadOnly,
+        });
+        if (error is not null)
+        {
+            session.Reject(error);
+        }
+    }
+
+    // An open route does not look at the token, or it would let clients guess without a delay.
+    private ClientAccess AccessOf(HttpRoute? route, in HttpHead head) =>
+        route?.Right == HttpRight.None ? ClientAccess.Full : gate.AccessOf(head.Authorization);
+
+    private HttpRoute[] NewRoutes()
+    {
+        MemberEndpoints members = new(agent, feeds);
+        EventEndpoints events = new(agent, feeds);
+        ControlEndpoints control = new(agent, gate);
+        QueueEndpoints queues = new(agent, gate);
+        return
+        [
+            new("GET /", HttpRight.None, request => request.Parameters.Rest() ?? RespondPage(request.Session)),
+            new("GET /healthz", HttpRight.None, static request => RespondText(request, 200, "ok")),
+            new("GET /readyz", HttpRight.None, request => agent.NotReadyReason is { } reason
+                ? RespondText(request, 503, reason)
+                : RespondText(request, 200, "ready")),
+            new("GET /metrics", HttpRight.Read, request =>
+                request.Parameters.Rest() ?? RespondMetrics(request)),
+            new("GET /v1/members", HttpRight.Read, members.List),
+            new("GET /v1/members/*", HttpRight.Read, members.Show),
+            new("GET /v1/coordinates", HttpRight.Read, members.ListCoordinates),
+            new("GET /v1/targets", HttpRight.Read, members.ListTargets),
+            new("GET /v1/events", HttpRight.Read, events.Follow),
+            new("GET /v1/events/*", HttpRight.Read, request => events.FollowRuns(request, isRetry: false)),
+            new("GET /v1/history", HttpRight.Read, request => HistoryFeed.Begin(request, agent, feeds)),
+            new("GET /v1/info", HttpRight.Read, control.Info),
+            new("GET /v1/handlers", HttpRight.Read, control.ListHandlers),
+            new("GET /v1/queues", HttpRight.Read, queues.List),
+            new("GET /v1/queues/*/jobs", HttpRight.Read, queues.ListJobs),
+            new("GET /v1/jobs/*", HttpRight.Read, queues.Show),
+            new("POST /v1/event/*", HttpRight.Token, events.SendEvent) { TakesBody = true },
+            new("POST /v1/query/*", HttpRight.Token, events.SendQuery) { TakesBody = true },
+            new("POST /v1/events/*/retry", HttpRight.Token, request => events.FollowRuns(request, true)),
+            new("POST /v1/members/*/force-leave", HttpRight.Token, control.ForceLeave),
+            new("POST /v1/jobs/*/retry", HttpRight.Token, queues.Retry),
+            new("POST /v1/jobs/*/cancel", HttpRight.Token, queues.Cancel),
+            new("POST /v1/queues/*/retry", HttpRight.Token, queues.RetryAll),
+            new("POST /v1/queues/*/create", HttpRight.Control, queues.Create),
+            new("POST /v1/queues/*/delete", HttpRight.Control, queues.Delete),
+            new("POST /v1/drain", HttpRight.Control, request => queues.SetDraining(request, true)),
+            new("POST /v1/resume", HttpRight.Control, request => queues.SetDraining(request, false)),
+            new("POST /v1/handlers/skip", HttpRight.Control, control.Skip),
+            new("POST /v1/join", HttpRight.Control, control.Join),
+            new("POST /v1/leave", HttpRight.Control, control.Leave),
+            new("POST /v1/tags", HttpRight.Control, control.SetTags),
+            new("POST /v1/keys/rotate", HttpRight.Control, control.RotateKeys),
+            Keys("GET /v1/keys", KeyOperation.List),
+            Keys("POST /v1/keys/install", KeyOperation.Install),
+            Keys("POST /v1/keys/use", KeyOperation.Use),
+            Keys("POST /v1/keys/remove", KeyOperation.Remove),
+        ];
+
+        HttpRoute Keys(string line, KeyOperation operation) =>
+            new(line, HttpRight.Control, request => control.ChangeKeys(request, operation))
+            {
+                TakesBody = true,
+            };
+    }
+
+    private HttpRoute? Find(ReadOnlySpan<byte> path, out ReadOnlySpan<byte> name)
+    {
+        foreach (HttpRoute route in Routes)
+        {
+            if (route.Matches(path, out name))
+            {
+                return route;
+            }
+        }
+
+        name = default;
+        return null;
+    }
+
+    private static HttpError? RespondText(HttpRequest request, int status, string line)
+    {
+        HttpError? error = request.Parameters.Rest();
+        if (error is null)
+        {
+            request.Session.Reply(status, TextType, Encoding.UTF8.GetBytes(line + "\n"));
+        }
+
+        return error;
+    }
+
+    private HttpError? RespondMetrics(HttpRequest request)
+    {
+        request.Session.Reply(200, "text/plain; version=0.0.4; charset=utf-8", metrics.Text(request.Now));
+        return null;
+    }
+
+    private HttpError? RespondPage(HttpSession session)
+    {
+        Span<byte> random = stackalloc byte[NonceMark.Length];
+        entropy.Fill(random);
+        string nonce = Convert.ToHexStringLower(random);
+        session.Reply(
+            200,
+            "text/html; charset=utf-8",
+            Encoding.UTF8.GetBytes(
+                Encoding.UTF8.GetString(PageText.Bytes).Replace(NonceMark, nonce, StringComparison.Ordinal)),
+            $"Content-Security-Policy: default-src 'none'; script-src 'nonce-{nonce}'; "
+            + $"style-src 'nonce-{nonce}'; connect-src 'self'; base-uri 'none'; form-action 'none'; "
+            + "frame-ancestors 'none'\r\nReferrer-Policy: no-referrer\r\n");
+        return null;
+    }
+}

@@ -1,0 +1,121 @@
+using System;
+using Serf.Agent.Api.Http.Endpoints;
+using Serf.Agent.Configuration;
+using Serf.Agent.Store;
+using Serf.Agent.Telemetry;
+using Serf.Host;
+using Serf.Net.Sockets;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
+using Serf.Rpc.Server;
+
+namespace Serf.Agent.Api.Http;
+
+/// <summary>
+/// The HTTP port. A framework would make the program 5 MB larger and double its memory; this costs a few
+/// kilobytes.
+/// </summary>
+/// <param name="listener">The server owns it.</param>
+/// <param name="feeds">Receives all events of the node.</param>
+/// <param name="runs">Receives all runs of handlers.</param>
+internal sealed class HttpServer(
+    ClientListener listener, HttpRouter site, EventFeeds feeds, RunTotals runs, ILog log, NodeMailbox mailbox)
+    : ClientServer(listener, log, mailbox)
+{
+    private const int Octal = 8;
+
+    public EventFeeds Feeds => feeds;
+
+    public RunTotals Runs => runs;
+
+    protected override string LogPrefix => "agent.http: ";
+
+    protected override TimeSpan SweepInterval => TimeSpan.FromSeconds(1);
+
+    protected override ReadOnlySpan<byte> Rejection =>
+        "HTTP/1.1 503 Service Unavailable\r\nContent-Length: 21\r\nRetry-After: 1\r\n"u8
+        + "Connection: close\r\n\r\ntoo many connections\n"u8;
+
+    /// <summary>Creates the HTTP port from the settings.</summary>
+    /// <param name="guard">The guard of the RPC port, which has the same token.</param>
+    /// <exception cref="SerfException">The port cannot be opened.</exception>
+    public static HttpServer Open(
+        AgentOptions options, IClientAgent agent, TokenGuard guard, IPastEvents past, AgentMetrics metrics,
+        NodeMailbox mailbox)
+    {
+        string address = options.Get(Settings.HttpAddress);
+        ClientListener listener = ClientListener.Open(address, ModeOf(options));
+        NodeAddress bound = SocketText.Address(listener.Socket.LocalEndPoint);
+        if (OpenPort.WarningOf(options, bound, RightsOf(options)) is { } warning)
+        {
+            agent.Log.Write(LogLevel.Warn, "agent.http: " + warning);
+        }
+
+        ByteString node = ByteString.FromText(options.Get(Settings.NodeName));
+        HttpGate gate = new(
+            agent.AuthKey,
+            [node.ToString(), .. options.Get(Settings.HttpHosts)],
+            UnixEndPoint.HasScheme(address))
+        {
+            AllowsControl = options.Get(Settings.HttpControl),
+            ReadToken = agent.ReadAuthKey,
+        };
+        EventFeeds feeds = new(past, node, agent.Members);
+        RunTotals runs = new();
+        MetricsPage page = new(agent, node, metrics, runs);
+        HttpRouter site = new(agent, gate, guard, feeds, page, new SystemEntropy());
+        return new HttpServer(listener, site, feeds, runs, agent.Log, mailbox)
+        {
+            ConnectionCountMax = Limits.HttpConnectionCountMax,
+        };
+    }
+
+    /// <summary>Checks the settings without opening the port.</summary>
+    /// <exception cref="SerfException">With the text of <see cref="Open"/>.</exception>
+    public static void Check(AgentOptions options, ILog log)
+    {
+        string address = options.Get(Settings.HttpAddress);
+        _ = ModeOf(options);
+        if (address.Length > 0)
+        {
+            ClientListener.Check(address);
+            string? warning = OpenPort.WarningOf(options, address, RightsOf(options));
+            warning ??= IsOpenByMistake(options, address)
+                ? $"Every user on this machine can {RightsOf(options)}: set a token (rpc_auth) or use a Unix "
+                    + "socket for http_addr"
+                : null;
+            if (warning is not null)
+            {
+                log.Write(LogLevel.Warn, warning);
+            }
+        }
+    }
+
+    internal override IClientSession NewSession(ClientConnection connection, Instant now) =>
+        new HttpSession(site, connection, now);
+
+    protected override void Accepted(ClientConnection connection)
+    {
+        // Most clients make only one request. A line for each would fill the log.
+    }
+
+    // A loopback port without a token is usual, unless it gives away the keys or defeats the RPC socket.
+    private static bool IsOpenByMistake(AgentOptions options, string address) =>
+        !options.Config.Has(Settings.RpcAuth) && !UnixEndPoint.HasScheme(address)
+        && (options.Get(Settings.HttpControl) || UnixEndPoint.HasScheme(options.Get(Settings.RpcAddress)));
+
+    private static string RightsOf(AgentOptions options) => options.Get(Settings.HttpControl)
+        ? "control this agent and read the gossip keys over HTTP"
+        : "read the cluster and send events over HTTP";
+
+    private static uint ModeOf(AgentOptions options)
+    {
+        string text = options.Get(Settings.HttpMode);
+        bool isMode = text.Length is 3 or 4 && !text.AsSpan().ContainsAnyExceptInRange('0', '7')
+            && (text.Length == 3 || text[0] == '0');
+        return isMode
+            ? Convert.ToUInt32(text, Octal)
+            : throw new SerfException($"{GoText.Quote(text)} is not a file mode such as 0660");
+    }
+}

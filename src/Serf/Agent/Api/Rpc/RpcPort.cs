@@ -1,0 +1,76 @@
+using System.IO;
+using Serf.Net.Sockets;
+using Serf.Primitives;
+
+namespace Serf.Agent.Api.Rpc;
+
+/// <summary>
+/// The socket of the RPC port. It is opened before the first handler starts, because handlers get its
+/// address, and the system may choose the port. A failure is reported later, where the original reports it.
+/// Main thread only.
+/// </summary>
+internal sealed class RpcPort
+{
+    private readonly SerfException? _error;
+    private ClientListener? _listener;
+
+    /// <param name="address">See <see cref="ClientListener.Open"/>.</param>
+    public RpcPort(string address)
+    {
+        try
+        {
+            _listener = ClientListener.Open(address);
+        }
+        catch (SerfException exception)
+        {
+            _error = exception;
+        }
+
+        NodeAddress bound = SocketText.Address(_listener?.Socket.LocalEndPoint);
+        Address = bound.IsNone ? WithFullPath(address)
+            : bound.IsUnspecified ? $"127.0.0.1:{bound.Port}"
+            : address.Contains('%') ? $"{address[..address.LastIndexOf(':')]}:{bound.Port}"
+            : bound.ToString();
+    }
+
+    /// <summary>The address at which a process of this host reaches the agent, from any directory.</summary>
+    public string Address { get; }
+
+    /// <summary>Hands the socket over. Once.</summary>
+    /// <exception cref="SerfException">It could not be opened.</exception>
+    public ClientListener Take()
+    {
+        ClientListener listener = _listener ?? throw _error!;
+        _listener = null;
+        return listener;
+    }
+
+    /// <summary>Closes the socket if the start has failed before <see cref="Take"/>.</summary>
+    public void CloseUnused()
+    {
+        _listener?.RemoveFile();
+        _listener?.Socket.Dispose();
+    }
+
+    // A relative path stays if the absolute path is too long for a socket.
+    private static string WithFullPath(string address)
+    {
+        if (!UnixEndPoint.HasScheme(address)
+            || UnixEndPoint.Parse(address, out UnixEndPoint file) is not null
+            || Path.IsPathRooted(file.Path))
+        {
+            return address;
+        }
+
+        try
+        {
+            string full = "unix://" + Path.Join(Directory.GetCurrentDirectory(), file.Path);
+            return UnixEndPoint.Parse(full, out _) is null ? full : address;
+        }
+        catch (IOException)
+        {
+            // The directory was deleted.
+            return address;
+        }
+    }
+}

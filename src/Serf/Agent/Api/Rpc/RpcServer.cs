@@ -1,0 +1,32 @@
+using Serf.Host;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Server;
+
+namespace Serf.Agent.Api.Rpc;
+
+/// <summary>The RPC port.</summary>
+/// <param name="listener">The server owns it.</param>
+internal sealed class RpcServer(ClientListener listener, IClientAgent agent, NodeMailbox mailbox)
+    : ClientServer(listener, agent.Log, mailbox)
+{
+    /// <summary>The rights of clients, for <see cref="OpenPort"/>.</summary>
+    public const string Rights = "control this agent and the cluster";
+
+    /// <summary>Slows down token guessing.</summary>
+    public TokenGuard Guard { get; } = new();
+
+    /// <inheritdoc cref="RpcSession.IsForReload"/>
+    public bool IsForReload { get; init; }
+
+    protected override string LogPrefix => "agent.ipc: ";
+
+    internal override IClientSession NewSession(ClientConnection connection, Instant now) =>
+        new RpcSession(agent, connection, Guard) { IsForReload = IsForReload };
+
+    protected override void Accepted(ClientConnection connection)
+    {
+        agent.Metrics.Add(Metric.RpcAccepted, 1);
+        agent.Log.Write(LogLevel.Info, LogPrefix + "Accepted client: " + connection.ClientText);
+    }
+}

@@ -1,0 +1,111 @@
+using System.Collections.Generic;
+using Serf.Agent.Json;
+using Serf.Primitives.Text;
+
+namespace Serf.Agent.Configuration;
+
+/// <summary>The settings from one source (a file or the command line), or from all sources merged.</summary>
+internal sealed class AgentConfig
+{
+    private readonly Dictionary<Setting, object> _values = [];
+
+    // Source locations by setting and item, such as: 'profile' on line 4 of '/etc/serf/a.json'.
+    private readonly Dictionary<(Setting Setting, string Item), string> _places = [];
+
+    /// <returns>The value, or the default if the setting is not set.</returns>
+    public T Get<T>(Setting<T> setting)
+        where T : notnull => _values.TryGetValue(setting, out object? value) ? (T)value : setting.Default;
+
+    public bool Has(Setting setting) => _values.ContainsKey(setting);
+
+    /// <summary>
+    /// Merges a value into the current one: lists and objects are extended, and other values are replaced. An
+    /// empty or zero value changes nothing.
+    /// </summary>
+    public void Add<T>(Setting<T> setting, T value)
+        where T : notnull
+    {
+        if (setting.IsGiven(value))
+        {
+            Add((Setting)setting, value);
+        }
+    }
+
+    /// <summary>Merges a later source into this one.</summary>
+    public void Merge(AgentConfig later)
+    {
+        foreach ((Setting setting, object value) in later._values)
+        {
+            _places.Remove((setting, ""));
+            if (value is SortedDictionary<string, string> texts)
+            {
+                foreach (string name in texts.Keys)
+                {
+                    _places.Remove((setting, name));
+                }
+            }
+
+            Add(setting, value);
+        }
+
+        foreach (((Setting Setting, string Item) name, string place) in later._places)
+        {
+            _places[name] = place;
+        }
+    }
+
+    /// <summary>Records the location of a setting in a file.</summary>
+    /// <param name="item">An element of a list or the name of a tag; empty for the setting itself.</param>
+    public void AddPlace(Setting setting, string path, int line, string item = "") =>
+        _places[(setting, item)] = $"'{setting.Key}' on line {line} of '{path}'";
+
+    /// <summary>Whether the value comes from a file.</summary>
+    public bool HasPlace(Setting setting, string item = "") => _places.ContainsKey((setting, item));
+
+    /// <returns><c> ('profile' on line 4 of '/etc/serf/a.json')</c>, or an empty string if the location is
+    /// unknown.</returns>
+    public string PlaceOf(Setting setting, string item = "") =>
+        _places.TryGetValue((setting, item), out string? place) ? $" ({place})" : "";
+
+    /// <param name="meant">The suggested value, or null.</param>
+    /// <returns>
+    /// <c>See 'profile' on line 4 of '/etc/serf/a.json'. Did you mean "lan"?</c>, or null.
+    /// </returns>
+    public string? Hint(Setting setting, string item, string? meant)
+    {
+        string see = _places.TryGetValue((setting, item), out string? place) ? $"See {place}" : "";
+        string question = meant is null ? "" : $"Did you mean {GoText.Quote(meant)}?";
+        string hint = see + (see.Length > 0 && question.Length > 0 ? ". " : "") + question;
+        return hint.Length > 0 ? hint : null;
+    }
+
+    /// <summary>A file with these settings. Secrets are masked; there is no newline at the end.</summary>
+    public string ToJson()
+    {
+        JsonWriter json = new(isIndented: true);
+        json.BeginObject();
+        string parent = "";
+        foreach (Setting setting in Settings.All)
+        {
+            if (setting.Parent != parent)
+            {
+                _ = parent.Length > 0 ? json.EndObject() : json;
+                parent = setting.Parent;
+                _ = parent.Length > 0 ? json.Key(ByteText.ToBytes(parent)).BeginObject() : json;
+            }
+
+            setting.Write(this, json.Key(ByteText.ToBytes(setting.Name)), showsSecrets: false);
+        }
+
+        return json.EndObject().ToString();
+    }
+
+    /// <summary>Changed keys that a reload does not apply.</summary>
+    /// <param name="running">The settings that the agent was started with.</param>
+    public List<string> NeedingRestart(AgentConfig running) =>
+        Settings.All.FindAll(setting => !setting.IsReloaded && !setting.IsSame(running, this))
+            .ConvertAll(static setting => setting.Key);
+
+    private void Add(Setting setting, object value) => _values[setting] =
+        _values.TryGetValue(setting, out object? earlier) ? setting.Merge(earlier, value) : value;
+}

@@ -1,0 +1,392 @@
+using System;
+using System.Collections.Generic;
+using System.Runtime.InteropServices;
+using Serf.Agent.Discovery;
+using Serf.Agent.Lifecycle;
+using Serf.Agent.Signing;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
+using Serf.Linux.Interop;
+using Serf.Primitives;
+using Serf.Swim;
+using Serf.Wire.Crypto;
+using Serf.Wire.Messages;
+
+namespace Serf.Agent.Configuration;
+
+/// <summary>
+/// The configuration in effect. Files override defaults, and flags override files
+/// (docs/protocol/agent.md#configuration-files).
+/// </summary>
+internal sealed record AgentOptions
+{
+    /// <summary>
+    /// The environment variable with the directory of the event store. It applies only if no setting names
+    /// the directory. The packaged service sets it.
+    /// </summary>
+    public const string EventStoreVariable = "SERF_EVENT_STORE";
+
+    private const string UnknownInterface = "route ip+net: no such network interface";
+
+    // Minimum retry interval and broadcast timeout.
+    private static readonly TimeSpan _oneSecond = TimeSpan.FromSeconds(1);
+
+    // Caps the broadcast timeout in the default leave timeout, which is a multiple of it and must not
+    // overflow. Longer than any uptime.
+    private static readonly TimeSpan _broadcastTimeoutMax = TimeSpan.FromDays(3650);
+
+    // Gossip rounds that a leave may take in addition to its two announcements.
+    private const int LeaveSpareRounds = 10;
+
+    /// <summary>All settings; without the tags of a tags file.</summary>
+    public required AgentConfig Config { get; init; }
+
+    /// <summary>All tags, with the deprecated role.</summary>
+    public required Tags Tags { get; init; }
+
+    public required IReadOnlyList<HandlerRule> EventHandlers { get; init; }
+
+    public required MdnsSettings Mdns { get; init; }
+
+    /// <summary>In the order of their output.</summary>
+    public required IReadOnlyList<AgentWarning> Warnings { get; init; }
+
+    /// <summary>There is a <c>one:</c> handler.</summary>
+    public bool TakesJobs =>
+        new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Filter.IsForJobs);
+
+    /// <summary>With a key, the node would still send or accept plaintext.</summary>
+    public bool AllowsPlaintext =>
+        !Get(Settings.EncryptVerifyIncoming) || !Get(Settings.EncryptVerifyOutgoing);
+
+    public Signers Signers => field ??= new(Get(Settings.Signers));
+
+    /// <summary>The keys in <see cref="Signers"/>, with the files that list them.</summary>
+    public List<SignerListing> SignerListings { get; init; } = [];
+
+    public HandlerRetryPolicy HandlerRetries => new(
+        Get(Settings.HandlerRetries), Get(Settings.HandlerRetryOrder), Get(Settings.HandlerAgeMax));
+
+    /// <summary>Cluster name in all gossip; empty for none. The length is not checked yet.</summary>
+    public ByteString Label => ByteString.FromText(Get(Settings.Label));
+
+    /// <summary>The timings of gossip and failure detection.</summary>
+    /// <exception cref="SerfException">The profile does not exist.</exception>
+    public SwimOptions Profile => ProfileOf(Config)
+        ?? throw Settings.Profile.Reject("Unknown profile: " + Get(Settings.Profile));
+
+    /// <summary>One address per string.</summary>
+    public IReadOnlyList<string> StartJoin => JoinList.Split(Get(Settings.StartJoin));
+
+    /// <summary>One address per string.</summary>
+    public IReadOnlyList<string> RetryJoin => JoinList.Split(Get(Settings.RetryJoin));
+
+    public T Get<T>(Setting<T> setting)
+        where T : notnull => Config.Get(setting);
+
+    /// <summary>Reads the files and merges all sources. A reload calls it again.</summary>
+    /// <exception cref="SerfException">The first start-up check that fails.</exception>
+    public static AgentOptions Load(AgentArguments arguments, AgentMachine machine)
+    {
+        AgentConfig config = new();
+        ConfigWarnings warnings = new(arguments.IsCheck);
+        List<SignerListing> listings = [];
+        foreach (string path in arguments.ConfigPaths)
+        {
+            foreach (AgentConfig file in ConfigFile.Load(path, warnings))
+            {
+                listings.AddRange(SignerListing.In(file));
+                config.Merge(file);
+            }
+        }
+
+        config.Merge(arguments.Settings);
+        if (!config.Has(Settings.NodeName))
+        {
+            StartStep step = new("Error determining hostname: ");
+            config.Add(Settings.NodeName, step.Run(machine.HostName));
+        }
+
+        List<HandlerRule> handlers = [];
+        foreach (string specification in config.Get(Settings.EventHandlers))
+        {
+            handlers.AddRange(ParseHandler(specification, config));
+        }
+
+        foreach (string specification in config.Get(Settings.EventWorkers))
+        {
+            handlers.AddRange(ParseHandler(specification, config, isWorker: true));
+        }
+
+        try
+        {
+            return Complete(config, handlers, machine, warnings.Warnings) with { SignerListings = listings };
+        }
+        catch (SerfException exception)
+        {
+            throw SettingErrors.Explain(exception, config);
+        }
+    }
+
+    /// <summary>The settings of the cluster layer.</summary>
+    public SerfOptions ToSerfOptions() => new()
+    {
+        Tags = Tags,
+        ProtocolVersion = Get(Settings.Protocol),
+        Release = ProgramRelease.Parse(ProgramVersion.Text),
+        BroadcastTimeout = Get(Settings.BroadcastTimeout),
+        ReconnectInterval = Get(Settings.ReconnectInterval),
+        ReconnectTimeout = Get(Settings.ReconnectTimeout),
+        TombstoneTimeout = Get(Settings.TombstoneTimeout),
+        QueryResponseSizeMax = Get(Settings.QueryResponseSizeMax),
+        QuerySizeMax = Get(Settings.QuerySizeMax),
+        UserEventSizeMax = Get(Settings.UserEventSizeMax),
+        NameConflictResolution = !Get(Settings.DisableNameResolution),
+        ValidateNodeNames = Get(Settings.ValidateNodeNames),
+        DisableCoordinates = Get(Settings.DisableCoordinates),
+        ReplaysOnJoin = Config.Get(Settings.ReplayOnJoin),
+        ExpectsPeers = Config.Has(Settings.StartJoin) || Config.Has(Settings.RetryJoin),
+        JoinAddressCount =
+            new HashSet<string>([.. Get(Settings.StartJoin), .. Get(Settings.RetryJoin)]).Count,
+        HasSeeds = Config.Has(Settings.StartJoin) || Config.Has(Settings.RetryJoin),
+    };
+
+    /// <summary>The settings of the gossip layer.</summary>
+    /// <param name="bindPort">The port that is actually bound.</param>
+    /// <param name="keyring">Null for no encryption.</param>
+    public SwimOptions ToSwimOptions(
+        in NodeAddress advertise, ushort bindPort, Keyring? keyring, IEntropy entropy)
+    {
+        SwimOptions profile = Profile;
+        return profile with
+        {
+            Name = ByteString.FromText(Get(Settings.NodeName)),
+            AdvertiseAddress = advertise,
+            BindPort = bindPort,
+            Versions = profile.Versions with { DelegateCur = (byte)Get(Settings.Protocol) },
+            Compression = Get(Settings.EnableCompression),
+            EagerGossip = !Get(Settings.DisableEagerGossip),
+            SuspicionMultiplier = Config.Has(Settings.SuspicionMultiplier)
+                ? Get(Settings.SuspicionMultiplier) : profile.SuspicionMultiplier,
+            FastDetection = profile.FastDetection && !Get(Settings.DisableFastDetection),
+            GossipRateMax = Get(Settings.GossipRate),
+            GossipPeerRateMax = Get(Settings.GossipPeerRate),
+            Label = Label,
+            LabelTransition = Get(Settings.SkipInboundLabelCheck),
+            Encryption = keyring is null ? null : new Encryption(keyring, entropy, profile.EncryptionVersion)
+            {
+                VerifyIncoming = Get(Settings.EncryptVerifyIncoming),
+                VerifyOutgoing = Get(Settings.EncryptVerifyOutgoing),
+            },
+        };
+    }
+
+    private static IReadOnlyList<HandlerRule> ParseHandler(
+        string specification, AgentConfig config, bool isWorker = false)
+    {
+        try
+        {
+            return HandlerRule.Parse(specification, isWorker);
+        }
+        catch (SerfException exception)
+        {
+            throw SettingErrors.ExplainHandler(exception, specification, config);
+        }
+    }
+
+    private static AgentOptions Complete(
+        AgentConfig config, List<HandlerRule> handlers, AgentMachine machine, List<AgentWarning> notes)
+    {
+        string name = config.Get(Settings.Interface);
+        if (name.Length != 0 && !machine.HasInterface(name))
+        {
+            throw Settings.Interface.Reject("Invalid network interface: " + UnknownInterface);
+        }
+
+        MdnsSettings mdns = CheckedMdns(config, machine);
+        CheckLimits(config);
+        List<AgentWarning> warnings = [.. notes, .. Repair(config)];
+        AgentSecrets.Fill(config, machine, warnings);
+        if (!config.Has(Settings.EventStore))
+        {
+            config.Add(Settings.EventStore, machine.Variable(EventStoreVariable) ?? "");
+        }
+
+        AgentSecrets.CheckPaths(config);
+        AgentOptions options = new()
+        {
+            Config = config,
+            Tags = ToTags(config.Get(Settings.Tags)),
+            EventHandlers = handlers,
+            Mdns = mdns,
+            Warnings = warnings,
+        };
+        options.CheckJobs();
+        return options;
+    }
+
+    private void CheckJobs()
+    {
+        const string Start = "Invalid event script: a one: handler ";
+        if (Get(Settings.EventStore).Length == 0
+            && new List<HandlerRule>(EventHandlers).Exists(static rule => rule.Options.Retries > 0)
+            && !TakesJobs)
+        {
+            throw new SerfException("Invalid event script: a handler with retries needs an event store");
+        }
+
+        if (!TakesJobs)
+        {
+            return;
+        }
+
+        if (Get(Settings.EventStore).Length == 0)
+        {
+            // Without a store, a rolling restart would lose the queued items.
+            throw new SerfException(Start + "needs an event store")
+            {
+                Hint = "Set event_store to a directory, such as -event-store=/var/lib/serf/events",
+            };
+        }
+
+        // Other members ask only nodes whose metadata shows the release.
+        if (Get(Settings.DisableEagerGossip))
+        {
+            throw Settings.DisableEagerGossip.Reject(Start + "does not work with disable_eager_gossip");
+        }
+
+        byte[] meta = TagsCodec.Encode(Tags, Get(Settings.Protocol));
+        if (!TagsCodec.HasMap(meta) || ProgramRelease.Parse(ProgramVersion.Text).AddTo(meta) == meta)
+        {
+            throw new SerfException(
+                Start + "needs protocol version 3 or later and at most 507 bytes of tags");
+        }
+    }
+
+    private static MdnsSettings CheckedMdns(AgentConfig config, AgentMachine machine)
+    {
+        MdnsSettings mdns = new(
+            config.Get(Settings.Discover),
+            config.Get(Settings.MdnsInterface),
+            config.Get(Settings.MdnsDisableIPv4),
+            config.Get(Settings.MdnsDisableIPv6));
+        if (mdns.Interface.Length == 0)
+        {
+            return mdns with { Interface = config.Get(Settings.Interface) };
+        }
+
+        string? error = !mdns.IsOn ? "mDNS interface specified without enabling mDNS discovery"
+            : !machine.HasInterface(mdns.Interface) ? "Invalid mDNS network interface: " + UnknownInterface
+            : mdns is { DisableIPv4: true, DisableIPv6: true }
+                ? "Invalid mDNS configuration: both IPv4 and IPv6 are disabled"
+            : null;
+        return error is null ? mdns : throw Settings.MdnsInterface.Reject(error);
+    }
+
+    // Only limits that the original does not have. It accepts negative values for all other limits.
+    private static void CheckLimits(AgentConfig config)
+    {
+        foreach (Setting setting in (Setting[])
+            [Settings.HandlerConcurrency, Settings.HandlerTimeout, Settings.LeaveTimeout])
+        {
+            string value = setting.TextOf(config).Trim('"');
+            if (value.StartsWith('-'))
+            {
+                throw setting.Reject(
+                    $"Invalid {setting.Key.Replace('_', ' ')}: {value}. It must not be negative");
+            }
+        }
+    }
+
+    // Corrects settings that are wrong but have an obvious meaning, each with a warning, and fills in the
+    // leave timeout, so that a check shows what is in effect.
+    private static List<AgentWarning> Repair(AgentConfig config)
+    {
+        List<AgentWarning> warnings = [];
+        if (config.Has(Settings.Role))
+        {
+            warnings.Add(new("'Role' has been replaced with 'Tags'", "Deprecation warning"));
+            config.Add(Settings.Tags, new() { ["role"] = config.Get(Settings.Role) });
+        }
+
+        foreach ((DurationSetting setting, string name) in ((DurationSetting, string)[])
+            [(Settings.RetryInterval, "RetryInterval"), (Settings.BroadcastTimeout, "BroadcastTimeout")])
+        {
+            if (config.Get(setting) < _oneSecond)
+            {
+                warnings.Add(new($"'{name}' is too low. Setting to 1s"));
+                config.Add(setting, _oneSecond);
+            }
+        }
+
+        if (config.Get(Settings.HandlerConcurrency) > Limits.HandlerCountMax)
+        {
+            warnings.Add(new("'HandlerConcurrency' is too high. Setting to 64"));
+            config.Add(Settings.HandlerConcurrency, Limits.HandlerCountMax);
+        }
+
+        if (config.Has(Settings.RejoinAfterLeave) && !config.Has(Settings.SnapshotPath))
+        {
+            warnings.Add(new("'RejoinAfterLeave' enabled without snapshot file"));
+        }
+
+        if (!config.Has(Settings.LeaveTimeout))
+        {
+            config.Add(Settings.LeaveTimeout, LongestLeave(config));
+        }
+
+        return warnings;
+    }
+
+    private static SwimOptions? ProfileOf(AgentConfig config) => config.Get(Settings.Profile) switch
+    {
+        "lan" => SwimOptions.Lan,
+        "wan" => SwimOptions.Wan,
+        "local" => SwimOptions.Local,
+        _ => null,
+    };
+
+    // Two announcements at their limits, the delay for late members, and some gossip rounds.
+    private static TimeSpan LongestLeave(AgentConfig config)
+    {
+        TimeSpan broadcast = config.Get(Settings.BroadcastTimeout);
+        broadcast = broadcast < _broadcastTimeoutMax ? broadcast : _broadcastTimeoutMax;
+        return (broadcast * 2) + new SerfOptions().LeavePropagateDelay
+            + ((ProfileOf(config) ?? SwimOptions.Lan).GossipInterval * LeaveSpareRounds);
+    }
+
+    /// <summary>Builds tags, or a section of statistics, which has the same form.</summary>
+    public static Tags ToTags(IEnumerable<KeyValuePair<string, string>> tags) =>
+        Tags.From(new List<KeyValuePair<string, string>>(tags).ConvertAll(static tag =>
+            KeyValuePair.Create(ByteString.FromText(tag.Key), ByteString.FromText(tag.Value))));
+}
+
+/// <summary>The command line of an agent.</summary>
+/// <param name="Settings">Settings from flags.</param>
+/// <param name="ConfigPaths">Configuration files and directories, in the order given.</param>
+/// <param name="IsCheck">Whether to check the configuration only, and start nothing.</param>
+internal sealed record AgentArguments(
+    AgentConfig Settings, IReadOnlyList<string> ConfigPaths, bool IsCheck = false);
+
+/// <summary>The machine, as far as the configuration depends on it.</summary>
+/// <param name="HostName">Returns the host name, or throws <see cref="SerfException"/>.</param>
+/// <param name="HasInterface">Whether a network interface of this name exists.</param>
+internal sealed record AgentMachine(Func<string> HostName, Func<string, bool> HasInterface)
+{
+    /// <summary>The machine of this process.</summary>
+    public static AgentMachine Local { get; } = new(LocalHostName, Libc.HasInterface)
+    {
+        Variable = Environment.GetEnvironmentVariable,
+    };
+
+    /// <summary>Returns the value of an environment variable, or null.</summary>
+    public Func<string, string?> Variable { get; init; } = static _ => null;
+
+    private static string LocalHostName()
+    {
+        string name = Libc.HostName(out int error);
+        return error == 0 ? name : throw new SerfException(Marshal.GetPInvokeErrorMessage(error));
+    }
+}

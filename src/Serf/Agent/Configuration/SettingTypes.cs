@@ -1,0 +1,306 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using Serf.Agent.Json;
+using Serf.Primitives.Text;
+
+namespace Serf.Agent.Configuration;
+
+/// <summary>A setting that is a single value in a file, not as a list or an object.</summary>
+internal abstract class ScalarSetting<T>(string key, string topic, string type, JsonKind kind, T none)
+    : Setting<T>(key, topic, type, none)
+    where T : notnull
+{
+    public sealed override void Read(JsonValue value, ConfigDecoding decoding)
+    {
+        if (value.Kind == kind)
+        {
+            FromJson(value, decoding);
+        }
+        else
+        {
+            decoding.AddTypeError(Key, kind, value, Suggest(value));
+        }
+    }
+
+    /// <summary>Copies a value of the right kind.</summary>
+    protected abstract void FromJson(JsonValue value, ConfigDecoding decoding);
+
+    /// <returns>The suggested value, as it should be written in a file, or null.</returns>
+    protected abstract string? Suggest(JsonValue value);
+}
+
+internal sealed class TextSetting(string key, string topic)
+    : ScalarSetting<string>(key, topic, "string", JsonKind.Text, "")
+{
+    /// <summary>Whether the value is masked where it is shown.</summary>
+    public bool IsSecret { get; init; }
+
+    /// <summary>Whether the value names a file or a directory.</summary>
+    public bool IsPath => Flag.Split('=') is [_, "PATH" or "DIR"];
+
+    public override bool IsGiven(string value) => value.Length > 0;
+
+    protected override void FromJson(JsonValue value, ConfigDecoding decoding) =>
+        decoding.Config.Add(this, value.Text);
+
+    protected override string? Suggest(JsonValue value) =>
+        value.IsScalar && !IsSecret ? GoText.Quote(value.Text) : null;
+
+    protected override void Write(string value, JsonWriter json, bool showsSecrets) =>
+        json.Text(IsSecret && !showsSecrets && value.Length > 0 ? SettingReview.Masked : value);
+}
+
+/// <summary>
+/// A setting that is on or off. Where it is off by default, false means "not set": a later source cannot turn
+/// it off again.
+/// </summary>
+internal sealed class BoolSetting(string key, string topic)
+    : ScalarSetting<bool>(key, topic, "boolean", JsonKind.Bool, none: false)
+{
+    /// <summary>Whether the flag turns the setting off.</summary>
+    public bool IsFlagNegative { get; init; }
+
+    public override string FlagHelp =>
+        IsFlagNegative ? $"Do not {char.ToLowerInvariant(Summary[0])}{Summary[1..]}" : base.FlagHelp;
+
+    public override bool IsGiven(bool value) => value || Default;
+
+    protected override void FromJson(JsonValue value, ConfigDecoding decoding) =>
+        decoding.Config.Add(this, value.Text == "true");
+
+    protected override string? Suggest(JsonValue value) => value.Text.Trim().ToLowerInvariant() switch
+    {
+        "true" or "yes" or "on" or "1" => "true",
+        "false" or "no" or "off" or "0" => "false",
+        _ => null,
+    };
+
+    protected override void Write(bool value, JsonWriter json, bool showsSecrets) => json.Bool(value);
+}
+
+internal sealed class NumberSetting(string key, string topic)
+    : ScalarSetting<int>(key, topic, "number", JsonKind.Number, none: 0)
+{
+    /// <summary>Whether a negative number means "not set", like zero.</summary>
+    public bool IsPositive { get; init; }
+
+    public override bool IsGiven(int value) => IsPositive ? value > 0 : value != 0;
+
+    // A fraction is truncated. A number beyond 32 bits is clamped, as with flags; one beyond 64 bits is
+    // refused, where the original wraps it around.
+    protected override void FromJson(JsonValue value, ConfigDecoding decoding)
+    {
+        double number = double.Parse(value.Text, CultureInfo.InvariantCulture);
+        double whole = Math.Truncate(number);
+        if (whole is < long.MinValue or >= -(double)long.MinValue)
+        {
+            decoding.AddError($"'{Key}' is out of range: {number}", value.Line);
+            return;
+        }
+
+        int taken = (int)Math.Clamp(whole, int.MinValue, int.MaxValue);
+        if (taken == number)
+        {
+            decoding.AdviseOfSign(this, value, taken);
+        }
+        else
+        {
+            decoding.Advise(this, value, $"is {number}, which is treated as {taken}");
+        }
+
+        decoding.Config.Add(this, taken);
+    }
+
+    protected override string? Suggest(JsonValue value) =>
+        int.TryParse(value.Text, out int number) ? $"{number}" : null;
+
+    protected override void Write(int value, JsonWriter json, bool showsSecrets) => json.Number(value);
+}
+
+internal sealed class DurationSetting(string key, string topic)
+    : ScalarSetting<TimeSpan>(key, topic, "duration", JsonKind.Text, TimeSpan.Zero)
+{
+    public override bool IsGiven(TimeSpan value) => value != TimeSpan.Zero;
+
+    protected override void FromJson(JsonValue value, ConfigDecoding decoding)
+    {
+        if (value.Text.Length == 0)
+        {
+            return;
+        }
+
+        if (GoDuration.TryParse(value.Text, out TimeSpan duration, out string? error))
+        {
+            decoding.AdviseOfSign(this, value, duration.Ticks);
+            decoding.Config.Add(this, duration);
+        }
+        else
+        {
+            decoding.AddDurationError(this, value, error);
+        }
+    }
+
+    protected override string? Suggest(JsonValue value) =>
+        value.IsScalar && DurationHint.Of(value.Text) is { } meant ? GoText.Quote(meant) : null;
+
+    protected override void Write(TimeSpan value, JsonWriter json, bool showsSecrets) =>
+        json.Text(GoDuration.ToText(value));
+}
+
+/// <summary>A number of bytes, written with its unit: <c>256MiB</c>.</summary>
+internal sealed class SizeSetting(string key, string topic)
+    : ScalarSetting<long>(key, topic, "size", JsonKind.Text, none: 0)
+{
+    private static readonly (string Unit, long Bytes)[] _units =
+    [
+        ("KiB", 1L << 10), ("MiB", 1L << 20), ("GiB", 1L << 30),
+        ("kB", 1000), ("MB", 1_000_000), ("GB", 1_000_000_000),
+    ];
+
+    public override bool IsGiven(long value) => value != 0;
+
+    protected override void FromJson(JsonValue value, ConfigDecoding decoding)
+    {
+        if (TryParse(value.Text, out long bytes))
+        {
+            decoding.Config.Add(this, bytes);
+        }
+        else if (value.Text.Length > 0)
+        {
+            decoding.AddError($"'{Key}' is not a size: {GoText.Quote(value.Text)}", value.Line, "\"64MiB\"");
+        }
+    }
+
+    protected override string? Suggest(JsonValue value) =>
+        long.TryParse(value.Text, NumberStyles.None, CultureInfo.InvariantCulture, out long bytes)
+            ? GoText.Quote(ToText(bytes))
+            : null;
+
+    protected override void Write(long value, JsonWriter json, bool showsSecrets) => json.Text(ToText(value));
+
+    private static bool TryParse(string text, out long bytes)
+    {
+        bytes = 0;
+        foreach ((string unit, long size) in _units)
+        {
+            if (text.EndsWith(unit, StringComparison.Ordinal)
+                && long.TryParse(
+                    text.AsSpan(0, text.Length - unit.Length).TrimEnd(' '),
+                    NumberStyles.None,
+                    CultureInfo.InvariantCulture,
+                    out long count)
+                && count > 0 && count <= long.MaxValue / size)
+            {
+                bytes = count * size;
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    private static string ToText(long bytes)
+    {
+        string unit = "kB";
+        long size = 1000;
+        foreach ((string next, long nextSize) in _units)
+        {
+            if (bytes % nextSize == 0 && nextSize > size)
+            {
+                (unit, size) = (next, nextSize);
+            }
+        }
+
+        return $"{Math.Max(bytes / size, 1)}{unit}";
+    }
+}
+
+/// <summary>A list of strings, to which each source adds its own.</summary>
+internal sealed class ListSetting(string key, string topic)
+    : Setting<IReadOnlyList<string>>(key, topic, "list of strings", [])
+{
+    public override string FlagHelp => Summary + " May be repeated.";
+
+    public override bool IsGiven(IReadOnlyList<string> value) => value.Count > 0;
+
+    public override void Read(JsonValue value, ConfigDecoding decoding)
+    {
+        if (value.Kind != JsonKind.List)
+        {
+            string? meant = value.Kind != JsonKind.Text ? null
+                : value.Text.Length == 0 ? "[]"
+                : $"[{GoText.Quote(value.Text)}]";
+            decoding.AddError(
+                $"'{Key}': source data must be an array or slice, got {value.KindName}", value.Line, meant);
+            return;
+        }
+
+        List<string> texts = [];
+        for (int index = 0; index < value.Items.Count; index++)
+        {
+            JsonValue item = value.Items[index];
+            if (decoding.ExpectText(this, $"{index}", item))
+            {
+                decoding.RecordPlace(this, item, item.Text);
+                texts.Add(item.Text);
+            }
+        }
+
+        decoding.Config.Add(this, texts);
+    }
+
+    protected override IReadOnlyList<string> Merge(
+        IReadOnlyList<string> earlier, IReadOnlyList<string> later) => [.. earlier, .. later];
+
+    protected override void Write(IReadOnlyList<string> value, JsonWriter json, bool showsSecrets) =>
+        json.Texts(value);
+}
+
+/// <summary>A map of names to strings. A later source replaces only the names that it has itself.</summary>
+internal sealed class MapSetting(string key, string topic)
+    : Setting<SortedDictionary<string, string>>(key, topic, "object of strings", [])
+{
+    public override string FlagHelp => Summary + " May be repeated.";
+
+    public override bool IsGiven(SortedDictionary<string, string> value) => value.Count > 0;
+
+    public override void Read(JsonValue value, ConfigDecoding decoding)
+    {
+        SortedDictionary<string, string> texts = new(StringComparer.Ordinal);
+        foreach (JsonValue item in decoding.MembersOf(Key, value).Values)
+        {
+            if (decoding.ExpectText(this, item.Name, item))
+            {
+                decoding.RecordPlace(this, item, item.Name);
+                texts[item.Name] = item.Text;
+            }
+        }
+
+        decoding.Config.Add(this, texts);
+    }
+
+    protected override SortedDictionary<string, string> Merge(
+        SortedDictionary<string, string> earlier, SortedDictionary<string, string> later)
+    {
+        SortedDictionary<string, string> all = new(earlier, StringComparer.Ordinal);
+        foreach ((string name, string text) in later)
+        {
+            all[name] = text;
+        }
+
+        return all;
+    }
+
+    protected override void Write(
+        SortedDictionary<string, string> value, JsonWriter json, bool showsSecrets)
+    {
+        json.BeginObject();
+        foreach ((string name, string text) in value)
+        {
+            json.Text(ByteText.ToBytes(name), text);
+        }
+
+        json.EndObject();
+    }
+}

@@ -1,0 +1,281 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Configuration;
+using Serf.Agent.Lifecycle;
+using Serf.Agent.Logging;
+using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Host;
+using Serf.Net.Dns;
+using Serf.Net.Mdns;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Agent.Discovery;
+
+/// <summary>
+/// All joins of an agent: those that clients ask for, the retry join, the configured addresses whenever the
+/// node is alone, and discovery by multicast DNS. On the node's thread, unless a comment names the main
+/// thread.
+/// </summary>
+/// <param name="port">The port of addresses that have none.</param>
+internal sealed class AgentJoins(
+    AgentOptions options,
+    SerfNode node,
+    NodeLoop loop,
+    AgentLog log,
+    AgentNotices notices,
+    ushort port)
+    : ILoopTimer, JoinRetry.IHost, MdnsJoiner.IHost, IDisposable
+{
+    private readonly AgentOptions _options = options;
+    private readonly Resolver _resolver = new(text => log.Write(LogLevel.Debug, text));
+    private readonly Instant _rejoinEnd = MonotonicClock.Now + TimeSpan.FromSeconds(30);
+
+    // The options of the last reload, or of the start.
+    private AgentOptions _current = options;
+    private JoinRetry? _retry;
+    private bool _isResolvingSeeds;
+
+    // Why the startup joins have not succeeded yet; null once they have.
+    private string? _notReadyReason = SeedsOf(options, options) is { Length: > 0 } seeds
+        ? "joining " + string.Join(", ", seeds)
+        : null;
+
+    private string? _unanswered;
+    private MdnsDiscovery? _mdns;
+
+    /// <summary>
+    /// Why the node has not joined its startup addresses, or the members known from its last run; null if it
+    /// has. Names that do not exist, or resolve only to this node, are ignored: the first node of a cluster
+    /// has no peers. The node is also considered joined once another node has joined it.
+    /// </summary>
+    public string? NotReadyReason =>
+        !MayJoin ? RpcNames.Leaving : !IsAlone ? null : _notReadyReason ?? RejoinNotReadyReason;
+
+    public ILog Log { get; } = log;
+
+    public bool IsAlone => !node.Members().Exists(
+        member => member.Status == MemberStatus.Alive && member.Name != node.Name);
+
+    public bool MayJoin => node.State == LifecycleState.Alive;
+
+    /// <summary>When to join the configured addresses because the node is alone.</summary>
+    public Instant NextDeadline { get; private set; } = Instant.Never;
+
+    // All members from the last run may be gone for good, and each unresponsive one costs seconds.
+    private string? RejoinNotReadyReason => node.IsRejoining && MonotonicClock.Now < _rejoinEnd
+        ? "rejoining the previously known members"
+        : null;
+
+    /// <summary>Main thread, before the loop starts.</summary>
+    public void Start() => loop.Add(this);
+
+    /// <summary>
+    /// Main thread, once: begins the retry join. A notice reports when it has reached its limit.
+    /// </summary>
+    public void StartRetry() => loop.Post(_ => BeginRetry(isOptional: false));
+
+    /// <summary>Main thread, once: opens the sockets for multicast DNS and starts to search.</summary>
+    /// <exception cref="SerfException">See <see cref="StartStep.Discovery"/>.</exception>
+    public void StartDiscovery(in NodeAddress advertised, IEntropy entropy)
+    {
+        MdnsSettings settings = _options.Mdns;
+        if (!settings.IsOn)
+        {
+            return;
+        }
+
+        if (settings.Interface.Length > 0)
+        {
+            Log.Write(LogLevel.Info, "agent: Starting mDNS listener on interface " + settings.Interface);
+        }
+
+        MdnsService service = MdnsDiscovery.CreateService(_options, advertised);
+        MdnsDiscovery discovery = MdnsDiscovery.Open(settings, service, this, loop.Mailbox, entropy);
+        _mdns = discovery;
+        loop.Post(_ =>
+        {
+            loop.Add(discovery);
+            discovery.Start();
+        });
+    }
+
+    public void Begin(
+        IReadOnlyList<string> texts, bool replay, CallCompleted onCompleted, LogLevel level = LogLevel.Info)
+    {
+        IReadOnlyList<string> addresses = JoinList.Split(texts);
+        string replayText = replay ? "true" : "false";
+        Log.Write(level, $"agent: joining: [{string.Join(' ', addresses)}] replay: {replayText}");
+        void EndJoin(string? error, int count, Instant end)
+        {
+            if (error is null && count == 0 && addresses.Count > 0)
+            {
+                Log.Write(level, "agent: Join reached only this node");
+            }
+
+            End(error, count, end, onCompleted);
+        }
+
+        if (!TryResolve(addresses, (targets, now) => node.BeginJoin(targets, !replay, EndJoin, now)))
+        {
+            End("too many joins wait for their names", 0, MonotonicClock.Now, onCompleted);
+        }
+    }
+
+    /// <summary>An address did not answer; <see cref="ISerfEffects.JoinUnanswered"/>.</summary>
+    public void RecordUnanswered(string error) => _unanswered = error;
+
+    /// <summary>Joins the addresses of the start join.</summary>
+    public void BeginStart(CallCompleted onCompleted) => Begin(
+        _options.StartJoin,
+        _options.Get(Settings.ReplayOnJoin),
+        (error, count, now) =>
+        {
+            // If the start join fails, the agent exits, and must not report ready in the meantime.
+            _notReadyReason = error is null && _current.RetryJoin.Count == 0 ? null : _notReadyReason;
+            onCompleted(error, count, now);
+        });
+
+    /// <summary>
+    /// The node is alone, and wants the configured addresses to be tried. It cannot accept them during the
+    /// call, so <see cref="Advance"/> passes them in the same loop iteration.
+    /// </summary>
+    public void JoinSeeds()
+    {
+        // Until the retry join succeeds, it tries the same addresses with its own interval and limit.
+        NextDeadline = _retry is { IsActive: true } ? NextDeadline : default;
+    }
+
+    public void Advance(Instant now)
+    {
+        if (NextDeadline > now)
+        {
+            return;
+        }
+
+        NextDeadline = Instant.Never;
+        if (!_isResolvingSeeds)
+        {
+            // One lookup at a time, however slow the name server is.
+            _isResolvingSeeds = true;
+            if (!TryResolve(SeedsOf(_options, _current), SetSeeds))
+            {
+                _isResolvingSeeds = false;
+            }
+        }
+    }
+
+    /// <summary>
+    /// Applies the retry join of a new configuration. New addresses are joined immediately. An unfinished
+    /// retry join continues with the new settings.
+    /// </summary>
+    public void Reload(AgentOptions options)
+    {
+        AgentOptions old = _current;
+        _current = options;
+        bool isActive = _retry is { IsActive: true };
+        Setting[] changing = !isActive ? [Settings.RetryJoin] :
+        [
+            Settings.RetryJoin, Settings.ReplayOnJoin, Settings.RetryInterval, Settings.RetryCountMax,
+        ];
+        if (Array.TrueForAll(changing, setting => setting.IsSame(old.Config, options.Config)))
+        {
+            return;
+        }
+
+        bool isOptional = !isActive || _retry!.IsOptional;
+        if (_retry is not null)
+        {
+            _retry.Stop();
+            loop.Remove(_retry);
+            _retry = null;
+            _notReadyReason = options.RetryJoin.Count == 0 ? null : _notReadyReason;
+        }
+
+        BeginRetry(isOptional);
+    }
+
+    /// <summary>The agent advertises another address.</summary>
+    public void ChangeAddress(in NodeAddress advertised) => _mdns?.ChangeAddress(advertised);
+
+    /// <summary>The node is leaving, and must no longer be discoverable.</summary>
+    public void Leave() => _mdns?.Leave();
+
+    /// <summary>Main thread: stops resolving names.</summary>
+    public void StopResolving() => _resolver.Dispose();
+
+    public void Dispose() => _mdns?.Dispose();
+
+    void JoinRetry.IHost.BeginJoin(JoinRetry retry, AgentOptions options, LogLevel level) =>
+        Begin(
+            options.RetryJoin,
+            options.Get(Settings.ReplayOnJoin),
+            (error, count, now) =>
+            {
+                retry.Ended(error, count, now);
+                if (retry == _retry)
+                {
+                    _notReadyReason = retry is { IsActive: true, IsOptional: false } ? _unanswered : null;
+                }
+            },
+            level);
+
+    void JoinRetry.IHost.GiveUp() => notices.Post(new AgentNotice(AgentNoticeKind.JoinGivenUp));
+
+    List<NodeAddress> MdnsJoiner.IHost.Members() =>
+        node.Members().FindAll(member => member.Status == MemberStatus.Alive)
+            .ConvertAll(member => member.Address);
+
+    void MdnsJoiner.IHost.BeginJoin(IReadOnlyList<string> addresses, CallCompleted onCompleted) =>
+        Begin(addresses, _current.Get(Settings.ReplayOnJoin), onCompleted);
+
+    private void SetSeeds(IReadOnlyList<JoinTarget> targets, Instant now)
+    {
+        _isResolvingSeeds = false;
+        node.JoinSeeds(targets, now);
+    }
+
+    // Name resolution is slow. IP addresses do not wait for it.
+    private bool TryResolve(
+        IReadOnlyList<string> addresses, Action<IReadOnlyList<JoinTarget>, Instant> found)
+    {
+        if (!Resolver.CanAnswerAtOnce(addresses, port))
+        {
+            return _resolver.TryBegin(addresses, port, targets => loop.Post(now => found(targets, now)));
+        }
+
+        found(_resolver.Resolve(addresses, port), MonotonicClock.Now);
+        return true;
+    }
+
+    // A reload does not change the addresses of the start join.
+    private static string[] SeedsOf(AgentOptions start, AgentOptions current) =>
+        [.. start.StartJoin, .. current.RetryJoin];
+
+    private void BeginRetry(bool isOptional)
+    {
+        if (_current.Config.Has(Settings.RetryJoin))
+        {
+            _retry = new JoinRetry(this, _current, isOptional);
+            loop.Add(_retry);
+        }
+    }
+
+    private void End(string? error, int count, Instant now, CallCompleted onCompleted)
+    {
+        if (count > 0)
+        {
+            Log.Write(LogLevel.Info, $"agent: joined: {count} nodes");
+        }
+
+        if (error is not null)
+        {
+            Log.WriteLines(LogLevel.Warn, "agent: error joining: " + error);
+        }
+
+        onCompleted(error, count, now);
+        _unanswered = null;
+    }
+}

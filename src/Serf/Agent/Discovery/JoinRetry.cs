@@ -1,0 +1,156 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Configuration;
+using Serf.Host;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
+
+namespace Serf.Agent.Discovery;
+
+/// <summary>
+/// Joins configured addresses in the background until a join succeeds or the limit is reached. On the node
+/// thread.
+/// </summary>
+/// <param name="isOptional">Whether the agent continues without these addresses. True if a reload began the
+/// join.</param>
+internal sealed class JoinRetry(JoinRetry.IHost host, AgentOptions options, bool isOptional) : ILoopTimer
+{
+    private int _attemptCount;
+    private bool _hasMetItself;
+
+    /// <summary>The agent that joins.</summary>
+    internal interface IHost
+    {
+        ILog Log { get; }
+
+        /// <summary>Whether the node is running and not leaving.</summary>
+        bool MayJoin { get; }
+
+        /// <summary>Whether no other member is alive.</summary>
+        bool IsAlone { get; }
+
+        /// <summary>Calls <see cref="Ended"/> at the end, perhaps before it returns.</summary>
+        /// <param name="level">Level of the log lines.</param>
+        void BeginJoin(JoinRetry retry, AgentOptions options, LogLevel level);
+
+        /// <summary>Ends the agent.</summary>
+        void GiveUp();
+    }
+
+    public bool IsOptional => isOptional;
+
+    /// <summary>Whether attempts continue.</summary>
+    public bool IsActive { get; private set; } = true;
+
+    public Instant NextDeadline { get; private set; }
+
+    // The first node of a cluster may stay alone for years. Only its first attempt is logged at INFO.
+    private LogLevel Level => _hasMetItself ? LogLevel.Debug : LogLevel.Info;
+
+    /// <summary>The line at the beginning of a join.</summary>
+    public static string BeginText(bool replay) =>
+        $"Joining cluster...(replay: {(replay ? "true" : "false")})";
+
+    /// <summary>The line at the end of a join.</summary>
+    public static string EndText(int count) => $"Join completed. Synced with {count} initial agents";
+
+    public void Advance(Instant now)
+    {
+        if (NextDeadline > now)
+        {
+            return;
+        }
+
+        NextDeadline = Instant.Never;
+        if (!host.MayJoin)
+        {
+            IsActive = false;
+            return;
+        }
+
+        host.Log.Write(Level, "agent: " + BeginText(options.Get(Settings.ReplayOnJoin)));
+        host.BeginJoin(this, options, Level);
+    }
+
+    public void Stop()
+    {
+        IsActive = false;
+        NextDeadline = Instant.Never;
+    }
+
+    /// <summary>Handles the end of an attempt.</summary>
+    /// <param name="error">The error if no address answered.</param>
+    /// <param name="count">Number of addresses that answered; 0 if only this node did.</param>
+    public void Ended(string? error, int count, Instant now)
+    {
+        if (!IsActive)
+        {
+            return;
+        }
+
+        if (error is null && (count > 0 || !host.IsAlone))
+        {
+            IsActive = false;
+            host.Log.Write(LogLevel.Info, "agent: " + EndText(count));
+            return;
+        }
+
+        if (!host.MayJoin)
+        {
+            // The join failed because the agent is exiting.
+            IsActive = false;
+            return;
+        }
+
+        TimeSpan interval = options.Get(Settings.RetryInterval);
+        string pause = GoDuration.ToText(interval);
+        if (error is null)
+        {
+            // The node has reached only itself. That is not a failure: the other nodes may come later.
+            host.Log.Write(Level, $"agent: Joining again in {pause}");
+            _hasMetItself = true;
+            NextDeadline = now + interval;
+            return;
+        }
+
+        _attemptCount++;
+        if (options.Get(Settings.RetryCountMax) is > 0 and int countMax && _attemptCount > countMax)
+        {
+            IsActive = false;
+            host.Log.Write(
+                LogLevel.Err, "agent: maximum retry join attempts made" + (isOptional ? "" : ", exiting"));
+            if (!isOptional)
+            {
+                host.GiveUp();
+            }
+
+            return;
+        }
+
+        NextDeadline = now + interval;
+        host.Log.WriteLines(LogLevel.Warn, $"agent: Join failed: {error}, retrying in {pause}");
+    }
+}
+
+/// <summary>Separates join addresses.</summary>
+internal static class JoinList
+{
+    /// <summary>
+    /// Splits strings such as <c>10.0.0.1,10.0.0.2</c>, because no address has a comma. A string without any
+    /// address is kept, and the join reports it.
+    /// </summary>
+    public static IReadOnlyList<string> Split(IReadOnlyList<string> texts)
+    {
+        const StringSplitOptions Options =
+            StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries;
+        List<string> addresses = [];
+        foreach (string text in texts)
+        {
+            string[] parts = text.Contains(',', StringComparison.Ordinal) ? text.Split(',', Options) : [];
+            addresses.AddRange(parts.Length == 0 ? [text] : parts);
+        }
+
+        return addresses;
+    }
+}

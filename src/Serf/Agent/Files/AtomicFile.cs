@@ -1,0 +1,118 @@
+using System;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
+
+namespace Serf.Agent.Files;
+
+/// <summary>Replaces files: keys, tags, snapshots and event store files.</summary>
+internal static class AtomicFile
+{
+    private const uint ModeOfNew = 0x180; // rw-------
+
+    /// <summary>
+    /// Replaces the content in one step, so that readers find either the old or the new one, even after a
+    /// crash. Only the owner can read a new file. An existing file keeps its mode and owner. A link stays,
+    /// and its target is replaced. A device, a pipe or a file that cannot be replaced is written to directly.
+    /// </summary>
+    /// <returns>0, or the error number.</returns>
+    public static int WriteOrErrno(string path, ReadOnlySpan<byte> content)
+    {
+        string target = Libc.TargetOf(path);
+        bool exists = Libc.TryStat(target, out FileStat old);
+        bool mustOverwrite = exists && !old.IsRegular;
+        int error = 0;
+        if (!mustOverwrite)
+        {
+            int descriptor = Replace(target, ".new", exists ? old : null, content, out _);
+            error = Math.Max(-descriptor, 0);
+            _ = error == 0 ? Libc.CloseDescriptor(descriptor) : 0;
+            mustOverwrite = exists && (IsIrreplaceable(error) || error == Libc.ErrorExists);
+        }
+
+        return mustOverwrite ? Overwrite(target, content) : error;
+    }
+
+    /// <returns>Null, or <c>open PATH: REASON</c>.</returns>
+    public static string? Error(string path, int error) =>
+        error == 0 ? null : $"open {path}: {Spawn.ErrorText(error)}";
+
+    /// <summary>
+    /// Writes a new file next to the old one, and renames it. After an error the old file is unchanged.
+    /// </summary>
+    /// <param name="suffix">Appended to the name of the new file until it is complete.</param>
+    /// <param name="old">The file whose mode and owner are copied; null if there is none.</param>
+    /// <param name="step">The last step attempted; after an error, the step that failed.</param>
+    /// <param name="watcher">Called after each step, where tests simulate a crash.</param>
+    /// <returns>The new file, open for appending, or the negated error number.</returns>
+    internal static int Replace(
+        string target, string suffix, FileStat? old, ReadOnlySpan<byte> content, out string step,
+        Action<string>? watcher = null)
+    {
+        string fresh = target + suffix;
+        step = "open";
+        Libc.RemoveFile(fresh);
+        int descriptor = Libc.OpenFile(
+            fresh, Libc.OpenWriteOnly | Libc.OpenAppend | Libc.OpenCreate | Libc.OpenExclusive, ModeOfNew);
+        if (descriptor < 0)
+        {
+            return descriptor;
+        }
+
+        watcher?.Invoke(step);
+        if (old is { } stat)
+        {
+            Libc.TakeOver(descriptor, stat);
+        }
+
+        step = "write";
+        int error = Libc.WriteAll(descriptor, content, out _);
+        if (error == 0)
+        {
+            watcher?.Invoke(step);
+            step = "sync";
+            error = Libc.SyncFile(descriptor);
+        }
+
+        if (error == 0)
+        {
+            watcher?.Invoke(step);
+            step = "rename";
+            error = Libc.MoveFile(fresh, target);
+        }
+
+        if (error != 0)
+        {
+            _ = Libc.CloseDescriptor(descriptor);
+            Libc.RemoveFile(fresh);
+            return -error;
+        }
+
+        watcher?.Invoke(step);
+        Libc.SyncDirectoryOf(target);
+        return descriptor;
+    }
+
+    /// <summary>
+    /// Whether only the content of a file can change, not the file: it is a mount point, as in containers, or
+    /// the directory is protected.
+    /// </summary>
+    internal static bool IsIrreplaceable(int error) =>
+        error is Libc.ErrorBusy or Libc.ErrorAccess or Libc.ErrorNotPermitted or Libc.ErrorReadOnly;
+
+    /// <summary>Writes the content into the existing file. Does not wait for the reader of a pipe.</summary>
+    internal static int Overwrite(string target, ReadOnlySpan<byte> content)
+    {
+        int descriptor = Libc.OpenFile(target, Libc.OpenWriteOnly | Libc.OpenNonBlocking);
+        if (descriptor < 0)
+        {
+            return -descriptor;
+        }
+
+        bool isRegular = Libc.TryStat(descriptor, out FileStat stat) && stat.IsRegular;
+        int error = Libc.WriteAll(descriptor, content, out _);
+        error = error != 0 || !isRegular ? error : Libc.CutFile(descriptor, content.Length);
+        error = error != 0 || !isRegular ? error : Libc.SyncFile(descriptor);
+        _ = Libc.CloseDescriptor(descriptor);
+        return error;
+    }
+}

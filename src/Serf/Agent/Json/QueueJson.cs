@@ -1,0 +1,73 @@
+using System;
+using System.Text.Unicode;
+using Serf.Cluster.WorkQueue;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Agent.Json;
+
+/// <summary>Queues and jobs as the HTTP port and the command <c>queue</c> represent them in JSON.</summary>
+internal static class QueueJson
+{
+    /// <summary>Adds the keys that say whether this node takes jobs to an open object.</summary>
+    public static JsonWriter Node(JsonWriter json, bool isDraining, int heldCount, string pause) => json
+        .Key("draining"u8).Bool(isDraining)
+        .Key("idle"u8).Bool(heldCount == 0)
+        .Number("held"u8, heldCount)
+        .Text("pause"u8, pause);
+
+    /// <summary>Adds the object of one queue.</summary>
+    public static JsonWriter Queue(JsonWriter json, QueueSummary queue)
+    {
+        json.BeginObject()
+            .Text("name"u8, queue.Name.Span)
+            .Key("is_queue"u8).Bool(queue.IsQueue)
+            .Number("waiting"u8, queue.WaitingCount)
+            .Number("running"u8, queue.RunningCount)
+            .Number("failed"u8, queue.FailedCount)
+            .Text("oldest"u8, TimeText(queue.OldestAt))
+            .Number("succeeded"u8, queue.SucceededCount)
+            .Number("succeeded_last_minute"u8, queue.SucceededInLastMinute)
+            .Key("workers"u8).BeginArray();
+        foreach (WorkerSummary worker in queue.Workers)
+        {
+            json.BeginObject()
+                .Text("node"u8, worker.Node.Span)
+                .Number("running"u8, worker.RunningCount)
+                .Key("draining"u8).Bool(worker.IsDraining)
+                .Key("backing_off"u8).Bool(worker.IsBackingOff)
+                .EndObject();
+        }
+
+        return json.EndArray().EndObject();
+    }
+
+    /// <summary>Adds the object of a waiting, running or failed job.</summary>
+    public static JsonWriter Job(JsonWriter json, JobInfo job)
+    {
+        byte[] payload = job.Event.Payload ?? [];
+        json.BeginObject()
+            .Text("id"u8, job.Id.ToString())
+            .Text("queue"u8, job.Event.Name.Span)
+            .Text("state"u8, job.Phase.Label())
+            .Number("attempts"u8, job.AttemptCount)
+            .Text("node"u8, job.Node)
+            .Text("time"u8, TimeText(job.SentAt))
+            .Text("since"u8, TimeText(job.State.At))
+            .Text("reason"u8, job.State.Reason.Span);
+        _ = Utf8.IsValid(payload)
+            ? json.Text("payload"u8, payload)
+            : json.Text("payload_base64"u8, Convert.ToBase64String(payload));
+        return json.EndObject();
+    }
+
+    /// <summary>Adds the object of a job that has ended.</summary>
+    public static JsonWriter Job(JsonWriter json, JobEnd end) => json.BeginObject()
+        .Text("id"u8, end.Id.ToString())
+        .Text("state"u8, end.State)
+        .Text("node"u8, end.Node)
+        .Text("since"u8, TimeText(end.At))
+        .EndObject();
+
+    private static string? TimeText(long milliseconds) =>
+        milliseconds == 0 ? null : WorkerLine.TimeText(milliseconds);
+}

@@ -1,0 +1,46 @@
+using System.Text;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Agent.Json;
+
+/// <summary>The report of one node on its handler runs for an event, as JSON.</summary>
+internal static class RunJson
+{
+    /// <summary>Whether such a node counts depends on the other reports, so its line waits.</summary>
+    public static bool ComesLast(EventReport report) => report.State == RunState.Foreign;
+
+    /// <summary>One JSON object on a single line.</summary>
+    public static string Line(string node, EventOutcome outcome)
+    {
+        EventReport report = outcome.Reports[node];
+        using JsonWriter json = new();
+        json.BeginObject();
+        json.Text("node"u8, node);
+        json.Text("state"u8, RunsRecord.NameOf(report.State));
+        json.Key("success"u8).Bool(report.IsSuccess);
+        json.Key("counted"u8).Bool(outcome.Of(node) != NodeOutcome.Excused);
+        _ = report.ReplacedBy is { } newer ? json.Text("replaced_by"u8, newer.ToString()) : json;
+        _ = report.IsOutOfOrder ? json.Text("out_of_order_with"u8, $"{report.OutOfOrderWith}") : json;
+        _ = report.Signer.Length > 0 ? json.Text("signer"u8, report.Signer) : json;
+        _ = report is { IsJob: true, State: RunState.Ended } ? json.Key("job"u8).Bool(true) : json;
+        json.Key("results"u8);
+        json.BeginArray();
+        foreach (HandlerResult result in report.Results)
+        {
+            json.BeginObject();
+            json.Text("command"u8, result.Command);
+            json.Number("attempt"u8, result.Attempt);
+            json.Text("failure"u8, result.Failure);
+            json.Number("milliseconds"u8, (long)result.Duration.TotalMilliseconds);
+            json.Text("output"u8, result.Output);
+            _ = result.RetrySigner.Length > 0 ? json.Text("retry_signer"u8, result.RetrySigner) : json;
+            json.EndObject();
+        }
+
+        json.EndArray();
+        json.EndObject();
+        return Encoding.UTF8.GetString(json.Written) + "\n";
+    }
+}

@@ -1,0 +1,106 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.Text.Unicode;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+
+namespace Serf.Agent.Json;
+
+/// <summary>
+/// An event as a worker reads it: one JSON object per line (<c>docs/event-handlers.md#workers</c>).
+/// </summary>
+internal static class WorkerLine
+{
+    public static void Write(HandlerInvocation invocation, JsonWriter json)
+    {
+        json.Clear();
+        json.BeginObject();
+        json.Text("event"u8, invocation.Event.Kind.Label());
+        switch (invocation.Event)
+        {
+            case UserEvent user:
+                json.Text("id"u8, user.Id.ToString());
+                WriteMessage(user.Name, user.LamportTime, user.Payload, json);
+                json.Number("attempt"u8, invocation.Attempt);
+                if (user.SentAt != 0)
+                {
+                    json.Text("time"u8, TimeText(user.SentAt));
+                }
+
+                WriteSender(user.Sender, json);
+                break;
+            case QueryEvent query:
+                WriteMessage(query.Name, query.LamportTime, query.Payload, json);
+                WriteSender(query.SourceNode, json);
+                break;
+            case MemberEvent changed:
+                WriteMembers(changed.Members, json);
+                break;
+        }
+
+        WriteSigner(invocation.Event.Admission, json);
+        _ = invocation.Retry?.Signer is { } retrier ? json.Text("retry_signer"u8, retrier.Name) : json;
+        json.EndObject();
+    }
+
+    public static void WriteSigner(Admission? admission, JsonWriter json)
+    {
+        _ = admission?.Signer is { } signer ? json.Text("signer"u8, signer.Name) : json;
+        _ = admission?.Rejection is { } rejection ? json.Text("refused"u8, rejection) : json;
+    }
+
+    /// <param name="milliseconds">Since 1970.</param>
+    public static string TimeText(long milliseconds) =>
+        TimeOf(milliseconds).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
+
+    /// <param name="milliseconds">Since 1970. Peers choose them, so a value outside the range of dates is
+    /// clamped.</param>
+    public static DateTimeOffset TimeOf(long milliseconds) => DateTimeOffset.FromUnixTimeMilliseconds(
+        Math.Clamp(milliseconds, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
+
+    /// <summary>The fields that user events and queries share.</summary>
+    public static void WriteMessage(ByteString name, ulong time, byte[]? payload, JsonWriter json)
+    {
+        json.Text("name"u8, name.Span);
+        json.Number("ltime"u8, time);
+        bool isText = Utf8.IsValid(payload);
+        json.Key(isText ? "payload"u8 : "payload_base64"u8);
+        if (isText)
+        {
+            json.Text(payload ?? []);
+        }
+        else
+        {
+            json.Text(Convert.ToBase64String(payload!));
+        }
+    }
+
+    /// <param name="name">Empty if it is not known.</param>
+    public static void WriteSender(ByteString name, JsonWriter json)
+    {
+        if (!name.IsEmpty)
+        {
+            json.Text("sender"u8, name.Span);
+        }
+    }
+
+    private static void WriteMembers(IReadOnlyList<MemberInfo> members, JsonWriter json)
+    {
+        json.Key("members"u8);
+        json.BeginArray();
+        foreach (MemberInfo member in members)
+        {
+            json.BeginObject();
+            json.Text("name"u8, member.Name.Span);
+            json.Text("addr"u8, member.Address.IpText());
+            json.Key("tags"u8).Texts(member.Tags.Entries);
+            json.EndObject();
+        }
+
+        json.EndArray();
+    }
+}

@@ -1,0 +1,143 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Configuration;
+using Serf.Agent.Files;
+using Serf.Agent.Json;
+using Serf.Agent.Signing;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Wire.Crypto;
+
+namespace Serf.Agent.Keys;
+
+/// <summary>The keys at startup: one from the configuration, or those of a keyring file.</summary>
+/// <param name="configured">Empty for none. Its size is not checked yet.</param>
+/// <param name="restored">The keys of the file; null for no file.</param>
+internal sealed class GossipKeys(byte[] configured, Keyring? restored)
+{
+    private const string SizeInvalid = "key size must be 16, 24 or 32 bytes";
+
+    private static readonly JsonFile _file = new("keyring file", "[\"KEY\", \"KEY\"]");
+
+    public bool Exist => configured.Length > 0 || restored is not null;
+
+    /// <param name="key">Empty for none. Its size is not checked yet.</param>
+    /// <param name="keyringFile">Path, empty for none.</param>
+    /// <exception cref="SerfException">See <see cref="Lifecycle.StartStep.Keyring"/>.</exception>
+    public static GossipKeys Load(byte[] key, string keyringFile, ILog log)
+    {
+        if (keyringFile.Length == 0)
+        {
+            return new GossipKeys(key, null);
+        }
+
+        if (key.Length > 0)
+        {
+            throw new SerfException("Encryption key not allowed while using a keyring");
+        }
+
+        // The original looks for the file first, and reports a missing file with a different message.
+        if (Libc.CheckAccess(keyringFile) is > 0 and int error)
+        {
+            throw new SerfException($"stat {SecretMask.PathOfSecret(keyringFile)}: {Spawn.ErrorText(error)}");
+        }
+
+        List<string> entries = Decode(_file.Read(keyringFile, log), keyringFile);
+        if (entries.Count == 0)
+        {
+            throw new SerfException("Keyring file contains no keys");
+        }
+
+        Keyring keyring = ToKeyring(entries, keyringFile);
+        log.Write(LogLevel.Info, $"agent: Restored keyring with {entries.Count} keys from {keyringFile}");
+        return new GossipKeys([], keyring);
+    }
+
+    /// <summary>Public keys look like gossip keys, and are shown to everybody.</summary>
+    /// <exception cref="SerfException">A signer has one of the gossip keys.</exception>
+    public static void CheckSigners(AgentOptions options, Keyring? keyring)
+    {
+        foreach (SignerListing listing in options.SignerListings)
+        {
+            if (keyring?.Has(listing.Signer.Key.Span) == true)
+            {
+                throw new SerfException($"Invalid signer '{listing.Signer.Name}': its key is a gossip key")
+                {
+                    Hint = "Make a signing key with 'serf keygen -sign=PATH'" + listing.Place,
+                };
+            }
+        }
+    }
+
+    /// <returns>Null without keys.</returns>
+    /// <exception cref="SerfException">The configured key has a wrong size.</exception>
+    public Keyring? ToKeyring()
+    {
+        if (!Exist)
+        {
+            return null;
+        }
+
+        Keyring keyring = restored ?? new Keyring();
+        if (configured.Length > 0 && !keyring.Add(configured))
+        {
+            throw Settings.EncryptKey.Reject("Failed to create memberlist: " + SizeInvalid);
+        }
+
+        return keyring;
+    }
+
+    internal static Keyring ToKeyring(List<string> entries, string path = "")
+    {
+        List<byte[]> keys = [];
+        foreach (string entry in entries)
+        {
+            if (Base64Text.Decode(TextFile.Bare(entry), out byte[] key) is { } error)
+            {
+                throw Error("Failed to decode key from keyring: " + error, keys.Count);
+            }
+
+            keys.Add(key);
+        }
+
+        if (keys[0].Length == 0)
+        {
+            throw new SerfException("Failed to restore keyring: Empty primary key not allowed");
+        }
+
+        Keyring keyring = new();
+        for (int index = 0; index < keys.Count; index++)
+        {
+            if (!keyring.Add(keys[index]))
+            {
+                throw Error("Failed to restore keyring: " + SizeInvalid, index);
+            }
+        }
+
+        return keyring;
+
+        SerfException Error(string text, int index) =>
+            new(text) { Hint = $"See key {index + 1} in '{path}'" };
+    }
+
+    internal static List<string> Decode(ReadOnlySpan<byte> json, string path = "") =>
+        _file.Decode(json, JsonKind.List, "[]string", path).ConvertAll(static item => item.Text);
+
+    /// <summary>Writes the keyring file (docs/protocol/agent.md#keyring-file), after each change.</summary>
+    /// <returns>Null, or <c>Failed to write keyring file: REASON</c>.</returns>
+    public static string? Save(string path, Keyring keyring) => _file.Write(path, Text(keyring));
+
+    /// <summary>One key per line, the primary one first. There is no newline at the end.</summary>
+    internal static string Text(Keyring keyring)
+    {
+        JsonWriter json = new JsonWriter(isIndented: true).BeginArray();
+        for (int index = 0; index < keyring.Count; index++)
+        {
+            json.Text(Convert.ToBase64String(keyring.KeyAt(index)));
+        }
+
+        return json.EndArray().ToString();
+    }
+}

@@ -1,0 +1,218 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Addressing;
+using Serf.Agent.Api;
+using Serf.Agent.Api.Http;
+using Serf.Agent.Api.Rpc;
+using Serf.Agent.Configuration;
+using Serf.Agent.Discovery;
+using Serf.Agent.Files;
+using Serf.Agent.Keys;
+using Serf.Agent.Logging;
+using Serf.Agent.Signing;
+using Serf.Agent.State;
+using Serf.Agent.Telemetry;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Agent.Lifecycle;
+
+/// <summary>
+/// The startup steps that only read and check (docs/protocol/agent.md#start-up-checks). A start runs them one
+/// by one, and <c>-check</c> runs all of them.
+/// </summary>
+internal static class AgentSetup
+{
+    /// <summary>Checks everything that can be checked without opening a port or writing a file.</summary>
+    /// <exception cref="SerfException">The error that a start would print.</exception>
+    public static AgentOptions Check(AgentArguments arguments, AgentMachine machine)
+    {
+        AgentOptions options = AgentOptions.Load(arguments, machine);
+        try
+        {
+            return Check(options);
+        }
+        catch (SerfException exception)
+        {
+            throw SettingErrors.Explain(exception, options.Config);
+        }
+    }
+
+    private static AgentOptions Check(AgentOptions options)
+    {
+        CheckLog(options);
+        if (options.Get(Settings.EnableSyslog))
+        {
+            StartStep.Syslog.Run(() => SyslogFacility.Parse(options.Get(Settings.SyslogFacility)));
+        }
+
+        WarningLog log = new();
+        AgentNetwork? network = ResolveNetwork(options, log);
+        byte[] encryptKey = DecodeKey(options);
+        _ = options.Profile;
+        AgentOptions loaded = LoadTags(options, log);
+        GossipKeys keys = LoadKeys(loaded, encryptKey, log);
+        StartStep.Node.Run(() =>
+        {
+            SerfAgent.Validate(loaded, loaded.ToSerfOptions(), keys);
+            SerfAgent.ValidateStart(loaded, network);
+        });
+        if (network is not null && options.Mdns.IsOn)
+        {
+            StartStep.Discovery.Run(() =>
+                MdnsDiscovery.CreateService(options, network.Advertised(network.Bind)));
+        }
+
+        StartStep.Rpc.Run(() => CheckRpc(loaded, log));
+        StartStep.Http.Run(() => HttpServer.Check(loaded, log));
+        WarnOfLateErrors(options, log);
+        List<AgentWarning> review = SettingReview.Of(options.Config, keys.Exist);
+        review.AddRange(SignerReview.Of(options).ConvertAll(static text => new AgentWarning(text)));
+        return options with { Warnings = [.. options.Warnings, .. log.Warnings, .. review] };
+    }
+
+    /// <returns>The lowest level that is shown.</returns>
+    /// <exception cref="SerfException">The level or the format does not exist.</exception>
+    public static LogLevel CheckLog(AgentOptions options)
+    {
+        string format = options.Get(Settings.LogFormat);
+        return LogLevels.Parse(options.Get(Settings.LogLevel), out LogLevel level) is { } error
+            ? throw Settings.LogLevel.Reject(error)
+            : LogFormats.IsKnown(format)
+            ? level
+            : throw Settings.LogFormat.Reject(
+                $"Invalid log format: {format}. Valid log formats are: [text json]");
+    }
+
+    /// <exception cref="SerfException">The key is not base64.</exception>
+    public static byte[] DecodeKey(AgentOptions options) =>
+        Base64Text.Decode(TextFile.Bare(options.Get(Settings.EncryptKey)), out byte[] key) is { } error
+            ? throw Settings.EncryptKey.Reject("Invalid encryption key: " + error)
+            : key;
+
+    /// <returns>The options with the tags of the tags file, if there is one.</returns>
+    /// <exception cref="SerfException">
+    /// The file cannot be read, or the configuration has tags, too.
+    /// </exception>
+    public static AgentOptions LoadTags(AgentOptions options, ILog log)
+    {
+        string path = options.Get(Settings.TagsFile);
+        return path.Length == 0 ? options : options with
+        {
+            Tags = StartStep.Tags.Run(() => new TagsFile(path).Load(options.Tags, log)),
+        };
+    }
+
+    /// <exception cref="SerfException">
+    /// The keyring file cannot be read, or the configuration has a key, too.
+    /// </exception>
+    public static GossipKeys LoadKeys(AgentOptions options, byte[] encryptKey, ILog log)
+    {
+        GossipKeys keys = StartStep.Keyring.Run(() =>
+            GossipKeys.Load(encryptKey, options.Get(Settings.KeyringFile), log));
+        if (keys.Exist && !options.Get(Settings.EncryptVerifyIncoming))
+        {
+            log.Write(
+                LogLevel.Warn,
+                "agent: Encryption is partial: encrypt_verify_incoming is false, so anyone who can reach the "
+                + "gossip port can trigger handlers without the key");
+        }
+
+        if (keys.Exist && !options.Get(Settings.EncryptVerifyOutgoing))
+        {
+            log.Write(
+                LogLevel.Warn,
+                "agent: Encryption is partial: encrypt_verify_outgoing is false, so gossip is sent as "
+                + "plaintext");
+        }
+
+        return keys;
+    }
+
+    private static void CheckRpc(AgentOptions options, WarningLog log)
+    {
+        string address = options.Get(Settings.RpcAddress);
+        ClientListener.Check(address);
+        if (OpenPort.WarningOf(options, address, RpcServer.Rights) is { } warning)
+        {
+            log.Write(LogLevel.Warn, warning);
+        }
+    }
+
+    /// <returns>Null if the host lacks the address: a start would wait for it.</returns>
+    private static AgentNetwork? ResolveNetwork(AgentOptions options, WarningLog log)
+    {
+        AddressWait wait = new(TimeSpan.Zero, text => log.Write(LogLevel.Warn, text));
+        try
+        {
+            AgentNetwork network = AgentNetwork.Resolve(options, wait);
+            if (network.IsLocalOnly)
+            {
+                log.Write(LogLevel.Warn, network.LocalOnlyWarning);
+            }
+
+            return wait.WasMissing ? null : network;
+        }
+        catch (SerfException) when (wait.WasMissing)
+        {
+            return null;
+        }
+    }
+
+    // These errors do not abort startup: the agent logs them later.
+    private static void WarnOfLateErrors(AgentOptions options, WarningLog log)
+    {
+        if (options.Mdns is { IsOn: true, DisableIPv4: true, DisableIPv6: true })
+        {
+            log.Write(LogLevel.Warn, "mDNS cannot query over IPv4 or IPv6: no nodes will be found");
+        }
+
+        foreach ((string kind, TextSetting setting) in AgentTelemetry.Sinks)
+        {
+            string address = options.Get(setting);
+            if (address.Length > 0
+                && MetricConnection.Create(address, isStream: false, out _) is { } error)
+            {
+                log.Write(LogLevel.Warn, AgentTelemetry.SinkError(kind, error));
+            }
+        }
+    }
+}
+
+/// <summary>A startup step that can fail. It adds its own prefix to the error.</summary>
+/// <param name="Setting">The setting to blame, unless the error names another setting; null for none.</param>
+internal sealed record StartStep(string Words, Setting? Setting = null)
+{
+    public static readonly StartStep Syslog = new("Syslog setup failed: ", Settings.SyslogFacility);
+    public static readonly StartStep Tags = new("Failed to setup the Serf agent: ");
+    public static readonly StartStep Keyring = new(Tags.Words, Settings.KeyringFile);
+    public static readonly StartStep Node = new("Failed to start the Serf agent: Error creating Serf: ");
+    public static readonly StartStep Discovery =
+        new("Error starting mDNS listener: ", Settings.MdnsInterface);
+    public static readonly StartStep Rpc = new("Error starting RPC listener: ", Settings.RpcAddress);
+    public static readonly StartStep Http = new("Error starting HTTP listener: ", Settings.HttpAddress);
+
+    /// <exception cref="SerfException">The action failed.</exception>
+    public T Run<T>(Func<T> action)
+    {
+        try
+        {
+            return action();
+        }
+        catch (SerfException exception)
+        {
+            throw new SerfException(Words + exception.Message)
+            {
+                Hint = exception.Hint,
+                Setting = exception.Setting.Length > 0 ? exception.Setting : Setting?.Key ?? "",
+            };
+        }
+    }
+
+    /// <exception cref="SerfException">The action failed.</exception>
+    public void Run(Action action) => Run(() =>
+    {
+        action();
+        return true;
+    });
+}

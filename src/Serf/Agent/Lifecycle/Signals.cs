@@ -1,0 +1,128 @@
+using System;
+using System.Collections.Generic;
+using System.Runtime.InteropServices;
+using Serf.Linux.Interop;
+using Serf.Linux.Runtime;
+
+namespace Serf.Agent.Lifecycle;
+
+/// <summary>
+/// The effect of signals on the agent (docs/operations.md#stop-an-agent). Between <see cref="Deliver"/> and
+/// <see cref="Withdraw"/>, SIGINT, SIGTERM and SIGHUP are notices for the main thread, and SIGQUIT ends the
+/// process with exit code 2. Before and after that all of them end it.
+/// </summary>
+/// <remarks>
+/// The kernel drops signals for process 1 that it has no handler for. Process 1 therefore has handlers from
+/// the start, which end it with the exit code that a shell shows: 128 plus the signal number.
+/// </remarks>
+internal sealed class Signals : IDisposable
+{
+    private const int CrashStatus = 2;
+    private const int SignalStatusBase = 128;
+
+    // Fatal by default, but without effect on the original, whose runtime handles all signals.
+    private static readonly int[] _ignored =
+    [
+        Libc.SignalUser2, Libc.SignalAlarm, Libc.SignalProcessorLimit, Libc.SignalFileLimit,
+        Libc.SignalVirtualAlarm, Libc.SignalProfile, Libc.SignalInputOutput, Libc.SignalPower,
+    ];
+
+    private readonly bool _isFirst;
+    private readonly List<PosixSignalRegistration> _registrations = [];
+    private volatile AgentNotices? _notices;
+
+    /// <param name="isFirst">Whether this is process 1.</param>
+    public Signals(bool isFirst = false)
+    {
+        _isFirst = isFirst;
+        if (isFirst)
+        {
+            Register();
+        }
+    }
+
+    /// <summary>The name that the agent prints.</summary>
+    public static string NameOf(AgentNoticeKind signal) => signal switch
+    {
+        AgentNoticeKind.Interrupt => "interrupt",
+        AgentNoticeKind.Terminate => "terminated",
+        AgentNoticeKind.Hangup => "hangup",
+        _ => throw new ArgumentOutOfRangeException(nameof(signal)),
+    };
+
+    /// <summary>
+    /// Ignores the signals that do not affect the original. Once, at the start of the process.
+    /// </summary>
+    public static void Ignore()
+    {
+        foreach (int signal in _ignored)
+        {
+            _ = Libc.IgnoreSignal(signal);
+        }
+    }
+
+    /// <summary>From now on signals become notices.</summary>
+    public void Deliver(AgentNotices notices)
+    {
+        _notices = notices;
+        if (_registrations.Count == 0)
+        {
+            Register();
+        }
+    }
+
+    /// <summary>From now on signals end the process again.</summary>
+    public void Withdraw()
+    {
+        _notices = null;
+        if (!_isFirst)
+        {
+            Unregister();
+        }
+    }
+
+    public void Dispose() => Unregister();
+
+    private static void Quit(PosixSignalContext context)
+    {
+        context.Cancel = true;
+        _ = Libc.WriteAll(DescriptorStream.StandardError, "SIGQUIT: quit\n"u8, out _);
+        Libc.EndProcess(CrashStatus);
+    }
+
+    private void Register()
+    {
+        IgnoredSignals.Release();
+        IgnoredSignals.Reset();
+        _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGQUIT, Quit));
+        _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGINT, Receive));
+        _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGTERM, Receive));
+        _registrations.Add(PosixSignalRegistration.Create(PosixSignal.SIGHUP, Receive));
+    }
+
+    private void Unregister()
+    {
+        _registrations.ForEach(static registration => registration.Dispose());
+        _registrations.Clear();
+    }
+
+    private void Receive(PosixSignalContext context)
+    {
+        // Otherwise the runtime ends the process after this call.
+        context.Cancel = true;
+        (AgentNoticeKind kind, int number) = context.Signal switch
+        {
+            PosixSignal.SIGINT => (AgentNoticeKind.Interrupt, Libc.SignalInterrupt),
+            PosixSignal.SIGHUP => (AgentNoticeKind.Hangup, Libc.SignalHangup),
+            _ => (AgentNoticeKind.Terminate, Libc.SignalTerminate),
+        };
+        if (_notices is { } notices)
+        {
+            notices.Post(new AgentNotice(kind));
+        }
+        else
+        {
+            Libc.EndProcess(SignalStatusBase + number);
+        }
+    }
+}

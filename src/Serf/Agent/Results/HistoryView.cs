@@ -1,0 +1,139 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Json;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Agent.Results;
+
+/// <summary>The history as the command <c>history</c> and the HTTP port show it to one reader.</summary>
+internal sealed class HistoryView
+{
+    // Names of members by their hashes, for done marks and for events of earlier releases.
+    private readonly Dictionary<uint, string> _names = [];
+    private readonly string _node;
+    private readonly bool _isOwn;
+    private bool _isKnown;
+
+    /// <param name="node">Only entries about this node are shown; empty for all.</param>
+    /// <param name="own">The name of the agent whose history this is.</param>
+    public HistoryView(IReadOnlyList<RpcMember> members, string node, string own)
+    {
+        (_node, _isOwn, _isKnown) = (node, node == own, node.Length == 0);
+        for (int index = 0; index < members.Count; index++)
+        {
+            ByteString name = members[index].Name;
+            _names[EventOrigin.HashOf(name.Span)] = name.ToString();
+            _isKnown |= name.ToString() == node;
+        }
+
+        // The node may be a former member.
+        if (!_isKnown)
+        {
+            _names[EventOrigin.HashOf(ByteText.ToBytes(node))] = node;
+        }
+    }
+
+    /// <summary>
+    /// The error for a node that is not a member, and has not appeared in any entry so far; else null.
+    /// </summary>
+    public string? Error => _isKnown ? null : $"no member is named '{_node}'";
+
+    /// <param name="since">How far to go back.</param>
+    public HistoryRequest Request(TimeSpan since, string name, bool follow) => new(
+        Math.Max(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - (long)since.TotalMilliseconds, 0),
+        name,
+        follow,
+        _node);
+
+    /// <summary>Whether an entry is shown. Only the runs of other nodes have a name.</summary>
+    public bool Takes(HistoryEntry entry)
+    {
+        bool isShown = _node.Length == 0 || entry.Kind switch
+        {
+            HistoryEntry.Gap => true,
+            HistoryEntry.Run => _isOwn || entry.SenderName == _node,
+            HistoryEntry.QueryRun => _isOwn,
+            HistoryEntry.Event or HistoryEntry.Query or HistoryEntry.Done => NodeOf(entry) == _node,
+            HistoryEntry.Once => PartsOfRun(entry).Node == _node,
+            _ => entry.Name == _node,
+        };
+        _isKnown |= isShown;
+        return isShown;
+    }
+
+    /// <summary>The sender of an event or a query, or the node that has ended an item; may be
+    /// empty.</summary>
+    public string NodeOf(HistoryEntry entry) =>
+        entry.SenderName.Length > 0 ? entry.SenderName : _names.GetValueOrDefault(entry.Sender, "");
+
+    /// <summary>One JSON object on a single line.</summary>
+    public string Json(HistoryEntry entry)
+    {
+        using JsonWriter json = new();
+        json.BeginObject();
+        json.Text("time"u8, WorkerLine.TimeText(entry.At));
+        json.Text("kind"u8, entry.Kind);
+        if (entry.Kind is not (HistoryEntry.Run or HistoryEntry.Done))
+        {
+            json.Text("name"u8, entry.Name);
+        }
+
+        if (entry.Id != default)
+        {
+            json.Text("id"u8, entry.Id.ToString());
+        }
+
+        if (entry.IsOfQuery)
+        {
+            json.Number("ltime"u8, entry.QueryTime);
+            json.Text("sender"u8, entry.SenderName);
+        }
+
+        ReadOnlySpan<byte> signerKey = entry.Kind == HistoryEntry.Run ? "retry_signer"u8 : "signer"u8;
+        _ = entry.Signer.Length > 0 ? json.Text(signerKey, entry.Signer) : json;
+        switch (entry.Kind)
+        {
+            case HistoryEntry.Query:
+                json.Text("payload"u8, entry.Payload ?? []);
+                _ = entry.Detail.Length > 0 ? json.Text("note"u8, entry.Detail) : json;
+                break;
+            case HistoryEntry.Event:
+                json.Text("payload"u8, entry.Payload ?? []);
+                json.Text("sender"u8, NodeOf(entry));
+                _ = entry.Target.Length > 0 ? json.Text("target"u8, entry.Target) : json;
+                break;
+            case HistoryEntry.Run or HistoryEntry.QueryRun:
+                json.Text("command"u8, entry.Command);
+                json.Text("failure"u8, entry.Detail);
+                json.Number("milliseconds"u8, (long)entry.Duration.TotalMilliseconds);
+                break;
+            case HistoryEntry.Done:
+                json.Text("node"u8, NodeOf(entry));
+                json.Text("outcome"u8, entry.Detail);
+                json.Key("again"u8).Bool(entry.IsAgain);
+                break;
+            case HistoryEntry.Once:
+                (string state, string node, string reason) = PartsOfRun(entry);
+                json.Text("state"u8, state).Text("node"u8, node).Text("reason"u8, reason);
+                break;
+            default:
+                json.Text("reason"u8, entry.Detail);
+                break;
+        }
+
+        json.EndObject();
+        return json.Take() + "\n";
+    }
+
+    // Such as "ended on web1: exit status 0".
+    private static (string State, string Node, string Reason) PartsOfRun(HistoryEntry entry)
+    {
+        string[] halves = entry.Detail.Split(": ", 2);
+        string[] words = halves[0].Split(" on ", 2);
+        return (words[0], words[^1], halves.Length > 1 ? halves[1] : "");
+    }
+}

@@ -1,0 +1,55 @@
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Cluster.WorkQueue;
+using Serf.Host;
+
+namespace Serf.Agent.Results;
+
+/// <summary>What a node reports about an event that is a job. Node thread only.</summary>
+internal sealed class JobReports(SerfNode node)
+{
+    private IJobQueues Jobs => node.Jobs;
+
+    /// <returns>Null unless the event is an open or failed job.</returns>
+    public JobInfo? Find(EventId id) => Jobs.Find(id) is { } job && Jobs.IsQueue(job.Event.Name) ? job : null;
+
+    /// <inheritdoc cref="IJobQueues.MayBeOpen"/>
+    public bool MayBeOpen(EventId id) => Jobs.MayBeOpen(id);
+
+    /// <summary>The job waits, and no live node has a handler that could say so.</summary>
+    public bool LacksWorker(EventId id) => Find(id) is { Phase: JobPhase.Waiting } job
+        && Jobs.Summarize(job.Event.Name, MonotonicClock.Now) is { Workers.Count: 0 };
+
+    /// <summary>Retries the event if it is a failed job. Every node that is asked does that.</summary>
+    /// <returns>Null, or the reason for a refusal.</returns>
+    public string? Retry(EventId id, RetryRequest retry) =>
+        retry.Number != 0 && Find(id) is { Phase: JobPhase.Failed, HasEarlierWorker: false }
+        ? Jobs.Retry(id, retry, MonotonicClock.Now)
+        : null;
+
+    /// <summary>
+    /// Returns this node's runs of a job if they decide its result. Another node's may be later.
+    /// </summary>
+    /// <param name="runs">This node's runs of the job, oldest first.</param>
+    /// <param name="command">Of the handler, for a run of which no result is left.</param>
+    public List<HandlerResult>? DecisiveRuns(EventId id, List<HandlerResult> runs, string command)
+    {
+        if (Find(id) is not { } job)
+        {
+            // Without an end, a release before 1.14 has given up the job, and only this node retries it.
+            bool isOwn = runs is [.., { IsOver: true } last]
+                && (last.IsSuccess || Jobs.FindEnd(id) is null or { Outcome: JobOutcome.Expired });
+            return isOwn ? runs : null;
+        }
+
+        JobState state = job.State;
+        return job.Phase != JobPhase.Failed || job.Node != node.Name.ToString() ? null
+            : runs is [.., { IsOver: true } end] && end.Attempt >= state.RunCount ? runs
+            : [.. runs, new(command, state.RunCount, ReasonOf(state), default, state.At, [], IsOver: true)];
+    }
+
+    private static string ReasonOf(JobState state) =>
+        state.Reason.IsEmpty ? "failed" : state.Reason.ToString();
+}

@@ -1,0 +1,78 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Primitives;
+
+namespace Serf.Agent.Results;
+
+/// <summary>
+/// Finds events of one name that this node's handlers receive out of order
+/// (<c>docs/commands.md#simultaneous-events</c>). Events are ordered by Lamport time and then by hash, so if
+/// two nodes run two events in different orders, one of the nodes notices. Node thread only.
+/// </summary>
+internal sealed class RunOrder
+{
+    // The latest events of each name, in the right order.
+    private readonly Dictionary<ByteString, List<Place>> _byName = new(ByteString.Comparer);
+
+    /// <summary>Handlers have received an event.</summary>
+    public Place Add(UserEvent userEvent)
+    {
+        if (!_byName.TryGetValue(userEvent.Name, out List<Place>? places))
+        {
+            _byName.Add(userEvent.Name, places = []);
+        }
+
+        Place place = new(userEvent);
+        int index = places.Count;
+        while (index > 0 && IsBefore(userEvent, places[index - 1].Event))
+        {
+            index--;
+        }
+
+        place.OutOfOrderWith = index < places.Count ? MarkNewer(userEvent) : null;
+        places.Insert(index, place);
+        if (places.Count > Limits.RunOrderCountMax)
+        {
+            places.RemoveAt(0);
+        }
+
+        return place;
+    }
+
+    /// <summary>An event will run after the newer ones that handlers have received.</summary>
+    /// <returns>The newest of them; null for none.</returns>
+    public EventId? MarkNewer(UserEvent userEvent)
+    {
+        List<Place> newer = NewerThan(userEvent);
+        newer.ForEach(place => place.OutOfOrderWith ??= userEvent.Id);
+        return newer.Count > 0 ? newer[^1].Event.Id : null;
+    }
+
+    /// <summary>The newer events with another payload. The order of equal ones makes no difference.</summary>
+    public List<Place> NewerThan(UserEvent userEvent) =>
+        _byName.GetValueOrDefault(userEvent.Name, []).FindAll(other => IsBefore(userEvent, other.Event)
+            && !userEvent.Payload.AsSpan().SequenceEqual(other.Event.Payload));
+
+    public void Forget(Place? place)
+    {
+        if (place is not null && _byName.TryGetValue(place.Event.Name, out List<Place>? places)
+            && places.Remove(place) && places.Count == 0)
+        {
+            _byName.Remove(place.Event.Name);
+        }
+    }
+
+    private static bool IsBefore(UserEvent left, UserEvent right) => left.LamportTime == right.LamportTime
+        ? left.Id.Hash < right.Id.Hash
+        : left.LamportTime < right.LamportTime;
+
+    /// <summary>One event in the order of its name.</summary>
+    public sealed class Place(UserEvent userEvent)
+    {
+        public UserEvent Event { get; } = userEvent;
+
+        /// <inheritdoc cref="Cluster.Results.EventReport.OutOfOrderWith"/>
+        public EventId? OutOfOrderWith { get; set; }
+    }
+}

@@ -1,0 +1,187 @@
+using System;
+using System.Collections.Generic;
+using System.Threading;
+using Serf.Agent.Configuration;
+using Serf.Cluster;
+using Serf.Host;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Wire.Messages;
+
+namespace Serf.Agent.State;
+
+/// <summary>Changes of the tags at run time, and their file. On the node's thread.</summary>
+internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop loop, ILog log)
+{
+    private readonly string _file = options.Get(Settings.TagsFile);
+
+    // Tags of the last configuration that was accepted. Not used with a tags file.
+    private Tags _configured = options.Tags;
+    private TagChanges? _changes;
+
+    /// <param name="failed">Called if the tags are refused, or if their announcement times out.</param>
+    /// <param name="applied">Called with null once this node has the tags, or with why it has not.</param>
+    public void Reload(Tags configured, Instant now, Action<string> failed, Action<string?> applied)
+    {
+        string? rejection = null;
+        Set(
+            () => Reloaded(configured),
+            now,
+            (error, _, _) =>
+            {
+                if (error is not null)
+                {
+                    rejection = error;
+                    failed(error);
+                }
+            },
+            () => applied(rejection));
+    }
+
+    /// <param name="change">Returns the new tags. Called after all earlier changes.</param>
+    /// <param name="decided">
+    /// Called when the node has the tags, before others know them; or after <paramref name="onCompleted"/> has
+    /// received a refusal.
+    /// </param>
+    public void Set(Func<Tags> change, Instant now, CallCompleted onCompleted, Action? decided = null)
+    {
+        if (_file.Length == 0)
+        {
+            node.BeginSetTags(change(), onCompleted, now);
+            decided?.Invoke();
+            return;
+        }
+
+        _changes ??= new TagChanges(Fits, new TagsFile(_file).Save, change => loop.Post(change));
+        _changes.Begin(
+            change,
+            (tags, error, end) =>
+            {
+                if (error is null)
+                {
+                    node.BeginSetTags(tags, onCompleted, end);
+                }
+                else
+                {
+                    log.Write(LogLevel.Err, "agent: " + error);
+                    onCompleted(error, 0, end);
+                }
+
+                decided?.Invoke();
+            },
+            now);
+    }
+
+    private Tags Reloaded(Tags configured)
+    {
+        if (_file.Length == 0)
+        {
+            Tags tags = Merge(_configured, node.Tags, configured);
+
+            // The node refuses tags that are too long. The next reload then compares with the previous tags.
+            _configured = Fits(tags) ? configured : _configured;
+            return tags;
+        }
+
+        // Tags that clients have set stay in the file. The original removes them.
+        return configured.Entries.IsEmpty ? node.Tags : configured;
+    }
+
+    private bool Fits(Tags tags) =>
+        TagsCodec.Encode(tags, options.Get(Settings.Protocol)).Length <= Limits.MetaSizeMax;
+
+    /// <summary>
+    /// Merges the tags of a new configuration with changes that clients have made at run time. If the
+    /// configuration of a tag has changed, the new configuration wins; otherwise the client's change stays.
+    /// </summary>
+    /// <param name="before">Tags of the last configuration.</param>
+    /// <param name="current">Tags of the node.</param>
+    /// <param name="after">Tags of the new configuration.</param>
+    internal static Tags Merge(Tags before, Tags current, Tags after)
+    {
+        Dictionary<ByteString, ByteString> old = Map(before);
+        Dictionary<ByteString, ByteString> changed = Map(current);
+        Dictionary<ByteString, ByteString> configured = Map(after);
+        return Tags.From(
+        [
+            .. Array.FindAll(after.Entries.ToArray(), tag => IsConfigured(tag.Key)),
+            .. Array.FindAll(current.Entries.ToArray(), tag => !IsConfigured(tag.Key)),
+        ]);
+
+        bool IsConfigured(ByteString key) => !AreSame(old, configured, key) || AreSame(old, changed, key);
+    }
+
+    private static Dictionary<ByteString, ByteString> Map(Tags tags) =>
+        new(tags.Entries.ToArray(), ByteString.Comparer);
+
+    // An empty value differs from a missing tag.
+    private static bool AreSame(
+        Dictionary<ByteString, ByteString> left, Dictionary<ByteString, ByteString> right, ByteString key) =>
+        left.TryGetValue(key, out ByteString leftValue) == right.TryGetValue(key, out ByteString rightValue)
+            && leftValue == rightValue;
+}
+
+/// <summary>
+/// Saves changed tags in a file before the node applies them, one change at a time. Another thread waits for
+/// the disk; everything else is on the node thread.
+/// </summary>
+/// <param name="fits">Whether the node accepts the tags. Rejected tags are not saved.</param>
+/// <param name="save">Writes the file on the other thread. Returns null, or the error.</param>
+/// <param name="post">Runs an action on the node thread.</param>
+internal sealed class TagChanges(
+    Func<Tags, bool> fits, Func<Tags, string?> save, Action<Action<Instant>> post)
+{
+    private const int StackSize = 256 * 1024;
+
+    private readonly Queue<Change> _waiting = new();
+
+    /// <summary>Called when the tags have been saved, or with an error.</summary>
+    public delegate void Done(Tags tags, string? error, Instant now);
+
+    /// <param name="change">Returns the new tags. Called after all earlier changes.</param>
+    /// <param name="done">Called immediately if nothing is to be saved.</param>
+    public void Begin(Func<Tags> change, Done done, Instant now)
+    {
+        if (_waiting.Count == Limits.TagChangeCountMax)
+        {
+            done(Tags.Empty, "too many changes of the tags wait for the disk", now);
+            return;
+        }
+
+        _waiting.Enqueue(new Change(change, done));
+        if (_waiting.Count == 1)
+        {
+            SaveNext(now);
+        }
+    }
+
+    private void SaveNext(Instant now)
+    {
+        while (_waiting.TryPeek(out Change? next))
+        {
+            Tags tags = next.Make();
+            if (fits(tags))
+            {
+                new Thread(() => Save(tags), StackSize) { IsBackground = true, Name = "tags" }.Start();
+                return;
+            }
+
+            // If these tags were saved, the next start would fail. The node reports the error.
+            next.Done(tags, null, now);
+            _waiting.Dequeue();
+        }
+    }
+
+    private void Save(Tags tags)
+    {
+        string? error = save(tags);
+        post(now =>
+        {
+            _waiting.Peek().Done(tags, error, now);
+            _waiting.Dequeue();
+            SaveNext(now);
+        });
+    }
+
+    private sealed record Change(Func<Tags> Make, Done Done);
+}

@@ -1,0 +1,60 @@
+using System;
+using System.IO;
+using Serf.Agent.Configuration;
+using Serf.Agent.Files;
+using Serf.Cluster;
+using Serf.Host;
+using Serf.Linux.Processes;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Agent.State;
+
+/// <summary>
+/// The file of members: in the event store, or else next to the snapshot. The agent also runs if it
+/// cannot read or write the file.
+/// </summary>
+internal static class MemberFile
+{
+    /// <param name="schedule">Does work soon, on a thread that may wait for the disk.</param>
+    public static void Open(
+        AgentConfig config, SerfNode node, NodeLoop loop, Action<Action> schedule, ILog log)
+    {
+        string path =
+            config.Get(Settings.EventStore) is { Length: > 0 } store ? Path.Join(store, "members")
+            : config.Get(Settings.SnapshotPath) is { Length: > 0 } snapshot ? snapshot + ".members"
+            : "";
+        int lastError = 0;
+        if (path.Length > 0)
+        {
+            node.KeepMembers(Read(path, log), Write, MonotonicClock.Now);
+        }
+
+        void Write(byte[] content, Action onCompleted) => schedule(() =>
+        {
+            int error = AtomicFile.WriteOrErrno(path, content);
+            if (error != 0 && error != lastError)
+            {
+                log.Write(
+                    LogLevel.Warn,
+                    $"agent: Cannot save the members: write {path}: {Spawn.ErrorText(error)}");
+            }
+
+            lastError = error;
+            loop.Post(_ => onCompleted());
+        });
+    }
+
+    private static ReadOnlySpan<byte> Read(string path, ILog log)
+    {
+        try
+        {
+            return RecordFile.Read(path, Limits.PersistedMemberSizeMax);
+        }
+        catch (SerfException exception)
+        {
+            log.Write(LogLevel.Warn, "agent: Cannot load the members: " + exception.Message);
+            return default;
+        }
+    }
+}

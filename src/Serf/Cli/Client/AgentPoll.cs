@@ -1,0 +1,44 @@
+using System;
+
+namespace Serf.Cli.Client;
+
+/// <summary>
+/// Polls an agent. Polling works with any agent, even one that starts or restarts in the meantime. It also
+/// sees a change sooner than the event stream does, because agents delay events by a second or more.
+/// </summary>
+/// <param name="ask">Sends the request over the current connection.</param>
+internal sealed class AgentPoll<TResponse>(Func<RpcClient> connect, Func<RpcClient, TResponse> ask) : IDisposable
+    where TResponse : class
+{
+    private RpcClient? _client;
+
+    /// <summary>Why the last poll failed; null if it succeeded.</summary>
+    public string? Error { get; private set; }
+
+    /// <returns>Null if the agent is unreachable. The next call reconnects.</returns>
+    /// <exception cref="RpcClientException">The agent rejected the request.</exception>
+    public TResponse? Poll()
+    {
+        try
+        {
+            _client ??= connect();
+            Error = null;
+            return ask(_client);
+        }
+        catch (RpcClientException exception) when (exception.IsAway)
+        {
+            Dispose();
+            Error = exception.Message;
+            return null;
+        }
+    }
+
+    /// <exception cref="RpcClientException">The agent is unreachable or rejected the request.</exception>
+    public TResponse Need() => Poll() ?? throw new RpcClientException(Error!);
+
+    public void Dispose()
+    {
+        _client?.Dispose();
+        _client = null;
+    }
+}

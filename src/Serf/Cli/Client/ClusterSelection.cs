@@ -1,0 +1,110 @@
+using System;
+using System.Collections.Generic;
+using System.Threading;
+using Serf.Cli.Formatting;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
+
+namespace Serf.Cli.Client;
+
+/// <summary>
+/// Finds the nodes that filters select in the whole cluster. The agent's own list may lack members that
+/// failed before its start, and members whose gossip it has missed.
+/// </summary>
+internal sealed class ClusterSelection(CliContext context, RpcClient client, EventTarget target)
+{
+    private readonly HashSet<ByteString> _withoutHandler = new(ByteString.Comparer);
+
+    public static bool IsAlive(RpcMember member) => member.Status == "alive";
+
+    /// <summary>Waits while the agent does not know yet who must run the handlers.</summary>
+    /// <exception cref="RpcClientException">The agent has not joined within the timeout.</exception>
+    public static void AwaitJoin(CliContext context, RpcClient client, TimeSpan timeout, TimeSpan interval)
+    {
+        MembersFilteredRequest nobody = new(Tags.Empty, ByteString.FromText("none"), default, Release: true);
+        long end = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
+        _ = client.FilterMembers(nobody, out string? notReadyReason);
+        for (bool isFirst = true; notReadyReason is not null; isFirst = false)
+        {
+            string text = RpcNames.NotJoined + notReadyReason;
+            if (Environment.TickCount64 >= end)
+            {
+                throw new RpcClientException(text);
+            }
+
+            if (isFirst)
+            {
+                Hint.Write(context, text);
+            }
+
+            Thread.Sleep(interval);
+            _ = client.FilterMembers(nobody, out notReadyReason);
+        }
+    }
+
+    /// <summary>Has the agent compare its list with peers, and asks who has a handler for the name.</summary>
+    /// <returns>The selected members, whatever their status.</returns>
+    /// <exception cref="CommandException">A filter is invalid.</exception>
+    public List<RpcMember> Select(ByteString name, bool isQuery)
+    {
+        // An agent of HashiCorp Serf shows no releases, and would close the connection.
+        List<RpcMember> known = All();
+        WarnOfOldAgent(known);
+        if (known.Exists(static member => member.Release is { Length: > 0 }))
+        {
+            string probe = HandlerProbe.For(name, isQuery).ToString();
+            client.ReadReports(new FollowRunsRequest { Id = probe }, (node, report) =>
+                _ = report.State == RunState.NoHandler && _withoutHandler.Add(ByteString.FromText(node)));
+        }
+
+        List<RpcMember> members = All();
+        foreach (ByteString node in target.Nodes)
+        {
+            if (!members.Exists(member => member.Name == node))
+            {
+                List<string> names = members.ConvertAll(static member => member.Name.ToString());
+                string meant =
+                    NearestName.Of(node.ToString(), names) is { } near ? $"; did you mean '{near}'?" : "";
+                throw new CommandException(VisibleText.Of($"Error: no member is named '{node}'{meant}"));
+            }
+        }
+
+        return target.Error is { } error
+            ? throw new CommandException("Error: " + error)
+            : members.FindAll(Matches);
+    }
+
+    /// <summary>All nodes as the agent knows them now.</summary>
+    public List<RpcMember> All() =>
+        client.FilterMembers(new(Tags.Empty, default, default, Release: true, Unseen: true), out _);
+
+    /// <summary>Says so if the agent still runs a release that knows only its own list.</summary>
+    public void WarnOfOldAgent(List<RpcMember> members)
+    {
+        List<RpcMember> old = members.FindAll(static member =>
+            ProgramRelease.Parse(member.Release ?? "") is { IsKnown: true, KnowsReplacements: false });
+        if (old.Count > 0 && client.OwnName() is { } own && old.Exists(one => one.Name.ToString() == own))
+        {
+            Hint.Write(
+                context,
+                "the agent runs a release before 1.13, so members that were down before its start may not be "
+                + "counted. Restart it with this release");
+        }
+    }
+
+    public bool Matches(RpcMember member) => target.IsEverybody || target.Selects(member.Name, member.Tags)
+        || (member.HasUnknownTags && (target.Nodes.Count == 0 || target.Names(member.Name)));
+
+    /// <summary>False if the member has answered that it has no handler.</summary>
+    public bool MayHaveHandler(RpcMember member) => !_withoutHandler.Contains(member.Name);
+
+    /// <summary>A member that has left is no longer part of the cluster, unless the user names it.</summary>
+    public bool IsRequired(RpcMember member) =>
+        member.Status is "alive" or "failed" || target.Names(member.Name);
+}

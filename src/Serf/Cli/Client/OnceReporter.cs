@@ -1,0 +1,91 @@
+using System;
+using System.Runtime.InteropServices;
+using System.Threading;
+using Serf.Linux.Interop;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Client;
+
+/// <summary>
+/// Tells the agent that the command of <c>serf once</c> is running, also after the agent's restart, and how
+/// it has ended. No failure here changes the command's result.
+/// </summary>
+internal sealed class OnceReporter : IDisposable
+{
+    // Well below the time for which a restarted agent waits for its clients.
+    private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(500);
+
+    private readonly ManualResetEventSlim _ended = new();
+    private readonly Func<RpcClient> _connect;
+    private readonly OnceRunRequest _request;
+    private readonly Thread _thread;
+
+    // A write to an agent that has died must not end this process.
+    private readonly PosixSignalRegistration _brokenPipe =
+        PosixSignalRegistration.Create((PosixSignal)Libc.SignalBrokenPipe, static one => one.Cancel = true);
+
+    private RpcClient? _client;
+
+    /// <param name="client">The connection of the call. It now belongs to the reporter.</param>
+    public OnceReporter(RpcClient client, Func<RpcClient> connect, OnceRequest call, string ticket)
+    {
+        (_client, _connect) = (client, connect);
+        _request = new(call.Key, call.NameSize, call.Keep, ticket, OnceRunRequest.Running, "");
+        if (ticket.Length > 0)
+        {
+            client.ShareWithChildren();
+        }
+
+        _thread = new Thread(KeepReporting) { IsBackground = true };
+        _thread.Start();
+    }
+
+    /// <returns>False if the agent has not been told.</returns>
+    public bool End(string state, string detail)
+    {
+        _ended.Set();
+        _thread.Join();
+
+        // The first attempt may find that the agent has restarted.
+        OnceRunRequest end = _request with { State = state, Detail = detail };
+        return TrySend(end) || TrySend(end);
+    }
+
+    public void Dispose()
+    {
+        // The command may have left a daemon behind, which has the connection too.
+        _client?.Interrupt();
+        _client?.Dispose();
+        _ended.Dispose();
+        _brokenPipe.Dispose();
+    }
+
+    private void KeepReporting()
+    {
+        while (!_ended.Wait(_interval))
+        {
+            _ = TrySend(_request);
+        }
+    }
+
+    private bool TrySend(OnceRunRequest request)
+    {
+        try
+        {
+            // An agent of a release before 1.15 gives no ticket.
+            if (request.Ticket.Length > 0)
+            {
+                (_client ??= _connect()).Call(RpcCommands.OnceRun, request);
+            }
+
+            return request.Ticket.Length > 0;
+        }
+        catch (Exception exception) when (exception is SerfException or RpcClientException)
+        {
+            _client?.Dispose();
+            _client = null;
+            return false;
+        }
+    }
+}

@@ -1,0 +1,447 @@
+using System;
+using System.Collections.Generic;
+using System.Diagnostics.CodeAnalysis;
+using System.Net.Sockets;
+using Serf.Cluster.Keys;
+using Serf.Cluster.Results;
+using Serf.Coordinates;
+using Serf.Linux.Interop;
+using Serf.Net.Sockets;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
+
+namespace Serf.Cli.Client;
+
+/// <summary>The agent rejected a request, or the connection failed.</summary>
+/// <param name="text">Printed after the command's error prefix. May contain names and errors from other
+/// nodes.</param>
+/// <param name="isAway">The agent is unreachable or closed the connection.</param>
+internal sealed class RpcClientException(string text, bool isAway = false)
+    : Exception(VisibleText.Of(text, hasLines: true))
+{
+    public bool IsAway { get; } = isAway;
+}
+
+/// <summary>How a query's record stream ended.</summary>
+internal enum QueryEnd
+{
+    /// <summary>The agent reported the end of the query.</summary>
+    Done,
+
+    /// <summary>The user interrupted the command.</summary>
+    Interrupted,
+
+    /// <summary>The connection closed before the query ended. Responses may be missing.</summary>
+    Lost,
+}
+
+/// <summary>A blocking connection to an agent, for one command of the program.</summary>
+internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisposable
+{
+    /// <summary>
+    /// The message for <see cref="QueryEnd.Lost"/>. HashiCorp Serf treats this case as a normal end.
+    /// </summary>
+    public const string QueryLost =
+        "Error: the agent ended the connection before the query was over. Answers may be missing.\n";
+
+    private const string ConnectionEnded = "client closed";
+
+    private static readonly TimeSpan _responseTimeoutDefault = TimeSpan.FromSeconds(30);
+
+    // For commands that wait for other nodes. The agent's own timeouts for them are shorter.
+    private static readonly TimeSpan _longResponseTimeout = TimeSpan.FromMinutes(10);
+    private static readonly HashSet<RpcCommand> _longCommands =
+    [
+        RpcCommands.Join, RpcCommands.ForceLeave, RpcCommands.Tags, RpcCommands.ListKeys,
+        RpcCommands.InstallKey, RpcCommands.UseKey, RpcCommands.RemoveKey, RpcCommands.RotateKeys,
+    ];
+
+    private readonly RpcClientProtocol _calls = new();
+    private readonly Queue<RpcResponse> _records = new();
+    private readonly byte[] _buffer = new byte[64 * 1024];
+
+    private volatile bool _isInterrupted;
+    private long _recordsEnd = long.MaxValue;
+
+    private delegate ReadStatus BodyReader<T>(ReadOnlySpan<byte> body, out T value);
+
+    /// <summary>Whether <see cref="Interrupt"/> closed the connection.</summary>
+    public bool IsInterrupted => _isInterrupted;
+
+    /// <summary>Connects, performs the handshake, and authenticates if there is a token.</summary>
+    /// <exception cref="RpcClientException">Also thrown by the other calls of this class.</exception>
+    public static RpcClient Connect(string address, string token, TimeSpan? responseTimeout = null)
+    {
+        RpcClient client = new(AgentDialer.Connect(address), responseTimeout ?? _responseTimeoutDefault);
+        try
+        {
+            client.Call(RpcCommands.Handshake, new(RpcNames.Version));
+            if (token.Length > 0)
+            {
+                client.Call(RpcCommands.Auth, new(ByteString.FromText(token)));
+            }
+
+            return client;
+        }
+        catch
+        {
+            client.Dispose();
+            throw;
+        }
+    }
+
+    public void Dispose()
+    {
+        socket.Dispose();
+        _calls.Dispose();
+    }
+
+    /// <summary>Programs that this process starts keep the connection open, even if it is killed.</summary>
+    public void ShareWithChildren() =>
+        _ = Libc.DescriptorControl((int)socket.Handle, Libc.DescriptorSetFlags, 0);
+
+    /// <summary>
+    /// Closes the connection, even while <see cref="TryTakeRecord"/> is waiting. Safe on any thread.
+    /// </summary>
+    public void Interrupt()
+    {
+        _isInterrupted = true;
+        try
+        {
+            socket.Shutdown(SocketShutdown.Both);
+        }
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        {
+            // The connection has ended already.
+        }
+    }
+
+    /// <summary>
+    /// Sends a command and waits for the reply. Use <see cref="TryTakeRecord"/> to read any records that
+    /// follow.
+    /// </summary>
+    public RpcResponse Call(RpcCommand command) => Accepted(RespondTo(command, _calls.Send(command)));
+
+    /// <inheritdoc cref="Call(RpcCommand)"/>
+    public RpcResponse Call<TRequest>(RpcCommand<TRequest> command, in TRequest request)
+        where TRequest : struct, IRecord => Accepted(RespondTo(command, _calls.Send(command, request)));
+
+    /// <returns>The number of nodes that were reached.</returns>
+    public int Join(JoinRequest request) => Read<JoinReply>(Call(RpcCommands.Join, request)).Count;
+
+    /// <param name="notReadyReason">Null, or why the agent does not know the members of its cluster yet. Only
+    /// detailed requests get it.</param>
+    public List<RpcMember> FilterMembers(MembersFilteredRequest request, out string? notReadyReason)
+    {
+        MembersReply reply = Read<MembersReply>(Call(RpcCommands.MembersFiltered, request));
+        notReadyReason = reply.NotReadyReason is { Length: > 0 } text ? text : null;
+        return [.. reply.Members];
+    }
+
+    public List<RpcMember> Members() => [.. Read<MembersReply>(Call(RpcCommands.Members)).Members];
+
+    public List<KeyValuePair<string, Tags>> Stats() =>
+        Read<List<KeyValuePair<string, Tags>>>(Call(RpcCommands.Stats), RpcCodec.ReadStats);
+
+    /// <returns>The agent's node name; null if the agent does not report it.</returns>
+    public string? OwnName() =>
+        Stats().Find(static section => section.Key == "agent").Value?["name"u8] is { Length: > 0 } name
+            ? name.ToString()
+            : null;
+
+    /// <param name="lines">The steps that were done.</param>
+    /// <returns>Null, or why the rotation is not finished.</returns>
+    public string? RotateKeys(RotateKeysRequest request, out List<string> lines)
+    {
+        RpcResponse response = RespondTo(
+            RpcCommands.RotateKeys, _calls.Send(RpcCommands.RotateKeys, request));
+        lines = [];
+        foreach (ByteString line in response.Body.Length > 0 ? Read<RotateKeysReply>(response).Lines : [])
+        {
+            lines.Add(line.ToString());
+        }
+
+        return response.Error.Length == 0 ? null : response.Error;
+    }
+
+    /// <returns>The ID of the event.</returns>
+    public string Publish(EventRequest request)
+    {
+        (ByteString name, byte[]? payload, bool coalesce, uint lifetime) = request;
+        RpcResponse response = request.Target is { } target
+            ? Call(RpcCommands.PublishTo, new(name, payload, coalesce, lifetime, target.Nodes, target.Tags))
+            : Call(RpcCommands.Publish, request);
+        return Read<PublishReply>(response).Id;
+    }
+
+    public OnceReply Once(OnceRequest request) => Read<OnceReply>(Call(RpcCommands.Once, request));
+
+    public string ResetVoters() => Read<VotersReply>(Call(RpcCommands.ResetVoters)).Voters;
+
+    public ReloadReply Reload() => Read<ReloadReply>(Call(RpcCommands.Reload));
+
+    public HandlerList Handlers() => Read<HandlerList>(Call(RpcCommands.Handlers));
+
+    /// <returns>The number of skipped events.</returns>
+    public long SkipHandler(string command) =>
+        Read<SkipHandlerReply>(Call(RpcCommands.SkipHandler, new(command))).Count;
+
+    public QueueList Queues() => Read<QueueList>(Call(RpcCommands.Queues));
+
+    public JobList Jobs(JobsRequest request) => Read<JobList>(Call(RpcCommands.Jobs, request));
+
+    /// <summary>Sends a command that changes queues or jobs.</summary>
+    public QueueChange Change(RpcCommand command) => Read<QueueChange>(Call(command));
+
+    /// <inheritdoc cref="Change(RpcCommand)"/>
+    public QueueChange Change<TRequest>(RpcCommand<TRequest> command, in TRequest request)
+        where TRequest : struct, IRecord => Read<QueueChange>(Call(command, request));
+
+    /// <param name="error">Null, or the first reason why a job was not retried.</param>
+    public QueueChange RetryJobs(List<NamedJob> jobs, out string? error)
+    {
+        RpcResponse response = RespondTo(RpcCommands.RetryJobs, _calls.Send(RpcCommands.RetryJobs, new(jobs)));
+        error = response.Error.Length == 0 ? null : response.Error;
+        return Read<QueueChange>(response.Body.Length > 0 ? response : Accepted(response));
+    }
+
+    /// <summary>Makes the agent leave. It first waits for its running jobs, which may take hours.</summary>
+    /// <param name="responds">Called after each timeout. Checks the agent over another connection.</param>
+    public void Leave(Func<bool> responds)
+    {
+        ulong sequence = _calls.Send(RpcCommands.Leave);
+        Send();
+        for (int missCount = 0; !socket.Poll(responseTimeout, SelectMode.SelectRead);)
+        {
+            missCount = responds() ? 0 : missCount + 1;
+            if (missCount >= _longResponseTimeout / _responseTimeoutDefault)
+            {
+                throw Timeout("read");
+            }
+        }
+
+        _ = Accepted(RespondTo(RpcCommands.Leave, sequence));
+    }
+
+    /// <returns>Null if the agent does not know the coordinate.</returns>
+    public Coordinate? GetCoordinate(string node) =>
+        Read<Coordinate?>(
+            Call(RpcCommands.GetCoordinate, new(ByteString.FromText(node))), RpcCodec.ReadCoordinate);
+
+    /// <param name="report">The responses of the nodes, even if some failed.</param>
+    /// <returns>Null, or the error.</returns>
+    public string? ChangeKeys(KeyOperation operation, string key, out KeyReport report)
+    {
+        RpcCommand<ChangeKeysRequest>? change = operation switch
+        {
+            KeyOperation.Install => RpcCommands.InstallKey,
+            KeyOperation.Use => RpcCommands.UseKey,
+            KeyOperation.Remove => RpcCommands.RemoveKey,
+            _ => null,
+        };
+        RpcResponse response = change is null
+            ? RespondTo(RpcCommands.ListKeys, _calls.Send(RpcCommands.ListKeys))
+            : RespondTo(change, _calls.Send(change, new(ByteString.FromText(key))));
+        report = response.Body.Length > 0 ? Read<KeyReport>(response, RpcCodec.ReadKeys) : new KeyReport();
+        return response.Error.Length == 0 ? null : response.Error;
+    }
+
+    /// <summary>Waits for the next record of any stream; see <see cref="EndRecordsWithin"/>.</summary>
+    /// <returns>False if <see cref="Interrupt"/> closed the connection.</returns>
+    public bool TryTakeRecord([NotNullWhen(true)] out RpcResponse? record)
+    {
+        try
+        {
+            record = _records.TryDequeue(out RpcResponse? next) ? next : Take(_recordsEnd);
+            return true;
+        }
+        catch (RpcClientException) when (_isInterrupted)
+        {
+            record = null;
+            return false;
+        }
+    }
+
+    /// <summary>Reads the records of the only stream until the last one.</summary>
+    /// <param name="take">Returns false for the last record.</param>
+    /// <returns>False if <see cref="Interrupt"/> closed the connection before.</returns>
+    public bool Follow<TRecord>(Func<TRecord, bool> take)
+        where TRecord : struct, IRecord
+    {
+        while (TryTakeRecord(out RpcResponse? response))
+        {
+            if (!take(Read<TRecord>(Accepted(response))))
+            {
+                return true;
+            }
+        }
+
+        return false;
+    }
+
+    /// <summary>An agent whose stream has not ended well after its own timeout is considered hung.</summary>
+    public void EndRecordsWithin(TimeSpan timeout) =>
+        _recordsEnd = Environment.TickCount64 + (long)(timeout + responseTimeout).TotalMilliseconds;
+
+    /// <summary>Asks for the results of an event, and passes on each report until the last one.</summary>
+    public void ReadReports(FollowRunsRequest request, Action<string, EventReport> take)
+    {
+        Call(RpcCommands.Runs, request);
+        EndRecordsWithin(TimeSpan.FromTicks(request.Timeout / TimeSpan.NanosecondsPerTick));
+        bool isOver = Follow<RunsRecord>(record =>
+        {
+            EventReport? report = record.ToReport();
+            if (report is not null)
+            {
+                take(record.Node.ToString(), report);
+            }
+
+            return report is not null;
+        });
+        if (!isOver)
+        {
+            throw new RpcClientException(ConnectionEnded, isAway: true);
+        }
+    }
+
+    /// <summary>Takes the records of the only stream that the agent has sent so far.</summary>
+    public List<TRecord> TakeSent<TRecord>()
+        where TRecord : struct, IRecord
+    {
+        // The reply to any command comes after them.
+        Call(RpcCommands.Stats);
+        List<TRecord> records = new List<RpcResponse>(_records).ConvertAll(one => Read<TRecord>(Accepted(one)));
+        _records.Clear();
+        return records;
+    }
+
+    /// <summary>Reads the records of a query; see docs/protocol/rpc.md#query-records.</summary>
+    /// <param name="take">Receives each ack and each answer.</param>
+    public QueryEnd FollowQuery(Action<QueryRecord> take)
+    {
+        try
+        {
+            return Follow<QueryRecord>(Take) ? QueryEnd.Done : QueryEnd.Interrupted;
+        }
+        catch (RpcClientException)
+        {
+            return QueryEnd.Lost;
+        }
+
+        bool Take(QueryRecord record)
+        {
+            // HashiCorp Serf sends some records without a sender before the end.
+            if (record.Kind == RpcNames.Asked || !record.From.IsEmpty)
+            {
+                take(record);
+            }
+
+            return record.Kind != RpcNames.Done;
+        }
+    }
+
+    private static TRecord Read<TRecord>(RpcResponse response)
+        where TRecord : struct, IRecord =>
+        Read<TRecord>(response, static (body, out record) => WireCodec.Read(body, out record));
+
+    private static T Read<T>(RpcResponse response, BodyReader<T> read) =>
+        read(response.Body, out T value) == ReadStatus.Ok
+            ? value
+            : throw new RpcClientException("invalid response body");
+
+    private static RpcResponse Accepted(RpcResponse response) =>
+        response.Error.Length == 0 ? response : throw new RpcClientException(response.Error);
+
+    private RpcResponse RespondTo(RpcCommand command, ulong sequence)
+    {
+        Send();
+        TimeSpan timeout = _longCommands.Contains(command) ? _longResponseTimeout : responseTimeout;
+        long deadline = Environment.TickCount64 + (long)timeout.TotalMilliseconds;
+        while (true)
+        {
+            RpcResponse response = Take(deadline);
+            if (response.IsRecord)
+            {
+                // The agent may send records indefinitely.
+                if (Environment.TickCount64 > deadline)
+                {
+                    throw Timeout("read");
+                }
+
+                _records.Enqueue(response);
+            }
+            else if (response.Sequence == sequence)
+            {
+                return response;
+            }
+        }
+    }
+
+    private void Send()
+    {
+        try
+        {
+            _ = socket.Send(_calls.Outgoing);
+        }
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        {
+            // An agent that has closed the connection may have said why. Otherwise the next read fails.
+            if (IsTimeout(exception))
+            {
+                throw Timeout("write");
+            }
+        }
+
+        _calls.Sent();
+    }
+
+    private RpcResponse Take(long deadline)
+    {
+        RpcResponse? response;
+        while (!_calls.TryTake(out response))
+        {
+            if (_calls.Error is { } error)
+            {
+                throw new RpcClientException(error);
+            }
+
+            int size;
+            try
+            {
+                // Zero means no time limit.
+                long left = Math.Max(deadline - Environment.TickCount64, 1);
+                socket.ReceiveTimeout = left > int.MaxValue ? 0 : (int)left;
+                size = socket.Receive(_buffer);
+            }
+            catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+            {
+                // As in HashiCorp Serf, only a timeout has its own message.
+                throw IsTimeout(exception) ? Timeout("read") : new(ConnectionEnded, isAway: true);
+            }
+
+            if (size == 0)
+            {
+                throw new RpcClientException(ConnectionEnded, isAway: true);
+            }
+
+            _calls.Receive(_buffer.AsSpan(0, size));
+        }
+
+        return response!;
+    }
+
+    private static bool IsTimeout(Exception exception) =>
+        exception is SocketException { SocketErrorCode: SocketError.TimedOut or SocketError.WouldBlock };
+
+    private RpcClientException Timeout(string operation)
+    {
+        NodeAddress local = SocketText.Address(socket.LocalEndPoint);
+        string connection = socket.RemoteEndPoint is UnixEndPoint file
+            ? "unix @->" + file.Path
+            : $"tcp {local}->{SocketText.Address(socket.RemoteEndPoint)}";
+        return new($"{operation} {connection}: i/o timeout", isAway: true);
+    }
+}

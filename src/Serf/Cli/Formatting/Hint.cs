@@ -1,0 +1,53 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Configuration;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Formatting;
+
+/// <summary>Hints that HashiCorp Serf does not print. They go to stderr, separate from the results.</summary>
+internal static class Hint
+{
+    public static void Write(CliContext context, string text) =>
+        context.Error.Write("Hint: " + text + "\n");
+
+    /// <summary>Suggests the known name that is most similar to a mistyped one. Empty if none is.</summary>
+    /// <param name="prefix">Printed before the name.</param>
+    public static string Meant(string given, IReadOnlyCollection<string> known, string prefix = "")
+    {
+        string? meant = NearestName.Of(given, known) ?? OnlyOneThatBegins(given, known);
+        return meant is null ? "" : $"; did you mean \"{prefix}{meant}\"?";
+    }
+
+    /// <summary>Suggests a flag. Also recognizes the other names of a setting.</summary>
+    public static string MeantFlag(string given, IReadOnlyCollection<string> known)
+    {
+        string? other = given switch
+        {
+            "config" or "conf" => "config-file",
+            "json" => "format",
+            _ => Settings.Find(given)?.FlagName,
+        };
+        return Meant(other is not null && Array.IndexOf([.. known], other) >= 0 ? other : given, known, "-");
+    }
+
+    /// <summary>
+    /// Reports arguments of a command that has only flags. HashiCorp Serf ignores them silently.
+    /// </summary>
+    public static void IgnoredArguments(CliContext context, ReadOnlySpan<string> arguments)
+    {
+        if (!arguments.IsEmpty)
+        {
+            string[] quoted =
+                Array.ConvertAll(arguments.ToArray(), static text => GoText.Quote(SecretMask.Text(text)));
+            Write(context, "Extra arguments are ignored: " + string.Join(" ", quoted));
+        }
+    }
+
+    private static string? OnlyOneThatBegins(string given, IReadOnlyCollection<string> known)
+    {
+        List<string> found = new List<string>(known).FindAll(
+            name => given.Length > 1 && name.StartsWith(given, StringComparison.OrdinalIgnoreCase));
+        return found.Count == 1 ? found[0] : null;
+    }
+}

@@ -1,0 +1,35 @@
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Formatting;
+
+/// <summary>Names the work queue items in a history. A <c>done</c> entry has only the item's ID.</summary>
+internal sealed class JobNames
+{
+    private const int ColumnCountMax = 80;
+
+    private readonly Dictionary<EventId, string> _names = [];
+    private readonly Queue<EventId> _order = new();
+
+    /// <summary>Remembers the name and payload of an event, and forgets the oldest at the limit.</summary>
+    public void Record(HistoryEntry entry)
+    {
+        if (entry.Kind != HistoryEntry.Event)
+        {
+            return;
+        }
+
+        string payload = entry.Payload is null ? "" : " " + ByteText.FromBytes(entry.Payload);
+        if (_names.TryAdd(entry.Id, ScreenText.Cut(VisibleText.Of(entry.Name + payload), ColumnCountMax)))
+        {
+            _order.Enqueue(entry.Id);
+            _ = _order.Count > Limits.HistoryKeyCountMax && _names.Remove(_order.Dequeue());
+        }
+    }
+
+    /// <returns>Null if the event is older than the entries that were read.</returns>
+    public string? Of(EventId id) => _names.GetValueOrDefault(id);
+}

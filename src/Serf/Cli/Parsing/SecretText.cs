@@ -1,0 +1,76 @@
+using System;
+using System.IO;
+using Serf.Agent.Configuration;
+using Serf.Agent.Files;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Parsing;
+
+/// <summary>Reads keys and tokens from files or stdin, which keeps them out of the process list.</summary>
+internal static class SecretText
+{
+    private const string StandardInput = "-";
+    private const char FileMark = '@';
+
+    /// <summary>
+    /// Reads stdin for <c>-</c>, and a file for <c>@PATH</c>. Any other value is the key itself: base64 has
+    /// neither character. Whitespace around the key is dropped.
+    /// </summary>
+    /// <exception cref="SerfException">The key cannot be read.</exception>
+    public static string Resolve(string value, CliContext context) => value switch
+    {
+        StandardInput => Read(context.Input, "standard input"),
+        [FileMark, .. string path] => ReadFile("encryption key", path, context.Error),
+        _ => TextFile.Bare(value),
+    };
+
+    /// <param name="kind">The name of the secret in warnings.</param>
+    /// <param name="warnings">Receives the warnings about the file.</param>
+    /// <exception cref="SerfException"><c>open PATH: no such file or directory</c></exception>
+    public static string ReadFile(string kind, string path, TextWriter warnings)
+    {
+        int descriptor = Libc.OpenFile(path, 0);
+        if (descriptor < 0)
+        {
+            throw new SerfException($"open {SecretMask.PathOfSecret(path)}: {Spawn.ErrorText(-descriptor)}");
+        }
+
+        try
+        {
+            using DescriptorStream file = new(descriptor);
+            string secret = Read(file, path);
+            SecretFile.Warnings(kind, path, secret).ForEach(one => warnings.Write(one.Line + "\n"));
+            return secret;
+        }
+        finally
+        {
+            Spawn.Close(ref descriptor);
+        }
+    }
+
+    // A pipe has no length, so the source is read to its end.
+    private static string Read(Stream source, string name)
+    {
+        byte[] bytes = new byte[Limits.CommandSecretSizeMax + 1];
+        int size;
+        try
+        {
+            size = source.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
+        }
+        catch (IOException rejection)
+        {
+            string reason = char.ToLowerInvariant(rejection.Message[0]) + rejection.Message[1..];
+            throw new SerfException($"read {name}: {reason}");
+        }
+
+        if (size > Limits.CommandSecretSizeMax)
+        {
+            throw new SerfException($"{name}: larger than {Limits.CommandSecretSizeMax} bytes");
+        }
+
+        return TextFile.Secret(TextDecoder.Decode(bytes.AsSpan(0, size)), name);
+    }
+}

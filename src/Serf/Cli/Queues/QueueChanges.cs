@@ -1,0 +1,122 @@
+using System;
+using System.Collections.Generic;
+using System.Threading;
+using Serf.Agent.Json;
+using Serf.Cli.Client;
+using Serf.Cli.Signing;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Queues;
+
+/// <summary>
+/// The forms of <c>serf queue</c> that change something, or wait. Each returns the exit code, which is 0 only
+/// if all was done and is confirmed.
+/// </summary>
+internal sealed class QueueChanges(CliContext context, RpcClient client, bool isJson)
+{
+    public int Retry(string id, SignFlag sign)
+    {
+        QueueChange change = client.RetryJobs([new NamedJob(id, sign.SignRetry(id))], out string? error);
+        return error is null ? Report($"Job {id} is waiting again", change) : throw Rejection(error);
+    }
+
+    public int RetryFailed(ByteString name, SignFlag sign)
+    {
+        _ = QueueViews.Select(client, name);
+        JobList failed = client.Jobs(new JobsRequest(name, JobPhase.Failed.Label(), 0, "", IsBrief: true));
+        List<RpcJob> jobs = [.. failed.Jobs];
+        string notReadyReason = failed.NotReadyReason.Length > 0 ? RpcNames.NotJoined + failed.NotReadyReason : "";
+        QueueChange total = new(0, Unconfirmed: notReadyReason);
+        string? firstError = null;
+        for (int start = 0; start < jobs.Count; start += Limits.RpcRetryCountMax)
+        {
+            List<NamedJob> batch = jobs
+                .GetRange(start, Math.Min(Limits.RpcRetryCountMax, jobs.Count - start))
+                .ConvertAll(job => new NamedJob(job.Id, sign.SignRetry(job.Id)));
+            QueueChange change = client.RetryJobs(batch, out string? error);
+            firstError ??= error;
+
+            // A confirmation includes all earlier changes.
+            total = change.Count > 0 ? change with { Count = total.Count + change.Count } : total;
+        }
+
+        string? rest = firstError is not null
+            ? $"{QueueText.Count(jobs.Count - total.Count)} not retried: {Rejection(firstError).Message}"
+            : failed.HasMore ? "further jobs have failed; repeat the command"
+            : null;
+        return Report($"Retried {QueueText.Count(total.Count)} of '{name}'", total, rest);
+    }
+
+    public int Cancel(string id)
+    {
+        QueueChange change = client.Change(RpcCommands.CancelJob, new NamedJob(id));
+        return Report($"Job {id} is cancelled{RunsOf(change)}", change);
+    }
+
+    public int Create(ByteString name) =>
+        Report($"Queue '{name}' exists", client.Change(RpcCommands.CreateQueue, new QueueRequest(name)));
+
+    public int Delete(ByteString name)
+    {
+        QueueChange change = client.Change(RpcCommands.DeleteQueue, new QueueRequest(name));
+        string jobs = QueueText.Count(change.Count);
+        return Report($"Queue '{name}' is deleted, with {jobs}{RunsOf(change)}", change);
+    }
+
+    public int Resume() => ReportNode(client.Change(RpcCommands.Resume), client.Queues(), null);
+
+    /// <param name="starts">False if the node must be draining already.</param>
+    /// <param name="timeout">How long to wait until the node is idle; null for not at all.</param>
+    public int Drain(bool starts, TimeSpan? timeout, TimeSpan interval)
+    {
+        long end = Environment.TickCount64 + (long)(timeout ?? default).TotalMilliseconds;
+        QueueChange change = starts ? client.Change(RpcCommands.Drain) : new QueueChange(0);
+        QueueList list = client.Queues();
+        while (list is { IsDraining: true, HeldCount: > 0 } && Environment.TickCount64 < end)
+        {
+            Thread.Sleep(interval);
+            list = client.Queues();
+        }
+
+        string? error = !list.IsDraining ? "this node is not draining; use -drain"
+            : list.HeldCount > 0 && timeout is { } time ? $"not idle after {GoDuration.ToText(time)}"
+            : null;
+        return ReportNode(change, list, error);
+    }
+
+    private static RpcClientException Rejection(string error) => new(
+        error.EndsWith("the retry is not signed", StringComparison.Ordinal) ? error + "; use -sign" : error);
+
+    private static string RunsOf(QueueChange change) =>
+        change.Running.Length > 0 ? $"; the run in progress on {change.Running} continues" : "";
+
+    private int ReportNode(QueueChange change, QueueList list, string? error)
+    {
+        using JsonWriter json = new(isIndented: true);
+        QueueJson.Node(json.BeginObject(), list.IsDraining, list.HeldCount, list.Pause);
+        string text = QueueText.NodeState(list) is { Length: > 0 } state ? state : "This node takes jobs";
+        return Report(text, json, change, error);
+    }
+
+    private int Report(string text, QueueChange change, string? error = null)
+    {
+        using JsonWriter json = new(isIndented: true);
+        json.BeginObject().Number("jobs"u8, change.Count).Text("still_running_on"u8, change.Running);
+        return Report(text, json, change, error);
+    }
+
+    private int Report(string text, JsonWriter json, QueueChange change, string? error)
+    {
+        string? missing = change.Unconfirmed.Length > 0 ? change.Unconfirmed : null;
+        json.Text("unconfirmed"u8, missing).Text("error"u8, error).EndObject();
+        context.Output.Write((isJson ? json.ToString() : VisibleText.Of(text)) + "\n");
+        context.Output.Flush();
+        context.Error.Write(error is null ? "" : $"Error: {VisibleText.Of(error)}\n");
+        context.Error.Write(
+            missing is null ? "" : $"Error: done on this node, but unconfirmed: {VisibleText.Of(missing)}\n");
+        return error is null && missing is null ? 0 : 1;
+    }
+}

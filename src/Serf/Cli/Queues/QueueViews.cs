@@ -1,0 +1,124 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Json;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Queues;
+
+/// <summary>The forms of <c>serf queue</c> that only read. Each returns the exit code.</summary>
+internal sealed class QueueViews(CliContext context, RpcClient client, bool isJson)
+{
+    private static long Now => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
+    /// <summary>Asks for the queue of a name, or for all if the name is empty.</summary>
+    /// <exception cref="RpcClientException">The agent knows no such queue.</exception>
+    public static QueueList Select(RpcClient client, ByteString name)
+    {
+        QueueList list = client.Queues();
+        List<RpcQueue> found =
+            new List<RpcQueue>(list.Queues).FindAll(queue => name.IsEmpty || queue.Summary.Name == name);
+        if (found.Count == 0 && !name.IsEmpty)
+        {
+            string meant = Hint.Meant($"{name}", list.Summaries.ConvertAll(static queue => $"{queue.Name}"));
+            throw Absent($"there is no queue named '{name}'{meant}", list.NotReadyReason);
+        }
+
+        return list with { Queues = found };
+    }
+
+    public int ShowQueues(ByteString name)
+    {
+        QueueList list = Select(client, name);
+        List<QueueSummary> queues = list.Summaries;
+        if (isJson)
+        {
+            using JsonWriter json = BeginJson(list.NotReadyReason);
+            QueueJson.Node(json, list.IsDraining, list.HeldCount, list.Pause).Key("queues"u8).BeginArray();
+            queues.ForEach(queue => QueueJson.Queue(json, queue));
+            context.Output.Write(json.EndArray().EndObject() + "\n");
+            return Conclude(list.NotReadyReason);
+        }
+
+        WriteTable(QueueText.QueueHeading, queues.ConvertAll(static queue => QueueText.Row(queue, Now)));
+        if (QueueText.NodeState(list) is { Length: > 0 } state)
+        {
+            context.Output.Write($"{(queues.Count > 0 ? "\n" : "")}{VisibleText.Of(state)}\n");
+        }
+
+        if (queues.Count == 0 && list.NotReadyReason.Length == 0)
+        {
+            Hint.Write(context, "there are no queues; a one: handler or 'serf queue -create NAME' makes one");
+        }
+        else if (queues.Exists(static queue => !queue.IsQueue))
+        {
+            Hint.Write(
+                context, "events that no handler has received become jobs when a node gets a one: handler");
+        }
+
+        return Conclude(list.NotReadyReason);
+    }
+
+    public int ListJobs(ByteString name, string state, int limit)
+    {
+        _ = Select(client, name);
+        JobList list = client.Jobs(new JobsRequest(name, state, limit, "", IsBrief: false));
+        List<RpcJob> jobs = [.. list.Jobs];
+        if (isJson)
+        {
+            using JsonWriter json = BeginJson(list.NotReadyReason).Key("jobs"u8).BeginArray();
+            jobs.ForEach(job => Write(json, job));
+            context.Output.Write(json.EndArray().Key("more"u8).Bool(list.HasMore).EndObject() + "\n");
+            return Conclude(list.NotReadyReason);
+        }
+
+        WriteTable(QueueText.JobHeading, jobs.ConvertAll(static job => QueueText.Row(job, Now)));
+        if (list.HasMore)
+        {
+            bool canRise = jobs.Count == limit && limit < Limits.RpcJobCountMax;
+            string advice = canRise ? "raise -limit to see more" : "one list cannot have more";
+            Hint.Write(context, $"the list is cut after {QueueText.Count(jobs.Count)}; {advice}");
+        }
+
+        return Conclude(list.NotReadyReason);
+    }
+
+    public int ShowJob(string id)
+    {
+        JobList list = client.Jobs(new JobsRequest { Id = id });
+        RpcJob job = list.Jobs is [{ } found] ? found : throw Absent($"there is no job {id}", list.NotReadyReason);
+        using JsonWriter json = new(isIndented: true);
+        context.Output.Write((isJson ? Write(json, job).ToString() : QueueText.Details(job, Now)) + "\n");
+        return Conclude(list.NotReadyReason);
+    }
+
+    private static RpcClientException Absent(string text, string notReadyReason) =>
+        new(notReadyReason.Length > 0 ? RpcNames.NotJoined + notReadyReason : text);
+
+    private static JsonWriter Write(JsonWriter json, RpcJob job) =>
+        job.ToInfo() is { } open ? QueueJson.Job(json, open) : QueueJson.Job(json, job.ToEnd());
+
+    private static JsonWriter BeginJson(string notReadyReason)
+    {
+        JsonWriter json = new(isIndented: true);
+        return notReadyReason.Length > 0 ? json.BeginObject().Text("not_ready"u8, notReadyReason) : json.BeginObject();
+    }
+
+    private void WriteTable(string[] heading, List<string[]> rows) =>
+        context.Output.Write(rows.Count == 0 ? "" : OutputFormat.Columns([heading, .. rows]) + "\n");
+
+    private int Conclude(string notReadyReason)
+    {
+        if (notReadyReason.Length > 0)
+        {
+            context.Error.Write(
+                $"Error: jobs may be missing or outdated: {RpcNames.NotJoined}{VisibleText.Of(notReadyReason)}\n");
+        }
+
+        return notReadyReason.Length > 0 ? 1 : 0;
+    }
+}

@@ -1,0 +1,54 @@
+using System.Collections.Generic;
+using Serf.Cli.Parsing;
+using Serf.Cluster.Results;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Results;
+
+/// <summary>The flag <c>-expect</c>, and the exit code that follows from it.</summary>
+internal static class ExpectFlag
+{
+    /// <returns>Null if the flag is not given.</returns>
+    /// <exception cref="CommandException">The value is neither a number nor a percentage.</exception>
+    public static Expectation? Parse(Flag<string> flag) => !flag.IsSet ? null
+        : Expectation.TryParse(flag.Value, out Expectation expectation) ? expectation
+        : throw new CommandException($"Invalid value for -expect: '{flag.Value}'. Examples: 5, 90%, alive");
+
+    /// <summary>Explains on stderr what the summary line does not show.</summary>
+    /// <param name="name">The name of the event or the query; null if it is not known.</param>
+    /// <returns>The exit code.</returns>
+    public static int Conclude(CliContext context, EventOutcome outcome, string? name, bool isQuery = false)
+    {
+        OutcomeVerdict verdict = outcome.Verdict;
+        int needed = outcome.Expectation.NeededOf(outcome.CountedCount);
+        string? error = verdict switch
+        {
+            OutcomeVerdict.TooFew when outcome.SucceededCount >= needed => "the item is not finished",
+            OutcomeVerdict.TooFew when new List<EventReport>(outcome.Reports.Values)
+                .Exists(static report => report.IsOutOfOrder) =>
+                "another event of this name was sent at the same time, and the nodes may have run the two in "
+                + "different orders; send the one that should win again",
+            OutcomeVerdict.TooFew when outcome.Expectation != Expectation.All =>
+                $"{outcome.SucceededCount} of {outcome.CountedCount} nodes succeeded, expected {needed}",
+            OutcomeVerdict.NoHandler => NoHandler(outcome, name, isQuery),
+            OutcomeVerdict.NoRun => "no node has run a handler",
+            OutcomeVerdict.JobQueued => "the item is still waiting for a free node",
+            OutcomeVerdict.JobWithoutResult =>
+                "no live node has a result: the job may be cancelled or expired; see 'serf history'",
+            _ => null,
+        };
+        context.Error.Write(error is null ? "" : $"Error: {VisibleText.Of(error)}\n");
+        return verdict == OutcomeVerdict.Success ? 0 : 1;
+    }
+
+    private static string NoHandler(EventOutcome outcome, string? name, bool isQuery)
+    {
+        List<string> names = new List<EventReport>(outcome.Reports.Values).ConvertAll(one => one.Nearest);
+        names.RemoveAll(static nearest => nearest.Length == 0);
+        string meant = name is not null && NearestName.Of(name, names) is { } nearest
+            ? $"; did you mean '{nearest}'?"
+            : "";
+        string subject = name is null ? "this event" : isQuery ? $"the query '{name}'" : $"'{name}'";
+        return $"no node has a handler for {subject}{meant}";
+    }
+}

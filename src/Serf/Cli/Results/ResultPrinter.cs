@@ -1,0 +1,239 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Handlers;
+using Serf.Agent.Json;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
+using Serf.Linux.Runtime;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Results;
+
+/// <summary>Prints each node's handler results for one event.</summary>
+/// <param name="isRetry">If true, text output omits the nodes that had nothing to retry.</param>
+internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetry, Expectation expectation)
+{
+    /// <summary>Bytes of handler output to request: enough for the last line.</summary>
+    public const int OutputSizeMax = 1024;
+
+    // With more nodes than this, a terminal summarizes the successful ones.
+    private const int UnfoldedCountMax = 20;
+
+    // Erases the progress line, which is shown only in a terminal.
+    private readonly string _erase = context.IsTerminal ? "\r\x1b[K" : "";
+
+    private readonly EventOutcome _outcome = new(expectation);
+    private readonly HashSet<(string Node, bool IsOutOfOrder)> _printed = [];
+
+    // Nodes that share one line at the end.
+    private readonly List<string> _folded = [];
+
+    /// <summary>Nodes that should respond, for the progress line.</summary>
+    public List<string> Expected { get; init; } = [];
+
+    /// <summary>The outcome of the rollout that this event is a batch of. It decides who counts.</summary>
+    public EventOutcome? Rollout { get; init; }
+
+    private IReadOnlyDictionary<string, EventReport> Reports => _outcome.Reports;
+
+    /// <summary>Asks for the results, prints them as they come, and prints the total.</summary>
+    /// <param name="name">The name of the event; null if it is not known.</param>
+    /// <returns>The exit code.</returns>
+    public int Run(RpcClient client, FollowRunsRequest request, string? name)
+    {
+        bool isOver = true;
+        try
+        {
+            Follow(client, request, static (_, _) => { });
+        }
+        catch (RpcClientException) when (client.IsInterrupted)
+        {
+            isOver = false;
+        }
+
+        context.Output.Write(
+            isJson ? "" : $"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded\n");
+        return isOver ? ExpectFlag.Conclude(context, _outcome, name) : 1;
+    }
+
+    /// <summary>Asks for the results, and prints them as they come.</summary>
+    /// <param name="take">Receives each report.</param>
+    /// <exception cref="RpcClientException">Also after an interrupt.</exception>
+    public void Follow(RpcClient client, FollowRunsRequest request, Action<string, EventReport> take)
+    {
+        context.Output.Write(isJson ? "" : $"Event {VisibleText.Of(request.Id)}\n");
+        try
+        {
+            client.ReadReports(request, (node, report) =>
+            {
+                take(node, report);
+                HandleReport(node, report);
+            });
+        }
+        finally
+        {
+            PrintRest();
+            context.Output.Write(isJson ? "" : _erase);
+        }
+    }
+
+    /// <summary>A line for each run of a handler, or one for a node without any.</summary>
+    public static IEnumerable<string> Lines(string node, EventReport report, bool isRetry = false)
+    {
+        if (report.ReplacedBy is { } newer)
+        {
+            yield return $"{node}: merged into the newer event {newer}, whose result counts";
+        }
+
+        foreach (HandlerResult result in report.Results)
+        {
+            string status = Status(result.Failure, result.Duration);
+            string attempt = result.Attempt > 1 ? $", run {result.Attempt}" : "";
+            string signer = report.Signer.Length > 0 ? $", signed by {report.Signer}" : "";
+            signer += result.RetrySigner.Length > 0 ? $", retry signed by {result.RetrySigner}" : "";
+            string last = ByteText.FromBytes(HandlerText.LastLine(result.Output));
+            string text = last.Length > 0 ? $": {last}" : "";
+            yield return $"{node}: {status}{attempt}{signer} ({result.Command}){text}";
+        }
+
+        string? state = report.State switch
+        {
+            _ when report.IsOutOfOrder => $"ran it out of order with event {report.OutOfOrderWith}",
+            RunState.NoHandler => "no handler for it",
+            RunState.Merged => "merged into a newer event, whose result is not known",
+            RunState.JoinedLater => "joined the cluster after the event",
+            RunState.Foreign => "runs HashiCorp Serf or an old version, which cannot tell",
+            RunState.Down when report.KeepsEvents => "down, receives it when it is back",
+            RunState.Down when isRetry => "down, cannot retry now",
+            RunState.Down => "down",
+            RunState.Silent => "no answer",
+            RunState.Waiting => "not finished",
+            RunState.Taken => "has the item, not finished",
+            RunState.Unknown => "does not know the event",
+            RunState.NotRun => "no handler has run for it",
+            _ => null,
+        };
+        if (state is not null)
+        {
+            yield return $"{node}: {state}";
+        }
+    }
+
+    // The last run of each handler, unless the first one succeeded.
+    private static EventReport UpdatesOf(EventReport report) => report with
+    {
+        State = report.IsCounted ? report.State : RunState.Ended,
+        Results = report.LastResults.FindAll(static result => result.Attempt > 1 || !result.IsSuccess),
+    };
+
+    /// <returns><c>ok after 2s</c>, <c>failed: REASON after 2s</c> or <c>refused: REASON</c>.</returns>
+    public static string Status(string failure, TimeSpan duration) =>
+        failure.StartsWith(SignatureGate.Rejected, StringComparison.Ordinal) ? failure
+        : $"{(failure.Length == 0 ? "ok" : "failed: " + failure)} after {Shown(duration)}";
+
+    public static string Shown(TimeSpan duration) =>
+        GoDuration.ToText(TimeSpan.FromMilliseconds(Math.Round(duration.TotalMilliseconds)));
+
+    private void HandleReport(string node, EventReport report)
+    {
+        _outcome.Add(node, report);
+        if (report.IsFinal && !(isJson && RunJson.ComesLast(report)))
+        {
+            Print(node, report);
+        }
+
+        ShowCount();
+    }
+
+    /// <summary>Prints a node's result once, and again if it turns out to be out of order.</summary>
+    public void Print(string node, EventReport report)
+    {
+        if (!_printed.Add((node, report.IsOutOfOrder)))
+        {
+            return;
+        }
+
+        if (isJson)
+        {
+            context.Output.Write(RunJson.Line(node, Rollout ?? _outcome));
+            return;
+        }
+
+        bool isPlain = !report.IsCounted || (report is { IsSuccess: true, ReplacedBy: null }
+            && report.LastResults.TrueForAll(static result => result.Attempt <= 1));
+        if (isPlain && context.IsTerminal && Expected.Count > UnfoldedCountMax)
+        {
+            _folded.Add(node);
+            return;
+        }
+
+        foreach (string line in Lines(node, isRetry ? UpdatesOf(report) : report, isRetry))
+        {
+            context.Output.Write(_erase + VisibleText.Of(line) + "\n");
+        }
+    }
+
+    private void ShowCount()
+    {
+        if (!isJson && context.IsTerminal)
+        {
+            int failed = _outcome.Count(NodeOutcome.Failed);
+            int ended = failed + _outcome.SucceededCount;
+            List<string> silent = Expected.FindAll(node => !Reports.ContainsKey(node));
+            int counted = _outcome.CountedCount + silent.Count;
+            List<string> open = _outcome.Nodes(static outcome => outcome != NodeOutcome.Excused);
+            List<string> missing = [.. open.FindAll(node => !Reports[node].IsFinal), .. silent];
+            string names =
+                missing.Count == 0 ? "" : VisibleText.Of($"; waiting for {NameList.Of(missing, 3)}");
+
+            // Only one row can be erased.
+            context.Output.Write(_erase + ScreenText.Cut(
+                $"{ended} of {counted} nodes done, {failed} failed{names}", Terminal.Size.Columns - 1));
+        }
+    }
+
+    private void PrintRest()
+    {
+        foreach ((string node, EventReport report) in Reports)
+        {
+            Print(node, report);
+        }
+
+        _folded.Sort(StringComparer.Ordinal);
+        while (_folded.Count > 0)
+        {
+            RunState state = Reports[_folded[0]].State;
+            PrintFolded(_folded.FindAll(node => Reports[node].State == state));
+            _folded.RemoveAll(node => Reports[node].State == state);
+        }
+    }
+
+    /// <param name="nodes">All have the same state.</param>
+    private void PrintFolded(List<string> nodes)
+    {
+        TimeSpan shortest = TimeSpan.MaxValue;
+        TimeSpan longest = TimeSpan.Zero;
+        foreach (string node in nodes)
+        {
+            foreach (HandlerResult result in Reports[node].Results)
+            {
+                shortest = result.Duration < shortest ? result.Duration : shortest;
+                longest = result.Duration > longest ? result.Duration : longest;
+            }
+        }
+
+        string names = NameList.Of(nodes, 3);
+        EventReport first = Reports[nodes[0]];
+        IEnumerable<string> lines = first.IsSuccess && shortest <= longest
+            ? [$"{names}: ok after {Shown(shortest)} to {Shown(longest)}"]
+            : Lines(names, first with { Results = [] });
+        foreach (string line in lines)
+        {
+            context.Output.Write(_erase + VisibleText.Of(line) + "\n");
+        }
+    }
+}

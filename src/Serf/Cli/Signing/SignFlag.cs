@@ -1,0 +1,76 @@
+using System;
+using Serf.Cli.Parsing;
+using Serf.Cluster;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Signing;
+
+/// <summary>The flag <c>-sign</c>. Without it, requests stay as they are.</summary>
+internal sealed class SignFlag(FlagSet flags)
+{
+    /// <summary>The help text for the flag.</summary>
+    public const string Help = """
+          -sign=KEY                 Sign with this key, for nodes that set "signers": a
+                                    file from "serf keygen -sign", fd:NUMBER or
+                                    ssh-agent. Default: none.
+        """;
+
+    private static readonly TimeSpan _eventLimit = TimeSpan.FromHours(24);
+
+    // Queries and retries are not stored. The time allows for clocks that differ.
+    private static readonly TimeSpan _requestLimit = TimeSpan.FromMinutes(10);
+
+    private readonly Flag<string> _source = flags.AddText("sign");
+    private SigningKey? _key;
+
+    public bool IsSet => _source.IsSet;
+
+    /// <summary>The signature's size in a message, including the bytes for the name's length.</summary>
+    public int Size => _source.IsSet ? Signature.SizeInName + 2 : 0;
+
+    /// <summary>Reads the key, and asks for its passphrase.</summary>
+    /// <returns>The caller disposes of it; null without the flag.</returns>
+    public SigningKey? Open(CliContext context) => _key = !_source.IsSet ? null
+        : _source.Value.Length > 0 ? SigningKey.Open(_source.Value, context)
+        : throw new CommandException("-sign needs a key.", isUsage: true);
+
+    /// <summary>
+    /// The expiry time moves into the signature, so the agent does not need an event store.
+    /// </summary>
+    public EventRequest Sign(EventRequest request)
+    {
+        TimeSpan limit = request.Lifetime > 0 ? TimeSpan.FromSeconds(request.Lifetime) : _eventLimit;
+        SignedContent content =
+            new(SignedKind.Event, request.Name, request.Target?.Bytes ?? default, request.Payload);
+        return Sign(content, limit) is { } signature
+            ? request with { Name = signature.AddTo(request.Name), Lifetime = 0 }
+            : request;
+    }
+
+    public QueryRequest Sign(QueryRequest request)
+    {
+        ByteString target = EventTarget.Encode(request.FilterNodes, request.FilterTags);
+        SignedContent content = new(SignedKind.Query, request.Name, target, request.Payload);
+        return Sign(content, _requestLimit) is { } signature
+            ? request with { Name = signature.AddTo(request.Name) }
+            : request;
+    }
+
+    /// <returns>Null without the flag, or for a wrong ID, which the agent refuses.</returns>
+    public byte[]? SignRetry(string id) => EventId.TryParse(id, out EventId parsed)
+        ? Sign(SignatureGate.RetryOf(parsed), _requestLimit)?.Bytes.ToArray()
+        : null;
+
+    private Signature? Sign(in SignedContent content, TimeSpan limit) => _key is null ? null
+        : limit > Signature.LimitMax
+            ? throw new CommandException(
+                "With -sign, -expires must be at most 4660h (194 days).", isUsage: true)
+        : Signature.Make(
+            content,
+            (DateTime.UtcNow - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond,
+            limit,
+            _key.PublicKey,
+            message => _key.Sign(message));
+}

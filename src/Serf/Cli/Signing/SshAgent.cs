@@ -1,0 +1,149 @@
+using System;
+using System.Buffers.Binary;
+using System.Net.Sockets;
+using Serf.Cli.Client;
+using Serf.Linux.Interop;
+using Serf.Net.Sockets;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Signing;
+
+/// <summary>
+/// A client of the ssh agent at <c>SSH_AUTH_SOCK</c> (draft-ietf-sshm-ssh-agent), with one connection for
+/// each request. All failures are a <see cref="SerfException"/>.
+/// </summary>
+internal sealed class SshAgent(CliContext context)
+{
+    private const byte ListRequest = 11;
+    private const byte ListReply = 12;
+    private const byte SignRequest = 13;
+    private const byte SignReply = 14;
+
+    // The protocol gives no reason for a refusal.
+    private const string SignRejectionCauses =
+        "; a key from ssh-add -h signs only SSH logins, and one from ssh-add -c needs confirmation";
+
+    // OpenSSH's limit.
+    private const int ReplySizeMax = 256 * 1024;
+
+    // Before it signs, an agent may ask its user for confirmation.
+    private const int ListMilliseconds = 10_000;
+    private const int SignMilliseconds = 60_000;
+
+    /// <summary>Finds a public key among those of the agent.</summary>
+    /// <param name="wanted">Null for the agent's only Ed25519 key.</param>
+    public byte[] Select(byte[]? wanted)
+    {
+        ReadOnlySpan<byte> reply = Ask([ListRequest], ListReply, ListMilliseconds);
+        byte[] found = [];
+        string list = "";
+        int count = 0;
+        for (uint left = ReadNumber(ref reply); left > 0; left--)
+        {
+            byte[]? key = SshKeyFile.KeyOf(ReadString(ref reply));
+            ReadOnlySpan<byte> comment = ReadString(ref reply);
+            if (key is not null && (wanted is null || key.AsSpan().SequenceEqual(wanted))
+                && !key.AsSpan().SequenceEqual(found))
+            {
+                found = key;
+                string name = VisibleText.Of(ByteText.FromBytes(comment), hasLines: false);
+                list += $"\n  {Convert.ToBase64String(key)} {name}";
+                count++;
+            }
+        }
+
+        return count == 1 ? found : throw new SerfException(
+            count > 1 ? "the ssh agent has several Ed25519 keys; pass the .pub file of one:" + list
+            : wanted is null ? "the ssh agent has no Ed25519 key; load one with ssh-add"
+            : "the ssh agent does not have this key; load it with ssh-add");
+    }
+
+    public byte[] Sign(byte[] publicKey, ReadOnlySpan<byte> message)
+    {
+        // The key, the data, and four bytes without flags.
+        byte[] key = Counted([.. SshKeyFile.KeyPrefix, .. publicKey]);
+        byte[] request = [SignRequest, .. key, .. Counted(message), 0, 0, 0, 0];
+        ReadOnlySpan<byte> reply = Ask(request, SignReply, SignMilliseconds);
+        ReadOnlySpan<byte> blob = ReadString(ref reply);
+
+        // No need to check the type name: only an Ed25519 signature will verify.
+        _ = ReadString(ref blob);
+        ReadOnlySpan<byte> signature = ReadString(ref blob);
+        return Sodium.Verify(publicKey, message, signature)
+            ? signature.ToArray()
+            : throw new SerfException("the ssh agent returned an invalid signature");
+    }
+
+    private static byte[] Counted(ReadOnlySpan<byte> bytes)
+    {
+        byte[] counted = new byte[sizeof(int) + bytes.Length];
+        BinaryPrimitives.WriteInt32BigEndian(counted, bytes.Length);
+        bytes.CopyTo(counted.AsSpan(sizeof(int)));
+        return counted;
+    }
+
+    private static uint ReadNumber(ref ReadOnlySpan<byte> rest)
+    {
+        uint number = BinaryPrimitives.TryReadUInt32BigEndian(rest, out uint read) ? read : throw Malformed();
+        rest = rest[sizeof(uint)..];
+        return number;
+    }
+
+    private static ReadOnlySpan<byte> ReadString(scoped ref ReadOnlySpan<byte> rest)
+    {
+        uint size = ReadNumber(ref rest);
+        ReadOnlySpan<byte> bytes = size <= rest.Length ? rest[..(int)size] : throw Malformed();
+        rest = rest[bytes.Length..];
+        return bytes;
+    }
+
+    private static byte[] Receive(Socket socket, int size, long deadline)
+    {
+        byte[] bytes = new byte[size];
+        for (int done = 0; done < size;)
+        {
+            long left = deadline - Environment.TickCount64;
+            socket.ReceiveTimeout =
+                left > 0 ? (int)left : throw new SocketException((int)SocketError.TimedOut);
+            int count = socket.Receive(bytes.AsSpan(done));
+            done += count > 0 ? count : throw new SerfException("the ssh agent closed the connection");
+        }
+
+        return bytes;
+    }
+
+    private static SerfException Malformed() => new("the reply of the ssh agent is malformed");
+
+    /// <returns>The reply without its type.</returns>
+    private ReadOnlySpan<byte> Ask(ReadOnlySpan<byte> request, byte replyType, int milliseconds)
+    {
+        string path = context.Environment("SSH_AUTH_SOCK") is { Length: > 0 } given
+            ? given
+            : throw new SerfException("no ssh agent: SSH_AUTH_SOCK is not set");
+        try
+        {
+            using Socket socket = AgentDialer.Connect("unix://" + path);
+            long deadline = Environment.TickCount64 + milliseconds;
+            _ = socket.Send(Counted(request));
+            int size = BinaryPrimitives.ReadInt32BigEndian(Receive(socket, sizeof(int), deadline));
+            byte[] reply =
+                size is > 0 and <= ReplySizeMax ? Receive(socket, size, deadline) : throw Malformed();
+            string causes = replyType == SignReply ? SignRejectionCauses : "";
+            return reply[0] == replyType
+                ? reply.AsSpan(1)
+                : throw new SerfException("the ssh agent refused the request" + causes);
+        }
+        catch (RpcClientException exception)
+        {
+            throw new SerfException("no ssh agent: " + exception.Message);
+        }
+        catch (SocketException error)
+        {
+            throw new SerfException(
+                error.SocketErrorCode is SocketError.TimedOut or SocketError.WouldBlock
+                    ? $"the ssh agent did not respond within {milliseconds / 1000} seconds"
+                    : "ssh agent: " + SocketText.Reason(error.SocketErrorCode));
+        }
+    }
+}

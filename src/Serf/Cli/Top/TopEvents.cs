@@ -1,0 +1,192 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Handlers;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cluster.History;
+using Serf.Cluster.Results;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Top;
+
+/// <summary>A user event and its handler results on all nodes.</summary>
+internal sealed record TopEvent(HistoryEntry Entry, string Result = "-", Colour Colour = Colour.None)
+{
+    /// <summary>When to poll the nodes next, in milliseconds of the monotonic clock.</summary>
+    public long DueAt { get; init; }
+
+    /// <summary>The interval between the last two polls.</summary>
+    public long Pause { get; init; }
+}
+
+/// <summary>Keeps the last user events and their results for <c>serf top</c>, over one connection.</summary>
+internal sealed class TopEvents(RpcClient client)
+{
+    private const int CountMax = 5;
+
+    // Reading more events per second than this would put too much load on the agent.
+    private const int RateMax = 1000;
+
+    // The most members that one refresh polls, when it polls for several events.
+    private const int ResponseCountMax = 200;
+
+    private const long Second = 1000;
+    private const long DelayMax = 30 * Second;
+
+    private readonly List<TopEvent> _events = [];
+    private long _readCount = -1;
+    private long _floor;
+
+    /// <param name="count">The number of events that the agent has received since it started.</param>
+    /// <param name="rate">The number of events in the last second.</param>
+    /// <param name="queues">
+    /// Their jobs are left out. Of a name that is not a queue yet, only the newest event is kept.
+    /// </param>
+    /// <returns>The newest first.</returns>
+    public List<TopEvent> Poll(long count, double rate, int memberCount, List<QueueSummary> queues)
+    {
+        Dictionary<string, bool> isQueue = [];
+        queues.ForEach(queue => isQueue[queue.Name.ToString()] = queue.IsQueue);
+        _events.RemoveAll(known => isQueue.GetValueOrDefault(known.Entry.Name));
+        try
+        {
+            if (rate > RateMax)
+            {
+                _floor = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - Second;
+
+                // A burst of jobs does not outdate the other events.
+                _events.RemoveRange(0, queues.Count > 0 ? 0 : _events.Count);
+            }
+            else if (count != _readCount)
+            {
+                _readCount = count;
+                ReadNew(isQueue);
+            }
+        }
+        catch (RpcClientException exception) when (!exception.IsAway)
+        {
+            // An earlier release has no history.
+        }
+
+        for (int index = 0, asked = 0; index < _events.Count && asked < ResponseCountMax; index++)
+        {
+            if (_events[index].DueAt <= Environment.TickCount64)
+            {
+                asked += memberCount;
+                _events[index] = Ask(_events[index]);
+            }
+        }
+
+        return [.. _events];
+    }
+
+    /// <summary>Counts the nodes by outcome and reports the first failure.</summary>
+    public static TopEvent Judge(HistoryEntry entry, SortedDictionary<string, EventReport> reports)
+    {
+        string[] words = ["failed", "ok", "running", "down", "silent", "unknown"];
+        int[] counts = new int[words.Length];
+        string failure = "";
+        string other = "no handler";
+        EventOutcome outcome = new(Expectation.All);
+        foreach ((string node, EventReport report) in reports)
+        {
+            outcome.Add(node, report);
+        }
+
+        foreach ((string node, EventReport report) in reports)
+        {
+            int index = outcome.Of(node) switch
+            {
+                NodeOutcome.Failed => 0,
+                NodeOutcome.Succeeded => 1,
+                NodeOutcome.Unfinished => 2,
+                NodeOutcome.Down => 3,
+                NodeOutcome.Unknown => report.State == RunState.Silent ? 4 : 5,
+                _ => -1,
+            };
+            if (index >= 0)
+            {
+                counts[index]++;
+            }
+            else if (report.State != RunState.NoHandler && other != "queued")
+            {
+                other = report.State == RunState.Queued ? "queued" : "no result";
+            }
+
+            if (failure.Length == 0 && report.LastResults.Find(static run => !run.IsSuccess) is { } failed)
+            {
+                string line = ByteText.FromBytes(HandlerText.LastLine(failed.Output));
+                failure = $"; {node}: {failed.Failure}{(line.Length > 0 ? ": " : "")}{line}";
+            }
+
+            failure = failure.Length == 0 && report.IsOutOfOrder ? $"; {node}: out of order" : failure;
+        }
+
+        // Nodes that are down or silent may well have a handler.
+        bool isUnanswered = reports.Count > 0 && counts[3] + counts[4] + counts[5] == reports.Count;
+        List<string> parts = counts[0] + counts[1] + counts[2] == 0 && !isUnanswered ? [other]
+            : outcome.Verdict == OutcomeVerdict.JobQueued ? ["queued"]
+            : [];
+        for (int index = 0; index < words.Length; index++)
+        {
+            parts.AddRange(counts[index] > 0 ? [$"{counts[index]} {words[index]}"] : []);
+        }
+
+        Colour colour = failure.Length > 0 ? Colour.Bad
+            : outcome.Verdict == OutcomeVerdict.Success ? Colour.Good
+            : outcome.CountedCount > 0 ? Colour.Warning
+            : Colour.None;
+        return new TopEvent(entry, string.Join(", ", parts) + failure, colour);
+    }
+
+    private void ReadNew(Dictionary<string, bool> isQueue)
+    {
+        long newestAt = _floor;
+        List<HistoryEntry> found = LastEvents.Read(client, CountMax, _floor, (entry, earlier) =>
+        {
+            newestAt = entry.At;
+            earlier.RemoveAll(other => other.Name == entry.Name && isQueue.ContainsKey(entry.Name));
+            return !isQueue.GetValueOrDefault(entry.Name);
+        });
+        _floor = newestAt;
+        found.RemoveAll(entry => _events.Exists(known => known.Entry.Id == entry.Id));
+        _events.RemoveAll(known =>
+            isQueue.ContainsKey(known.Entry.Name) && found.Exists(entry => entry.Name == known.Entry.Name));
+        _events.InsertRange(0, found.ConvertAll(static entry => new TopEvent(entry)));
+        _events.RemoveRange(Math.Min(CountMax, _events.Count), Math.Max(_events.Count - CountMax, 0));
+    }
+
+    // Each poll goes to all members, so back off. Never stop: a failed run may be retried at any time.
+    private TopEvent Ask(TopEvent known)
+    {
+        TopEvent next = known;
+        try
+        {
+            SortedDictionary<string, EventReport> reports = new(StringComparer.Ordinal);
+            client.Call(RpcCommands.Runs, new FollowRunsRequest(
+                known.Entry.Id.ToString(), Follow: false, Retry: false, Second * 1_000_000 / 2,
+                Limits.RunBurstOutputSizeMax));
+            client.Follow<RunsRecord>(record =>
+            {
+                EventReport? report = record.ToReport();
+                if (report is not null)
+                {
+                    reports[record.Node.ToString()] = report;
+                }
+
+                return report is not null;
+            });
+            next = Judge(known.Entry, reports);
+        }
+        catch (RpcClientException exception) when (!exception.IsAway)
+        {
+            // The agent is handling too many requests right now.
+        }
+
+        long pause = Math.Clamp(known.Pause * 3 / 2, Second / 2, DelayMax);
+        return next with { Pause = pause, DueAt = Environment.TickCount64 + pause };
+    }
+}

@@ -1,0 +1,249 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.Text;
+using Serf.Cli.Formatting;
+using Serf.Cli.Queues;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Top;
+
+/// <summary>The state of a cluster at one moment, as one agent sees it.</summary>
+/// <param name="Node">The agent's name.</param>
+/// <param name="Members">Ordered by name.</param>
+/// <param name="Handlers">Null if the agent does not report them, like HashiCorp Serf.</param>
+/// <param name="EventRate">User events per second since the previous state; null if unknown.</param>
+internal sealed record TopState(
+    string Node, List<RpcMember> Members, IReadOnlyList<HandlerState>? Handlers, double? EventRate)
+{
+    /// <summary>The last user events, the newest first. Only a terminal shows them.</summary>
+    public List<TopEvent> Events { get; init; } = [];
+
+    /// <summary>Why the node is not ready; null if it is, or if the agent does not report it.</summary>
+    public string? NotReadyReason { get; init; }
+
+    /// <summary>The work queues; the default if the agent does not report them.</summary>
+    public QueueList Queues { get; init; }
+
+    public long WaitingCount
+    {
+        get
+        {
+            long count = 0;
+            foreach (HandlerState handler in Handlers ?? [])
+            {
+                count += handler.Waiting;
+            }
+
+            return count;
+        }
+    }
+
+    /// <summary>Member counts by status. Zero counts are omitted, except for alive.</summary>
+    public SortedDictionary<string, int> Counts
+    {
+        get
+        {
+            SortedDictionary<string, int> counts = new(StringComparer.Ordinal) { ["alive"] = 0 };
+            foreach (RpcMember member in Members)
+            {
+                counts[member.Status] = counts.GetValueOrDefault(member.Status) + 1;
+            }
+
+            return counts;
+        }
+    }
+
+    public List<RpcMember> Alive => Members.FindAll(static member => member.Status == "alive");
+
+    /// <summary>The members that are not alive, the latest change first.</summary>
+    public List<RpcMember> Gone
+    {
+        get
+        {
+            List<RpcMember> gone = Members.FindAll(static member => member.Status != "alive");
+            gone.Sort(static (left, right) => right.Since.CompareTo(left.Since));
+            return gone;
+        }
+    }
+}
+
+/// <summary>Shows a <see cref="TopState"/> in rows of text.</summary>
+internal static class TopLayout
+{
+    /// <param name="now">Milliseconds since 1970.</param>
+    /// <param name="filter">Only rows that contain this string are shown (case-insensitive).</param>
+    /// <param name="fieldWidth">Longer fields are truncated, except for the last one in a row.</param>
+    /// <returns>The summary, then each table after an empty row.</returns>
+    public static List<ScreenRow> Draw(
+        TopState state, long now, string filter = "", int fieldWidth = int.MaxValue)
+    {
+        List<RpcMember> gone = state.Gone;
+        bool isBad = state.NotReadyReason is not null
+            || gone.Exists(static member => member.Status == "failed");
+        string summary = $"{VisibleText.Of(state.Node)}: {Summary(state)}{JobSummary(state.Queues)}";
+        List<ScreenRow> rows = [new(summary, isBad ? Colour.Bad : Colour.Good)];
+        Table table = new(rows, filter, fieldWidth);
+        if (state.NotReadyReason is not (null or RpcNames.Leaving))
+        {
+            table.Add(Colour.Bad, state.NotReadyReason);
+            table.End("NOT JOINED");
+        }
+
+        foreach (RpcMember member in gone)
+        {
+            table.Add(
+                member.Status == "failed" ? Colour.Bad : Colour.Faint, member.Name.ToString(), member.Status,
+                Age(member.Since, now), member.Address.ToString(),
+                member.Reason.Length > 0 ? member.Reason : "-");
+        }
+
+        table.End("GONE", "STATUS", "SINCE", "ADDRESS", "REASON");
+        foreach (TopEvent last in state.Events)
+        {
+            table.Add(last.Colour, LastEvents.TextOf(last.Entry), Age(last.Entry.At, now), last.Result);
+        }
+
+        table.End("EVENT", "AGE", "RESULT");
+        AddQueues(table, state.Queues, now);
+        foreach (HandlerState handler in state.Handlers ?? [])
+        {
+            string status = handler.LastStatus.Length > 0 ? handler.LastStatus : "none";
+            table.Add(
+                status is not ("ok" or "none") ? Colour.Bad
+                : handler.Waiting > 0 ? Colour.Warning
+                : Colour.None,
+                handler.Waiting.ToString(CultureInfo.InvariantCulture),
+                status + (handler.IsRunning ? ", running now" : ""), handler.Events, handler.Command);
+        }
+
+        table.End("WAITING", "LAST RUN", "EVENTS", "HANDLER");
+        foreach (RpcMember member in state.Alive)
+        {
+            table.Add(
+                Colour.None, member.Name.ToString(), member.Address.ToString(),
+                MemberList.TextOf(member.Tags));
+        }
+
+        table.End("ALIVE", "ADDRESS", "TAGS");
+        return rows;
+    }
+
+    /// <summary>How long ago something was, in its largest unit: <c>3m</c>.</summary>
+    public static string Age(long since, long now)
+    {
+        long seconds = Math.Max(now - since, 0) / 1000;
+        (long count, char unit) = seconds switch
+        {
+            < 60 => (seconds, 's'),
+            < 3600 => (seconds / 60, 'm'),
+            < 86400 => (seconds / 3600, 'h'),
+            _ => (seconds / 86400, 'd'),
+        };
+        return since == 0 ? "-" : $"{count}{unit}";
+    }
+
+    private static void AddQueues(Table table, QueueList list, long now)
+    {
+        foreach (QueueSummary queue in list.Summaries)
+        {
+            bool isStuck = queue.WaitingCount > 0 && queue.Workers.TrueForAll(static one => one.IsDraining);
+            table.Add(
+                !queue.IsQueue ? Colour.Faint
+                : queue.FailedCount > 0 || isStuck ? Colour.Bad
+                : queue.WaitingCount > 0 ? Colour.Warning
+                : Colour.None,
+                QueueText.Row(queue, now));
+        }
+
+        table.End(QueueText.QueueHeading);
+        if (QueueText.NodeState(list) is { Length: > 0 } text)
+        {
+            table.Add(Colour.Warning, text);
+            table.End("NOT TAKING JOBS");
+        }
+    }
+
+    private static string JobSummary(QueueList list)
+    {
+        (long waiting, long running, long failed) = (0, 0, 0);
+        List<QueueSummary> queues = list.Summaries.FindAll(static queue => queue.IsQueue);
+        foreach (QueueSummary queue in queues)
+        {
+            waiting += queue.WaitingCount;
+            running += queue.RunningCount;
+            failed += queue.FailedCount;
+        }
+
+        return queues.Count == 0 ? "" : $"; jobs: {waiting} waiting, {running} running, {failed} failed";
+    }
+
+    private static string Summary(TopState state)
+    {
+        StringBuilder text = new(state.NotReadyReason switch
+        {
+            null => "",
+            RpcNames.Leaving => "leaving the cluster",
+            _ => "not joined",
+        });
+        foreach ((string status, int count) in state.Counts)
+        {
+            text.Append(text.Length == 0 ? "" : ", ");
+            text.Append(CultureInfo.InvariantCulture, $"{count} {status}");
+        }
+
+        if (state.EventRate is { } rate)
+        {
+            text.Append(CultureInfo.InvariantCulture, $", {rate:0.#} events/s");
+        }
+
+        return state.Handlers is null ? text.ToString() : text.Append(
+            CultureInfo.InvariantCulture, $", {state.WaitingCount} waiting for handlers").ToString();
+    }
+
+    /// <summary>Collects the rows of one table after the other.</summary>
+    private sealed class Table(List<ScreenRow> rows, string filter, int fieldWidth)
+    {
+        private readonly List<string[]> _fields = [];
+        private readonly List<ScreenRow> _styles = [];
+
+        public void Add(Colour colour, params string[] fields)
+        {
+            fields = Array.ConvertAll(fields, static field => VisibleText.Of(field.Trim()));
+            if (!string.Join(' ', fields).Contains(filter, StringComparison.OrdinalIgnoreCase))
+            {
+                return;
+            }
+
+            for (int index = 0; index < fields.Length - 1; index++)
+            {
+                fields[index] = ScreenText.Cut(fields[index], fieldWidth);
+            }
+
+            _fields.Add(fields);
+            _styles.Add(new ScreenRow("", colour));
+        }
+
+        /// <summary>Adds the table to the picture, unless it is empty.</summary>
+        public void End(params string[] heading)
+        {
+            if (_fields.Count == 0)
+            {
+                return;
+            }
+
+            string[] lines = OutputFormat.Columns([heading, .. _fields]).Split('\n');
+            rows.Add(new ScreenRow(""));
+            rows.Add(new ScreenRow(lines[0], Colour.Heading));
+            for (int index = 0; index < _styles.Count; index++)
+            {
+                rows.Add(_styles[index] with { Text = lines[index + 1] });
+            }
+
+            _fields.Clear();
+            _styles.Clear();
+        }
+    }
+}

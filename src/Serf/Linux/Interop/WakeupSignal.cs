@@ -1,0 +1,102 @@
+using System;
+using System.Runtime.InteropServices;
+using Microsoft.Win32.SafeHandles;
+using Serf.Linux.Processes;
+using Serf.Primitives;
+
+namespace Serf.Linux.Interop;
+
+/// <summary>The descriptors of a wait that may be readable after it.</summary>
+[Flags]
+internal enum Readable : byte
+{
+    None = 0,
+    First = 1,
+    Second = 2,
+    Both = First | Second,
+}
+
+/// <summary>
+/// Lets one thread sleep until another one rings, a descriptor becomes readable, or the time is up. The wait
+/// counts fractions of a millisecond. The locks of the runtime do not, and they cannot wait for descriptors.
+/// </summary>
+internal sealed unsafe class WakeupSignal
+{
+    private const long NanosecondsPerSecond = 1_000_000_000;
+    private const int EntryCount = 3;
+
+    // Rings that one read removes.
+    private const int RingsTaken = 32;
+
+    private readonly SafeFileHandle _wakeup;
+    private readonly SafeFileHandle _button;
+    private bool _isCoarse;
+
+    /// <exception cref="SerfException">The system is out of file descriptors.</exception>
+    public WakeupSignal()
+    {
+        int error = Libc.OpenWakeup(out int wakeup, out int button);
+        if (error != 0)
+        {
+            throw new SerfException("pipe2: " + Spawn.ErrorText(error));
+        }
+
+        _wakeup = new SafeFileHandle(wakeup, ownsHandle: true);
+        _button = new SafeFileHandle(button, ownsHandle: true);
+    }
+
+    /// <summary>Ends the current wait, or else the next one. Any thread.</summary>
+    public void Ring()
+    {
+        byte ring = 0;
+        _ = Libc.WriteDescriptor((int)_button.DangerousGetHandle(), &ring, 1);
+        GC.KeepAlive(_button);
+    }
+
+    /// <summary>Waits. It may wake up spuriously.</summary>
+    /// <param name="first">Also ends the wait when it becomes readable; negative for none.</param>
+    /// <param name="second">The same.</param>
+    public Readable Wait(TimeSpan timeout, int first, int second)
+    {
+        PollEntry* entries = stackalloc PollEntry[EntryCount];
+        entries[0] = new() { Descriptor = (int)_wakeup.DangerousGetHandle(), Events = Libc.PollIn };
+        entries[1] = new() { Descriptor = first, Events = Libc.PollIn };
+        entries[2] = new() { Descriptor = second, Events = Libc.PollIn };
+        int readyCount = Wait(entries, timeout);
+        if (readyCount > 0 && entries[0].Returned != 0)
+        {
+            byte* rings = stackalloc byte[RingsTaken];
+            _ = Libc.ReadDescriptor(entries[0].Descriptor, rings, RingsTaken);
+        }
+
+        GC.KeepAlive(_wakeup);
+
+        // After an error nothing is known.
+        return readyCount < 0 ? Readable.Both
+            : (entries[1].Returned == 0 ? 0 : Readable.First)
+                | (entries[2].Returned == 0 ? 0 : Readable.Second);
+    }
+
+    private int Wait(PollEntry* entries, TimeSpan timeout)
+    {
+        if (!_isCoarse)
+        {
+            long nanoseconds = timeout.Ticks * TimeSpan.NanosecondsPerTick;
+            KernelTime time = new()
+            {
+                Seconds = nanoseconds / NanosecondsPerSecond,
+                Nanoseconds = nanoseconds % NanosecondsPerSecond,
+            };
+            int result = Libc.Poll(entries, EntryCount, &time, null);
+            if (result >= 0 || !Libc.IsCallMissing(Marshal.GetLastPInvokeError()))
+            {
+                return result;
+            }
+
+            _isCoarse = true;
+        }
+
+        double milliseconds = Math.Min(Math.Ceiling(timeout.TotalMilliseconds), int.MaxValue);
+        return Libc.Poll(entries, EntryCount, (int)milliseconds);
+    }
+}

@@ -1,0 +1,64 @@
+using System;
+using System.Buffers.Text;
+using System.Text;
+using Serf.Linux.Interop;
+
+namespace Serf.Linux.Processes;
+
+/// <summary>Finds processes that are not children of this one, in <c>/proc</c>.</summary>
+internal static class ProcessTable
+{
+    private const int StartField = 19;
+    private const int GroupField = 2;
+
+    // Linux reports process times in this unit on every machine.
+    private const int TicksPerSecond = 100;
+
+    /// <summary>
+    /// The start of a process, in ticks since the start of the machine. The kernel reuses process IDs, and
+    /// the start time distinguishes two processes with the same ID.
+    /// </summary>
+    /// <returns>0 if it has ended, or if /proc is not mounted.</returns>
+    public static ulong StartOf(int process) => FieldOf(process, StartField);
+
+    /// <summary>Whether the process leads a process group.</summary>
+    public static bool LeadsGroup(int process) => FieldOf(process, GroupField) == (ulong)process;
+
+    /// <summary>How long ago a process started.</summary>
+    /// <param name="start">As <see cref="StartOf"/> returns it.</param>
+    public static TimeSpan AgeOf(ulong start)
+    {
+        TimeSpan age = Libc.TimeSinceBoot() - TimeSpan.FromSeconds((double)start / TicksPerSecond);
+        return age > TimeSpan.Zero ? age : TimeSpan.Zero;
+    }
+
+    /// <summary>A number in the file about a process. The state of the process has the index 0.</summary>
+    /// <param name="path">Such as <c>/proc/self/stat</c>, with a NUL byte at its end.</param>
+    /// <returns>0 if the process has ended, or if /proc is not mounted.</returns>
+    public static unsafe ulong FieldOf(ReadOnlySpan<byte> path, int field)
+    {
+        int descriptor;
+        fixed (byte* start = path)
+        {
+            descriptor = Libc.OpenFile(start, 0);
+        }
+
+        Span<byte> line = stackalloc byte[1024];
+        _ = Libc.ReadAt(descriptor, 0, line, out int size);
+        Spawn.Close(ref descriptor);
+
+        // The state follows the program name, which is in parentheses and may contain spaces.
+        ReadOnlySpan<byte> rest = line[..size];
+        rest = rest[(rest.LastIndexOf((byte)')') + 1)..];
+        bool hasEnded = rest.StartsWith(" Z"u8);
+        for (int skipped = 0; skipped <= field; skipped++)
+        {
+            rest = rest[(rest.IndexOf((byte)' ') + 1)..];
+        }
+
+        return !hasEnded && Utf8Parser.TryParse(rest, out ulong value, out _) ? value : 0;
+    }
+
+    private static ulong FieldOf(int process, int field) =>
+        FieldOf(Encoding.ASCII.GetBytes($"/proc/{process}/stat\0"), field);
+}

@@ -1,0 +1,202 @@
+using System;
+using System.Buffers;
+using System.Runtime.InteropServices;
+using Serf.Linux.Interop;
+using Serf.Primitives.Text;
+
+namespace Serf.Linux.Processes;
+
+/// <summary>
+/// Starts shell commands with <c>posix_spawn</c>, which is safe in a process with many threads. Results are
+/// error numbers, or 0.
+/// </summary>
+internal static unsafe class Spawn
+{
+    // Bytes for an opaque structure of any C library (glibc: 336 and 80). A signal set has 128.
+    private const int OpaqueSize = 1024;
+    private const int SignalSetSize = 128;
+
+    // The first byte of a signal set without the signals 1 to 3.
+    private const byte AllButFirstThree = 0xf8;
+    private static readonly SearchValues<char> _shellCharacters =
+        SearchValues.Create("|&;<>()$`\\\"'*?[]#~=%{}\n\t!");
+
+    /// <summary>
+    /// Undoes an inherited "ignored" for SIGCHLD: the kernel would drop the exit codes of handlers. Call this
+    /// before the first start.
+    /// </summary>
+    public static void KeepExitStatuses() => Libc.ResetIgnoredSignal(Libc.SignalChild);
+
+    /// <summary>Creates a pipe that no child inherits. After an error both ends are -1.</summary>
+    public static int CreatePipe(out int readEnd, out int writeEnd)
+    {
+        int* ends = stackalloc int[2];
+        if (Libc.Pipe2(ends, Libc.OpenCloseOnExec) != 0)
+        {
+            readEnd = writeEnd = -1;
+            return Marshal.GetLastPInvokeError();
+        }
+
+        readEnd = AboveStandard(ends[0]);
+        writeEnd = AboveStandard(ends[1]);
+        if (readEnd >= 0 && writeEnd >= 0)
+        {
+            return 0;
+        }
+
+        Close(ref readEnd);
+        Close(ref writeEnd);
+        return Libc.ErrorTooManyFiles;
+    }
+
+    public static void SetNonBlocking(int descriptor) =>
+        _ = Libc.DescriptorControl(descriptor, Libc.DescriptorSetStatusFlags, Libc.OpenNonBlocking);
+
+    /// <summary>Closes the descriptor and sets it to -1, unless it is negative already.</summary>
+    public static void Close(ref int descriptor)
+    {
+        if (descriptor >= 0)
+        {
+            _ = Libc.CloseDescriptor(descriptor);
+            descriptor = -1;
+        }
+    }
+
+    /// <summary>
+    /// Starts <c>/bin/sh -c COMMAND</c>. All signals have their default action: a child would inherit that
+    /// the runtime ignores SIGPIPE.
+    /// </summary>
+    /// <param name="command">Ends with a NUL byte.</param>
+    /// <param name="environment">Entries that end with NUL bytes, then a null pointer.</param>
+    /// <param name="input">Becomes stdin.</param>
+    /// <param name="output">Becomes stdout and stderr.</param>
+    /// <param name="ownGroup">Makes the process the leader of a process group.</param>
+    public static int Shell(
+        byte* command, byte** environment, int input, int output, bool ownGroup, out int process)
+    {
+        fixed (byte* shell = "/bin/sh\0"u8, option = "-c\0"u8)
+        {
+            byte** arguments = stackalloc byte*[] { shell, option, command, null };
+            return Start(shell, arguments, environment, input, output, output, ownGroup, out process);
+        }
+    }
+
+    /// <summary>
+    /// Starts a program without a shell, unless the command has characters that only a shell understands. The
+    /// program inherits this process's stderr.
+    /// </summary>
+    /// <param name="environment">As for <see cref="Shell"/>.</param>
+    public static int Program(string command, byte** environment, int input, int output, out int process)
+    {
+        // The shell can exec a single program, but must stay for a loop, a list or an assignment.
+        bool isSingle = !command.AsSpan().ContainsAny(";&|(\n") && !command.Split(' ')[0].Contains('=');
+        string[] words = command.AsSpan().ContainsAny(_shellCharacters)
+            ? ["/bin/sh", "-c", isSingle ? "exec " + command : command]
+            : command.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        return Program(words, environment, input, output, ownGroup: true, out process);
+    }
+
+    /// <summary>Starts a program without a shell. The program inherits this process's stderr.</summary>
+    /// <param name="words">The program and its arguments.</param>
+    /// <param name="environment">As for <see cref="Shell"/>.</param>
+    /// <param name="ownGroup">As for <see cref="Shell"/>.</param>
+    /// <param name="keepsIgnored">SIGHUP, SIGINT and SIGQUIT stay ignored if they are, as by nohup.</param>
+    public static int Program(
+        ReadOnlySpan<string> words, byte** environment, int input, int output, bool ownGroup, out int process,
+        bool keepsIgnored = false)
+    {
+        process = 0;
+        if (words.IsEmpty)
+        {
+            return Libc.ErrorNotFound;
+        }
+
+        nint* arguments = stackalloc nint[words.Length + 1];
+        try
+        {
+            for (int index = 0; index < words.Length; index++)
+            {
+                byte[] word = ByteText.ToBytes(words[index] + "\0");
+                arguments[index] = (nint)NativeMemory.Alloc((nuint)word.Length);
+                word.CopyTo(new Span<byte>((void*)arguments[index], word.Length));
+            }
+
+            arguments[words.Length] = 0;
+            byte** list = (byte**)arguments;
+            return Start(
+                list[0], list, environment, input, output, errors: -1, ownGroup, out process, keepsIgnored);
+        }
+        finally
+        {
+            for (int index = 0; index < words.Length; index++)
+            {
+                NativeMemory.Free((void*)arguments[index]);
+            }
+        }
+    }
+
+    /// <param name="program">Looked up in PATH if it has no slash.</param>
+    /// <param name="errors">Becomes stderr; -1 to inherit this process's stderr.</param>
+    private static int Start(
+        byte* program, byte** arguments, byte** environment, int input, int output, int errors, bool ownGroup,
+        out int process, bool keepsIgnored = false)
+    {
+        int started = 0;
+        ulong* opaque = stackalloc ulong[((2 * OpaqueSize) + SignalSetSize) / sizeof(ulong)];
+        byte* attributes = (byte*)opaque;
+        byte* actions = attributes + OpaqueSize;
+        byte* signals = actions + OpaqueSize;
+        _ = Libc.SpawnAttributesInit(attributes);
+        int flags = Libc.SpawnSetSignalDefault | Libc.SpawnSetSignalMask;
+        flags |= ownGroup ? Libc.SpawnSetGroup : 0;
+        _ = Libc.SpawnAttributesSetFlags(attributes, (short)flags);
+
+        // sigfillset would leave out two signals of the C library, and a child would start with those
+        // ignored.
+        new Span<byte>(signals, SignalSetSize).Fill(0xff);
+        signals[0] = keepsIgnored ? AllButFirstThree : signals[0];
+        _ = Libc.SpawnAttributesSetSignalDefault(attributes, signals);
+        new Span<byte>(signals, SignalSetSize).Clear();
+        _ = Libc.SpawnAttributesSetSignalMask(attributes, signals);
+        _ = Libc.SpawnFileActionsInit(actions);
+
+        // These calls fail if there is no memory.
+        int error = Libc.SpawnFileActionsAddDuplicate(actions, input, 0);
+        error = error != 0 ? error : Libc.SpawnFileActionsAddDuplicate(actions, output, 1);
+        if (errors >= 0)
+        {
+            error = error != 0 ? error : Libc.SpawnFileActionsAddDuplicate(actions, errors, 2);
+        }
+
+        if (error == 0)
+        {
+            error = Libc.PosixSpawn(&started, program, actions, attributes, arguments, environment);
+        }
+
+        _ = Libc.SpawnFileActionsDestroy(actions);
+        _ = Libc.SpawnAttributesDestroy(attributes);
+        process = error == 0 ? started : 0;
+        return error;
+    }
+
+    /// <summary>The text of the C library, starting in lowercase, as in the original.</summary>
+    public static string ErrorText(int error)
+    {
+        string text = Marshal.GetPInvokeErrorMessage(error);
+        return text.Length == 0 ? text : char.ToLowerInvariant(text[0]) + text[1..];
+    }
+
+    // If a standard descriptor was closed when the agent started, a new pipe reuses its number. The child's
+    // own standard descriptors would replace it.
+    private static int AboveStandard(int descriptor)
+    {
+        if (descriptor > 2)
+        {
+            return descriptor;
+        }
+
+        int moved = Libc.DescriptorControl(descriptor, Libc.DescriptorDuplicateCloseOnExec, 3);
+        _ = Libc.CloseDescriptor(descriptor);
+        return moved;
+    }
+}

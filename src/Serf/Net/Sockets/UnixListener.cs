@@ -1,0 +1,214 @@
+using System;
+using System.Diagnostics;
+using System.IO;
+using System.Net;
+using System.Net.Sockets;
+using System.Threading;
+using Serf.Linux.Interop;
+using Serf.Linux.Processes;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Net.Sockets;
+
+/// <summary>
+/// The address of a socket file: <c>unix:///run/serf.sock</c>. The end point of the runtime is no substitute:
+/// when its socket is closed, it removes whatever file has the path by then.
+/// </summary>
+internal sealed class UnixEndPoint : EndPoint
+{
+    private const string Scheme = "unix://";
+
+    // struct sockaddr_un: two bytes for the family, then the path and a NUL byte.
+    private const int PathOffset = 2;
+    private const int PathSizeMax = 107;
+
+    private readonly byte[] _path;
+
+    private UnixEndPoint(string path)
+    {
+        Path = path;
+        _path = ByteText.ToBytes(path);
+    }
+
+    public string Path { get; }
+
+    public override AddressFamily AddressFamily => AddressFamily.Unix;
+
+    public static bool HasScheme(string address) => address.StartsWith(Scheme, StringComparison.Ordinal);
+
+    public static string WithoutScheme(string address) =>
+        HasScheme(address) ? address[Scheme.Length..] : address;
+
+    /// <param name="address">Begins with the scheme.</param>
+    /// <returns>Null, or why there can be no such socket: <c>unix /run/...: path too long</c></returns>
+    public static string? Parse(string address, out UnixEndPoint endPoint)
+    {
+        string path = address[Scheme.Length..];
+        endPoint = new UnixEndPoint(path);
+        if (path.Length == 0)
+        {
+            return "unix: missing path";
+        }
+
+        if (path[0] == '@' || path.Contains('\0', StringComparison.Ordinal))
+        {
+            return $"unix {path}: abstract sockets have no permissions: use a file path";
+        }
+
+        int size = endPoint._path.Length;
+        return size <= PathSizeMax ? null :
+            $"unix {path}: path too long: {size} bytes, the limit is {PathSizeMax}";
+    }
+
+    public override SocketAddress Serialize()
+    {
+        SocketAddress address = new(AddressFamily.Unix, PathOffset + _path.Length + 1);
+        _path.CopyTo(address.Buffer.Span[PathOffset..]);
+        return address;
+    }
+
+    /// <summary>Returns the local end also for the remote one, which has no name.</summary>
+    public override EndPoint Create(SocketAddress socketAddress) => this;
+
+    public override string ToString() => Scheme + Path;
+}
+
+/// <summary>
+/// Listens on a socket file, which its owner alone may use by default. A socket file that a dead process has
+/// left is replaced. A socket that is in use, and a file of any other kind, stays.
+/// </summary>
+internal sealed class UnixListener
+{
+    /// <summary>The mode 0600.</summary>
+    public const uint OwnerOnly = 0x180;
+
+    private const int Backlog = 128;
+    private static readonly TimeSpan _lockTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly string _path;
+    private readonly FileStat _stat;
+
+    private UnixListener(Socket socket, string path)
+    {
+        Socket = socket;
+        _path = path;
+        _ = Libc.TryStat(path, followsLinks: false, out _stat);
+    }
+
+    public Socket Socket { get; }
+
+    /// <exception cref="SerfException">
+    /// <c>listen unix /run/serf.sock: bind: address already in use</c>
+    /// </exception>
+    public static UnixListener Open(UnixEndPoint endPoint, uint mode = OwnerOnly)
+    {
+        int held = Lock(DirectoryOf(endPoint));
+        try
+        {
+            if (HasSocket(endPoint) && IsDead(endPoint))
+            {
+                Libc.RemoveFile(endPoint.Path);
+            }
+
+            return new UnixListener(Bind(endPoint, mode), endPoint.Path);
+        }
+        finally
+        {
+            Spawn.Close(ref held);
+        }
+    }
+
+    /// <summary>Checks whether the file can be created, without creating it.</summary>
+    /// <exception cref="SerfException">With the text of <see cref="Open"/>.</exception>
+    public static void Check(UnixEndPoint endPoint)
+    {
+        _ = HasSocket(endPoint);
+        int error = Libc.CheckAccess(DirectoryOf(endPoint), Libc.AccessDirectory);
+        if (error != 0)
+        {
+            throw new SerfException($"listen unix {endPoint.Path}: bind: {Spawn.ErrorText(error)}");
+        }
+    }
+
+    /// <summary>Removes the file if it is still the one that this listener made.</summary>
+    public void RemoveFile()
+    {
+        bool exists = Libc.TryStat(_path, followsLinks: false, out FileStat stat);
+        if (exists && stat.Inode == _stat.Inode && stat.Device == _stat.Device)
+        {
+            Libc.RemoveFile(_path);
+        }
+    }
+
+    private static string DirectoryOf(UnixEndPoint endPoint) =>
+        Path.GetDirectoryName(Path.GetFullPath(endPoint.Path)) ?? "/";
+
+    // Two agents may find the same dead file. The lock keeps one from removing the file that the other has
+    // just made. An agent holds it for a moment only, so a longer wait would be for another program.
+    private static int Lock(string directory)
+    {
+        int descriptor = Libc.OpenFile(directory, 0);
+        long start = Stopwatch.GetTimestamp();
+        while (descriptor >= 0 && Libc.Lock(descriptor) == Libc.ErrorTryAgain
+            && Stopwatch.GetElapsedTime(start) < _lockTimeout)
+        {
+            Thread.Sleep(1);
+        }
+
+        return descriptor;
+    }
+
+    /// <exception cref="SerfException">There is a file of another kind.</exception>
+    private static bool HasSocket(UnixEndPoint endPoint)
+    {
+        bool exists = Libc.TryStat(endPoint.Path, followsLinks: false, out FileStat stat);
+        return !exists || stat.IsSocket ? exists : throw new SerfException(
+            SocketText.Listen("unix", endPoint.Path, SocketError.AddressAlreadyInUse) + ": not a socket");
+    }
+
+    private static bool IsDead(UnixEndPoint endPoint)
+    {
+        // Without blocking: a busy listener with a full queue is alive.
+        using Socket probe = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified)
+        {
+            Blocking = false,
+        };
+        try
+        {
+            probe.Connect(endPoint);
+            return false;
+        }
+        catch (SocketException refusal)
+        {
+            return refusal.SocketErrorCode == SocketError.ConnectionRefused;
+        }
+    }
+
+    private static Socket Bind(UnixEndPoint endPoint, uint mode)
+    {
+        Socket socket = new(AddressFamily.Unix, SocketType.Stream, ProtocolType.Unspecified);
+        try
+        {
+            // The file inherits the mode of the socket, so it is never open to more users.
+            Libc.SetMode((int)socket.Handle, mode);
+            socket.Bind(endPoint);
+
+            // The umask may have cleared bits of the mode.
+            int error = mode != OwnerOnly ? Libc.SetMode(endPoint.Path, mode) : 0;
+            if (error != 0)
+            {
+                socket.Dispose();
+                throw new SerfException($"listen unix {endPoint.Path}: chmod: {Spawn.ErrorText(error)}");
+            }
+
+            socket.Listen(Backlog);
+            return socket;
+        }
+        catch (SocketException exception)
+        {
+            socket.Dispose();
+            throw new SerfException(SocketText.Listen("unix", endPoint.Path, exception.SocketErrorCode));
+        }
+    }
+}

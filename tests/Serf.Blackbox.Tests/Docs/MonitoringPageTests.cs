@@ -1,0 +1,119 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using System.Text.RegularExpressions;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Docs;
+
+/// <summary>The alerts in docs/monitoring.md fire when they should, and use metrics that exist.</summary>
+public sealed class MonitoringPageTests : BlackboxTest
+{
+    private const string RulesFile = "serf-alerts.yml";
+
+    // One sample a minute. Instance "bad" must raise every alert; "good" and "brief" must raise none.
+    private const string Series = """
+        - { series: 'up{job="serf",instance="bad"}', values: 1x10 0x20 }
+        - { series: 'up{job="serf",instance="good"}', values: 1x30 }
+        - { series: 'up{job="serf",instance="brief"}', values: 1x27 0x2 }
+        - { series: 'up{job="other",instance="good"}', values: 0x30 }
+        - { series: 'serf_member_failed{instance="bad",member="db1"}', values: _x10 1x20 }
+        - { series: 'serf_member_failed{instance="good",member="db1"}', values: _x10 1x20 }
+        - { series: 'serf_member_failed{instance="brief",member="db2"}', values: _x28 1x2 }
+        - { series: 'serf_member_failed{instance="brief",member="db3"}', values: _x10 1x17 stale }
+        - { series: 'serf_handler_failures_total{instance="bad",command="deploy"}', values: 0x25 1x5 }
+        - { series: 'serf_handler_failures_total{instance="good",command="deploy"}', values: 3x30 }
+        - { series: 'serf_handler_failures_total{instance="brief",command="deploy"}', values: 3x25 0x5 }
+        - { series: 'serf_handler_oldest_run_seconds{instance="bad",command="deploy"}', values: 0+60x30 }
+        - { series: 'serf_handler_oldest_run_seconds{instance="good",command="deploy"}', values: 0x20 0+60x9 }
+        - { series: 'serf_lost_events_total{instance="bad",reason="missed"}', values: 0x25 7x5 }
+        - { series: 'serf_lost_events_total{instance="good",reason="missed"}', values: 7x30 }
+        - { series: 'serf_last_reload_successful{instance="bad"}', values: 1x10 0x20 }
+        - { series: 'serf_last_reload_successful{instance="good"}', values: 1x30 }
+        - { series: 'serf_last_reload_successful{instance="brief"}', values: 1x27 0x2 }
+        - { series: 'serf_probe_seconds_count{instance="bad"}', values: 0+60x30 }
+        - { series: 'serf_probe_seconds_count{instance="good"}', values: 0+60x30 }
+        - { series: 'serf_probe_seconds_count{instance="brief"}', values: 0+60x30 }
+        - { series: 'serf_probe_seconds_count{instance="alone"}', values: 0x30 }
+        - { series: 'serf_lost_pings_total{instance="bad"}', values: 0+12x30 }
+        - { series: 'serf_lost_pings_total{instance="good"}', values: 0+3x30 }
+        - { series: 'serf_lost_pings_total{instance="brief"}', values: 0x25 30+30x4 }
+        - { series: 'serf_lost_pings_total{instance="alone"}', values: 0x30 }
+        - { series: 'serf_jobs{instance="bad",queue="mail",state="failed"}', values: 0x10 2x20 }
+        - { series: 'serf_jobs{instance="good",queue="mail",state="failed"}', values: 0x10 2x20 }
+        - { series: 'serf_jobs_oldest_seconds{instance="bad",queue="mail"}', values: 0+60x30 }
+        - { series: 'serf_jobs_oldest_seconds{instance="bad",queue="video"}', values: 0+60x30 }
+        - { series: 'serf_jobs{instance="bad",queue="scan",state="failed"}', values: 0x10 1x20 }
+        - { series: 'serf_jobs{instance="good",queue="busy",state="waiting"}', values: 5000x30 }
+        - { series: 'serf_jobs{instance="good",queue="busy",state="failed"}', values: 0x30 }
+        - { series: 'serf_jobs_oldest_seconds{instance="good",queue="busy"}', values: 300x30 }
+        - { series: 'serf_jobs{instance="brief",queue="retried",state="failed"}', values: 0x27 1x2 }
+        """;
+
+    // The only alerts of each rule after 30 minutes.
+    private static readonly (string Name, string Labels, string Summary)[] _alerts =
+    [
+        ("SerfAgentDown", "job: serf, instance: bad", "Prometheus cannot scrape the agent at bad"),
+        ("SerfMemberFailed", "member: db1", "Member db1 has failed"),
+        ("SerfHandlerFailed", "instance: bad, command: deploy", "Handler deploy failed on bad"),
+        ("SerfHandlerHangs", "instance: bad, command: deploy", "Handler deploy has been running for over 10 minutes on bad"),
+        ("SerfEventsLost", "instance: bad, reason: missed", "Events were lost on bad (missed)"),
+        ("SerfReloadFailed", "instance: bad", "The configuration of bad is not in effect"),
+        ("SerfPingsLost", "instance: bad", "Over 10% of the pings from bad are lost"),
+        ("SerfQueueStuck", "queue: mail", "Queue mail has failed jobs, or jobs that have waited for over 15 minutes"),
+        ("SerfQueueStuck", "queue: scan", "Queue scan has failed jobs, or jobs that have waited for over 15 minutes"),
+        ("SerfQueueStuck", "queue: video", "Queue video has failed jobs, or jobs that have waited for over 15 minutes"),
+    ];
+
+    private static readonly string _page = Path.Combine(Binaries.RepositoryRoot(), "docs", "monitoring.md");
+
+    private readonly string _rules = new Runbook(_page)[RulesFile];
+
+    [ToolFact("promtool")]
+    public void Each_alert_fires_for_its_problem_and_for_nothing_else()
+    {
+        Assert.Equal(_alerts.Select(alert => alert.Name).Distinct(), Matches(_rules, @"(?<=alert: )\w+"));
+        string expectations = string.Concat(_alerts.GroupBy(alert => alert.Name).Select(rule => $$"""
+              - { eval_time: 5m, alertname: {{rule.Key}}, exp_alerts: [] }
+              - eval_time: 30m
+                alertname: {{rule.Key}}
+                exp_alerts:
+
+            """ + string.Concat(rule.Select(alert => $$"""
+                - exp_labels: { {{alert.Labels}} }
+                  exp_annotations: { summary: "{{alert.Summary}}" }
+
+            """))));
+        string test = Write("test.yml", $"""
+            rule_files: ["{Write(RulesFile, _rules)}"]
+            tests:
+            - interval: 1m
+              input_series:
+              {Series.Replace("\n", "\n  ", StringComparison.Ordinal)}
+              alert_rule_test:
+            {expectations}
+            """);
+
+        CliResult result = CliResult.Of("promtool", "test", "rules", test);
+
+        Assert.True(result.ExitCode == 0, result.Output + result.Error);
+    }
+
+    [Fact]
+    public void The_page_names_the_metrics_that_an_agent_serves()
+    {
+        string address = NextAddress();
+        Keep(new Agent(Binaries.Ours, "a", address, [HttpPort.Flag(address)])).Started();
+        using HttpPort port = new(address);
+        string metrics = port.Get("/metrics").Body;
+
+        Assert.Equal(
+            Matches(metrics, @"(?<=# TYPE )serf_\w+").Order(),
+            Matches(File.ReadAllText(_page), @"\bserf_\w+?(?=(_count)?\b)").Order());
+    }
+
+    private static IEnumerable<string> Matches(string text, string pattern) =>
+        Regex.Matches(text, pattern).Select(match => match.Value).Distinct();
+}

@@ -1,0 +1,137 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Docs;
+
+/// <summary>The manual says what the program does.</summary>
+public sealed partial class PageTests : BlackboxTest
+{
+    private static readonly string[] _flagsOfAll = ["help", "rpc-addr", "rpc-auth", "rpc-auth-file"];
+
+    [IsolatedTheory]
+    [InlineData("docs/tutorial.md", 20)]
+    [InlineData("docs/commands.md", 12)]
+    [InlineData("docs/signing.md", 3)]
+    public void The_examples_of_a_page_print_what_it_says(string page, int stepCountMin) =>
+        Follow(page, stepCountMin);
+
+    [IsolatedTheory("curl", "python3")]
+    [InlineData("docs/http.md", 4)]
+    public void The_examples_with_curl_and_Python_print_what_the_page_says(string page, int stepCountMin) =>
+        Follow(page, stepCountMin);
+
+    [IsolatedTheory]
+    [InlineData("README.md")]
+    public void The_demo_prints_what_the_page_shows_first(string page)
+    {
+        string root = Binaries.RepositoryRoot();
+        string[] shown =
+        [
+            .. File.ReadLines(Path.Combine(root, page))
+                .Where(line => line.StartsWith("    ", StringComparison.Ordinal))
+                .Select(line => TimeOrId().Replace(line.Trim(), "*")),
+        ];
+        using PageShell shell = new(Folder);
+        string output = shell.Run($"sh '{root}/build/demo.sh' '{Binaries.Ours}' && echo finished");
+        string[] printed = TimeOrId().Replace(output, "*").Split('\n');
+
+        Assert.Equal("$ serf event -wait deploy v1.2.3", shown[0]);
+        Assert.All(shown.Append("finished"), line => Assert.True(printed.Contains(line), $"{line}\nis not in\n{output}"));
+    }
+
+    [IsolatedTheory("ip")]
+    [InlineData("docs/without-systemd.md")]
+    public void Three_servers_without_systemd_print_what_the_page_shows(string path)
+    {
+        Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), path));
+        using PageShell shell = new(Folder);
+        Assert.Equal("", shell.Run($"export HOME='{Folder}/web1'\n{page["key"]}{page["script"]}{page["configuration"]}"));
+        foreach (int number in new[] { 1, 2, 3 })
+        {
+            // The three servers share one host here, so each agent needs its own name and addresses.
+            string own = $"serf.json -node=web{number} -bind=10.0.0.{number} -rpc-addr=127.0.0.{number}:7373";
+            Assert.Equal("", shell.Run($"""
+                ip address add 10.0.0.{number}/32 dev lo
+                export HOME='{Folder}/web{number}'
+                [ -d ~/serf ] || install -D -t ~/serf '{Folder}'/web1/serf/keyring.json deploy.sh serf.json
+                {page["start"].Replace("serf.json", own, StringComparison.Ordinal)}
+                """));
+        }
+
+        foreach (string session in new[] { page["joined"], page["deployed"] })
+        {
+            ILookup<bool, string> lines = session.Split('\n').ToLookup(line => line.StartsWith('$'));
+            string printed = shell.Run(string.Join('\n', lines[true].Select(line => line[2..])));
+            Assert.Equal(
+                lines[false].Select(line => TimeOrId().Replace(line, "*")).Order(),
+                TimeOrId().Replace(printed, "*").Split('\n').Select(line => line.TrimEnd()).Order());
+        }
+    }
+
+    private void Follow(string page, int stepCountMin)
+    {
+        Walkthrough walkthrough = new(Path.Combine(Binaries.RepositoryRoot(), page));
+
+        Assert.True(walkthrough.StepCount >= stepCountMin, $"{walkthrough.StepCount} steps");
+        walkthrough.Run(Folder);
+    }
+
+    [Fact]
+    public void The_page_of_commands_has_every_command_with_its_flags()
+    {
+        string page = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "docs", "commands.md"));
+        string[] commands = [.. Names(Command(), CliResult.Of(Binaries.Ours, "-h").Output)];
+
+        Assert.Contains("members", commands);
+        Assert.All(commands, command =>
+        {
+            Match section = Regex.Match(page, $@"^## {command}\n(?<text>.*?)(^## |\z)", RegexOptions.Multiline | RegexOptions.Singleline);
+            Assert.True(section.Success, $"{command} has no section");
+            IEnumerable<string> flags = Names(HelpFlag(), CliResult.Of(Binaries.Ours, command, "-h").Output).Except(_flagsOfAll);
+            string[] described = [.. Names(PageFlag(), section.Groups["text"].Value).Order()];
+            if (command == "agent")
+            {
+                // The others are settings, which have a page of their own.
+                flags = flags.Intersect(["config-file", "config-dir", "check"]);
+            }
+
+            Assert.Equal((command, string.Join(' ', flags.Order())), (command, string.Join(' ', described)));
+        });
+    }
+
+    [PeerFact]
+    public void The_page_on_migrating_lists_the_settings_that_the_original_refuses()
+    {
+        string page = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "docs", "migrating.md"));
+        string wayBack = page[page.IndexOf("## Roll back", StringComparison.Ordinal)..];
+        JsonObject settings = JsonNode.Parse(CliResult.Of(Binaries.Ours, "agent", "-check", "-bind=127.0.0.1").Output)!.AsObject();
+        JsonObject file = new(settings.Select(setting => KeyValuePair.Create(setting.Key, (JsonNode?)null)));
+        string refusal = CliResult.Of(
+            Binaries.Peer, "agent", "-bind=127.0.0.1", $"-config-file={Write("all.json", file.ToJsonString())}").Output;
+        string[] refused = refusal.TrimEnd()[(refusal.LastIndexOf(": ", StringComparison.Ordinal) + 2)..].Split(", ");
+
+        Assert.Contains("label", refused);
+        Assert.All(refused, name => Assert.Matches($@"\b{name}\b", wayBack));
+    }
+
+    private static IEnumerable<string> Names(Regex pattern, string text) =>
+        pattern.Matches(text).Select(match => match.Groups["name"].Value).Distinct();
+
+    [GeneratedRegex(@"^    (?<name>[a-z-]+) ", RegexOptions.Multiline)]
+    private static partial Regex Command();
+
+    [GeneratedRegex(@"(?<= after )[\d.]+m?s\b|\b\d+-[0-9a-f]{16}\b")]
+    private static partial Regex TimeOrId();
+
+    [GeneratedRegex(@"^  -(?<name>[a-z-]+)", RegexOptions.Multiline)]
+    private static partial Regex HelpFlag();
+
+    [GeneratedRegex(@"^\| `-(?<name>[a-z-]+)", RegexOptions.Multiline)]
+    private static partial Regex PageFlag();
+}

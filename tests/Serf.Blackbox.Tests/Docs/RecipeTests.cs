@@ -1,0 +1,288 @@
+using System;
+using System.IO;
+using System.Linq;
+using System.Text.RegularExpressions;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Docs;
+
+/// <summary>
+/// Runs each recipe in docs/recipes.md with the real tools, in a network namespace. Node N has the address 127.0.0.N.
+/// The files come from the page; their absolute paths are moved into the test's directory.
+/// </summary>
+public sealed partial class RecipeTests : BlackboxTest
+{
+    private const string Units = "/etc/systemd/system/";
+
+    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(60);
+    private static readonly string _server = Path.Combine(Binaries.RepositoryRoot(), "tests", "balancer", "server.py");
+
+    private readonly Runbook _page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "recipes.md"));
+    private readonly PageShell _shell;
+
+    public RecipeTests()
+    {
+        _shell = Keep(new PageShell(Folder));
+        Run($"PATH=$PATH:{Folder}/usr/local/bin; export no_proxy='*'");
+    }
+
+    [IsolatedFact("haproxy", "curl", "pgrep", "python3")]
+    public void HAProxy_follows_the_members()
+    {
+        StartBalancer();
+        StartWebServer(2);
+        StartWebServer(3);
+        StartAgent(4, "'not valid'", "-tag=role=web");
+        StartAgent(5, "db", "-tag=role=db");
+        AwaitMembers(5);
+        AwaitServers("web2 v1", "web3 v1");
+
+        StartWebServer(6);
+        AwaitServers("web2 v1", "web3 v1", "web6 v1");
+
+        // Its application still responds, so only Serf can remove this server.
+        Run("kill -KILL $agent2");
+        AwaitServers("web3 v1", "web6 v1");
+
+        // The same servers need no reload, unless the last run was interrupted.
+        const string Rewrite = "printf 'web3 127.0.0.3:1\\nweb6 127.0.0.6:1\\n' | write-haproxy 2>/dev/null";
+        const string ProcessId = "cat run/serf-haproxy/haproxy.pid";
+        string before = _shell.Run(ProcessId);
+        Run(Rewrite);
+        Assert.Equal(before, _shell.Run(ProcessId));
+        Run("touch run/serf-haproxy/new.cfg; " + Rewrite);
+        Assert.NotEqual(before, _shell.Run(ProcessId));
+    }
+
+    [IsolatedFact("haproxy", "curl", "pgrep", "python3")]
+    public void A_rolling_deploy_loses_no_request_and_stops_at_a_failure()
+    {
+        const string Handler = "/etc/serf/handlers/deploy";
+
+        // This test polls for the drain and shortens the recipe's `sleep`. `make balancer` tests the `sleep` itself.
+        Install("/usr/local/bin/install-app", $$"""
+            #!/bin/sh
+            name=$SERF_SELF_NAME
+            while grep -q "server $name " /run/serf-haproxy/haproxy.cfg; do sleep 0.1; done
+            until [ "$(pgrep -c -x -r R,S,D haproxy)" = 1 ]; do sleep 0.1; done
+            kill "$(cat "$name.pid")"
+            while curl -s "${SERF_RPC_ADDR%:*}:8080" > /dev/null; do sleep 0.1; done
+            [ ! -e "$name.broken" ] || exit 1
+            exec python3 -S "$SERVER" "${SERF_RPC_ADDR%:*}" "$name $1" "$name.pid"
+            """);
+        Install(Handler, _page[Handler].Replace("sleep 5", "sleep 2", StringComparison.Ordinal));
+        Run($"export SERVER='{_server}'");
+        StartBalancer();
+        string configuration = Install("/etc/serf/deploy.json");
+        int[] nodes = [2, 3, 4, 5, 6, 7];
+        Array.ForEach(nodes, node => StartWebServer(node, $"-config-file={configuration}"));
+        AwaitServers([.. nodes.Select(node => $"web{node} v1")]);
+        Run("touch web5.broken");
+        Run("until [ -e stop ]; do curl -s -o /dev/null -w '%{http_code}\\n' 127.0.0.1; sleep 0.02; done > codes & load=$!");
+
+        string output = _shell.Run(_page["deploy"]);
+
+        Assert.EndsWith("status 1\n", output, StringComparison.Ordinal);
+        AwaitServers("web2 v2", "web3 v2", "web4 v2", "web6 v1", "web7 v1");
+
+        Run("rm web5.broken; python3 -S \"$SERVER\" 127.0.0.5 'web5 v1' web5.pid");
+        Run(output.Split('\n').Single(line => line.StartsWith("  serf event ", StringComparison.Ordinal)));
+        AwaitServers([.. nodes.Select(node => $"web{node} v2")]);
+        Run("touch stop; wait $load");
+        Assert.Equal(["200"], Recorded("codes").Distinct());
+    }
+
+    [IsolatedFact("gzip")]
+    public void The_work_queue_compresses_every_file()
+    {
+        const int JobCount = 12;
+        string handler = Install("/etc/serf/handlers/compress");
+        string configuration = Install("/etc/serf/queue.json");
+        for (int node = 1; node <= 3; node++)
+        {
+            StartAgent(node, $"n{node}", $"-event-store=events{node} -config-file={configuration}");
+        }
+
+        AwaitMembers(3);
+        Run($"mkdir -p srv/jobs; for n in $(seq {JobCount}); do echo $n > srv/jobs/$n.log; done");
+
+        Run(Relocated(_page["submit"]));
+
+        Await("serf history -name=compress | grep 'by n.: ok' | grep -vc 'done twice'", $"{JobCount}");
+        Await("zcat srv/jobs/*.gz", [.. Enumerable.Range(1, JobCount).Select(number => $"{number}")]);
+        Assert.Equal("invalid file name\nstatus 1\n", _shell.Run($"echo ../1.log | {handler}"));
+    }
+
+    [IsolatedFact]
+    public void The_cron_job_runs_on_one_node_while_another_is_down()
+    {
+        Install("/usr/local/bin/backup", "#!/bin/sh\necho done >> backups\n");
+        string line = Relocated(_page["/etc/cron.d/backup"]).TrimEnd().Split('\n')[^1];
+        string command = string.Join(' ', line.Split(' ', StringSplitOptions.RemoveEmptyEntries)[6..]);
+        for (int node = 1; node <= 3; node++)
+        {
+            StartAgent(node, $"n{node}", $"-event-store=events{node}");
+        }
+
+        AwaitMembers(3);
+        Run("serf wait -rpc-addr=127.0.0.2:7373 -alive=3 && kill -KILL $agent3");
+        DateTime firstDay = DateTime.Now.AddMinutes(-90).Date;
+
+        string output = Run($"(for n in 1 2; do (SERF_RPC_ADDR=127.0.0.$n:7373 {command}; echo $?) & done; wait)");
+
+        // The job's day may end between the two calls.
+        bool isSameDay = DateTime.Now.AddMinutes(-90).Date == firstDay;
+        int runCount = Recorded("backups").Length;
+        Assert.InRange(runCount, 1, isSameDay ? 1 : 2);
+        Assert.Equal(runCount == 1 ? ["0", "3"] : ["0", "0"], SortedLines(output));
+    }
+
+    [IsolatedFact("dnsmasq", "dig", "jq")]
+    public void Dnsmasq_resolves_the_nodes_and_their_roles()
+    {
+        Install("/usr/local/bin/write-hosts");
+        StartAgent(1, "dns");
+        StartUnit("serf-dns.service");
+        Run($"dnsmasq --no-daemon --no-resolv --conf-file={Install("/etc/dnsmasq.d/serf.conf")} > dnsmasq.log 2>&1 &");
+        StartAgent(2, "web2", "-tag=role=web");
+        StartAgent(3, "web3", "-tag=role=web");
+        StartAgent(4, "db", "'-tag=role=not valid'");
+
+        Await(_page["lookup"], "127.0.0.2", "127.0.0.3");
+        Await("dig +short @127.0.0.1 dns.node.serf.internal db.node.serf.internal", "127.0.0.1", "127.0.0.4");
+        Assert.DoesNotContain("valid", Run("cat var/lib/serf-dns/hosts"), StringComparison.Ordinal);
+
+        Run("kill -KILL $agent2");
+        Await(_page["lookup"], "127.0.0.3");
+        Await("dig @127.0.0.1 web2.node.serf.internal | grep -o NXDOMAIN", "NXDOMAIN");
+    }
+
+    [IsolatedFact("prometheus", "curl", "jq")]
+    public void Prometheus_scrapes_the_members_and_keeps_a_failed_one()
+    {
+        const string Job = "/etc/prometheus/prometheus.yml";
+        const string Targets = """
+            curl -s 127.0.0.1:9090/api/v1/targets |
+                jq -r '.data.activeTargets[] | "\(.labels.instance) \(.labels.role) \(.health)"'
+            """;
+        StartAgent(1, "monitor", $"-config-file={Install("/etc/serf/http.json")}");
+
+        // The agent's own /metrics replaces the node exporter.
+        StartAgent(2, "web", "-tag=role=web -http-addr=127.0.0.2:9100");
+        StartAgent(3, "db", "-tag=role=db -http-addr=127.0.0.3:9100");
+        AwaitMembers(3);
+        string configuration = Install(Job, _page[Job].Replace("15s", "1s", StringComparison.Ordinal));
+        Run($"prometheus --config.file={configuration} --storage.tsdb.path=data --web.listen-address=127.0.0.1:9090"
+            + " > prometheus.log 2>&1 &");
+
+        Await(Targets, "db db up", "monitor null down", "web web up");
+
+        Run("kill -KILL $agent2");
+        Await("serf members -status=failed | cut -d' ' -f1", "web");
+        Run("serf leave -rpc-addr=127.0.0.3:7373");
+        Await(Targets, "monitor null down", "web web down");
+    }
+
+    [IsolatedFact("systemd-analyze")]
+    public void Systemd_accepts_the_unit_files()
+    {
+        string[] units = [.. _page.Names.Where(name => name.StartsWith(Units, StringComparison.Ordinal))];
+
+        Assert.NotEmpty(units);
+        Assert.All(units, unit =>
+        {
+            string text = _page[unit].Replace("ExecStart=serf", $"ExecStart={Binaries.Ours}", StringComparison.Ordinal);
+            string output = Run($"systemd-analyze verify {Write(Path.GetFileName(unit), text)}");
+            Assert.DoesNotContain(Path.GetFileName(unit), output, StringComparison.Ordinal);
+        });
+    }
+
+    private static string[] SortedLines(string text) =>
+        [.. text.Split('\n', StringSplitOptions.RemoveEmptyEntries).Order(StringComparer.Ordinal)];
+
+    [GeneratedRegex(@"(?<![\w/])/(etc|run|srv|usr/local|var)/")]
+    private static partial Regex SystemPath();
+
+    private string Relocated(string text) => SystemPath().Replace(text, path => Folder + path.Value);
+
+    /// <param name="path">The path on a real machine, which is also the name of the block on the page.</param>
+    /// <param name="text">The content, if it does not come from the page.</param>
+    /// <returns>The path in this test.</returns>
+    private string Install(string path, string? text = null)
+    {
+        string file = Relocated(path);
+        Directory.CreateDirectory(Path.GetDirectoryName(file)!);
+        File.WriteAllText(file, Relocated(text ?? _page[path]));
+        File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        return file;
+    }
+
+    /// <summary>Creates the unit's directories and runs its command, as systemd does.</summary>
+    private void StartUnit(string name)
+    {
+        ILookup<string, string> settings = Relocated(_page[Units + name])
+            .Split('\n').Select(line => line.Split('=', 2)).ToLookup(pair => pair[0], pair => pair[^1]);
+        foreach (string directory in settings["RuntimeDirectory"].Select(value => $"run/{value}")
+            .Concat(settings["StateDirectory"].Select(value => $"var/lib/{value}")))
+        {
+            Directory.CreateDirectory(PathOf(directory));
+        }
+
+        Run($"{settings["ExecStart"].Single().Replace("%%", "%", StringComparison.Ordinal)} > {name}.log 2>&1 &");
+    }
+
+    /// <summary>Starts an agent that joins node 1. Its process ID is in the shell variable agentN.</summary>
+    private void StartAgent(int node, string name, string flags = "") => Run($"""
+        serf agent -node={name} -bind=127.0.0.{node} -rpc-addr=127.0.0.{node}:7373 \
+            -retry-join=127.0.0.1 -retry-interval=1s {flags} > agent{node}.log 2>&1 &
+        agent{node}=$!
+        serf wait -rpc-addr=127.0.0.{node}:7373 -alive={Math.Min(node, 2)}
+        """);
+
+    private void StartWebServer(int node, string flags = "")
+    {
+        Run($"python3 -S '{_server}' 127.0.0.{node} 'web{node} v1' web{node}.pid");
+        StartAgent(node, $"web{node}", $"-tag=role=web {flags}");
+    }
+
+    private void StartBalancer()
+    {
+        Install("/usr/local/bin/write-haproxy");
+        StartAgent(1, "lb");
+        StartUnit("serf-haproxy.service");
+    }
+
+    private void AwaitMembers(int count) => Run($"serf wait -alive={count}");
+
+    /// <summary>Waits until HAProxy has exactly these servers, and each of them responds through it.</summary>
+    private void AwaitServers(params string[] responses)
+    {
+        Await("grep -c '^ *server ' run/serf-haproxy/haproxy.cfg", $"{responses.Length}");
+        Await($"curl -s -w '\\n' 'http://127.0.0.1/[1-{2 * responses.Length}]' | sort -u", responses);
+    }
+
+    /// <summary>Repeats a command until it prints these lines, in any order.</summary>
+    private void Await(string command, params string[] lines)
+    {
+        string output = string.Empty;
+        Eventually.True(
+            $"{command} prints {string.Join(", ", lines)}",
+            _patience,
+            () => SortedLines(output = _shell.Run(command)).SequenceEqual(lines.Order(StringComparer.Ordinal)),
+            () => $"It prints:\n{output}\n{Logs()}",
+            TimeSpan.FromMilliseconds(200));
+    }
+
+    /// <summary>Runs commands that must succeed, and returns their output.</summary>
+    private string Run(string commands)
+    {
+        const string Success = "succeeded\n";
+        string output = _shell.Run($"{commands}\n[ $? = 0 ] && echo succeeded");
+        return output.EndsWith(Success, StringComparison.Ordinal)
+            ? output[..^Success.Length]
+            : throw new InvalidOperationException($"{commands}\n{output}\n{Logs()}");
+    }
+
+    private string Logs() => _shell.Run("tail -n 20 *.log");
+}

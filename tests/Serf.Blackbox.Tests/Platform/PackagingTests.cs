@@ -1,0 +1,265 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using System.Runtime.InteropServices;
+using System.Text.Json.Nodes;
+using System.Text.RegularExpressions;
+using System.Xml.Linq;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Platform;
+
+/// <summary>The files in dist/.</summary>
+public sealed partial class PackagingTests : BlackboxTest
+{
+    private static readonly string _repository = Binaries.RepositoryRoot();
+
+    [Fact]
+    public void The_packages_have_the_version_that_the_program_prints()
+    {
+        string line = CliResult.Of(Binaries.Ours, "version").Output.Split('\n')[2];
+        string version = CliResult.Of("sh", Path.Combine(_repository, "build/version.sh")).Output;
+
+        // The fourth number is higher if the source has changed since the build.
+        Assert.StartsWith(ReleaseOf($"Serf.Native {version}"), line, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_example_configuration_starts_an_agent() => StartsWithExample(Binaries.Ours);
+
+    [PeerFact]
+    public void The_example_configuration_starts_an_original() => StartsWithExample(Binaries.Peer);
+
+    [Theory]
+    [InlineData("dist/serf.service")]
+    [InlineData("docs/operations.md")]
+    public void A_handler_that_runs_out_of_memory_does_not_stop_the_service(string unit) =>
+        Assert.Contains("OOMPolicy=continue", File.ReadAllLines(Path.Combine(_repository, unit)));
+
+    [ToolFact("systemd-analyze")]
+    public void The_unit_is_valid_and_leaves_the_service_little()
+    {
+        // systemd-analyze requires the program at the path in the unit, and this root contains nothing else.
+        string root = PathOf("root");
+        foreach (string path in new[] { "usr/bin/serf", "bin/kill" })
+        {
+            Directory.CreateDirectory(Path.GetDirectoryName(Path.Combine(root, path))!);
+            File.Copy(Binaries.Ours, Path.Combine(root, path));
+        }
+
+        string folder = Directory.CreateDirectory(Path.Combine(root, "etc/systemd/system")).FullName;
+        File.Copy(Path.Combine(_repository, "dist/serf.service"), Path.Combine(folder, "serf.service"));
+        CliResult verified = CliResult.Of(
+            "systemd-analyze", "verify", "--man=no", $"--root={root}", "--recursive-errors=no", "serf.service");
+        CliResult security = CliResult.Of(
+            "systemd-analyze", "security", "--offline=true", "--threshold=20", "--no-pager",
+            Path.Combine(_repository, "dist/serf.service"));
+
+        Assert.Equal(string.Empty, verified.Error);
+        Assert.Equal(0, verified.ExitCode);
+        Assert.True(security.ExitCode == 0, security.Output);
+    }
+
+    [ToolFact("dpkg-deb")]
+    public void The_Debian_package_holds_what_it_must_and_takes_the_place_of_the_original()
+    {
+        string made = Made();
+        Build("deb.sh", made, "1.2.3");
+        Build("deb.sh", made, "1.2.4");
+
+        // The pattern in the manual must name one file.
+        string package = Directory.GetFiles(Folder, "serf-native_*.deb").Single();
+        string fields = CliResult.Of("dpkg-deb", "-f", package).Output;
+        string root = PathOf("unpacked");
+        Assert.Equal(0, CliResult.Of("dpkg-deb", "-x", package, root).ExitCode);
+
+        Assert.Contains("\nVersion: 1.2.4\n", fields, StringComparison.Ordinal);
+        Assert.Contains("\nConflicts: serf\n", fields, StringComparison.Ordinal);
+        Assert.Contains("\nReplaces: serf\n", fields, StringComparison.Ordinal);
+        Assert.Contains("\nProvides: serf (= ", fields, StringComparison.Ordinal);
+        Assert.All(
+            (string[])[
+                "usr/bin/serf", "lib/systemd/system/serf.service", "etc/default/serf", "usr/share/man/man1/serf.1.gz",
+                "usr/share/doc/serf-native/copyright", "usr/share/doc/serf-native/changelog.gz",
+            ],
+            path => Assert.True(File.Exists(Path.Combine(root, path)), path));
+        AssertLinksLeadSomewhere(Path.Combine(root, "usr/share/doc/serf-native"));
+    }
+
+    [Fact]
+    public void The_archive_installs_and_removes_itself()
+    {
+        Build("archive.sh", Made(), "1.2.3");
+        string archive = Directory.GetFiles(Folder, "serf-native-*.tar.gz").Single();
+        Assert.Equal(0, CliResult.Of("tar", "-C", Folder, "-xf", archive).ExitCode);
+        string unpacked = archive[..^".tar.gz".Length];
+        string destination = PathOf("destination");
+        string[] install = [$"DESTDIR={destination}", "PREFIX=/opt/serf", "sh", Path.Combine(unpacked, "install.sh")];
+
+        CliResult installed = CliResult.Of("env", install);
+        Assert.True(installed.ExitCode == 0, installed.Output + installed.Error);
+        Assert.Equal(0, CliResult.Of(Path.Combine(destination, "opt/serf/bin/serf"), "version").ExitCode);
+
+        // systemd reads no units below /opt.
+        Assert.Contains(
+            "\nExecStart=/opt/serf/bin/serf agent ",
+            File.ReadAllText(Path.Combine(destination, "etc/systemd/system/serf.service")),
+            StringComparison.Ordinal);
+        AssertLinksLeadSomewhere(unpacked);
+
+        Assert.Equal(0, CliResult.Of("env", [.. install, "uninstall"]).ExitCode);
+        Assert.Empty(Directory.GetFiles(destination, "*", SearchOption.AllDirectories));
+    }
+
+    [Fact]
+    public void The_list_of_components_has_every_referenced_library_and_its_license()
+    {
+        string[] listed = [.. Components().Split('\n', StringSplitOptions.RemoveEmptyEntries)];
+        string[] names = [.. listed.Select(line => line.Split(' ')[0])];
+        string licenses = File.ReadAllText(Path.Combine(_repository, "dist/licenses"));
+        IEnumerable<string> referenced = Directory
+            .GetFiles(Path.Combine(_repository, "src"), "*.csproj", SearchOption.AllDirectories)
+            .SelectMany(project => XDocument.Load(project).Descendants("PackageReference"))
+            .Where(reference => reference.Attribute("PrivateAssets") is null)
+            .Select(reference => reference.Attribute("Include")!.Value);
+
+        Assert.Superset(referenced.ToHashSet(), names.ToHashSet());
+        Assert.Contains("OpenSSL", names);
+        Assert.Contains("libsodium", names);
+        Assert.Contains("glibc", names);
+        Assert.All(listed, line => Assert.Equal(4, line.Split(' ').Length));
+
+        // The name of the runtime's package ends with the processor.
+        Assert.All(names, name => Assert.Matches(
+            $@"(?m)^(.*, )?{Regex.Escape(name.Split(".linux-")[0])}(,.*)?\n-+$", licenses));
+    }
+
+    [ProcessNamespaceFact]
+    public void The_image_holds_the_program_alone_and_runs_it_as_the_first_process_without_rights()
+    {
+        ContainerImage image = new(
+            Path.Combine(_repository, "dist/Dockerfile"),
+            "program",
+            _repository,
+            new Dictionary<string, string> { ["/build/out/serf"] = Binaries.Ours },
+            PathOf("root"));
+        Agent friend = Start("friend");
+        string address = NextAddress();
+        string rpc = $"-rpc-addr={address}:{Agent.RpcPort}";
+        string[] run = image.Run(
+            "agent", "-node=contained", $"-bind={address}:{Agent.GossipPort}", rpc, $"-join={friend.Gossip}",
+            "-snapshot=/data/snapshot");
+        SerfProcess container = Keep(new SerfProcess(run[0], run[1..]));
+        container.WaitForOutput("==> Log data will now stream in as it occurs:");
+        friend.AwaitStatuses("contained=alive friend=alive");
+        int id = ChildOf(container.Id);
+        string[] status = File.ReadAllLines($"/proc/{id}/status");
+        string[] members = image.Execute("/serf", "members", "-format=json", rpc);
+        CliResult asked = CliResult.Of(members[0], members[1..]);
+
+        Assert.Equal(["/data/README", "/data/snapshot", "/data/snapshot.members", "/etc/group", "/etc/passwd", "/serf"], image.Files);
+        Assert.Equal("65532:65532", image.User);
+        Assert.Equal($"NSpid:\t{id}\t1", status.Single(line => line.StartsWith("NSpid:", StringComparison.Ordinal)));
+        Assert.Equal(
+            "Uid:\t65532\t65532\t65532\t65532",
+            status.Single(line => line.StartsWith("Uid:", StringComparison.Ordinal)));
+        Assert.EndsWith(
+            "0000000000000000",
+            status.Single(line => line.StartsWith("CapEff:", StringComparison.Ordinal)),
+            StringComparison.Ordinal);
+        Assert.Equal(2, JsonNode.Parse(asked.Output)!["members"]!.AsArray().Count);
+        Assert.Equal("SIGINT", image.StopSignal);
+        Assert.Equal(0, CliResult.Of("kill", "-INT", $"{id}").ExitCode);
+        Assert.Equal(0, container.WaitForExit());
+        friend.AwaitStatuses("contained=left friend=alive");
+    }
+
+    private static string Processor =>
+        RuntimeInformation.ProcessArchitecture == Architecture.Arm64 ? "arm64" : "x64";
+
+    private static string Components() => CliResult.Of(
+        "env", "LINKER=gcc", "sh", Path.Combine(_repository, "build/components.sh"), Processor).Output;
+
+    /// <returns>A directory with the files that <c>make</c> puts into <c>out</c>.</returns>
+    private string Made()
+    {
+        string made = PathOf("made");
+        string texts = Directory.CreateDirectory(Path.Combine(made, "texts")).FullName;
+        File.Copy(Binaries.Ours, Path.Combine(made, "serf"));
+        foreach (string shell in new[] { "bash", "zsh", "fish" })
+        {
+            File.WriteAllText(
+                Path.Combine(texts, "serf." + shell), CliResult.Of(Binaries.Ours, "completion", shell).Output);
+        }
+
+        File.WriteAllText(
+            Path.Combine(texts, "serf.1"),
+            CliResult.Of("sh", Path.Combine(_repository, "build/man.sh"), Binaries.Ours, "1.2.3").Output);
+        File.WriteAllText(Path.Combine(texts, "components"), Components());
+        return made;
+    }
+
+    private void Build(string script, string made, string version)
+    {
+        // A busy machine needs long to compress the package.
+        CliResult built = CliResult.Of(
+            "env", null,
+            [
+                "SOURCE_DATE_EPOCH=1766203200", "sh", Path.Combine(_repository, "build", script), made, Folder, version,
+                Processor,
+            ],
+            TimeSpan.FromSeconds(120));
+        Assert.True(built.ExitCode == 0, built.Output + built.Error);
+    }
+
+    private static void AssertLinksLeadSomewhere(string folder)
+    {
+        int count = 0;
+        foreach (string page in Directory.GetFiles(folder, "*.md", SearchOption.AllDirectories))
+        {
+            foreach (Match link in Link().Matches(File.ReadAllText(page)))
+            {
+                string target = Path.Combine(Path.GetDirectoryName(page)!, link.Groups["path"].Value);
+                Assert.True(Path.Exists(target), $"{page}: {link.Value}");
+                count++;
+            }
+        }
+
+        Assert.True(count > 50, $"{count} links");
+    }
+
+    /// <summary>A link to another file of the manual, without its section.</summary>
+    [GeneratedRegex(@"\]\((?!\w+:)(?<path>[^)#\s]+)[^)]*\)")]
+    private static partial Regex Link();
+
+    private static string ReleaseOf(string version) => string.Join('.', version.Trim().Split('.')[..4]);
+
+    private static int ChildOf(int id)
+    {
+        return int.Parse(File.ReadAllText($"/proc/{id}/task/{id}/children").Trim());
+    }
+
+    private void StartsWithExample(string binary)
+    {
+        JsonNode example = JsonNode.Parse(File.ReadAllText(Path.Combine(_repository, "dist/serf.json")))!;
+        string address = NextAddress();
+
+        // The example without the settings of another machine.
+        example["bind"] = $"{address}:{Agent.GossipPort}";
+        example["rpc_addr"] = $"{address}:{Agent.RpcPort}";
+        example["snapshot_path"] = PathOf("snapshot");
+        example["keyring_file"] = Write("keyring.json", $"[\"{Keys.First}\"]");
+        example["retry_join"] = new JsonArray($"{NextAddress()}:{Agent.GossipPort}");
+        SerfProcess agent = Keep(new SerfProcess(
+            binary, ["agent", $"-config-file={Write("serf.json", example.ToJsonString())}"]));
+        agent.WaitForOutput("==> Log data will now stream in as it occurs:");
+        CliResult members = CliResult.Of(
+            binary, "members", $"-rpc-addr={address}:{Agent.RpcPort}", "-tag", "role=web");
+
+        Assert.StartsWith($"{example["node_name"]}  ", members.Output, StringComparison.Ordinal);
+        Assert.Contains("Encrypted: true", agent.Output, StringComparison.Ordinal);
+        Assert.Contains("Snapshot: true", agent.Output, StringComparison.Ordinal);
+    }
+}

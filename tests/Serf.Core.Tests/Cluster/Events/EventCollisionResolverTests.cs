@@ -1,0 +1,178 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Simulation;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Events;
+
+/// <summary>Several nodes send events of the same name and payload at one moment, as cron jobs do.</summary>
+public class EventCollisionResolverTests
+{
+    private static readonly SerfOptions _options = ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) };
+
+    [Theory]
+    [InlineData(1, 2, 2, 0)]
+    [InlineData(2, 5, 5, 0.2)]
+    [InlineData(3, 5, 4, 0.4)]
+    [InlineData(4, 5, 5, 0.3)]
+    [InlineData(5, 20, 20, 0)]
+    [InlineData(6, 70, 3, 0)]
+    public void Each_is_delivered_once_on_each_node(ulong seed, int count, int senderCount, double loss)
+    {
+        ClusterWorld world = Joined(count, seed);
+        for (int round = 1; round <= 4; round++)
+        {
+            world.Net.Loss = loss;
+            foreach (SerfHost host in world.Hosts.TakeLast(senderCount))
+            {
+                host.BeginEvent("tick", "");
+            }
+
+            world.Run(2);
+            world.Net.Loss = 0;
+            world.Run(3);
+            Assert.Equal(
+                Enumerable.Repeat(round * senderCount, count), world.Hosts.Select(host => host.CountOf("user tick")));
+        }
+    }
+
+    [Theory]
+    [InlineData(2, 200, 0.05)]
+    [InlineData(2, 1000, 0.05)]
+    [InlineData(3, 1000, 0.05)]
+    [InlineData(2, 200, 100)]
+    [InlineData(3, 200, 100)]
+    public void Bursts_arrive_whole_also_if_one_disk_is_slow(int senderCount, int eventCount, double diskMilliseconds)
+    {
+        ClusterWorld world = Joined(senderCount + 1, 7);
+        List<SerfHost> senders = world.Hosts[1..];
+
+        // This one sends its events again.
+        senders.MaxBy(host => EventOrigin.HashOf(host.Serf.Name.Span))!.DiskTime =
+            TimeSpan.FromMilliseconds(diskMilliseconds);
+        for (int number = 0; number < eventCount; number++)
+        {
+            senders.ForEach(host => host.BeginEvent("tick", ""));
+        }
+
+        world.Run(10);
+        Assert.All(world.Hosts, host => Assert.Equal(senderCount * eventCount, host.CountOf("user tick")));
+    }
+
+    [Theory]
+    [InlineData(3, 0, 2, 1)]
+    [InlineData(3, 1, 2, 1)]
+    [InlineData(3, 2, 2, 1)]
+    [InlineData(6, 3, 6, 1)]
+    [InlineData(20, 0, 20, 1)]
+    [InlineData(70, 0, 3, 1)]
+    [InlineData(4, 0, 3, 1000)]
+    public void Nobody_needs_an_event_store(int count, int storeCount, int senderCount, int eventCount)
+    {
+        ClusterWorld world = Joined(count, 8, storeCount);
+        for (int number = 0; number < eventCount; number++)
+        {
+            world.Hosts[..senderCount].ForEach(host => host.BeginEvent("tick", ""));
+        }
+
+        world.Run(10);
+        Assert.All(world.Hosts, host => Assert.Equal(senderCount * eventCount, host.CountOf("user tick")));
+    }
+
+    [Fact]
+    public void Events_of_one_sender_keep_their_order()
+    {
+        ClusterWorld world = Joined(4, 9);
+        for (int round = 0; round < 50; round++)
+        {
+            foreach (SerfHost host in world.Hosts)
+            {
+                host.BeginEvent("tick", "");
+                host.BeginEvent("item", $"{host.Serf.Name} {round}");
+            }
+
+            world.Run(0.02);
+        }
+
+        world.Run(5);
+        foreach (SerfHost host in world.Hosts)
+        {
+            Assert.Equal(200, host.CountOf("user tick"));
+            List<UserEvent> items = [.. host.Delivered.OfType<UserEvent>().Where(one => one.Name.ToString() == "item")];
+            Assert.Equal(200, items.Count);
+            Assert.All(
+                items.GroupBy(one => one.Origin.Sender),
+                own => Assert.Equal(own.OrderBy(one => one.LamportTime), own));
+        }
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(2)]
+    public void Who_waits_for_an_event_follows_the_one_that_was_sent_again(int storeCount)
+    {
+        ClusterWorld world = Joined(2, 11, storeCount);
+        world.Hosts.ForEach(host => host.BeginEvent("tick", ""));
+        world.Run(0.01);
+        List<Book> books = [];
+        foreach (SerfHost host in world.Hosts)
+        {
+            EventId first = Assert.Single(host.Delivered.OfType<UserEvent>()).Id;
+            Assert.Null(host.Serf.BeginRunWatch(
+                first, true, default, 0, TimeSpan.FromMinutes(1), new Sink(), world.Now));
+            books.Add(new Book());
+            host.Runs = books[^1];
+        }
+
+        world.Run(2);
+        books.ForEach(book => book.Asked.Clear());
+        world.Run(5);
+        IEnumerable<EventId> sent = world.Hosts[0].Delivered.OfType<UserEvent>().Select(one => one.Id);
+        Assert.All(books, book => Assert.Equal(sent.ToHashSet(), book.Asked));
+    }
+
+    private static ClusterWorld Joined(int count, ulong seed, int storeCount = int.MaxValue)
+    {
+        ClusterWorld world = new(seed);
+        for (int number = 0; number < count; number++)
+        {
+            SerfHost host = world.Add($"n{number}", _options, store: number < storeCount ? new MemoryDirectory() : null);
+            if (number > 0)
+            {
+                host.Join([world.Hosts[0]]);
+            }
+
+            world.Run(0.05);
+        }
+
+        world.Run(6);
+        return world;
+    }
+
+    private sealed class Book : IHandlerResultStore
+    {
+        public HashSet<EventId> Asked { get; } = [];
+
+        public void Find(EventId id, RetryRequest retry, Action<EventReport> found)
+        {
+            Asked.Add(id);
+            found(new EventReport(RunState.Waiting, []));
+        }
+    }
+
+    private sealed class Sink : IResultSink
+    {
+        public void Reported(ByteString node, EventReport report)
+        {
+        }
+
+        public void Ended()
+        {
+        }
+    }
+}

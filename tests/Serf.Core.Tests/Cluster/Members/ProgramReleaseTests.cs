@@ -1,0 +1,86 @@
+using System.Collections.Generic;
+using System.Text;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Swim.Gossip.Eager;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Members;
+
+public sealed class ProgramReleaseTests
+{
+    [Theory]
+    [InlineData("1.1.0", "1.1.0")]
+    [InlineData("1.8.51", "1.8.51")]
+    [InlineData("1.8.51.3600", "1.8.51")]
+    [InlineData("1.0.0.20261222", "1.0.0")]
+    [InlineData("1.200.0", "unknown")]
+    [InlineData("", "unknown")]
+    public void A_version_names_its_release(string version, string release)
+    {
+        Assert.Equal(release, ProgramRelease.Parse(version).ToString());
+    }
+
+    [Theory]
+    [InlineData("", false)]
+    [InlineData("1.10.96", false)]
+    [InlineData("1.11.0.20261222", true)]
+    [InlineData("2.0.1", true)]
+    public void Members_share_work_from_one_release_on(string version, bool sharesWork)
+    {
+        Assert.Equal(sharesWork, ProgramRelease.Parse(version).SharesWork);
+    }
+
+    [Fact]
+    public void The_release_travels_behind_the_tags_and_leaves_them_as_they_are()
+    {
+        byte[] tags = Meta("role", "web");
+        byte[] meta = EagerFlag.AddTo(ProgramRelease.Parse("1.1.0").AddTo(tags));
+
+        Assert.Equal("1.1.0", ProgramRelease.In(meta).ToString());
+        Assert.True(EagerFlag.IsIn(meta));
+        Assert.Equal(ReadStatus.Ok, TagsCodec.Read(meta, out Tags read));
+        Assert.Equal("web", read["role"u8].ToString());
+        Assert.Equal(tags.Length + 5, meta.Length);
+    }
+
+    [Fact]
+    public void A_tag_that_looks_like_a_release_is_none()
+    {
+        // The end of this value is the same four bytes: 0x93 and three small numbers.
+        byte[] meta = EagerFlag.AddTo(Meta("role", "\u00d3\u0001\u0001\0"));
+
+        Assert.Equal([0x93, 1, 1, 0, 0xC1], meta[^5..]);
+        Assert.False(ProgramRelease.In(meta).IsKnown);
+    }
+
+    [Fact]
+    public void Full_metadata_keeps_the_eager_mark_and_leaves_the_release_out()
+    {
+        byte[] tags = Meta("role", new string('x', 500));
+        Assert.InRange(tags.Length, Limits.MetaSizeMax - 4, Limits.MetaSizeMax - 1);
+
+        byte[] meta = EagerFlag.AddTo(ProgramRelease.Parse("1.1.0").AddTo(tags));
+
+        Assert.True(EagerFlag.IsIn(meta));
+        Assert.False(ProgramRelease.In(meta).IsKnown);
+    }
+
+    [Fact]
+    public void Metadata_of_others_has_no_release()
+    {
+        Assert.False(ProgramRelease.In([]).IsKnown);
+        Assert.False(ProgramRelease.In(Encoding.UTF8.GetBytes("web")).IsKnown);
+        Assert.False(ProgramRelease.In(Meta("role", "web")).IsKnown);
+        Assert.False(ProgramRelease.In(EagerFlag.AddTo(Meta("role", "web"))).IsKnown);
+    }
+
+    private static byte[] Meta(string key, string value)
+    {
+        Tags tags = Tags.From(
+            [new KeyValuePair<ByteString, ByteString>(ByteString.FromText(key), ByteString.FromText(value))]);
+        return TagsCodec.Encode(tags, 5);
+    }
+}

@@ -1,0 +1,184 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Results;
+
+/// <summary>Whose handlers count when somebody waits for them.</summary>
+public sealed class ResultCollectorTests
+{
+    private static readonly SerfOptions _ours = ClusterWorld.Plain with { Release = new ProgramRelease(1, 0, 0) };
+
+    [Theory]
+    [InlineData(0.2)]
+    [InlineData(1200)]
+    public void A_member_that_failed_before_the_restart_of_a_node_is_missing(double pause)
+    {
+        ClusterWorld world = ClusterWorld.Joined(4, seed: 1, _ours);
+        world.Kill(world.Hosts[3]);
+        world.Run(60);
+        Restart(world, 2);
+        world.Run(pause);
+        Assert.Equal("n0=Ended n1=Ended n2=Ended n3=Down", Ask(world, world.Hosts[^1]));
+    }
+
+    [Fact]
+    public void A_member_that_failed_is_missing_although_the_seed_has_restarted_since()
+    {
+        ClusterWorld world = ClusterWorld.Joined(4, seed: 1, _ours);
+        world.Kill(world.Hosts[3]);
+        world.Run(60);
+        Restart(world, 2);
+        world.Run(5);
+        SerfHost seed = world.Hosts[^1];
+        world.Add("runner", _ours).Join([seed]);
+        world.Run(0.5);
+
+        Assert.Equal("n0=Ended n1=Ended n2=Ended n3=Down runner=Ended", Ask(world, world.Hosts[^1]));
+    }
+
+    [Fact]
+    public void A_member_that_an_operator_gave_up_is_not_missing()
+    {
+        ClusterWorld world = ClusterWorld.Joined(4, seed: 1, _ours);
+        world.Kill(world.Hosts[3]);
+        world.Run(60);
+        Restart(world, 2);
+        world.Run(1);
+        world.Hosts[0].ForceLeave("n3", prune: true);
+        world.Run(60);
+        Assert.All(world.Hosts, host => Assert.Equal("n0=Ended n1=Ended n2=Ended", Ask(world, host)));
+    }
+
+    [Fact]
+    public void A_member_that_was_reaped_is_not_missing_if_a_peer_still_names_it()
+    {
+        SerfOptions forgetful = _ours with { ReconnectTimeout = TimeSpan.FromSeconds(30) };
+        ClusterWorld world = ClusterWorld.Joined(3, seed: 1, forgetful);
+        world.Kill(world.Hosts[2]);
+        world.Run(120);
+        world.Hosts[0].HearJoin("n2", 100);
+        Assert.Equal("n0=Ended n1=Ended", Ask(world, world.Hosts[0]));
+    }
+
+    [Fact]
+    public void A_node_that_joins_meanwhile_runs_its_handlers()
+    {
+        ClusterWorld world = ClusterWorld.Joined(2, seed: 1, _ours);
+        SerfHost asker = world.Hosts[0];
+        asker.HearJoin("new", 100);
+        Sink sink = Watch(world, asker);
+        world.Run(0.5);
+        Assert.False(sink.HasEnded);
+        SerfHost added = world.Add("new", _ours);
+        added.Runs = new Book();
+        added.Join([world.Hosts[1]]);
+        world.Run(5);
+        Assert.Equal("n0=Ended n1=Ended new=Ended", sink.ToString());
+    }
+
+    [Fact]
+    public void A_member_whose_gossip_the_asker_has_missed_is_asked()
+    {
+        ClusterWorld world = ClusterWorld.Joined(2, seed: 1, _ours);
+        SerfHost asker = world.Hosts[0];
+        world.Net.PacketPasses = (_, to) => to != asker;
+        world.Add("new", _ours).Join([world.Hosts[1]]);
+        world.Run(0.9);
+        Assert.DoesNotContain(asker.Serf.Members(), member => member.Name.ToString() == "new");
+
+        Sink sink = Watch(world, asker);
+        world.Run(0.05);
+        world.Net.PacketPasses = (_, _) => true;
+        world.Run(5);
+
+        Assert.Equal("n0=Ended n1=Ended new=Ended", sink.ToString());
+    }
+
+    [Fact]
+    public void The_end_of_a_run_is_reported_without_a_further_question()
+    {
+        ClusterWorld world = ClusterWorld.Joined(2, seed: 1, _ours);
+        Book slow = new() { State = RunState.Waiting };
+        world.Hosts[1].Runs = slow;
+        Sink sink = Watch(world, world.Hosts[0]);
+
+        // The next question is due after 3.5 s.
+        world.Run(2.6);
+        slow.State = RunState.Ended;
+        world.Hosts[1].Serf.OnResultsChanged(new EventId(1, 2), world.Now);
+        world.Run(0.4);
+
+        Assert.Equal("n0=Ended n1=Ended", sink.ToString());
+    }
+
+    [Fact]
+    public void Only_the_nodes_of_a_target_are_asked()
+    {
+        ClusterWorld world = ClusterWorld.Joined(3, seed: 1, _ours);
+        Book other = new();
+        world.Hosts[0].Runs = new Book { Target = new EventTarget([ByteString.FromText("n2")], Tags.Empty) };
+        world.Hosts[1].Runs = other;
+
+        Assert.Equal("n2=Ended", Ask(world, world.Hosts[0]));
+        Assert.Equal(0, other.AskedCount);
+    }
+
+    private static void Restart(ClusterWorld world, int index)
+    {
+        SerfHost old = world.Hosts[index];
+        world.Kill(old);
+        world.Add(old.Serf.Name.ToString(), _ours, address: old.Address).Join([world.Hosts[0]]);
+    }
+
+    private static string Ask(ClusterWorld world, SerfHost asker)
+    {
+        Sink sink = Watch(world, asker);
+        world.Run(10);
+        return sink.ToString();
+    }
+
+    private static Sink Watch(ClusterWorld world, SerfHost asker)
+    {
+        world.Hosts.ForEach(host => host.Runs ??= new Book());
+        Sink sink = new();
+        Assert.Null(asker.Serf.BeginRunWatch(
+            new EventId(1, 2), true, default, 0, TimeSpan.FromMinutes(1), sink, world.Now));
+        return sink;
+    }
+
+    private sealed class Book : IHandlerResultStore
+    {
+        public RunState State { get; set; } = RunState.Ended;
+
+        public EventTarget? Target { get; init; }
+
+        public int AskedCount { get; private set; }
+
+        public void Find(EventId id, RetryRequest retry, Action<EventReport> found)
+        {
+            AskedCount++;
+            found(new EventReport(State, []) { Target = Target });
+        }
+    }
+
+    private sealed class Sink : IResultSink
+    {
+        private readonly SortedDictionary<string, RunState> _states = new(StringComparer.Ordinal);
+
+        public bool HasEnded { get; private set; }
+
+        public void Reported(ByteString node, EventReport report) => _states[node.ToString()] = report.State;
+
+        public void Ended() => HasEnded = true;
+
+        public override string ToString() =>
+            HasEnded ? string.Join(' ', _states.Select(one => $"{one.Key}={one.Value}")) : "not ended";
+    }
+}

@@ -1,0 +1,280 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
+using Serf.Cluster.Once;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Cluster.Store.Repair;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
+
+namespace Serf.Simulation.Jobs;
+
+/// <summary>One life of an agent in a world of the work queue: its node, its event store, and how it ends.</summary>
+internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
+{
+    private static readonly TimeSpan _diskTime = TimeSpan.FromMilliseconds(2);
+    private static readonly TimeSpan _diskStall = TimeSpan.FromMilliseconds(700);
+
+    // The journal is written anew this long after a full disk.
+    private static readonly TimeSpan _recoveryTime = TimeSpan.FromSeconds(7);
+
+    // The open jobs at the last calls of NoteKept.
+    private readonly Queue<List<SimJob>> _seen = [];
+    private readonly SimWorld _world;
+    private readonly JobWorld _items;
+    private readonly bool _expectsPeers;
+    private readonly JobLane _disk;
+    private readonly JobLane _replies;
+    private readonly JobHandlers? _handlers;
+    private EventStore? _store;
+    private Instant _frozenAt;
+
+    public JobAgent(SimWorld world, JobWorld items, JobMachine machine, bool expectsPeers)
+    {
+        (_world, _items, Machine, _expectsPeers, StartedAt) = (world, items, machine, expectsPeers, world.Now);
+        NodeAddress address = NodeAddress.FromIPv4(0x0A000001 + (uint)machine.Slot, 7946);
+        Host = new SimHost(world, machine.Slot, address, Tags.Empty, world.Random.Seed(), machine.Snapshot, agent: this);
+        _disk = new JobLane(world, Host, _diskTime, _diskStall);
+        _replies = new JobLane(world, Host, _diskTime / 4, _diskTime);
+        _handlers = machine.HasHandlers ? new JobHandlers(world, items, this, _store!) : null;
+        Machine.Marks.Clear();
+        RecallMarks();
+    }
+
+    public JobMachine Machine { get; }
+
+    public SimHost Host { get; }
+
+    public VoteStore? Votes { get; private set; }
+
+    public Instant StartedAt { get; }
+
+    public Instant EndedAt { get; private set; } = Instant.Never;
+
+    public bool IsKilled { get; private set; }
+
+    /// <summary>It has got its signal.</summary>
+    public bool IsEnding { get; private set; }
+
+    /// <summary>The handlers have an item or wait for one.</summary>
+    public bool IsBusy => _handlers?.IsBusy == true;
+
+    public override string ToString() => Machine.ToString();
+
+    public List<UserEvent> StoredEvents() => _store is null ? [] : SimStore.ReadAll(_store);
+
+    /// <summary>The jobs in the node's table that an item has become: two for equal items.</summary>
+    public List<JobInfo> JobsOf(SimJob item) => [.. item.Ids.Select(Host.Serf.Jobs.Find).OfType<JobInfo>()];
+
+    /// <summary>Notes the jobs whose end the node has from its journal, or from another node's table.</summary>
+    public void RecallMarks()
+    {
+        foreach (SimJob item in _items.Checker.Items.Where(item => item.Turns.Count > 0 && !Machine.Marks.ContainsKey(item)))
+        {
+            if (item.Ids.Any(id => Host.Serf.Jobs.FindEnd(id) is not null))
+            {
+                Machine.Marks[item] = _world.Now;
+                _items.NoteKnower(item, Machine);
+            }
+        }
+    }
+
+    /// <summary>Notes the jobs that the node has had for so long that they are on its disk.</summary>
+    public void NoteKept()
+    {
+        bool isSound = Machine is { SharesWork: true, Disk: not null } && Machine.DiskFullAt + _recoveryTime < _world.Now
+            && !WasFrozenSince(_world.Now + -_recoveryTime);
+        Machine.Kept.UnionWith(isSound && _seen.Count > 1 ? _seen.Dequeue() : []);
+        _seen.Enqueue(OpenItems());
+        if (!isSound)
+        {
+            _seen.Clear();
+        }
+    }
+
+    public bool WasFrozenSince(Instant since) => _frozenAt >= since;
+
+    public bool HasTold(SimJob item) => _items.Knowers(item).Any(other => other != Machine);
+
+    public void Note(string text) => _world.Log?.Invoke(Host, LogLevel.Debug, $"simulation: {text}");
+
+    public void Send(SimJob item)
+    {
+        Note($"sends {item}");
+        Host.BeginUserEvent(ByteString.FromText(SimJob.Name), JobChecker.PayloadOf(item), _world.Random.Below(2) == 0, fault =>
+        {
+            item.ConfirmedCount += fault is null ? 1 : 0;
+            item.ConfirmedAt = _world.Now;
+        });
+    }
+
+    public void Reload() => Host.Enter(() => _handlers!.Configure());
+
+    public void Freeze(TimeSpan time)
+    {
+        Note($"is frozen for {time.TotalSeconds:F3}s");
+        _frozenAt = _world.Now + time;
+        Host.Pause();
+        _world.Schedule(time, Host.Resume);
+    }
+
+    /// <summary>Ends as the agent does after a signal.</summary>
+    /// <param name="ended">Runs when the process is gone.</param>
+    public void End(bool leaves, Action ended)
+    {
+        Note(leaves ? "is about to leave" : "is about to stop");
+        IsEnding = true;
+        Instant since = _world.Now;
+        TimeSpan limit = TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
+        _handlers?.LeaveStored();
+        Host.Enter(() => Host.Serf.FinishJobs(limit, _ => _world.Schedule(TimeSpan.Zero, () => Host.Enter(Finished)), _world.Now));
+
+        void Finished()
+        {
+            Host.Require(_items.Checker.End(this, _handlers?.Turns ?? [], since));
+            if (leaves)
+            {
+                Host.Leave(() => Stop(ended));
+            }
+            else
+            {
+                _world.Schedule(TimeSpan.Zero, () => Stop(ended));
+            }
+        }
+    }
+
+    public void Kill(bool isPowerLost)
+    {
+        Note(isPowerLost ? "loses power" : "is killed");
+        IsKilled = true;
+        Host.Serf.Jobs.List(default, JobPhase.Running, int.MaxValue).FindAll(static job => job.IsHeldHere)
+            .ForEach(job => _items.Checker.Find(job.Id).DeathCount++);
+        Remove(isSilent: isPowerLost);
+        Machine.Snapshot?.Crash(isPowerLost);
+        if (isPowerLost)
+        {
+            Machine.Disk?.LosePower();
+            Machine.Processes.LosePower();
+            Machine.Checkpoints.LosePower();
+        }
+    }
+
+    public void Run(StoreWork work) => _disk.Post(() =>
+    {
+        if (work(_store!, SimStore.TimeOf(_world.Now)) is { } reply)
+        {
+            _replies.Post(() => reply(_world.Now));
+        }
+    });
+
+    SerfOptions ISimAgent.Adjust(SerfOptions options) => options with
+    {
+        ExpectsPeers = _expectsPeers,
+        Release = Machine.SharesWork ? options.Release : new ProgramRelease(1, 1, 0),
+    };
+
+    (EventStore Store, IStoreRunner Runner)? ISimAgent.OpenStore(SimHost host)
+    {
+        if (Machine.Disk is null)
+        {
+            return null;
+        }
+
+        _store = StoreLoader.Open(Machine.Disk, new StoreOptions { Node = host.Name }, host);
+        Votes = new VoteStore(Machine.VoteFile, WriteVotes, () => SimStore.TimeOf(_world.Now), () => _world.Now.Nanoseconds / 1_000_000, host);
+        return (_store, this);
+    }
+
+    void ISimAgent.Take(UserEvent userEvent, bool isMerging)
+    {
+        if (_world.Log is not null)
+        {
+            Note($"gets {_items.Checker.Find(userEvent.Id)} as {userEvent.Id} at {userEvent.Position}");
+        }
+
+        _items.Checker.Find(userEvent.Id).Ids.Add(userEvent.Id);
+        _items.NoteWork();
+        _handlers?.Take(userEvent, isMerging);
+    }
+
+    void ISimAgent.NoteMark(HistoryEntry done)
+    {
+        SimJob item = _items.Checker.Find(done.Id);
+        Note($"knows that {item} is done as {done.Id}");
+        item.Ids.Add(done.Id);
+        if (done.Detail == "ok" || !item.WasRetried)
+        {
+            Machine.Marks.TryAdd(item, _world.Now);
+        }
+
+        _items.NoteKnower(item, Machine);
+    }
+
+    void ISimAgent.NotePacket(ReadOnlySpan<byte> packet)
+    {
+        if (_items.IsAtRest || _world.Log is not null)
+        {
+            new PacketReader([]).Read(packet, this);
+        }
+    }
+
+    void IPacketSink.Accept(MessageType type, ReadOnlySpan<byte> body)
+    {
+        if (type == MessageType.User && JobMessage.Read((SerfMessageType)body[0], body[1..], out _) is { } message)
+        {
+            Note(message switch
+            {
+                LeaseRequest question => $"asks {question.Token:x} {question.Kind} {question.Count}: "
+                    + string.Join(", ", question.Ids.Select(_items.Checker.Find)),
+                LeaseResponse answer => $"answers {answer.Token:x}: {string.Join(", ", answer.Jobs.Select(one => one.State))}",
+                JobUpdates news => "tells " + string.Join(", ", news.Updates.Select(
+                    one => $"{_items.Checker.Find(one.Id)} {one.Completion?.OutcomeText} {one.State?.Turn} {one.State?.Phase}")),
+                _ => $"sends {message.Type}",
+            });
+            Host.Require(_items.IsAtRest && message is not (JobHello or StreamedMessage { Inner: JobHello }) ? $"it sends {message.Type} at rest" : null);
+        }
+    }
+
+    void IPacketSink.Reject(PacketError fault, int detail, ReadOnlySpan<byte> part) => Host.Require($"it sends a packet with {fault}");
+
+    private void WriteVotes(byte[] bytes, bool replaces, Action<string?> ended) => Run((_, _) =>
+    {
+        string? fault = Machine.Disk!.IsFull ? "no space left on device" : null;
+        Machine.VoteFile = fault is not null ? Machine.VoteFile : replaces ? bytes : [.. Machine.VoteFile, .. bytes];
+        return _ => ended(fault);
+    });
+
+    private List<SimJob> OpenItems() => [.. _items.Checker.Items.Where(item => !Machine.Kept.Contains(item) && JobsOf(item).Count > 0)];
+
+    private void Stop(Action ended)
+    {
+        if (Host.IsStopped)
+        {
+            return;
+        }
+
+        Note("has ended");
+        bool keeps = Machine is { SharesWork: true, Disk: not null } && Machine.DiskFullAt + _recoveryTime < _world.Now;
+        Machine.Kept.UnionWith(keeps ? OpenItems() : []);
+        Host.Serf.Shutdown(_world.Now);
+        Machine.Snapshot?.Finish();
+        _handlers?.Finish();
+        _disk.Drain();
+        _ = _store?.Sync();
+        Remove(isSilent: _world.Random.Below(2) == 0);
+        ended();
+    }
+
+    private void Remove(bool isSilent)
+    {
+        _world.Remove(Host, isSilent);
+        (Machine.Agent, EndedAt) = (null, _world.Now);
+    }
+}

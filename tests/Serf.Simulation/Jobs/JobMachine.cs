@@ -1,0 +1,101 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Handlers;
+using Serf.Primitives;
+using Serf.Simulation.Handlers;
+
+namespace Serf.Simulation.Jobs;
+
+/// <summary>The files, processes and configuration of one node, through all lives of its agent.</summary>
+internal sealed class JobMachine
+{
+    // How often the command of each handler was edited.
+    private readonly int[] _versions;
+
+    private readonly int _concurrency;
+
+    public JobMachine(SimWorld world, int slot, JobWorldOptions options)
+    {
+        SimRandom random = world.Random;
+        Slot = slot;
+        IsReplacement = slot >= options.OriginalCount;
+        int kind = slot < options.FounderCount || IsReplacement ? random.Below(6) : random.Below(options.HasLateWorkers ? 9 : 10);
+        SharesWork = kind != 9;
+        Disk = kind == 8 || (kind == 9 && random.Below(2) == 0) ? null : new JobDisk(random);
+        _versions = new int[kind >= 8 || (kind == 0 && slot > 0 && !IsReplacement) ? 0 : kind == 1 ? 2 : 1];
+        _concurrency = random.Below(4) == 0 ? 2 : 1;
+        IsBroken = slot == options.BrokenSlot;
+        AwaitsHandlers = options.HasLateWorkers;
+        Snapshot = world.Options.HasSnapshots ? new SimDisk(world) : null;
+        Processes = new SimProcesses(world);
+        Retries = new HandlerRetryPolicy(random.Below(3), KeepsOrder: random.Below(2) == 0, TimeSpan.Zero);
+    }
+
+    public int Slot { get; }
+
+    /// <summary>Every write to it is synced.</summary>
+    public byte[] VoteFile { get; set; } = [];
+
+    /// <summary>It starts empty when an older machine is about to go.</summary>
+    public bool IsReplacement { get; }
+
+    /// <summary>It is being removed for good, with its disk.</summary>
+    public bool IsRetired { get; set; }
+
+    /// <summary>All its runs fail until the faults stop.</summary>
+    public bool IsBroken { get; }
+
+    /// <summary>No handler is configured yet.</summary>
+    public bool AwaitsHandlers { get; set; }
+
+    /// <summary>The jobs that have been safe on its disk.</summary>
+    public HashSet<SimJob> Kept { get; } = [];
+
+    /// <summary>The end of the last time in which its disk was full.</summary>
+    public Instant DiskFullAt { get; set; } = SimWorld.Origin + -TimeSpan.FromMinutes(1);
+
+    /// <summary>False for a release that does not know the work queue.</summary>
+    public bool SharesWork { get; }
+
+    /// <summary>Null without an event store.</summary>
+    public JobDisk? Disk { get; }
+
+    public SimDisk? Snapshot { get; }
+
+    public SimProcesses Processes { get; }
+
+    public SimCheckpoints Checkpoints { get; } = new(static () => null, static () => false);
+
+    public HandlerRetryPolicy Retries { get; }
+
+    public bool HasHandlers => _versions.Length > 0;
+
+    /// <summary>The first handler is not configured at present.</summary>
+    public bool IsHandlerRemoved { get; set; }
+
+    /// <summary>Null while the node is down.</summary>
+    public JobAgent? Agent { get; set; }
+
+    public int LifeCount { get; set; }
+
+    /// <summary>From here on the node is a member, and its files show that after any failure.</summary>
+    public Instant SettledAt { get; set; } = Instant.Never;
+
+    /// <summary>Since when the node has a done mark of an item.</summary>
+    public Dictionary<SimJob, Instant> Marks { get; } = [];
+
+    public void EditHandler() => _versions[^1]++;
+
+    public List<HandlerRule> Rules()
+    {
+        List<HandlerRule> rules = [];
+        for (int index = IsHandlerRemoved ? 1 : 0; index < _versions.Length && !AwaitsHandlers; index++)
+        {
+            rules.AddRange(HandlerRule.Parse($"one:{SimJob.Name},concurrency:{_concurrency}=work{index} {_versions[index]}"));
+        }
+
+        return rules;
+    }
+
+    public override string ToString() => SimHost.NameOf(Slot).ToString();
+}

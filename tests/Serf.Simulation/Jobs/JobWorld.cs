@@ -1,0 +1,553 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Results;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+
+namespace Serf.Simulation.Jobs;
+
+/// <summary>
+/// A small cluster whose <c>one:</c> handlers work while nodes come, go and fail. Calm follows, in which all items must
+/// end, and then rest.
+/// </summary>
+internal sealed class JobWorld
+{
+    private static readonly TimeSpan _second = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan _settling = TimeSpan.FromSeconds(4);
+    private static readonly TimeSpan _calmMax = TimeSpan.FromMinutes(10);
+
+    // The last marks are confirmed within this time. For as long again nothing may be sent.
+    private static readonly TimeSpan _restTime = TimeSpan.FromSeconds(6);
+
+    private readonly SimWorld _world;
+    private readonly SimRandom _random;
+    private readonly JobMachine[] _machines;
+    private readonly JobLinks _links;
+    private readonly OnceCallChecker _once;
+    private readonly Dictionary<SimJob, List<JobMachine>> _knowers = [];
+
+    // Nodes that have started, and have not tried to join yet.
+    private readonly HashSet<JobAgent> _loners = [];
+
+    // Nodes that are down, and will start again.
+    private int _startCount;
+
+    // In a gentle world the next node ends after this.
+    private Instant _steadyAt;
+    private Instant _busyAt;
+
+    // In a gentle world no other node ends while a replacement waits for its turn.
+    private bool _isReplacing;
+
+    public JobWorld(SimWorld world, JobWorldOptions options)
+    {
+        (_world, _random, Options) = (world, world.Random, options);
+        _machines = [.. Enumerable.Range(0, world.Options.NodeCount).Select(slot => new JobMachine(world, slot, options))];
+        _links = new JobLinks(world);
+        _once = new OnceCallChecker(world);
+        Checker = new JobChecker(world, options, _machines, _links);
+        world.FoundDead = (judge, name) =>
+        {
+            if (Agents.FirstOrDefault(agent => agent.Host.Name == name) is { } judged)
+            {
+                _links.NoteVerdict(judge.Slot, judged.Machine.Slot);
+            }
+        };
+    }
+
+    public JobWorldOptions Options { get; }
+
+    public JobChecker Checker { get; }
+
+    /// <summary>No message of the work queue may be sent.</summary>
+    public bool IsAtRest => !_world.Chaos.IsOn && _busyAt + _restTime <= _world.Now;
+
+    private IEnumerable<JobAgent> Agents => _machines.Select(machine => machine.Agent).OfType<JobAgent>();
+
+    /// <summary>The nodes that have ever had a done mark of an item.</summary>
+    public List<JobMachine> Knowers(SimJob item) => _knowers.GetValueOrDefault(item) ?? (_knowers[item] = []);
+
+    /// <summary>The cluster is not at rest. A node may fetch a missed item long after all others have finished.</summary>
+    public void NoteWork() => _busyAt = _world.Now;
+
+    public void NoteKnower(SimJob item, JobMachine machine) => Knowers(item).Add(machine);
+
+    /// <returns>Null, or what went wrong.</returns>
+    public string? Run()
+    {
+        SimOptions options = _world.Options;
+        if (Options.IsGentle)
+        {
+            See(JobCoveragePoint.GentleWorld);
+        }
+
+        foreach (JobMachine machine in _machines.Where(static machine => !machine.IsReplacement))
+        {
+            TimeSpan wait = machine.Slot < Options.FounderCount ? _second * machine.Slot / 10 : _settling + Within(options.Chaos / 2);
+            _world.Schedule(wait, () => Start(machine));
+        }
+
+        Watch();
+        WatchTables();
+        _world.RunUntil(_world.Now + _settling);
+        Repeat(Options.Items, () => Send(Draw(), 1));
+        Repeat(Options.Twins, SendTwins);
+        Repeat(rate: 1, () => _once.Call(Draw()));
+        Repeat(Options.Reloads, Reload);
+        Repeat(options.Leaves, EndOne);
+        Repeat(options.Crashes, KillOne);
+        Repeat(options.Pauses, Freeze);
+        Repeat(options.OneWayCuts, CutOneWay);
+        Repeat(options.Partitions, Partition);
+        _world.Schedule(Within(options.Chaos), () => Send(Draw(), Options.Backlog));
+        Repeat(Options.FullDisks, FillDisk);
+        Repeat(Options.Retries, RetryOne);
+        _world.Schedule(Within(options.Chaos), RestartAll);
+        _world.Schedule(Within(options.Chaos), AddWorkers);
+        _world.RunUntil(_world.Now + (options.Chaos / 2) + _settling);
+        Replace();
+        _world.RunUntil(_world.Now + (options.Chaos / 2));
+        return RunCalm() ?? _once.Examine([.. Agents], mayReset: !Options.IsGentle);
+    }
+
+    /// <summary>A job kills the agent that runs it.</summary>
+    public void Poison(JobAgent agent)
+    {
+        if (!agent.Host.IsStopped)
+        {
+            See(JobCoveragePoint.PoisonRun);
+            Kill(agent, _random.Happens(_world.Options.PowerFailures));
+            StartLater(agent.Machine, Within(_second * 3));
+        }
+    }
+
+    // One by one, while the other faults go on: a machine is added, and the oldest is removed soon after.
+    private void Replace()
+    {
+        foreach (JobMachine added in _machines.Where(static machine => machine.IsReplacement))
+        {
+            JobMachine old = _machines[added.Slot - Options.OriginalCount];
+            AwaitTurn();
+            Start(added);
+            _steadyAt = _world.Now + _settling;
+            _world.RunUntil(_world.Now + Within(_second * 3));
+            AwaitTurn();
+            Retire(old);
+            See(JobCoveragePoint.MachineReplaced);
+            See(JobCoveragePoint.AllMachinesReplaced, old.Slot == Options.OriginalCount - 1);
+        }
+    }
+
+    private void AwaitTurn()
+    {
+        _isReplacing = true;
+        while (!IsSteady() || _loners.Any(static loner => !loner.Host.IsStopped))
+        {
+            _world.RunUntil(_world.Now + JobLinks.Interval);
+        }
+
+        _isReplacing = false;
+    }
+
+    private void Retire(JobMachine machine)
+    {
+        machine.IsRetired = true;
+        if (machine.Agent is { IsEnding: false, Host.IsPaused: false } agent && (Options.IsGentle || _random.Below(2) == 0))
+        {
+            End(agent, NoteLoss);
+            return;
+        }
+
+        if (machine.Agent is { } living)
+        {
+            Kill(living, _random.Below(2) == 0);
+        }
+
+        Checker.NoteLoss();
+    }
+
+    // In a gentle world, a node that stops always finds a member for its jobs.
+    private void NoteLoss()
+    {
+        if (!Options.IsGentle)
+        {
+            Checker.NoteLoss();
+        }
+    }
+
+    private void AddWorkers()
+    {
+        See(JobCoveragePoint.WorkersAddedLate, Options.HasLateWorkers && _machines[0].AwaitsHandlers);
+        foreach (JobMachine machine in _machines.Where(static machine => machine is { AwaitsHandlers: true, HasHandlers: true }))
+        {
+            machine.AwaitsHandlers = false;
+            machine.Agent?.Reload();
+        }
+    }
+
+    private void FillDisk()
+    {
+        if (Draw() is { Machine: { Disk: { IsFull: false } disk } machine } agent)
+        {
+            TimeSpan time = Within(_second * 9);
+            See(JobCoveragePoint.DiskFull);
+            agent.Note($"has a full disk for {time.TotalSeconds:F3}s");
+            (disk.IsFull, machine.DiskFullAt) = (true, _world.Now + time);
+            _world.Schedule(time, () => disk.IsFull = false);
+        }
+    }
+
+    private void RetryOne()
+    {
+        if (Draw() is { } agent && agent.Host.Serf.Jobs.List(default, JobPhase.Failed, 1) is [{ } job])
+        {
+            See(JobCoveragePoint.RetryRequested);
+            agent.Note($"retries {Checker.Find(job.Id)}");
+            Checker.NoteRetry(Checker.Find(job.Id));
+            agent.Host.Enter(() => agent.Host.Require(agent.Host.Serf.Jobs.Retry(job.Id, new RetryRequest(_random.Seed() | 1), _world.Now)));
+        }
+    }
+
+    private string? RunCalm()
+    {
+        _world.Chaos.Skip();
+        _world.Network.Heal();
+        AddWorkers();
+        foreach (JobMachine machine in _machines.Where(machine => machine.IsHandlerRemoved))
+        {
+            machine.IsHandlerRemoved = false;
+            machine.Agent?.Reload();
+        }
+
+        Instant end = _world.Now + _calmMax;
+        for (NoteWork(); _world.Now < _busyAt + (_restTime * 2);)
+        {
+            _world.RunUntil(_world.Now + _second);
+            Reconnect();
+            if (Unfinished() is { } work)
+            {
+                NoteWork();
+                if (end < _world.Now)
+                {
+                    return work;
+                }
+            }
+        }
+
+        return Checker.Unrun(counts: true);
+    }
+
+    // A node may know only members that are gone for good. Its `retry_join` names the present ones.
+    private void Reconnect()
+    {
+        bool isSplit = Agents.Any(agent => agent.Host.Serf.Swim.AliveCount != Agents.Count());
+        if (isSplit && Options.OriginalCount < _machines.Length && _random.Below(20) == 0 && Draw() is { } drawn)
+        {
+            Join(drawn);
+        }
+    }
+
+    private string? Unfinished()
+    {
+        int count = Agents.Count();
+        foreach (JobAgent agent in Agents)
+        {
+            WorkQueueSizes tables = agent.Host.Serf.JobTables;
+            string? work = agent.IsEnding || agent.Host.IsPaused || agent.Host.Serf.Swim.AliveCount != count ? "is not calm"
+                : agent.IsBusy ? $"has open items: {tables}"
+                : tables != default ? $"keeps {tables}"
+                : null;
+            if (work is not null)
+            {
+                return $"{agent} {work}";
+            }
+        }
+
+        return _startCount > 0 ? "a node is about to start" : Checker.Unrun(counts: false);
+    }
+
+    private void WatchTables()
+    {
+        foreach (JobAgent agent in Agents)
+        {
+            agent.RecallMarks();
+            agent.NoteKept();
+        }
+
+        _world.Schedule(_second, WatchTables);
+    }
+
+    private void Watch()
+    {
+        _links.Look();
+        foreach (JobAgent agent in Agents)
+        {
+            WorkQueueSizes tables = agent.Host.Serf.JobTables;
+
+            // A node has up to four slots.
+            bool isLarge = tables.Held > 4 * Limits.JobsPerMessageMax || tables.Rounds > 4 * (_machines.Length + 1) || tables.Leases > Limits.JobLeaseCountMax;
+            agent.Host.Require(isLarge ? $"it keeps {tables}" : null);
+            if (agent.Machine.SettledAt == Instant.Never && agent.Host is { HasJoined: true, IsPaused: false }
+                && agent.Host.Serf.Swim.AliveCount > 1 && !agent.IsEnding)
+            {
+                _world.Schedule(_second * 2, () => agent.Machine.SettledAt = agent.Host is { IsStopped: false, IsPaused: false }
+                    ? Instant.Min(agent.Machine.SettledAt, _world.Now)
+                    : agent.Machine.SettledAt);
+            }
+        }
+
+        _world.Schedule(JobLinks.Interval, Watch);
+    }
+
+    private void Start(JobMachine machine)
+    {
+        bool isFirst = machine.LifeCount++ == 0;
+        bool isLoner = isFirst && machine.Slot >= Options.FounderCount && !machine.IsReplacement && _random.Below(2) == 0;
+        bool expectsPeers = !isFirst || (isLoner ? _random.Below(3) == 0 : machine.Slot > 0);
+        JobAgent agent = machine.Agent = new JobAgent(_world, this, machine, expectsPeers);
+        agent.Note($"starts, store={machine.Disk is not null} shares={machine.SharesWork} expects-peers={expectsPeers}");
+        _world.Put(agent.Host);
+        agent.Host.Start();
+        agent.Host.HasJoined = isFirst && machine.Slot == 0;
+        _links.Look();
+        if (isLoner)
+        {
+            _loners.Add(agent);
+            Send(agent, 1 + _random.Below(8));
+            _world.Schedule(Within(_second * 8), () => Join(agent));
+        }
+        else if (expectsPeers)
+        {
+            Join(agent);
+        }
+    }
+
+    private void Join(JobAgent agent)
+    {
+        List<JoinTarget> targets = [.. _random.Shuffled([.. Agents]).Where(other => other != agent && !_loners.Contains(other))
+            .Take(3).Select(other => new JoinTarget(other.Host.Address.ToString(), other.Host.Address, null))];
+        if (targets.Count > 0)
+        {
+            _loners.Remove(agent);
+            agent.Host.Join(targets);
+        }
+        else if (!agent.Host.IsStopped)
+        {
+            _world.Schedule(_second, () => Join(agent));
+        }
+    }
+
+    private void StartLater(JobMachine machine, TimeSpan wait)
+    {
+        _startCount++;
+        _world.Schedule(wait, () =>
+        {
+            _startCount--;
+            if (machine.IsRetired)
+            {
+                NoteLoss();
+                return;
+            }
+
+            Start(machine);
+            _steadyAt = _world.Now + _settling;
+        });
+    }
+
+    // Half of all restarts are quicker than any verdict. The last of the late nodes may stay away.
+    private void Restart(JobMachine machine)
+    {
+        if (machine.Slot < Options.FounderCount || machine.Slot != Options.OriginalCount - 1 || _random.Below(2) == 0)
+        {
+            StartLater(machine, Within(_random.Below(2) == 0 ? _second : _second * 15));
+        }
+    }
+
+    private void Send(JobAgent? agent, int count)
+    {
+        if (agent is null)
+        {
+            return;
+        }
+
+        if (count > Limits.StoredQueueCountMax)
+        {
+            See(JobCoveragePoint.ItemBacklog);
+        }
+
+        for (int index = 0; index < count; index++)
+        {
+            SimJob item = Checker.Add(agent);
+            item.IsPoison = _random.Happens(Options.Poison);
+            agent.Send(item);
+            See(JobCoveragePoint.ItemSent);
+            See(JobCoveragePoint.ItemSentInGentleWorld, Options.IsGentle);
+            See(JobCoveragePoint.ItemSentWithoutStore, agent.Machine.Disk is null);
+            See(JobCoveragePoint.ItemSentBeforeContact, _loners.Contains(agent));
+        }
+    }
+
+    // Only senders with a store notice each other.
+    private void SendTwins()
+    {
+        if (_random.Shuffled([.. Agents.Where(agent => IsSteady(agent) && agent.Machine is { Disk: not null, SharesWork: true })])
+            is [{ } first, { } second, ..])
+        {
+            See(JobCoveragePoint.ItemSentByTwo);
+            SimJob item = Checker.Add(first, second);
+            first.Send(item);
+            second.Send(item);
+        }
+    }
+
+    private void Reload()
+    {
+        if (Draw() is { Machine: { HasHandlers: true } machine } agent)
+        {
+            if (machine.IsHandlerRemoved || _random.Below(2) == 0)
+            {
+                machine.IsHandlerRemoved = !machine.IsHandlerRemoved;
+                See(JobCoveragePoint.HandlerRemoved, machine.IsHandlerRemoved);
+            }
+            else
+            {
+                See(JobCoveragePoint.HandlerEdited);
+                machine.EditHandler();
+            }
+
+            agent.Reload();
+        }
+    }
+
+    // In a gentle world one node is away at a time, so that each mark is known to a living one.
+    private bool MayEnd() => !Options.IsGentle || (IsSteady() && !_isReplacing);
+
+    private bool IsSteady() => !Options.IsGentle
+        || (_startCount == 0 && _steadyAt <= _world.Now && !Agents.Any(static agent => agent.IsEnding));
+
+    private void EndOne()
+    {
+        if (MayEnd() && Draw() is { } agent && !_loners.Contains(agent))
+        {
+            End(agent, () => Restart(agent.Machine));
+        }
+    }
+
+    private void End(JobAgent agent, Action ended)
+    {
+        bool leaves = _random.Below(2) == 0;
+        See(leaves ? JobCoveragePoint.NodeLeft : JobCoveragePoint.NodeStopped);
+        agent.End(leaves, ended);
+    }
+
+    private void KillOne()
+    {
+        if (Draw() is { } agent)
+        {
+            Kill(agent, _random.Happens(_world.Options.PowerFailures));
+            Restart(agent.Machine);
+        }
+    }
+
+    private void Kill(JobAgent agent, bool isPowerLost)
+    {
+        See(isPowerLost ? JobCoveragePoint.NodePowerLost : JobCoveragePoint.NodeKilled);
+        agent.Kill(isPowerLost);
+    }
+
+    private void RestartAll()
+    {
+        if (!Options.RestartsAll || !MayEnd())
+        {
+            return;
+        }
+
+        See(JobCoveragePoint.NodesAllRestarted);
+        int way = Options.IsGentle ? 0 : _random.Below(3);
+        foreach (JobAgent agent in Agents.Where(static agent => agent is { IsEnding: false, Host.IsPaused: false }).ToList())
+        {
+            if (way == 0)
+            {
+                End(agent, () => StartLater(agent.Machine, Within(_second * 3)));
+            }
+            else
+            {
+                Kill(agent, isPowerLost: way == 2);
+                StartLater(agent.Machine, Within(_second * 3));
+            }
+        }
+    }
+
+    private void Freeze()
+    {
+        if (Draw() is { } agent)
+        {
+            See(JobCoveragePoint.NodeFrozen);
+            agent.Freeze(Within(_random.Below(2) == 0 ? _second * 4 : _second * 20));
+            _links.Look();
+        }
+    }
+
+    private void CutOneWay()
+    {
+        int from = _random.Below(_machines.Length);
+        int to = _random.Below(_machines.Length);
+        Cut((one, other) => one == from && other == to);
+    }
+
+    private void Partition()
+    {
+        bool[] sides = [.. _machines.Select(_ => _random.Below(3) == 0)];
+        Cut((one, other) => sides[one] != sides[other]);
+    }
+
+    private void Cut(Func<int, int, bool> isCut)
+    {
+        See(JobCoveragePoint.LinksCut);
+        TimeSpan time = Within(_random.Below(2) == 0 ? _second * 4 : _second * 30);
+        foreach (JobMachine from in _machines)
+        {
+            foreach (JobMachine to in _machines.Where(to => to != from && isCut(from.Slot, to.Slot)))
+            {
+                from.Agent?.Note($"does not reach {to} for {time.TotalSeconds:F3}s");
+                _world.Network.Cut(from.Slot, to.Slot, _world.Now + time);
+            }
+        }
+
+        _links.Look();
+    }
+
+    private bool IsSteady(JobAgent agent) =>
+        agent is { IsEnding: false, Host.IsPaused: false } && agent.Machine.SettledAt <= _world.Now
+        && agent.StartedAt + _settling < _world.Now;
+
+    private JobAgent? Draw() =>
+        _random.Shuffled([.. Agents]) is [{ IsEnding: false, Host.IsPaused: false } agent, ..] ? agent : null;
+
+    private TimeSpan Within(TimeSpan time) => _random.Between(TimeSpan.Zero, time);
+
+    private void See(JobCoveragePoint sight, bool isSeen = true)
+    {
+        if (isSeen)
+        {
+            _world.Report.See(sight);
+        }
+    }
+
+    private void Repeat(double rate, Action act)
+    {
+        if (rate > 0)
+        {
+            _world.Schedule(Within(_second * 2 / rate), () =>
+            {
+                if (_world.Chaos.IsOn)
+                {
+                    act();
+                    Repeat(rate, act);
+                }
+            });
+        }
+    }
+}

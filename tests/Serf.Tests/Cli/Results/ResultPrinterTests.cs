@@ -1,0 +1,59 @@
+using System;
+using System.Linq;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
+using Serf.Cluster.Results;
+using Xunit;
+
+namespace Serf.Tests.Cli.Results;
+
+public sealed class ResultPrinterTests
+{
+    [Fact]
+    public void A_terminal_folds_the_successes_of_many_nodes() => Assert.Equal(
+        [
+            "Event 5-0000000000000006",
+            "n12: failed: exit status 3 after 12s (./d)",
+            "n10, n11, n13 and 15 more: ok after 10s to 28s",
+            "n29, n30: no handler for it",
+            "18 of 19 nodes succeeded",
+        ],
+        Lines(21, isTerminal: true));
+
+    [Theory]
+    [InlineData(20, true)]
+    [InlineData(21, false)]
+    public void Few_nodes_and_a_pipe_have_a_line_for_each(int count, bool isTerminal) =>
+        Assert.Equal(count + 2, Lines(count, isTerminal).Length);
+
+    [Theory]
+    [InlineData("event", "-wait", "job")]
+    [InlineData("history", "-id=5-0000000000000006")]
+    public void Json_does_not_count_a_foreign_node_for_an_item(params string[] command)
+    {
+        using CliServer server = new();
+        server.AddMember("a", 7946, MemberStatus.Alive);
+        server.Reports.Add(("a", new(RunState.Foreign, [])));
+        server.Reports.Add(("b", new(RunState.Elsewhere, [])));
+
+        CliRun run = CliRun.Of(server, [], "", false, [command[0], "-format=json", .. command[1..]]);
+
+        Assert.Contains("""{"node":"a","state":"foreign","success":false,"counted":false,""", run.Output, StringComparison.Ordinal);
+    }
+
+    // As they stay on a screen.
+    private static string[] Lines(int count, bool isTerminal)
+    {
+        using CliServer server = new();
+        foreach (int number in Enumerable.Range(10, count))
+        {
+            HandlerResult result = new("./d", 1, number == 12 ? "exit status 3" : "", TimeSpan.FromSeconds(number), 0, [], IsOver: true);
+            server.AddMember($"n{number}", 7946, MemberStatus.Alive);
+            server.Reports.Add(($"n{number}", number < 29 ? new(RunState.Ended, [result]) : new(RunState.NoHandler, [])));
+        }
+
+        CliRun run = CliRun.Of(server, [], "", isTerminal, ["event", "-wait", "deploy"]);
+        Assert.Equal(1, run.Status);
+        return [.. run.Output.TrimEnd('\n').Split('\n').Select(line => line.Split("\r\e[K")[^1])];
+    }
+}
