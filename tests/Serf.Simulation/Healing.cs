@@ -1,7 +1,6 @@
 using System;
 using Serf.Cluster;
 using Serf.Cluster.Reconnect;
-using Serf.Primitives;
 using Serf.Swim;
 
 namespace Serf.Simulation;
@@ -38,7 +37,7 @@ public static class Healing
     private static double HealingRounds(int alive, int others, int dead)
     {
         double pause = alive == 1 ? 1 : ReconnectSchedule.DelayRoundsMax;
-        double perRound = Math.Min(Limits.ReconnectCountMax, (others + dead) / (alive * pause));
+        double perRound = Math.Min(Reconnector.ReconnectCountMax, (others + dead) / (alive * pause));
         return Math.Ceiling((dead + 1) / perRound);
     }
 }

@@ -1,4 +1,4 @@
-using Serf.Cluster.Reconnect;
+using Serf.Cluster.Members;
 using Serf.Cluster.Snapshot;
 
 namespace Serf.Simulation;

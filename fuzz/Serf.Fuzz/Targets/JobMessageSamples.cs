@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.History;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 

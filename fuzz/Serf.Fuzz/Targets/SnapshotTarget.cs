@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using System.Text;
-using Serf.Cluster.Reconnect;
+using Serf.Cluster.Members;
 using Serf.Cluster.Snapshot;
 using Serf.Fuzz.Engine;
 using Serf.Primitives;

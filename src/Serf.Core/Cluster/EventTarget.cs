@@ -15,6 +15,9 @@ namespace Serf.Cluster;
 /// </summary>
 public sealed class EventTarget
 {
+    /// <summary>Tag filters of one event. Every node compiles them for each event that has them.</summary>
+    private const int TargetTagCountMax = 8;
+
     private readonly List<ByteString> _nodes;
     private readonly Tags _tags;
 
@@ -27,8 +30,8 @@ public sealed class EventTarget
     {
         (_nodes, _tags) = ([.. nodes], tags);
         QueryParameters filters = new() { Name = default, FilterNodes = nodes, FilterTags = tags };
-        Error = tags.Count > Limits.TargetTagCountMax
-            ? $"an event takes at most {Limits.TargetTagCountMax} tag filters"
+        Error = tags.Count > TargetTagCountMax
+            ? $"an event takes at most {TargetTagCountMax} tag filters"
             : QuerySelection.TryCreate(filters, out _selection, out string? error) ? null : error;
     }
 

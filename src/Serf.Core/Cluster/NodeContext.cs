@@ -18,6 +18,18 @@ namespace Serf.Cluster;
 /// </summary>
 internal sealed class NodeContext
 {
+    /// <summary>
+    /// How far ahead of the local clock a message may be: a million steps a second for twelve days. A node
+    /// that is further behind learns the time from a push/pull.
+    /// </summary>
+    private const ulong LamportStepMax = 1UL << 40;
+
+    /// <summary>
+    /// The same limit above <see cref="LamportClock.LamportClockMax"/>. Using up the remaining times takes 2^38
+    /// messages.
+    /// </summary>
+    public const ulong LamportHighStepMax = 1UL << 24;
+
     private readonly Queue<Action<Instant>> _later = new();
     private Prng _random;
 
@@ -123,7 +135,7 @@ internal sealed class NodeContext
         // Near the end of the range only smaller steps are accepted. Otherwise a forged message could lift a
         // clock so high that all peers refuse the node's messages forever. A time earlier than the clock has
         // no effect.
-        ulong step = time >= Limits.LamportClockMax ? Limits.LamportHighStepMax : Limits.LamportStepMax;
+        ulong step = time >= LamportClock.LamportClockMax ? LamportHighStepMax : LamportStepMax;
         if (time < Limits.LamportTimeMax && (time <= clock || time - clock <= step))
         {
             return true;

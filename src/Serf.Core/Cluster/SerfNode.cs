@@ -12,6 +12,7 @@ using Serf.Cluster.PushPull;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Reconnect;
 using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
 using Serf.Cluster.Snapshot;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;

@@ -6,6 +6,12 @@ namespace Serf.Primitives;
 /// <summary>Growable output over pooled memory, with one owner at a time.</summary>
 public sealed class ByteBuffer : IDisposable
 {
+    /// <summary>
+    /// Memory up to this size is pooled. Larger pieces are needed rarely, and a pool would keep them
+    /// permanently.
+    /// </summary>
+    private const int PooledBufferSizeMax = 1 << 17;
+
     private byte[] _bytes = [];
 
     public int Length { get; private set; }
@@ -100,7 +106,7 @@ public sealed class ByteBuffer : IDisposable
     {
         long wanted = Math.Max((long)Length + size, 2L * Length);
         int rented = (int)Math.Min(wanted, Array.MaxLength);
-        byte[] larger = rented > Limits.PooledBufferSizeMax
+        byte[] larger = rented > PooledBufferSizeMax
             ? GC.AllocateUninitializedArray<byte>(rented)
             : ArrayPool<byte>.Shared.Rent(rented);
         _bytes.AsSpan(0, Length).CopyTo(larger);
@@ -110,7 +116,7 @@ public sealed class ByteBuffer : IDisposable
 
     private void Return()
     {
-        if (_bytes.Length is > 0 and <= Limits.PooledBufferSizeMax)
+        if (_bytes.Length is > 0 and <= PooledBufferSizeMax)
         {
             ArrayPool<byte>.Shared.Return(_bytes);
         }

@@ -8,6 +8,9 @@ namespace Serf.Swim;
 /// <summary>The packet that is being handled.</summary>
 internal sealed class IncomingPacket(SwimContext node)
 {
+    /// <summary>Pings and indirect pings answered per received packet; every peer sends one.</summary>
+    public const int PacketReplyCountMax = 8;
+
     private ulong? _sourceBit;
     private int _replyCount;
 
@@ -39,7 +42,7 @@ internal sealed class IncomingPacket(SwimContext node)
     /// <returns>False if the packet has reached its limit of answers.</returns>
     public bool MayReply(Instant now)
     {
-        if (_replyCount < Limits.PacketReplyCountMax)
+        if (_replyCount < PacketReplyCountMax)
         {
             _replyCount++;
             return true;

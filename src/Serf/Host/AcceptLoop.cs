@@ -23,6 +23,12 @@ internal interface IAcceptOwner
 /// </summary>
 internal sealed class AcceptLoop : ILoopTimer
 {
+    /// <summary>
+    /// Log lines about failed accepts in one second: all lines of a persistent failure, but only a few of an
+    /// intermittent one.
+    /// </summary>
+    public const int AcceptFailureLogCountMax = 10;
+
     private static readonly TimeSpan _firstDelay = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan _longestDelay = TimeSpan.FromSeconds(1);
 
@@ -30,7 +36,7 @@ internal sealed class AcceptLoop : ILoopTimer
     private readonly Socket _listener;
     private readonly EpollSocket _ready;
     private readonly string _address;
-    private readonly RateLimiter _reports = new(Limits.AcceptFailureLogCountMax);
+    private readonly RateLimiter _reports = new(AcceptFailureLogCountMax);
     private TimeSpan _delay;
     private int _unreportedCount;
 

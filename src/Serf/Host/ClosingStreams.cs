@@ -10,6 +10,9 @@ namespace Serf.Host;
 /// </summary>
 internal sealed class ClosingStreams : ILoopTimer
 {
+    /// <summary>Connections that were closed by us and whose peer has not yet closed its side.</summary>
+    private const int ClosingStreamCountMax = 256;
+
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
     // In the order of their deadlines.
@@ -29,7 +32,7 @@ internal sealed class ClosingStreams : ILoopTimer
             return;
         }
 
-        if (_closing.Count == Limits.ClosingStreamCountMax)
+        if (_closing.Count == ClosingStreamCountMax)
         {
             _closing[0].Driver.Abort();
             _closing.RemoveAt(0);

@@ -12,6 +12,12 @@ namespace Serf.Host;
 /// </summary>
 internal sealed class MemoryTrim : ILoopTimer
 {
+    /// <summary>
+    /// The heap may grow to this, or by half of its live objects if that is more, before an agent at rest
+    /// collects it.
+    /// </summary>
+    public const long HeapSizeKept = 4 * 1024 * 1024;
+
     // Streams end in bursts, and a full collection stops the node for some milliseconds.
     private static readonly TimeSpan _delay = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(30);
@@ -90,7 +96,7 @@ internal sealed class MemoryTrim : ILoopTimer
 
         NextDeadline = Instant.Never;
         bool isLarge = IsLarge(now);
-        if (isLarge || _needsSecondRun || (_hasRun && _heapSize() <= Limits.HeapSizeKept))
+        if (isLarge || _needsSecondRun || (_hasRun && _heapSize() <= HeapSizeKept))
         {
             _collect();
             _runsSeen = _runCount();
@@ -117,6 +123,6 @@ internal sealed class MemoryTrim : ILoopTimer
     private bool IsLarge(Instant now)
     {
         long live = now < _liveSizeEnd ? _liveSize : 0;
-        return _heapSize() > Math.Max(Limits.HeapSizeKept, live + (live / 2));
+        return _heapSize() > Math.Max(HeapSizeKept, live + (live / 2));
     }
 }

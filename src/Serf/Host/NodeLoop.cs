@@ -31,6 +31,12 @@ internal interface ILoopTimer
 /// </summary>
 internal sealed class NodeLoop
 {
+    /// <summary>
+    /// Items that the node thread handles before it checks the clock, so that a flood cannot delay failure
+    /// detection.
+    /// </summary>
+    private const int InboxBatchCountMax = 256;
+
     private static readonly TimeSpan _longestWait = TimeSpan.FromHours(1);
 
     // Minimum lateness that counts as lost time. An idle machine wakes the thread up sooner.
@@ -109,13 +115,13 @@ internal sealed class NodeLoop
     private bool TakeItems()
     {
         int taken = 0;
-        while (taken < Limits.InboxBatchCountMax && Mailbox.TryTake(out Action<Instant>? item))
+        while (taken < InboxBatchCountMax && Mailbox.TryTake(out Action<Instant>? item))
         {
             item(MonotonicClock.Now);
             taken++;
         }
 
-        return taken == Limits.InboxBatchCountMax;
+        return taken == InboxBatchCountMax;
     }
 
     /// <returns>Whether more datagrams may wait.</returns>

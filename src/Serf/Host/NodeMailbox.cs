@@ -11,8 +11,13 @@ namespace Serf.Host;
 /// The queue of the node thread: actions for it, which other threads post. It is bounded, and the thread
 /// sleeps while it is empty.
 /// </summary>
-internal sealed class NodeMailbox(int capacity = Limits.InboxCountMax)
+internal sealed class NodeMailbox(int capacity = InboxCountMax)
 {
+    /// <summary>
+    /// Items waiting for the node thread. Anything beyond that stays in the system's own buffers.
+    /// </summary>
+    private const int InboxCountMax = 4096;
+
     // More items than this wake up the thread, even if each of them could wait.
     private const int PatientCountMax = 64;
 

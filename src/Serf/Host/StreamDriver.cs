@@ -46,6 +46,16 @@ internal sealed class StreamTotal(long sizeMax)
 /// </summary>
 internal sealed class StreamDriver
 {
+    /// <summary>
+    /// Bytes read from a stream at a time. Other streams have their turn before the next read.
+    /// </summary>
+    private const int StreamReadSize = 32 * 1024;
+
+    /// <summary>
+    /// Output one TCP connection may buffer for a peer that does not read: a full state and then some.
+    /// </summary>
+    public const int StreamPendingSizeMax = 64 * 1024 * 1024;
+
     private const int SendingSide = 1;
     private const int PendingError = 4;
 
@@ -75,7 +85,7 @@ internal sealed class StreamDriver
     {
         _mailbox = mailbox;
         _owner = owner;
-        _total = total ?? new StreamTotal(Limits.StreamPendingSizeMax);
+        _total = total ?? new StreamTotal(StreamPendingSizeMax);
         Remote = remote;
     }
 
@@ -296,7 +306,7 @@ internal sealed class StreamDriver
 
     private void Receive(Instant now)
     {
-        _input ??= GC.AllocateUninitializedArray<byte>(Limits.StreamReadSize);
+        _input ??= GC.AllocateUninitializedArray<byte>(StreamReadSize);
         int error = Libc.Read(Descriptor, _input, out int size);
         if (error == Libc.ErrorTryAgain)
         {
@@ -372,7 +382,7 @@ internal sealed class StreamDriver
     private bool HasRoom(int size)
     {
         bool isOpen = !_isClosing && !IsClosed;
-        if (isOpen && (PendingSize + size > Limits.StreamPendingSizeMax || !_total.HasRoom(size)))
+        if (isOpen && (PendingSize + size > StreamPendingSizeMax || !_total.HasRoom(size)))
         {
             Fail($"write tcp {Remote}: output buffer is full");
             return false;

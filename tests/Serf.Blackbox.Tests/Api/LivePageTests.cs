@@ -400,7 +400,7 @@ public sealed class LivePageTests : BlackboxTest
     [Fact]
     public void The_page_is_one_small_file()
     {
-        string path = Path.Combine(Binaries.RepositoryRoot(), "src", "Serf", "Agent", "Http", "page.html");
+        string path = Path.Combine(Binaries.RepositoryRoot(), "src/Serf/Agent/Api/Http/Endpoints/dashboard.html");
         string page = File.ReadAllText(path);
 
         Assert.InRange(new FileInfo(path).Length, 1, 80_000);

@@ -7,6 +7,7 @@ using Serf.Cluster.Members;
 using Serf.Core.Tests.Cluster.Events;
 using Serf.Core.Tests.Cluster.Queries;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
 using Serf.Swim.PushPull;
 using Serf.Wire.Codec;
@@ -111,9 +112,9 @@ public sealed class ClusterHostileTests
         ulong high = 1UL << 62;
         Merge(host, State(high, high, high));
         string before = Clocks(host);
-        host.HearEvent("far", high + Limits.LamportHighStepMax + 1);
+        host.HearEvent("far", high + NodeContext.LamportHighStepMax + 1);
         Assert.Equal(before, Clocks(host));
-        host.HearEvent("near", high + Limits.LamportHighStepMax);
+        host.HearEvent("near", high + NodeContext.LamportHighStepMax);
         Assert.Equal(["user near"], host.Events);
     }
 
@@ -244,7 +245,7 @@ public sealed class ClusterHostileTests
             host.Hear([2, 0x80]);
         }
 
-        Assert.InRange(host.Lines.Count(line => line.Contains("unknown type")), 1, Limits.RefusalLogCountMax);
+        Assert.InRange(host.Lines.Count(line => line.Contains("unknown type")), 1, ThrottledLog.RefusalLogCountMax);
         Assert.Equal("0 0 0", $"{host.Stat("intent_queue")} {host.Stat("event_queue")} {host.Stat("query_queue")}");
     }
 

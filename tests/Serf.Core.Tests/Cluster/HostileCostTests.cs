@@ -4,7 +4,7 @@ using System.Diagnostics;
 using System.Linq;
 using Serf.Cluster.Events;
 using Serf.Cluster.Members;
-using Serf.Cluster.Reconnect;
+using Serf.Cluster.Queries;
 using Serf.Primitives;
 using Serf.Swim;
 using Serf.Swim.PushPull;
@@ -40,11 +40,11 @@ public sealed class HostileCostTests
         byte[] state = LeftState(100_000);
         host.Serf.BeginRejoin(
             [
-                .. Enumerable.Range(0, Limits.LostPeerCountMax).Select(number => new KnownPeer(
+                .. Enumerable.Range(0, LostPeers.LostPeerCountMax).Select(number => new KnownPeer(
                     ByteString.FromText($"x{number}"), NodeAddress.FromIPv4(0x0B000000 + (uint)number, 7946))),
             ],
             world.Now);
-        Assert.Equal(Limits.LostPeerCountMax, host.Serf.LostPeers().Count);
+        Assert.Equal(LostPeers.LostPeerCountMax, host.Serf.LostPeers().Count);
         Assert.InRange(Ratio(() => Merge(host, state), () => Merge(without, state)), 0, 4);
     }
 
@@ -93,7 +93,7 @@ public sealed class HostileCostTests
         }
 
         world.Run(0.01);
-        Assert.InRange(passedOn, Limits.UnnamedLookupCountMax, Limits.UnnamedLookupCountMax + 8);
+        Assert.InRange(passedOn, QueryResponder.UnnamedLookupCountMax, QueryResponder.UnnamedLookupCountMax + 8);
         world.Run(1);
         passedOn = 0;
         host.Hear(message);

@@ -6,6 +6,7 @@ using Serf.Cluster;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
+using Serf.Cluster.Reconnect;
 using Serf.Core.Tests.Cluster.Members;
 using Serf.Core.Tests.Vectors;
 using Serf.Primitives;
@@ -96,7 +97,7 @@ public sealed class NumericVectorTests
         }
 
         ByteString node = ByteString.FromText(input.GetProperty("node").GetString()!);
-        long credit = Limits.FilterWeightMax;
+        long credit = QueryReceiver.FilterWeightMax;
         bool passes = QueryFilter.Passes(
             encoded.AsSpan(0, writer.Written), node, tags, new RegexCache(), ref credit, out _);
 
@@ -322,7 +323,7 @@ public sealed class NumericVectorTests
             // The original draws at most one member a round, whatever its chance is above one; ours continues up to its
             // bound, and makes certain what is left to chance there.
             double rate = row[3].GetDouble();
-            double expected = ReconnectRounds * Math.Min(rate, Limits.ReconnectCountMax);
+            double expected = ReconnectRounds * Math.Min(rate, Reconnector.ReconnectCountMax);
             int total = 0;
             for (ulong seed = 1; seed <= ReconnectNodes; seed++)
             {

@@ -75,7 +75,7 @@ public sealed class RpcLateEventTests
     {
         _output.Units.Clear();
         _output.PendingSize = Limits.RpcStreamSizeKept;
-        _output.PendingRecordCount = 2 * Limits.RpcStreamDepthMax;
+        _output.PendingRecordCount = 2 * RpcSession.RpcStreamDepthMax;
     }
 
     private void Deliver(SerfEventKind kind, string name) => _session.Deliver(

@@ -273,7 +273,7 @@ public sealed class OperatorCheckerTests
                 Name = name, FilterNodes = filter.Names, FilterTags = filter.Expressions(),
             });
 
-            long credit = Limits.FilterWeightMax;
+            long credit = QueryReceiver.FilterWeightMax;
             bool passes = QueryFilter.Passes(
                 filters, name, tags, new RegexCache(), ref credit, out string? fault);
 

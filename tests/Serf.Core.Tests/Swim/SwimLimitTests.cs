@@ -2,6 +2,7 @@ using System;
 using System.Linq;
 using System.Text;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
 using Serf.Swim.PushPull;
 using Serf.Wire.Codec;
@@ -91,7 +92,7 @@ public sealed class SwimLimitTests
     {
         SwimWorld world = new(3);
         SwimHost host = world.Add("n0");
-        for (int count = 0; count < Limits.StreamCountMax; count++)
+        for (int count = 0; count < StreamTable.StreamCountMax; count++)
         {
             Assert.NotEqual(StreamId.None, host.Node.StreamAccepted(Stranger, world.Now));
         }
@@ -109,13 +110,13 @@ public sealed class SwimLimitTests
     {
         SwimWorld world = new(6);
         SwimHost host = world.Add("n0");
-        for (int count = 0; count < 2 * Limits.StreamCountMax; count++)
+        for (int count = 0; count < 2 * StreamTable.StreamCountMax; count++)
         {
             Assert.NotEqual(StreamId.None, host.Node.StreamAccepted(Stranger, world.Now));
         }
 
         int gone = host.Lines.Count(line => line.Contains("closed to make room for a newer stream"));
-        Assert.InRange(gone, 1, Limits.RefusalLogCountMax);
+        Assert.InRange(gone, 1, ThrottledLog.RefusalLogCountMax);
         StreamId last = host.Node.StreamAccepted(Stranger, world.Now);
         byte[] message = new byte[64];
         message[0] = (byte)MessageType.User;
@@ -135,7 +136,7 @@ public sealed class SwimLimitTests
         head[0] = (byte)MessageType.User;
         int size = 1 + WireCodec.Write(header, head.AsSpan(1));
         byte[] content = new byte[4 * 1024 * 1024];
-        int full = Limits.StreamTotalSizeMax / content.Length;
+        int full = StreamTable.StreamTotalSizeMax / content.Length;
         for (int count = 0; count < full; count++)
         {
             Assert.DoesNotContain(host.Lines, line => line.Contains("too many bytes"));
@@ -151,7 +152,7 @@ public sealed class SwimLimitTests
         byte[] piece = new byte[64];
         piece[0] = (byte)MessageType.User;
         int head2 = 1 + WireCodec.Write(new UserStreamHeader { MessageSize = 2 }, piece.AsSpan(1));
-        int left = Limits.StreamTotalSizeMax - ((full - 1) * (size + content.Length));
+        int left = StreamTable.StreamTotalSizeMax - ((full - 1) * (size + content.Length));
         StreamId filler = host.Node.StreamAccepted(Stranger, world.Now);
         host.Node.StreamReceived(filler, head.AsSpan(0, size), world.Now);
         host.Node.StreamReceived(filler, content.AsSpan(0, left - size), world.Now);

@@ -83,14 +83,14 @@ public sealed class SwimRobustnessTests
         host.Node.Receive(Stranger, packet.AsSpan(0, WireCodec.Write(suspect, packet)), world.Now);
         Assert.Equal(1u, host.Node.Self.Incarnation);
 
-        suspect.Incarnation = Limits.IncarnationMax;
+        suspect.Incarnation = ClaimVerifier.IncarnationMax;
         host.Node.Receive(Stranger, packet.AsSpan(0, WireCodec.Write(suspect, packet)), world.Now);
         Assert.Equal(1u, host.Node.Self.Incarnation);
 
         // The last one that all believe.
-        suspect.Incarnation = Limits.IncarnationMax - 1;
+        suspect.Incarnation = ClaimVerifier.IncarnationMax - 1;
         host.Node.Receive(Stranger, packet.AsSpan(0, WireCodec.Write(suspect, packet)), world.Now);
-        Assert.Equal(Limits.IncarnationMax, host.Node.Self.Incarnation);
+        Assert.Equal(ClaimVerifier.IncarnationMax, host.Node.Self.Incarnation);
         Assert.Equal(MemberState.Alive, host.Node.Self.State);
     }
 
@@ -112,7 +112,7 @@ public sealed class SwimRobustnessTests
         SwimWorld world = new(5);
         SwimHost host = world.Add("n0");
         byte[] start = [(byte)MessageType.PushPull, 0x83];
-        for (int count = 0; count <= Limits.PushPullCountMax; count++)
+        for (int count = 0; count <= StreamTable.PushPullCountMax; count++)
         {
             Assert.DoesNotContain(host.Lines, line => line.Contains("too many pending"));
             host.Node.StreamReceived(host.Node.StreamAccepted(Stranger, world.Now), start, world.Now);

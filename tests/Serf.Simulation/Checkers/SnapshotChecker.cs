@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Net;
 using System.Text;
-using Serf.Cluster.Reconnect;
+using Serf.Cluster.Members;
 using Serf.Cluster.Snapshot;
 
 namespace Serf.Simulation.Checkers;

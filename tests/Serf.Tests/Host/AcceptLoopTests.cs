@@ -89,7 +89,7 @@ public sealed class AcceptLoopTests
             bed.Succeed(_start);
         }
 
-        Assert.Equal(Limits.AcceptFailureLogCountMax, bed.Told.Count);
+        Assert.Equal(AcceptLoop.AcceptFailureLogCountMax, bed.Told.Count);
         bed.Fail(_start + TimeSpan.FromSeconds(1));
         Assert.Equal(bed.Reason + " (90 more suppressed)", bed.Told[^1]);
     }

@@ -8,7 +8,7 @@ namespace Serf.Tests.Host;
 public sealed class MemoryTrimTests
 {
     private const long Small = 1024 * 1024;
-    private const long Large = 4 * Limits.HeapSizeKept;
+    private const long Large = 4 * MemoryTrim.HeapSizeKept;
 
     private static readonly Instant _start = new(1_000_000_000);
 

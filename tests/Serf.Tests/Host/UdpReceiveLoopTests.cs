@@ -34,11 +34,11 @@ public sealed class UdpReceiveLoopTests : IDisposable
     [Fact]
     public void Datagrams_come_in_order_and_whole_however_many_wait_and_however_large()
     {
-        int[] sizes = [1, 1400, 65507, 2, .. Enumerable.Range(3, 2 * Limits.UdpBatchCountMax)];
+        int[] sizes = [1, 1400, 65507, 2, .. Enumerable.Range(3, 2 * UdpBatch.UdpBatchCountMax)];
         Array.ForEach(sizes, size => _sender.Send(new byte[size]));
 
         Assert.True(_intake.Receive(_start));
-        Assert.Equal(Limits.UdpBatchCountMax, _peer.SerfEvent.Count);
+        Assert.Equal(UdpBatch.UdpBatchCountMax, _peer.SerfEvent.Count);
         TakeAll(_start);
 
         Assert.Equal(sizes.Select(size => $"packet {_source} {size}"), _peer.SerfEvent);
@@ -55,7 +55,7 @@ public sealed class UdpReceiveLoopTests : IDisposable
         }
 
         TakeAll(_start);
-        Assert.Equal(Limits.RefusalLogCountMax, _peer.SerfEvent.Count);
+        Assert.Equal(ThrottledLog.RefusalLogCountMax, _peer.SerfEvent.Count);
         Assert.All(
             _peer.SerfEvent,
             line => Assert.Equal($"Err memberlist: UDP packet too short (0 bytes) from={_source}", line));

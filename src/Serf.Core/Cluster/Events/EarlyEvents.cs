@@ -1,7 +1,6 @@
 using System.Collections.Generic;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Store.Pipeline;
-using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Cluster.Events;
@@ -16,6 +15,12 @@ namespace Serf.Cluster.Events;
 internal sealed class EarlyEvents(
     NodeContext node, UserEventState eventState, BroadcastQueues broadcasts, UnsentEvents? unsent)
 {
+    /// <summary>
+    /// Events sent before the first contact with a peer that can still get a new Lamport time. Older ones are
+    /// only replayed.
+    /// </summary>
+    public const int EarlyEventCountMax = 256;
+
     private readonly Queue<UserEvent> _held = new();
     private bool _isDropLogged;
 
@@ -30,7 +35,7 @@ internal sealed class EarlyEvents(
 
     public void Hold(UserEvent sent)
     {
-        if (_held.Count == Limits.EarlyEventCountMax)
+        if (_held.Count == EarlyEventCountMax)
         {
             UserEvent oldest = _held.Dequeue();
             if (unsent is null)
@@ -44,7 +49,7 @@ internal sealed class EarlyEvents(
                 node.Log.Write(
                     LogLevel.Warn,
                     "serf: No other node is known yet. "
-                    + $"Only the last {Limits.EarlyEventCountMax} events will be sent to the first one");
+                    + $"Only the last {EarlyEventCountMax} events will be sent to the first one");
             }
         }
 

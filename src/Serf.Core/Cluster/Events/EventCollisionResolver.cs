@@ -13,6 +13,11 @@ namespace Serf.Cluster.Events;
 /// </summary>
 internal sealed class EventCollisionResolver(NodeContext node) : NodePart(node)
 {
+    /// <summary>
+    /// Recent events and their senders that are remembered to find equal events of several senders.
+    /// </summary>
+    private const int EqualEventKeyCountMax = 8192;
+
     // Long enough for the messages of all senders to arrive.
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(50);
 
@@ -22,8 +27,8 @@ internal sealed class EventCollisionResolver(NodeContext node) : NodePart(node)
     private readonly uint _self = EventOrigin.HashOf(node.Name.Span);
 
     // Events, and events with a sender. An event is forgotten before its senders are.
-    private readonly RecentSet<ulong> _heard = new(Limits.EqualEventKeyCountMax);
-    private readonly RecentSet<ulong> _own = new(Limits.EqualEventKeyCountMax);
+    private readonly RecentSet<ulong> _heard = new(EqualEventKeyCountMax);
+    private readonly RecentSet<ulong> _own = new(EqualEventKeyCountMax);
     private readonly List<Rivals> _rivals = [];
 
     // The sender of the first event of each recent Lamport time. A node sends one event at each time, so most
@@ -133,10 +138,10 @@ internal sealed class EventCollisionResolver(NodeContext node) : NodePart(node)
     {
         if (_firsts.Length == 0)
         {
-            _firsts = new First[Limits.EqualEventKeyCountMax / 2];
+            _firsts = new First[EqualEventKeyCountMax / 2];
         }
 
-        return ref _firsts[time % (Limits.EqualEventKeyCountMax / 2)];
+        return ref _firsts[time % (EqualEventKeyCountMax / 2)];
     }
 
     // Resending nodes pick different times: each node skips one time for every sender with a lower hash.
@@ -148,7 +153,7 @@ internal sealed class EventCollisionResolver(NodeContext node) : NodePart(node)
             Rivals last = _rivals[index];
             _rivals[index] = last with { Count = last.Count + 1, DueAt = last.DueAt + _interval };
         }
-        else if (_rivals.Count < Limits.EqualEventKeyCountMax)
+        else if (_rivals.Count < EqualEventKeyCountMax)
         {
             byte[]? payload = message.Payload.IsNil() ? null : message.Payload.ToArray();
             UserEvent collision = new(id.Time, ByteString.Copy(message.Name), payload, message.Coalesce);

@@ -15,6 +15,18 @@ namespace Serf.Cluster.Gossip;
 /// </summary>
 internal sealed class BroadcastQueues : NodePart
 {
+    /// <summary>
+    /// Events that stay queued for the first peer of a node that was alone: a few packets, no flood.
+    /// </summary>
+    public const int LonelyEventCountMax = 64;
+
+    /// <summary>
+    /// Sent events that wait until gossip repeats them. Above 25,000 events a second no event stays long
+    /// enough to be repeated. Otherwise most packets would carry repetitions, and a member detects a missing
+    /// event from the following events anyway.
+    /// </summary>
+    private const int EventRepeatCountMax = 256;
+
     // A queue that the last packet had no room for gets at least 1/4 of the next packet.
     private const int SharePart = 4;
 
@@ -35,7 +47,7 @@ internal sealed class BroadcastQueues : NodePart
         _intents = NewLane("Intent", Metric.IntentQueueDepth, isNew: true);
         _queries = NewLane("Query", Metric.QueryQueueDepth);
         _events = NewLane(
-            "Event", Metric.EventQueueDepth, repeatCountMax: Limits.EventRepeatCountMax);
+            "Event", Metric.EventQueueDepth, repeatCountMax: EventRepeatCountMax);
     }
 
     public int IntentCount => _intents.Queue.Count;
@@ -109,10 +121,10 @@ internal sealed class BroadcastQueues : NodePart
         else
         {
             _events.Queue.Add(message);
-            if (EventCount >= 2 * Limits.LonelyEventCountMax && !_members.HasOtherAlive)
+            if (EventCount >= 2 * LonelyEventCountMax && !_members.HasOtherAlive)
             {
                 // A first peer would not get them.
-                _events.Queue.Prune(Limits.LonelyEventCountMax);
+                _events.Queue.Prune(LonelyEventCountMax);
             }
         }
     }
@@ -164,7 +176,7 @@ internal sealed class BroadcastQueues : NodePart
         if (EventCount + QueryCount > 0 && !_members.HasOtherAlive)
         {
             _queries.Queue.Prune(0);
-            _events.Queue.Prune(Limits.LonelyEventCountMax);
+            _events.Queue.Prune(LonelyEventCountMax);
         }
     }
 

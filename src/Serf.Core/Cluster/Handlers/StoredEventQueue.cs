@@ -10,6 +10,9 @@ namespace Serf.Cluster.Handlers;
 /// </summary>
 public sealed class StoredEventQueue : HandlerSource
 {
+    /// <summary>Bytes of stored events that wait in memory for one handler.</summary>
+    private const int StoredQueueSizeMax = 1024 * 1024;
+
     // The maximum number of events that are retried while later events continue. Beyond that, later events
     // wait.
     private const int RetriesMax = 16;
@@ -125,7 +128,7 @@ public sealed class StoredEventQueue : HandlerSource
     // How full the event buffer is.
     private double Quarters => 4 * Math.Max(
         (double)_waiting.Count / Limits.StoredQueueCountMax,
-        (double)_size / Limits.StoredQueueSizeMax);
+        (double)_size / StoredQueueSizeMax);
 
     public override void Open(ReadOnlySpan<byte> progress, bool isWorker)
     {

@@ -1,6 +1,5 @@
 using System;
 using System.Globalization;
-using Serf.Cluster.WorkQueue;
 
 namespace Serf.Cluster.History;
 

@@ -15,11 +15,17 @@ namespace Serf.Cluster.Members;
 /// </summary>
 internal sealed class AddressChangeDetector(NodeContext node, PeerClient peers)
 {
+    /// <summary>
+    /// Members that a node checks for a move at the same time, and in one second. All nodes of one machine
+    /// may move together.
+    /// </summary>
+    private const int MoveCountMax = 16;
+
     // Pings to each address, so that one lost packet does not decide the outcome.
     private const int PingCount = 2;
 
     private readonly HashSet<ByteString> _names = new(ByteString.Comparer);
-    private readonly OncePerWindow _claims = new(Limits.MoveCountMax);
+    private readonly OncePerWindow _claims = new(MoveCountMax);
 
     /// <summary>An alive claim for a known member came with another address.</summary>
     public void Claim(SwimMember member, NodeAddress claimed, Instant now)
@@ -28,7 +34,7 @@ internal sealed class AddressChangeDetector(NodeContext node, PeerClient peers)
             now,
             LogLevel.Warn,
             $"serf: Name conflict for '{member.Name}' both {member.Address} and {claimed} are claiming");
-        if (node.IsAlive && !member.IsGone && _names.Count < Limits.MoveCountMax
+        if (node.IsAlive && !member.IsGone && _names.Count < MoveCountMax
             && !_names.Contains(member.Name) && _claims.Allows(member.Name, now))
         {
             // Probes have pinged a suspect at its old address already.

@@ -1,5 +1,4 @@
 using System.Collections.Generic;
-using Serf.Cluster.Reconnect;
 using Serf.Cluster.Store.Replication;
 using Serf.Cluster.WorkQueue;
 using Serf.Coordinates;

@@ -13,6 +13,9 @@ namespace Serf.Cluster.Members;
 /// </summary>
 internal sealed class ForcedLeaves(NodeContext node)
 {
+    /// <summary>Forced leaves that a node remembers. The oldest makes room for a new one.</summary>
+    private const int ForcedLeaveCountMax = 1024;
+
     private static readonly TimeSpan _lifetime = TimeSpan.FromHours(24);
 
     private readonly Queue<Entry> _entries = new();
@@ -40,7 +43,7 @@ internal sealed class ForcedLeaves(NodeContext node)
             }
         }
 
-        if (_entries.Count == Limits.ForcedLeaveCountMax)
+        if (_entries.Count == ForcedLeaveCountMax)
         {
             _entries.Dequeue();
         }

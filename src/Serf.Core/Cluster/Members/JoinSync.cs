@@ -16,11 +16,28 @@ internal sealed class JoinSync(
     NodeContext node, IMemberView members, IntentTracker intents, RecentMemberChanges changes, UserEventState events)
     : NodePart(node)
 {
+    /// <summary>
+    /// Nodes that joined a moment ago and may have missed events: when a cluster starts, all its nodes may
+    /// join through one address.
+    /// </summary>
+    private const int NewcomerCountMax = 64;
+
+    /// <summary>
+    /// The approximate number of nodes that exchange states with a newcomer for this reason.
+    /// </summary>
+    private const int NewcomerInformantCount = 3;
+
+    /// <summary>
+    /// Newcomers in one second with which a node exchanges states because they may have missed news of
+    /// members. When more arrive, as when a large cluster starts, the usual exchanges do the rest.
+    /// </summary>
+    public const int IntroductionCountMax = 8;
+
     // Time until all members know a new member, including members that are not eager.
     private static readonly TimeSpan _spreadTime = TimeSpan.FromSeconds(1);
 
     private readonly Queue<Newcomer> _newcomers = new();
-    private readonly OncePerWindow _exchanges = new(Limits.IntroductionCountMax);
+    private readonly OncePerWindow _exchanges = new(IntroductionCountMax);
 
     public override Instant Deadline =>
         _newcomers.TryPeek(out Newcomer first) ? first.Due : Instant.Never;
@@ -42,8 +59,8 @@ internal sealed class JoinSync(
         int eagerCount = mayMissUpdates ? Node.Swim.EagerCount : 0;
         int helperCount = eagerCount > 0 ? eagerCount : Node.Swim.AliveCount;
         bool isHelper = record.Status == MemberStatus.Leaving || Node.Swim.IsAnswering
-            || Node.Random.Next(Math.Max(1, helperCount)) < Limits.NewcomerInformantCount;
-        if (isHelper && member.Name != Node.Name && _newcomers.Count < Limits.NewcomerCountMax)
+            || Node.Random.Next(Math.Max(1, helperCount)) < NewcomerInformantCount;
+        if (isHelper && member.Name != Node.Name && _newcomers.Count < NewcomerCountMax)
         {
             _newcomers.Enqueue(new Newcomer(member.Name, now + _spreadTime, mayMissUpdates));
         }

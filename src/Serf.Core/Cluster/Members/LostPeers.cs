@@ -6,10 +6,16 @@ namespace Serf.Cluster.Members;
 
 /// <summary>
 /// Members that failed and were reaped, the longest lost first. No list shows them, but the node still looks
-/// for them. At most <see cref="Limits.LostPeerCountMax"/>; the oldest makes room for a new one.
+/// for them. At most <see cref="LostPeerCountMax"/>; the oldest makes room for a new one.
 /// </summary>
 internal sealed class LostPeers(ClusterMemberTable members)
 {
+    /// <summary>
+    /// Reaped members that a node still looks for: more than will fail permanently before an operator removes
+    /// them.
+    /// </summary>
+    public const int LostPeerCountMax = 1024;
+
     private readonly List<ClusterMember> _peers = [];
 
     // Each leave intent about an unknown name searches here, and one packet may bring thousands of them.
@@ -19,7 +25,7 @@ internal sealed class LostPeers(ClusterMemberTable members)
 
     public int Count => _peers.Count;
 
-    public bool IsFull => _peers.Count >= Limits.LostPeerCountMax;
+    public bool IsFull => _peers.Count >= LostPeerCountMax;
 
     public ClusterMember? Find(ReadOnlySpan<byte> name) =>
         _byName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out ClusterMember? peer)

@@ -12,6 +12,15 @@ namespace Serf.Cluster.Once;
 /// </summary>
 internal sealed class OnceCoordinator : NodePart
 {
+    /// <summary>Winners that may give a key back. After them it stays taken.</summary>
+    public const int OnceInstanceCountMax = 255;
+
+    /// <summary>Calls in progress on one node: all lines of a long crontab may start in one second.</summary>
+    private const int OnceCallCountMax = 256;
+
+    /// <summary>Seconds for which a vote may be kept: ten years, which is as good as forever.</summary>
+    public const int OnceKeepSecondsMax = 3650 * 24 * 3600;
+
     private const string NoStore = "the agent has nowhere to store votes: start it with -event-store";
 
     private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(5);
@@ -159,7 +168,7 @@ internal sealed class OnceCoordinator : NodePart
     {
         string? error = ErrorOf(parameters)
             ?? (!Node.IsAlive ? "the agent is leaving"
-                : _voting!.Proposer.Count >= Limits.OnceCallCountMax ? "too many calls wait for votes"
+                : _voting!.Proposer.Count >= OnceCallCountMax ? "too many calls wait for votes"
                 : _voting.Legacy.IsInUse && _voting.Store.Voters.Count >= Limits.OnceVoterCountMax
                     ? "there are too many voters"
                 : null);
@@ -184,7 +193,7 @@ internal sealed class OnceCoordinator : NodePart
         Instant now)
     {
         string? error = ErrorOf(parameters)
-            ?? (ticket.Instance is < 0 or > Limits.OnceInstanceCountMax ? "no such run" : null);
+            ?? (ticket.Instance is < 0 or > OnceInstanceCountMax ? "no such run" : null);
         if (error is null && state == OnceRunState.Running)
         {
             _runs.Resume(parameters, ticket, isThere, now);
@@ -279,7 +288,7 @@ internal sealed class OnceCoordinator : NodePart
         : parameters.NameSize < 0 || parameters.NameSize > parameters.Key.Length ? "the name is not a part of the key"
         : parameters.Timeout <= TimeSpan.Zero || parameters.Timeout.TotalSeconds > Limits.OnceWaitSecondsMax
             ? "the timeout must be above 0 and at most 1h"
-        : parameters.Keep <= TimeSpan.Zero || parameters.Keep.TotalSeconds > Limits.OnceKeepSecondsMax
+        : parameters.Keep <= TimeSpan.Zero || parameters.Keep.TotalSeconds > OnceKeepSecondsMax
             ? "a key is kept for more than 0 and at most 87600h"
         : null;
 

@@ -11,6 +11,9 @@ namespace Serf.Cluster.Once;
 /// </summary>
 public abstract record OnceMessage
 {
+    /// <summary>A key with the number of its instance.</summary>
+    public const int OnceInstanceKeySizeMax = Limits.OnceKeySizeMax + 2;
+
     private protected abstract byte Kind { get; }
 
     /// <returns>Null if the message is damaged.</returns>
@@ -51,7 +54,7 @@ public abstract record OnceMessage
     private protected static ByteString ReadKey(ref VarintReader parts)
     {
         ReadOnlySpan<byte> key = parts.Text();
-        return ByteString.Copy(key[..Math.Min(key.Length, Limits.OnceInstanceKeySizeMax)]);
+        return ByteString.Copy(key[..Math.Min(key.Length, OnceInstanceKeySizeMax)]);
     }
 
     private protected abstract void WriteBody(ByteBuffer output);
@@ -68,7 +71,7 @@ public sealed record BallotRequest(
 
     internal static BallotRequest Read(ref VarintReader parts) => new(
         parts.Number(), new VoterStamp(parts.Number(), parts.Number()),
-        (int)parts.Number(Limits.OnceKeepSecondsMax),
+        (int)parts.Number(OnceCoordinator.OnceKeepSecondsMax),
         (int)parts.Number(Limits.OnceKeySizeMax), ReadKey(ref parts), Vote.Read(ref parts));
 
     private protected override void WriteBody(ByteBuffer output)
@@ -84,13 +87,16 @@ public sealed record BallotRequest(
 public sealed record BallotResponse(ulong Token, WinnerState State, Vote Vote, List<OpenRun> OpenRuns)
     : OnceMessage
 {
+    /// <summary>Runs of other periods in one answer.</summary>
+    public const int OnceOpenRunCountMax = 8;
+
     private protected override byte Kind => 1;
 
     internal static BallotResponse Read(ref VarintReader parts)
     {
         BallotResponse response = new(
             parts.Number(), (WinnerState)parts.Number((ulong)WinnerState.Released), Vote.Read(ref parts), []);
-        for (ulong count = parts.Number(Limits.OnceOpenRunCountMax); count > 0; count--)
+        for (ulong count = parts.Number(OnceOpenRunCountMax); count > 0; count--)
         {
             response.OpenRuns.Add(
                 new OpenRun(ReadKey(ref parts), new Winner(parts.Number(), Vote.Shorten(parts.Text()))));
@@ -214,6 +220,9 @@ public enum OnceRunState : byte
 /// <param name="Text">For the history; empty for no entry.</param>
 public sealed record OnceRunUpdate(OnceRunState State, ulong Call, ByteString Key, ByteString Text) : OnceMessage
 {
+    /// <summary>The text about a run, for the history.</summary>
+    private const int OnceNoteSizeMax = 400;
+
     private protected override byte Kind => 5;
 
     internal static OnceRunUpdate Read(ref VarintReader parts) => new(
@@ -221,7 +230,7 @@ public sealed record OnceRunUpdate(OnceRunState State, ulong Call, ByteString Ke
         Shorten(parts.Text()));
 
     internal static ByteString Shorten(ReadOnlySpan<byte> text) =>
-        ByteString.Copy(text[..Math.Min(text.Length, Limits.OnceNoteSizeMax)]);
+        ByteString.Copy(text[..Math.Min(text.Length, OnceNoteSizeMax)]);
 
     private protected override void WriteBody(ByteBuffer output)
     {

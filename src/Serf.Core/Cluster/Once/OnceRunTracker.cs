@@ -14,6 +14,14 @@ namespace Serf.Cluster.Once;
 internal sealed class OnceRunTracker(NodeContext node, IMemberView members, VoteStore? store, OncePeers peers)
     : NodePart(node)
 {
+    /// <summary>In a larger cluster, only the voters and the caller record a run.</summary>
+    private const int OnceHistoryMemberCountMax = 64;
+
+    /// <summary>
+    /// Answers that wait for the disk. Further requests are dropped, and their senders retry.
+    /// </summary>
+    public const int OnceResponseCountMax = 4096;
+
     // A note is sent this often, because nobody confirms it.
     private const int SendCount = 3;
 
@@ -27,8 +35,8 @@ internal sealed class OnceRunTracker(NodeContext node, IMemberView members, Vote
 
     private readonly List<Run> _running = [];
     private readonly List<(OnceRunUpdate Update, int SendCount, Instant At)> _notes = [];
-    private readonly RecentSet<ulong> _recorded = new(Limits.OnceResponseCountMax);
-    private readonly RecentSet<ulong> _asked = new(Limits.OnceResponseCountMax);
+    private readonly RecentSet<ulong> _recorded = new(OnceResponseCountMax);
+    private readonly RecentSet<ulong> _asked = new(OnceResponseCountMax);
 
     // The answers of other nodes about their commands.
     private readonly Dictionary<ulong, (bool IsRunning, Instant At)> _responses = [];
@@ -72,7 +80,7 @@ internal sealed class OnceRunTracker(NodeContext node, IMemberView members, Vote
     public void Resume(OnceParameters parameters, OnceTicket ticket, Func<bool> isThere, Instant now)
     {
         _running.RemoveAll(run => run.Ticket == ticket);
-        if (_running.Count < Limits.OnceResponseCountMax)
+        if (_running.Count < OnceResponseCountMax)
         {
             _running.Add(new Run(parameters, ticket, isThere));
             DueAt = Instant.Min(DueAt, now + RenewInterval);
@@ -126,7 +134,7 @@ internal sealed class OnceRunTracker(NodeContext node, IMemberView members, Vote
             return;
         }
 
-        if (_responses.Count >= Limits.OnceResponseCountMax)
+        if (_responses.Count >= OnceResponseCountMax)
         {
             _responses.Clear();
         }
@@ -190,7 +198,7 @@ internal sealed class OnceRunTracker(NodeContext node, IMemberView members, Vote
     // In a large cluster, a call must cost no more than in a small one.
     private List<ByteString> ReceiversOf(OnceRunUpdate update)
     {
-        List<ByteString> names = !update.Text.IsEmpty && members.Count <= Limits.OnceHistoryMemberCountMax
+        List<ByteString> names = !update.Text.IsEmpty && members.Count <= OnceHistoryMemberCountMax
             ? members.FindOthers(OncePeers.IsLive).ConvertAll(static member => member.Name)
             : [.. Array.ConvertAll(store?.Set?.Voters ?? [], static voter => voter.Name)];
         names.Remove(Node.Name);

@@ -22,7 +22,7 @@ public readonly record struct OnceParameters(ByteString Key, int VoterCountMin, 
     internal int KeepSeconds => (int)Math.Clamp(
         Math.Ceiling((Keep + Timeout).TotalSeconds),
         NameSize > 0 ? 4 * OnceRunTracker.RenewInterval.TotalSeconds : 0,
-        Limits.OnceKeepSecondsMax);
+        OnceCoordinator.OnceKeepSecondsMax);
 
     /// <summary>The key under which the voters decide, after this many winners have released it.</summary>
     internal ByteString KeyOf(int instance) => instance == 0 ? Key : new([.. Key.Span, 0, (byte)instance]);

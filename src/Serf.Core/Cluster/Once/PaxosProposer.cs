@@ -41,7 +41,8 @@ internal sealed class PaxosProposer(
         VoterSet set = store.Set!;
 
         // This vote is dropped with its set, and must not expire before.
-        OnceParameters parameters = new(default, 0, TimeSpan.FromSeconds(Limits.OnceKeepSecondsMax), _changeTimeout);
+        OnceParameters parameters =
+            new(default, 0, TimeSpan.FromSeconds(OnceCoordinator.OnceKeepSecondsMax), _changeTimeout);
         OnceClient client = new(() => store.Set == set, _ => Node.Later(onCompleted));
         Begin(new PaxosProposal(new Winner(change.Id, change.Name), parameters, client, now) { Decided = Apply }, now);
 
@@ -199,7 +200,7 @@ internal sealed class PaxosProposer(
             Ask(call, final, token: 0, now);
         }
 
-        if (isReleased && !hasWon && call is { Set: not null, Instance: Limits.OnceInstanceCountMax })
+        if (isReleased && !hasWon && call is { Set: not null, Instance: OnceCoordinator.OnceInstanceCountMax })
         {
             string detail = $"its command has failed to start {call.Instance + 1} times; use another key";
             End(call, new OnceResult(OnceOutcome.NoMajority, detail), now);

@@ -33,7 +33,7 @@ public readonly record struct Vote(Ballot Promised, Ballot Accepted, Winner Winn
     }
 
     internal static ByteString Shorten(ReadOnlySpan<byte> node) =>
-        ByteString.Copy(node[..Math.Min(node.Length, Limits.OnceWinnerSizeMax)]);
+        ByteString.Copy(node[..Math.Min(node.Length, VoterBootstrap.OnceWinnerSizeMax)]);
 
     internal void Write(ByteBuffer output)
     {
@@ -61,7 +61,7 @@ public readonly record struct VoteRequest(ByteString Key, Vote Wanted, int KeepS
         VoteRequest request = new(
             ByteString.Copy(parts.Text()),
             Vote.Read(ref parts),
-            (int)parts.Number(Limits.OnceKeepSecondsMax),
+            (int)parts.Number(OnceCoordinator.OnceKeepSecondsMax),
             ByteString.Copy(parts.Text()));
         return parts.IsDamaged || request.Key.Length is 0 or > Limits.OnceKeySizeMax ? null : request;
     }

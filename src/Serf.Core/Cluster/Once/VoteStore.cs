@@ -13,6 +13,12 @@ namespace Serf.Cluster.Once;
 /// </summary>
 public sealed class VoteStore
 {
+    /// <summary>Keys of a voter that has fetched the votes of all others. It refuses none of them.</summary>
+    private const int OnceImportedKeyCountMax = Limits.VoterCountMax * Limits.OnceKeyReserveCountMax;
+
+    /// <summary>The votes in one message of a transfer.</summary>
+    private const int VotePieceSize = 1 << 20;
+
     private const byte Version = 1;
     private const byte HeadKind = 1;
     private const byte VoteKind = 2;
@@ -195,7 +201,7 @@ public sealed class VoteStore
             Varint.WriteText(key.Span, output);
             kept.Vote.Write(output);
             WriteDetails(kept with { Until = kept.Until - Now + 1 }, output);
-            if (output.Length >= Limits.VotePieceSize)
+            if (output.Length >= VotePieceSize)
             {
                 return key;
             }
@@ -213,9 +219,9 @@ public sealed class VoteStore
             ByteString key = ByteString.Copy(parts.Text());
             KeptVote other = ReadDetails(Vote.Read(ref parts), ref parts);
             KeptVote old = _votes.Find(key, Now);
-            long until = Now + Math.Min(other.Until, Limits.OnceKeepSecondsMax);
-            if (!parts.IsDamaged && key.Length is > 0 and <= Limits.OnceInstanceKeySizeMax
-                && (wantsOpen || other.Vote.IsFinal) && _votes.Count < Limits.OnceImportedKeyCountMax)
+            long until = Now + Math.Min(other.Until, OnceCoordinator.OnceKeepSecondsMax);
+            if (!parts.IsDamaged && key.Length is > 0 and <= OnceMessage.OnceInstanceKeySizeMax
+                && (wantsOpen || other.Vote.IsFinal) && _votes.Count < OnceImportedKeyCountMax)
             {
                 until = until <= old.Until + RoundingSeconds ? old.Until : until;
                 Keep(key, old, old.Merge(other with { Until = until }));

@@ -15,6 +15,11 @@ internal sealed class VoterBootstrap(
     IMemberView members)
     : NodePart(node)
 {
+    /// <summary>
+    /// The name of a winner is only displayed, and is truncated to this size for the same reason.
+    /// </summary>
+    public const int OnceWinnerSizeMax = 128;
+
     private static readonly TimeSpan _delayMin = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan _delayMax = TimeSpan.FromSeconds(5);
 
@@ -152,10 +157,10 @@ internal sealed class VoterBootstrap(
     private void Found(List<ClusterMember> others, ulong generation, Instant now)
     {
         List<Voter> voters = others
-            .FindAll(member => member.Name.Length <= Limits.OnceWinnerSizeMax
+            .FindAll(member => member.Name.Length <= OnceWinnerSizeMax
                 && peers.StatusOf(member.Name)!.Has(VoterTraits.Fit))
             .ConvertAll(member => new Voter(member.Name, peers.StatusOf(member.Name)!.Id));
-        if (Node.Name.Length <= Limits.OnceWinnerSizeMax && store.Error is null)
+        if (Node.Name.Length <= OnceWinnerSizeMax && store.Error is null)
         {
             voters.Insert(0, gossip.Self);
         }

@@ -98,7 +98,7 @@ internal sealed class VoterReconfiguration(
 
         VoterSet set = store.Set!;
         List<ClusterMember> candidates = peers.Live.FindAll(member => member.Status == MemberStatus.Alive
-            && !set.Has(member.Name) && member.Name.Length <= Limits.OnceWinnerSizeMax);
+            && !set.Has(member.Name) && member.Name.Length <= VoterBootstrap.OnceWinnerSizeMax);
         List<Voter> alive = [.. Array.FindAll(set.Voters, voter => StandingOf(voter, now) == Standing.Alive)];
         if (now < _metAt + _arrivalTime && Array.Exists(set.Voters, voter => peers.Find(voter.Name) is null))
         {

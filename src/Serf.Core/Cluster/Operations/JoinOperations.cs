@@ -16,6 +16,9 @@ internal sealed class JoinOperations(
     NodeContext node, IMemberView members, PeerClient peers, IntentTracker intents)
     : NodePart(node)
 {
+    /// <summary>Addresses of one join that are contacted at the same time.</summary>
+    private const int JoinExchangeCountMax = 32;
+
     private const string NotMember = "Serf can't Join after Leave or Shutdown";
 
     // How long to wait for an address before trying the next one in parallel. A silent address therefore
@@ -214,7 +217,7 @@ internal sealed class JoinOperations(
         public bool HasReachedOthers { get; set; }
 
         public Instant NextContact =>
-            Next == Targets.Count || Exchanges.Count >= Limits.JoinExchangeCountMax
+            Next == Targets.Count || Exchanges.Count >= JoinExchangeCountMax
                 ? Instant.Never
                 : ContactAt;
     }

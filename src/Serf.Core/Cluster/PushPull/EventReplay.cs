@@ -19,6 +19,11 @@ internal sealed class EventReplay(
     NodeContext node, UserEventState eventState, UserEventProcessor processor, EarlyEvents early, EventGapDetector gaps,
     IMemberView members, LostPeers lost, StoredDelivery? stored)
 {
+    /// <summary>
+    /// Buckets of one push/pull that are sorted at a time: all that a node with this program sends.
+    /// </summary>
+    private const int ReplaySortCountMax = Limits.EventTimeCount + 1;
+
     public bool HasStore => stored is not null;
 
     /// <summary>
@@ -276,7 +281,7 @@ internal sealed class EventReplay(
             }
 
             received.Add(new Arrival(bucket.Time, start, bucket.Entries.Length));
-            if (received.Count == Limits.ReplaySortCountMax)
+            if (received.Count == ReplaySortCountMax)
             {
                 Accept(received, events, now);
             }

@@ -18,9 +18,18 @@ internal sealed class QueryReceiver(
     NodeContext node, LamportClock clock, QueryResponder responder, InternalQueries internals,
     EventDispatcher dispatcher)
 {
+    /// <summary>Queries of one Lamport time whose identifiers are kept.</summary>
+    public const int QueriesPerTimeMax = 1024;
+
+    /// <summary>
+    /// Units of work that tag filters of queries may take in one second, each a few microseconds at the
+    /// worst: room for a hundred small expressions, and a fraction of a second for what a hostile peer sends.
+    /// </summary>
+    public const long FilterWeightMax = 50_000;
+
     private readonly RecentMessages _seen = new(node.Options.QueryBufferCount);
     private readonly RegexCache _expressions = new();
-    private readonly RateLimiter _filterWeight = new(Limits.FilterWeightMax);
+    private readonly RateLimiter _filterWeight = new(FilterWeightMax);
 
     // At most one for each client.
     private readonly List<QueryRollout> _rollouts = [];
@@ -93,7 +102,7 @@ internal sealed class QueryReceiver(
         // A hash is never 0.
         ulong hash = query.Id | (1UL << 32);
         if (_seen.Holds(query.LamportTime, hash)
-            || _seen.CountOf(query.LamportTime) >= Limits.QueriesPerTimeMax)
+            || _seen.CountOf(query.LamportTime) >= QueriesPerTimeMax)
         {
             return false;
         }

@@ -19,6 +19,21 @@ internal sealed class QueryResponder(
     NodeContext node, IMemberView members, QueryResponseCollector open, PeerClient peers)
     : NodePart(node)
 {
+    /// <summary>
+    /// Answers and acks in one second to addresses that belong to no member. These are enough for a few
+    /// queries of a node that has just joined, and too few to flood the victim of a forged query.
+    /// </summary>
+    public const int UnverifiedResponseCountMax = 16;
+
+    /// <summary>
+    /// Searches in one second through all members for an address without a name. Only very old nodes leave
+    /// out the name.
+    /// </summary>
+    public const int UnnamedLookupCountMax = 256;
+
+    /// <summary>Answers waiting to be sent a second time. Further answers are sent only once.</summary>
+    private const int RepeatedResponseCountMax = 1024;
+
     /// <summary>Flag in a report: an answer may still follow.</summary>
     public const byte ReportMayChange = 8;
 
@@ -29,8 +44,8 @@ internal sealed class QueryResponder(
     private const int ReportOverhead = 64;
 
     private readonly DeadlineIndex<RepeatedResponse> _repeats = new();
-    private readonly RateLimiter _unverifiedResponses = new(Limits.UnverifiedResponseCountMax);
-    private readonly RateLimiter _unnamedLookups = new(Limits.UnnamedLookupCountMax);
+    private readonly RateLimiter _unverifiedResponses = new(UnverifiedResponseCountMax);
+    private readonly RateLimiter _unnamedLookups = new(UnnamedLookupCountMax);
     private readonly ByteBuffer _relayed = new();
 
     public override Instant Deadline => _repeats.Earliest;
@@ -212,7 +227,7 @@ internal sealed class QueryResponder(
 
         Instant again = now + Node.Options.ResponseRepeatDelay;
         if (isSent && again > now && again <= query.Deadline
-            && _repeats.Count < Limits.RepeatedResponseCountMax && DropsDuplicates(targetName, query.Source))
+            && _repeats.Count < RepeatedResponseCountMax && DropsDuplicates(targetName, query.Source))
         {
             _repeats.Set(new RepeatedResponse(query.Source, message.ToArray()), again);
         }

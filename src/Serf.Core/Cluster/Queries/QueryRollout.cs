@@ -13,6 +13,9 @@ namespace Serf.Cluster.Queries;
 /// </summary>
 public sealed class QueryRollout
 {
+    /// <summary>Nodes of other rollouts that a rollout of a query learns of during one batch.</summary>
+    private const int OvertakenNodeCountMax = 4096;
+
     private readonly SortedDictionary<ByteString, ByteString> _overtaken = [];
     private ByteString _name;
     private ulong _firstTime = ulong.MaxValue;
@@ -45,7 +48,7 @@ public sealed class QueryRollout
         ByteString sender = ByteString.Copy(ForcedLeaves.Shortened(query.SourceNode));
         foreach (ByteString node in QueryFilter.NodesOf(query.Filters))
         {
-            if (_overtaken.Count < Limits.OvertakenNodeCountMax && node.Length <= Limits.NameSizeMax)
+            if (_overtaken.Count < OvertakenNodeCountMax && node.Length <= Limits.NameSizeMax)
             {
                 _overtaken[node] = sender;
             }

@@ -18,6 +18,12 @@ internal sealed class QuerySender(
     QueryReceiver receiver,
     BroadcastQueues broadcasts)
 {
+    /// <summary>
+    /// Members of a cluster in which each query requests acks, even if its caller does not want them. A query
+    /// waits for the answer of a node that is not a member here only if the node has acknowledged it.
+    /// </summary>
+    private const int QuietAckMemberCountMax = 128;
+
     private const int ProtocolMin = 4;
 
     /// <summary>How long a query lasts unless it sets its own timeout. Grows with the cluster.</summary>
@@ -92,7 +98,7 @@ internal sealed class QuerySender(
     // In a small cluster acks are requested even if the caller does not want them. They show whether a node
     // that is not a member here yet has received the query. Internal queries count members only.
     private bool WantsQuietAcks(QueryParameters parameters) =>
-        members.Count <= Limits.QuietAckMemberCountMax && !IsInternal(parameters);
+        members.Count <= QuietAckMemberCountMax && !IsInternal(parameters);
 
     // A list of many keys is longer than a packet.
     private static bool MayBeLong(QueryParameters parameters) =>

@@ -33,7 +33,7 @@ internal sealed class FailedMemberPinger(
         int failed = members.Failed.Count;
         int searcherCount = Math.Max(1, members.Count - failed - members.Left.Count);
         int start = Node.Random.Next(failed);
-        for (int step = 0; step < failed && _openCount < Limits.ReconnectCountMax; step++)
+        for (int step = 0; step < failed && _openCount < Reconnector.ReconnectCountMax; step++)
         {
             // All nodes together ping each failed member about once per pause.
             ClusterMember member = members.Failed[(start + step) % failed];

@@ -16,6 +16,11 @@ internal sealed class Reconnector(
     NodeContext node, IMemberView members, LostPeers lost, JoinDialer dialer, PeerClient peers)
     : NodePart(node)
 {
+    /// <summary>
+    /// Gone nodes that one node tries to reach at the same time, and in one round: a few connections.
+    /// </summary>
+    public const int ReconnectCountMax = 8;
+
     // The most overdue peers come first.
     private readonly List<ClusterMember> _due = [];
     private double _credit;
@@ -38,8 +43,8 @@ internal sealed class Reconnector(
 
         double share = FindDue(gone, now);
         int searcherCount = Math.Max(1, members.Count - members.Failed.Count - members.Left.Count);
-        _credit = Math.Min(_credit + (share / searcherCount), Limits.ReconnectCountMax);
-        int free = Limits.ReconnectCountMax - dialer.CountOf(DialKind.Gone);
+        _credit = Math.Min(_credit + (share / searcherCount), ReconnectCountMax);
+        int free = ReconnectCountMax - dialer.CountOf(DialKind.Gone);
         for (int index = 0; index < _due.Count && index < free && _credit >= 1; index++)
         {
             _credit--;
@@ -75,9 +80,9 @@ internal sealed class Reconnector(
                 double dueness = DuenessOf(peer);
                 int position = _due.FindIndex(other => DuenessOf(other) < dueness);
                 _due.Insert(position < 0 ? _due.Count : position, peer);
-                if (_due.Count > Limits.ReconnectCountMax)
+                if (_due.Count > ReconnectCountMax)
                 {
-                    _due.RemoveAt(Limits.ReconnectCountMax);
+                    _due.RemoveAt(ReconnectCountMax);
                 }
             }
         }

@@ -51,7 +51,7 @@ internal sealed class SeedReconnector(NodeContext node, IMemberView members, Joi
         }
 
         bool isAlone = !members.HasOtherAlive;
-        int free = Limits.ReconnectCountMax - dialer.CountOf(DialKind.Seed);
+        int free = Reconnector.ReconnectCountMax - dialer.CountOf(DialKind.Seed);
         int missing = 0;
         int first = _next;
         for (int step = 0; step < targets.Count && missing < free; step++)

@@ -66,7 +66,7 @@ internal sealed class SnapshotRejoiner(NodeContext node, IMemberView members, Lo
 
         // In the first round the peers are tried one at a time. The original does the same, and then gives
         // up.
-        int free = (_isRepeated ? Limits.ReconnectCountMax : 1) - dialer.CountOf(DialKind.Rejoin);
+        int free = (_isRepeated ? Reconnector.ReconnectCountMax : 1) - dialer.CountOf(DialKind.Rejoin);
         for (; free > 0 && _next < _peers.Length; free--)
         {
             KnownPeer peer = _peers[_next++];
@@ -118,8 +118,3 @@ internal sealed class SnapshotRejoiner(NodeContext node, IMemberView members, Lo
         Advance(now);
     }
 }
-
-/// <summary>A node to join again.</summary>
-/// <param name="Name">Empty if only the address is known.</param>
-/// <param name="Address">The last known address of the node.</param>
-public readonly record struct KnownPeer(ByteString Name, NodeAddress Address);

@@ -150,11 +150,6 @@ public sealed record EventReport(
         State == RunState.Ended && !IsOutOfOrder && LastResults.TrueForAll(static result => result.IsSuccess);
 }
 
-/// <summary>A request to rerun the handlers whose last run failed.</summary>
-/// <param name="Number">0 for no request. Repeating a number has no effect.</param>
-/// <param name="Signature">Null for none.</param>
-public readonly record struct RetryRequest(ulong Number, Signature? Signature = null);
-
 /// <summary>The host's knowledge of how its handlers have ended. Calls come on the node's thread.</summary>
 public interface IHandlerResultStore
 {

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.History;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Results;

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Swim.Membership;
@@ -19,6 +20,14 @@ internal sealed class ResultCollector(
     WorkQueueCoordinator workQueue)
     : NodePart(node)
 {
+    /// <summary>
+    /// Nodes that are asked for results at one moment. Their answers fit into a small receive buffer.
+    /// </summary>
+    public const int RunBurstCountMax = 64;
+
+    /// <summary>Events of this node that were sent again, and that a client may still ask for.</summary>
+    private const int RenamedEventCountMax = 256;
+
     /// <summary>
     /// For this long, a node that peers mention may be about to join. After that it is treated as failed.
     /// </summary>
@@ -81,7 +90,7 @@ internal sealed class ResultCollector(
             Retry = retry,
 
             // Longer answers would each need a connection.
-            OutputSizeMax = follows && members.Count > Limits.RunBurstCountMax
+            OutputSizeMax = follows && members.Count > RunBurstCountMax
                 ? Math.Min(outputSizeMax, Limits.RunBurstOutputSizeMax)
                 : outputSizeMax,
             End = now + limit,
@@ -99,7 +108,7 @@ internal sealed class ResultCollector(
     /// <summary>An event of this node was resent. Its watchers now wait for the new event.</summary>
     public void Rename(EventId sent, EventId again, Instant now)
     {
-        if (_renamed.Count >= Limits.RenamedEventCountMax)
+        if (_renamed.Count >= RenamedEventCountMax)
         {
             _renamed.Clear();
         }
@@ -188,7 +197,7 @@ internal sealed class ResultCollector(
             names.ForEach(pending.Unasked.Enqueue);
         }
 
-        for (int count = Math.Min(pending.Unasked.Count, Limits.RunBurstCountMax); count > 0; count--)
+        for (int count = Math.Min(pending.Unasked.Count, RunBurstCountMax); count > 0; count--)
         {
             ByteString name = pending.Unasked.Dequeue();
             if (members.Find(name.Span) is not { Status: MemberStatus.Alive } member)

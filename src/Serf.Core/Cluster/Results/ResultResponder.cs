@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Swim.PushPull;
 using Serf.Wire.Messages;
@@ -20,6 +21,9 @@ internal sealed class ResultResponder(
     Action<EventReport, ulong, Instant> loopback)
     : NodePart(node)
 {
+    /// <summary>Answers about runs that are looked up or sent at the same time.</summary>
+    private const int RunResponseCountMax = 64;
+
     // In a large cluster all handlers may end at one moment. Their answers are spread over this time for each
     // member, so that they do not overflow the receive buffer of the asking node.
     private static readonly TimeSpan _spread = TimeSpan.FromMicroseconds(100);
@@ -51,7 +55,7 @@ internal sealed class ResultResponder(
         if (_requesters.TryGetValue(id, out Requester? requester) && !_due.Contains(requester))
         {
             _due.Add(requester);
-            bool isLarge = members.Count > Limits.RunBurstCountMax;
+            bool isLarge = members.Count > ResultCollector.RunBurstCountMax;
             DueAt = Instant.Min(
                 DueAt, now + (isLarge ? Node.Random.NextDelay(_spread * members.Count) : default));
         }
@@ -67,7 +71,7 @@ internal sealed class ResultResponder(
     private void FindAndSend(Requester requester, RetryRequest retry, bool isAsked)
     {
         bool isSelf = requester.Member.Name == Node.Name;
-        if (Node.Effects.Runs is not { } runs || (!isSelf && _responseCount >= Limits.RunResponseCountMax))
+        if (Node.Effects.Runs is not { } runs || (!isSelf && _responseCount >= RunResponseCountMax))
         {
             return;
         }

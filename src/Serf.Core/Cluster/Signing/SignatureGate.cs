@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Results;
 using Serf.Cluster.Store;
 using Serf.Primitives;
 

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Members;
-using Serf.Cluster.Reconnect;
 using Serf.Coordinates;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -18,6 +17,16 @@ namespace Serf.Cluster.Snapshot;
 /// </summary>
 public sealed class SnapshotLog
 {
+    /// <summary>
+    /// A snapshot file is rewritten above this size, or above a multiple of its live content.
+    /// </summary>
+    public const int SnapshotCompactionSizeMin = 128 * 1024;
+
+    /// <summary>
+    /// Bytes of gathered lines above which they go to the disk, even if the next write is not yet due.
+    /// </summary>
+    private const int SnapshotBatchSize = 4096;
+
     private const int BytesPerPeer = 2 * 128;
 
     // Lines are written after this time at the latest. The original buffers the last lines until more arrive.
@@ -59,7 +68,7 @@ public sealed class SnapshotLog
         ISnapshotStore store,
         SnapshotState state,
         ILog log,
-        long compactionSizeMin = Limits.SnapshotCompactionSizeMin,
+        long compactionSizeMin = SnapshotCompactionSizeMin,
         bool keepsFailed = true)
     {
         _store = store;
@@ -455,7 +464,7 @@ public sealed class SnapshotLog
         {
             Compact(now);
         }
-        else if (_batch.Length >= Limits.SnapshotBatchSize)
+        else if (_batch.Length >= SnapshotBatchSize)
         {
             Flush(now);
         }

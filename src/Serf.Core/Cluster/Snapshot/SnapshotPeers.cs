@@ -9,6 +9,14 @@ namespace Serf.Cluster.Snapshot;
 /// <summary>The nodes in a snapshot: the alive nodes, and the most recently failed nodes.</summary>
 internal sealed class SnapshotPeers
 {
+    /// <summary>Names and addresses of all nodes in a snapshot: those of a full table, and more.</summary>
+    public const int SnapshotPeersSizeMax = 2 * Limits.MemberTableSizeMax;
+
+    /// <summary>
+    /// Failed nodes that a snapshot remembers: after a total outage one of them that answers is enough.
+    /// </summary>
+    public const int SnapshotFailedCountMax = 1024;
+
     private readonly Dictionary<ByteString, SnapshotPeer> _byName = new(ByteString.Comparer);
     private readonly Dictionary<ByteString, SnapshotPeer>.AlternateLookup<ReadOnlySpan<byte>> _lookup;
     private readonly List<SnapshotPeer> _alive = [];
@@ -68,7 +76,7 @@ internal sealed class SnapshotPeers
         }
 
         Remove(name.Span);
-        if (_failed.Count == Limits.SnapshotFailedCountMax)
+        if (_failed.Count == SnapshotFailedCountMax)
         {
             // Evict the oldest.
             Remove(_failed[0].Name.Span);
@@ -110,7 +118,7 @@ internal sealed class SnapshotPeers
 
     private bool Add(SnapshotPeer peer)
     {
-        if (_byName.Count >= Limits.MemberCountMax || _size + peer.Size > Limits.SnapshotPeersSizeMax)
+        if (_byName.Count >= Limits.MemberCountMax || _size + peer.Size > SnapshotPeersSizeMax)
         {
             return false;
         }

@@ -15,6 +15,12 @@ namespace Serf.Cluster.Snapshot;
 /// </param>
 public sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
 {
+    /// <summary>One line of a snapshot. It contains a name that arrived in a packet.</summary>
+    public const int SnapshotLineSizeMax = Limits.PacketSizeMax;
+
+    /// <summary>Unusable lines of one snapshot that get a warning each.</summary>
+    public const int SnapshotWarningCountMax = 100;
+
     private readonly SnapshotState _state = new();
     private readonly ByteBuffer _line = new();
     private readonly TextDecoder _decoder = new();
@@ -61,7 +67,7 @@ public sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
 
         // New lines are appended in plain UTF-8 with newlines. The lines before them must have the same form.
         _state.MustRewrite |= _decoder.HasConverted || _hasReturns;
-        if (_state.WarningCount > Limits.SnapshotWarningCountMax)
+        if (_state.WarningCount > SnapshotWarningCountMax)
         {
             log.Write(
                 LogLevel.Warn,
@@ -134,7 +140,7 @@ public sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
 
     private void Keep(ReadOnlySpan<byte> bytes)
     {
-        if (_isTooLong || _line.Length + bytes.Length > Limits.SnapshotLineSizeMax)
+        if (_isTooLong || _line.Length + bytes.Length > SnapshotLineSizeMax)
         {
             _isTooLong = true;
             _line.Clear();
@@ -251,7 +257,7 @@ public sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
         _isQueryTimeFresh = true;
         if (rejoinAfterLeave)
         {
-            if (++_leaveCount <= Limits.SnapshotWarningCountMax)
+            if (++_leaveCount <= SnapshotWarningCountMax)
             {
                 log.Write(LogLevel.Info, "serf: Ignoring previous leave in snapshot");
             }
@@ -264,7 +270,7 @@ public sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
 
     private void Warn(string text)
     {
-        if (++_state.WarningCount <= Limits.SnapshotWarningCountMax)
+        if (++_state.WarningCount <= SnapshotWarningCountMax)
         {
             log.Write(LogLevel.Warn, "serf: " + text);
         }

@@ -1,5 +1,5 @@
 using System.Collections.Generic;
-using Serf.Cluster.Reconnect;
+using Serf.Cluster.Members;
 using Serf.Coordinates;
 using Serf.Primitives;
 

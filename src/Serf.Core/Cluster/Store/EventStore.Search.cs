@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Serf.Cluster.History;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Replication;
-using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Store;

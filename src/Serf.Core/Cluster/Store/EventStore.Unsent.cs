@@ -1,13 +1,18 @@
 using System.Collections.Generic;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
-using Serf.Primitives;
 
 namespace Serf.Cluster.Store;
 
 /// <summary>The events that this node has sent before it met another one.</summary>
 public sealed partial class EventStore
 {
+    /// <summary>
+    /// Ranges of early events with new Lamport times that the head of a store keeps. Each start of the agent
+    /// adds one at most.
+    /// </summary>
+    private const int StoreRetimedCountMax = 64;
+
     /// <inheritdoc cref="StoreHeader.Unsent"/>
     internal UnsentRange? Unsent => _head.Unsent;
 
@@ -89,7 +94,7 @@ public sealed partial class EventStore
     {
         if (_head.Unsent is { } place && sent.LamportTime < place.End && AsStored(sent) is null)
         {
-            if (_head.Retimed.Count >= Limits.StoreRetimedCountMax)
+            if (_head.Retimed.Count >= StoreRetimedCountMax)
             {
                 _head.Retimed.RemoveAt(0);
             }

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
 using Serf.Cluster.Store.Replication;
-using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
 
@@ -12,6 +12,20 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="countMax">With more tombstones, the blocks that were begun first are forgotten.</param>
 internal sealed class CompletionIndex(long countMax)
 {
+    /// <summary>
+    /// Jobs whose done marks are in memory. Of older jobs, a node knows only that they ended.
+    /// </summary>
+    public const int DoneJobCountMax = 32768;
+
+    /// <summary>Blocks of Lamport times that have tombstones, and sums in one request.</summary>
+    public const int JobBlockCountMax = 16384;
+
+    /// <summary>Tombstones in one block: sixty-four for each of its Lamport times.</summary>
+    private const int CompletionsPerBlockMax = 65536;
+
+    /// <summary>Marks of one item. It has several only if it has run several times.</summary>
+    private const int MarksPerJobMax = 8;
+
     // A key is the time within its block, followed by the upper bits of the hash.
     private const int TimeBits = 10;
 
@@ -53,7 +67,7 @@ internal sealed class CompletionIndex(long countMax)
 
         // Honest nodes send a few events with one Lamport time at most.
         int index = keys.BinarySearch(key);
-        if (index >= 0 || keys.Count >= Limits.CompletionsPerBlockMax)
+        if (index >= 0 || keys.Count >= CompletionsPerBlockMax)
         {
             return false;
         }
@@ -96,7 +110,7 @@ internal sealed class CompletionIndex(long countMax)
 
         if (known.Length == 0)
         {
-            if (_completionOrder.Count >= Limits.DoneJobCountMax)
+            if (_completionOrder.Count >= DoneJobCountMax)
             {
                 _completions.Remove(_completionOrder.Dequeue());
             }
@@ -104,7 +118,7 @@ internal sealed class CompletionIndex(long countMax)
             _completionOrder.Enqueue(completion.Id);
         }
 
-        _completions[completion.Id] = [.. known.AsSpan(known.Length >= Limits.MarksPerJobMax ? 1 : 0), completion];
+        _completions[completion.Id] = [.. known.AsSpan(known.Length >= MarksPerJobMax ? 1 : 0), completion];
         return true;
     }
 
@@ -112,7 +126,7 @@ internal sealed class CompletionIndex(long countMax)
 
     private void Trim()
     {
-        while (_blockOrder.Count > 1 && (Count > countMax || _blockOrder.Count > Limits.JobBlockCountMax))
+        while (_blockOrder.Count > 1 && (Count > countMax || _blockOrder.Count > JobBlockCountMax))
         {
             ulong block = _blockOrder.Dequeue();
             _blocks.Remove(block, out List<ulong>? keys);

@@ -6,6 +6,9 @@ namespace Serf.Cluster.WorkQueue;
 /// <summary>An event in the <see cref="JobTable"/>, and this node's efforts to get it.</summary>
 internal sealed class Job(EventId id, UserEvent userEvent, JobQueue queue)
 {
+    /// <summary>The bytes that a job counts for, besides its name and payload.</summary>
+    private const int JobOverhead = 128;
+
     public static readonly Comparer<Job> ById =
         Comparer<Job>.Create(static (left, right) => EventId.Compare(left.Id, right.Id));
 
@@ -39,7 +42,7 @@ internal sealed class Job(EventId id, UserEvent userEvent, JobQueue queue)
     public uint Sender => Event.Origin.Sender;
 
     /// <summary>The bytes that it counts for.</summary>
-    public int Size => Limits.JobOverhead + Event.WireName.Length + (Event.Payload?.Length ?? 0);
+    public int Size => JobOverhead + Event.WireName.Length + (Event.Payload?.Length ?? 0);
 
     /// <summary>The handler of this node that has the job.</summary>
     public JobConsumer? Holder { get; set; }

@@ -18,6 +18,9 @@ internal sealed class JobAntiEntropy(
     JobUpdater updater, UnsentEvents? unsent)
     : NodePart(node)
 {
+    /// <summary>Members whose tables wait to be fetched. Any further table is much like theirs.</summary>
+    private const int JobFetchCandidateCountMax = 3;
+
     private static readonly TimeSpan _responseTimeout = TimeSpan.FromSeconds(3);
 
     // Tables always differ while jobs come and go.
@@ -61,7 +64,7 @@ internal sealed class JobAntiEntropy(
         peer.HandsOver |= handsOver;
         _candidates.Remove(peer);
         _candidates.Insert(handsOver ? 0 : _candidates.Count, peer);
-        if (_candidates.Count > Limits.JobFetchCandidateCountMax)
+        if (_candidates.Count > JobFetchCandidateCountMax)
         {
             _candidates.RemoveAt(_candidates.Count - 1);
         }
@@ -149,7 +152,7 @@ internal sealed class JobAntiEntropy(
         table.Journal is not null && hello.UnhandledSum != 0
         && hello.UnhandledSum != table.UnhandledSums.Total
         && (peer.BringsEvents == true
-            || (now < peers.MetAt + _arrivalTime && _unhandledFetchCount < Limits.JobFetchCandidateCountMax));
+            || (now < peers.MetAt + _arrivalTime && _unhandledFetchCount < JobFetchCandidateCountMax));
 
     private List<QueueEntry> Entries() => table.Queues
         .FindAll(static queue => queue.Epoch > 0 || queue.HandledUntil > 0)
@@ -169,7 +172,7 @@ internal sealed class JobAntiEntropy(
         BlockChecksums own = SumsOf(transfer.Section);
         List<(ulong Block, ulong Sum)> sums = [];
         for (int index = own.IndexFrom(BlockChecksums.BlockOf(transfer.From.Time));
-            index < own.Count && sums.Count < Limits.JobBlockCountMax; index++)
+            index < own.Count && sums.Count < CompletionIndex.JobBlockCountMax; index++)
         {
             sums.Add(own.At(index));
         }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
@@ -228,6 +229,9 @@ internal sealed class JobJournal(
 /// <summary>What the journal records besides the table.</summary>
 internal sealed class JournalProgress
 {
+    /// <summary>Workers whose return a node awaits after its restart.</summary>
+    private const int RememberedWorkerCountMax = 1024;
+
     /// <summary>The table has seen all events before this position of the event store.</summary>
     public ulong Position { get; set; }
 
@@ -254,7 +258,7 @@ internal sealed class JournalProgress
         Varint.Write(InheritedEnd, output);
         Varint.Write(table.UnknownUntil, output);
         Varint.Write(table.Completions.Floor, output);
-        Workers[..Math.Min(Workers.Count, Limits.RememberedWorkerCountMax)]
+        Workers[..Math.Min(Workers.Count, RememberedWorkerCountMax)]
             .ForEach(worker => Varint.WriteFixed(worker, sizeof(uint), output));
         StoreRecord.End(start, output);
     }

@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Repair;
@@ -13,6 +14,9 @@ namespace Serf.Cluster.WorkQueue;
 /// </summary>
 internal sealed class JobJournalReader(EventStore store, JobTable table, ILog log)
 {
+    /// <summary>The journal of a table that holds twice its room, just before it is compacted.</summary>
+    private const int JobJournalSizeMax = 8 * Limits.JobRoomMax;
+
     private UserEvent? _lastEvent;
 
     public JournalProgress Progress { get; } = new() { Position = store.Start };
@@ -57,7 +61,7 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
     private long? Read(StoreFile file)
     {
         using ByteBuffer content = new();
-        int size = (int)Math.Min(file.Size, Limits.JobJournalSizeMax);
+        int size = (int)Math.Min(file.Size, JobJournalSizeMax);
         if (store.Directory.Read(file.Name, 0, size, content) is not null)
         {
             content.Clear();

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -27,7 +28,7 @@ public sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : JobMessa
     internal static JobUpdates Read(ref VarintReader parts)
     {
         JobUpdates message = new(parts.Number(), []);
-        while (!parts.Rest.IsEmpty && message.Updates.Count < Limits.JobsPerMessageMax)
+        while (!parts.Rest.IsEmpty && message.Updates.Count < LeaseRequest.JobsPerMessageMax)
         {
             EventId id = JobCompletion.ReadId(ref parts);
             message.Updates.Add(parts.Number(1) == 0
@@ -95,6 +96,12 @@ public sealed record JobHello(
     ulong Session, ulong Version, ulong Seen, HelloTraits Traits, ulong Sum, ulong UnhandledSum,
     List<uint> Handled, List<WorkerEntry> Queues) : JobMessage
 {
+    /// <summary>
+    /// Names in the job table, and names for which a sender lets free nodes wait. Clients can invent
+    /// any number.
+    /// </summary>
+    public const int JobNameCountMax = 1024;
+
     private const byte NoWorker = 2;
 
     /// <summary>The last names whose entries have changed on the node, out of the order of events.</summary>
@@ -124,12 +131,12 @@ public sealed record JobHello(
         {
             Room = (long)parts.Number(uint.MaxValue),
         };
-        for (ulong count = parts.Number(Limits.JobNameCountMax); count > 0; count--)
+        for (ulong count = parts.Number(JobNameCountMax); count > 0; count--)
         {
             hello.Handled.Add((uint)parts.Fixed(sizeof(uint)));
         }
 
-        for (int size = parts.Rest.Length; !parts.Rest.IsEmpty && hello.Queues.Count < Limits.JobNameCountMax
+        for (int size = parts.Rest.Length; !parts.Rest.IsEmpty && hello.Queues.Count < JobNameCountMax
             && size - parts.Rest.Length < Limits.StorePieceSize;)
         {
             (QueueEntry queue, ulong role) = (QueueEntry.Read(ref parts), parts.Number(NoWorker));
@@ -198,7 +205,7 @@ public sealed record JobTableRequest(
             parts.Number(), (TableSection)parts.Number((ulong)TableSection.Stored),
             JobCompletion.ReadId(ref parts),
             ReadQueues(ref parts), []);
-        while (!parts.Rest.IsEmpty && request.Sums.Count < Limits.JobBlockCountMax)
+        while (!parts.Rest.IsEmpty && request.Sums.Count < CompletionIndex.JobBlockCountMax)
         {
             request.Sums.Add((parts.Number(), parts.Fixed(sizeof(ulong))));
         }
@@ -209,7 +216,7 @@ public sealed record JobTableRequest(
     internal static List<QueueEntry> ReadQueues(ref VarintReader parts)
     {
         List<QueueEntry> queues = [];
-        for (ulong count = parts.Number(Limits.JobNameCountMax); count > 0; count--)
+        for (ulong count = parts.Number(JobHello.JobNameCountMax); count > 0; count--)
         {
             queues.Add(QueueEntry.Read(ref parts));
         }

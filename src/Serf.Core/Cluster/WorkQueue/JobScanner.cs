@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Replication;
@@ -69,7 +70,7 @@ internal sealed class JobScanner(
             return _ =>
             {
                 _isLookingUp = false;
-                if (ended is not null && _searched.Count < Limits.JobNameCountMax
+                if (ended is not null && _searched.Count < JobHello.JobNameCountMax
                     && _searched.Add(ended.Name))
                 {
                     FindQueues(ended.Position, ulong.MaxValue, userEvent => userEvent.Name == ended.Name);

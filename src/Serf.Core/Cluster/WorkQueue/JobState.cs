@@ -1,5 +1,5 @@
 using System;
-using Serf.Cluster.Results;
+using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 

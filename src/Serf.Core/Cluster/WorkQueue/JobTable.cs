@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
 
@@ -66,7 +67,7 @@ internal sealed class JobTable(long room)
     public JobQueue? QueueOf(ByteString name)
     {
         if (!_byName.TryGetValue(name, out JobQueue? queue)
-            && (Queues.Count < Limits.JobNameCountMax || TryForgetName()))
+            && (Queues.Count < JobHello.JobNameCountMax || TryForgetName()))
         {
             _byName.Add(name, queue = new JobQueue(name));
             Queues.Add(queue);

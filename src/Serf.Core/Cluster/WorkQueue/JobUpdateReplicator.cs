@@ -32,6 +32,12 @@ internal sealed class ReplicationCursor(long next)
 /// </summary>
 internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : NodePart(node)
 {
+    /// <summary>
+    /// Own updates that a node keeps for members that are away. A member that misses older ones gets them
+    /// when it compares its table.
+    /// </summary>
+    private const int SentMarkCountMax = 65536;
+
     // How many earlier marks a new member receives.
     private const int PastCount = 1024;
 
@@ -69,7 +75,7 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
 
     public void Add(JobUpdate update, Instant now)
     {
-        if (_completions.Count >= Limits.SentMarkCountMax)
+        if (_completions.Count >= SentMarkCountMax)
         {
             _completions.RemoveRange(0, PastCount);
             _first += PastCount;

@@ -105,7 +105,7 @@ internal sealed class JobUpdater(
     {
         foreach (Job job in table.End(block, keys))
         {
-            if (_unmarked.Count >= Limits.DoneJobCountMax)
+            if (_unmarked.Count >= CompletionIndex.DoneJobCountMax)
             {
                 _unmarked.Clear();
             }

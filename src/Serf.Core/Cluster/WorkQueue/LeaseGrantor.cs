@@ -12,6 +12,12 @@ namespace Serf.Cluster.WorkQueue;
 internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePart(node)
 {
     /// <summary>
+    /// Items that a sender has given out and that are not done. With more, it stops giving out what it has
+    /// sent so far, and nodes claim these items from all members.
+    /// </summary>
+    public const int JobLeaseCountMax = 16384;
+
+    /// <summary>
     /// How long an item is considered taken after it was given out, or after its holder last confirmed that
     /// it has the item. Longer than <see cref="LeaseRound.Lifetime"/>, so that a claim in progress cannot miss
     /// both the sender's knowledge and the holder's.
@@ -92,7 +98,7 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
     /// </summary>
     public void Lease(EventId id, QueuePeer? holder, Instant until)
     {
-        if (_leases.Count >= Limits.JobLeaseCountMax)
+        if (_leases.Count >= JobLeaseCountMax)
         {
             Forget();
         }
@@ -179,7 +185,7 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
     {
         if (!_lines.TryGetValue(name, out Line? line))
         {
-            if (_lines.Count >= Limits.JobNameCountMax)
+            if (_lines.Count >= JobHello.JobNameCountMax)
             {
                 _lines.Clear();
             }

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -81,6 +82,11 @@ public enum LeaseRequestKind : byte
 public sealed record LeaseRequest(ulong Token, LeaseRequestKind Kind, int Count, uint Name, List<EventId> Ids)
     : JobMessage
 {
+    /// <summary>
+    /// Items in one question, and done marks in one message: the message fits into a packet.
+    /// </summary>
+    public const int JobsPerMessageMax = 48;
+
     internal override SerfMessageType Type => SerfMessageType.LeaseRequest;
 
     internal static LeaseRequest Read(ref VarintReader parts)
@@ -88,10 +94,10 @@ public sealed record LeaseRequest(ulong Token, LeaseRequestKind Kind, int Count,
         LeaseRequest request = new(
             parts.Number(),
             (LeaseRequestKind)parts.Number((ulong)LeaseRequestKind.Renew),
-            (int)parts.Number(Limits.JobsPerMessageMax),
+            (int)parts.Number(JobsPerMessageMax),
             (uint)parts.Fixed(sizeof(uint)),
             []);
-        while (!parts.Rest.IsEmpty && request.Ids.Count < Limits.JobsPerMessageMax)
+        while (!parts.Rest.IsEmpty && request.Ids.Count < JobsPerMessageMax)
         {
             request.Ids.Add(JobCompletion.ReadId(ref parts));
         }
@@ -149,7 +155,7 @@ public sealed record LeaseResponse(
     internal static LeaseResponse Read(ref VarintReader parts)
     {
         LeaseResponse response = new(parts.Number(), (int)parts.Number(int.MaxValue), []);
-        while (!parts.Rest.IsEmpty && response.Jobs.Count < Limits.JobsPerMessageMax)
+        while (!parts.Rest.IsEmpty && response.Jobs.Count < LeaseRequest.JobsPerMessageMax)
         {
             bool hasState = parts.Rest[0] == HasState;
             if (hasState)
@@ -212,7 +218,7 @@ public sealed record JobCompletions(ulong Token, List<JobCompletion> Completions
     internal static JobCompletions Read(ref VarintReader parts)
     {
         JobCompletions completions = new(parts.Number(), []);
-        while (!parts.Rest.IsEmpty && completions.Completions.Count < Limits.JobsPerMessageMax)
+        while (!parts.Rest.IsEmpty && completions.Completions.Count < LeaseRequest.JobsPerMessageMax)
         {
             completions.Completions.Add(JobCompletion.Read(ref parts));
         }

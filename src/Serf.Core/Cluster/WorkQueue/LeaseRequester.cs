@@ -14,6 +14,9 @@ internal sealed class LeaseRequester(
     WorkerRegistry registry, MinorityGuard guard)
     : NodePart(node)
 {
+    /// <summary>Pairs of a sender and a name for which a free node waits.</summary>
+    private const int JobLineCountMax = 16384;
+
     // A handler waits this long for one answer before it asks other members, too.
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(100);
 
@@ -326,7 +329,7 @@ internal sealed class LeaseRequester(
         int lookCount = 0;
         foreach (Job job in jobs)
         {
-            if (batch.Count == Limits.JobsPerMessageMax || (batch.Count > 0 && ++lookCount > LookCountMax))
+            if (batch.Count == LeaseRequest.JobsPerMessageMax || (batch.Count > 0 && ++lookCount > LookCountMax))
             {
                 break;
             }
@@ -459,7 +462,7 @@ internal sealed class LeaseRequester(
             return;
         }
 
-        if (_waiting.Count >= Limits.JobLineCountMax)
+        if (_waiting.Count >= JobLineCountMax)
         {
             _waiting.Clear();
         }
@@ -475,7 +478,7 @@ internal sealed class LeaseRequester(
         while (held is [{ } first, ..])
         {
             List<Job> same = held.FindAll(job => job.Sender == first.Sender);
-            same = same[..Math.Min(same.Count, Limits.JobsPerMessageMax)];
+            same = same[..Math.Min(same.Count, LeaseRequest.JobsPerMessageMax)];
             held.RemoveAll(same.Contains);
             List<EventId> ids = same.ConvertAll(static job => job.Id);
             LeaseRequest kept = new(Token: 0, LeaseRequestKind.Renew, Count: 0, Name: 0, ids);

@@ -1,3 +1,4 @@
+using Serf.Cluster.History;
 using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;

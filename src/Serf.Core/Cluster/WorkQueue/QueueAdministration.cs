@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 

@@ -122,6 +122,12 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
 /// <summary>The members that take part in the work queue, and how to send to them.</summary>
 internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerClient calls)
 {
+    /// <summary>Connections for messages of the work queue, in total and to one member.</summary>
+    public const int JobStreamCountMax = 64;
+
+    /// <inheritdoc cref="JobStreamCountMax"/>
+    private const int JobStreamsPerMemberMax = 8;
+
     // A message that was sent this often without an answer also goes over TCP.
     private const int PacketAttemptCount = 3;
 
@@ -226,7 +232,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerClie
         using ByteBuffer bytes = new();
         message.Write(node.Name.Span, bytes);
         bool hasRoom =
-            peer.StreamCount < Limits.JobStreamsPerMemberMax && _streamCount < Limits.JobStreamCountMax;
+            peer.StreamCount < JobStreamsPerMemberMax && _streamCount < JobStreamCountMax;
         if (hasRoom && calls.Send(peer.Member.Address, bytes.Written, now, Ended) != StreamId.None)
         {
             (peer.StreamCount, _streamCount) = (peer.StreamCount + 1, _streamCount + 1);

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Store;
@@ -229,7 +230,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         JobConsumer consumer = _attempts.ConsumerOf(handler);
         consumer.Names.RemoveAll(name => !names.Contains(name));
         consumer.Names.AddRange(names.FindAll(name => !consumer.Names.Contains(name)));
-        consumer.WantedCount = Math.Min(count, Limits.JobsPerMessageMax);
+        consumer.WantedCount = Math.Min(count, LeaseRequest.JobsPerMessageMax);
         _requester.Wake(now);
     }
 

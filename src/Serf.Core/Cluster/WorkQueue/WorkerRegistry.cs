@@ -68,7 +68,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
         _named =
             [.. new SortedSet<uint>(filters.ConvertAll(static one => EventOrigin.HashOf(one.Name.Span)))];
         bool isAll =
-            filters.Exists(static one => one.Name.IsEmpty) || _named.Count > Limits.JobNameCountMax;
+            filters.Exists(static one => one.Name.IsEmpty) || _named.Count > JobHello.JobNameCountMax;
         _handled = isAll ? [] : _named;
         Traits = (Traits & ~HelloTraits.HandlesAll) | (isAll ? HelloTraits.HandlesAll : HelloTraits.None);
         _coverage = null;

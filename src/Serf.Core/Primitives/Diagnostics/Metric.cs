@@ -13,7 +13,7 @@ public sealed class Metric
     public const string Prefix = "serf-agent";
 
     /// <summary>
-    /// Replaces names beyond <see cref="Limits.MetricNameCountMax"/>, and of those that are too long to be
+    /// Replaces names beyond <see cref="Serf.Agent.Telemetry.MetricNames.MetricNameCountMax"/>, and of those that are too long to be
     /// keys.
     /// </summary>
     public const string OtherName = "_other";

@@ -10,6 +10,11 @@ namespace Serf.Primitives.Diagnostics;
 /// </summary>
 public sealed class ThrottledLog(ILog log, string subsystem)
 {
+    /// <summary>
+    /// Log lines about refused input in one second; more are counted and reported as a number.
+    /// </summary>
+    public const int RefusalLogCountMax = 5;
+
     private static readonly TimeSpan _window = TimeSpan.FromSeconds(1);
     private Instant _windowEnd = new(long.MinValue);
     private int _count;
@@ -27,7 +32,7 @@ public sealed class ThrottledLog(ILog log, string subsystem)
             _count = 0;
         }
 
-        if (_count < Limits.RefusalLogCountMax)
+        if (_count < RefusalLogCountMax)
         {
             _count++;
             return true;

@@ -12,6 +12,9 @@ namespace Serf.Primitives.RegularExpressions;
 /// </summary>
 public sealed class Re2Regex
 {
+    /// <summary>A tag filter or member filter expression: a list of names as long as a request.</summary>
+    public const int ExpressionSizeMax = Limits.RpcRequestSizeMax;
+
     // The maximum length of the error message for an invalid expression. Logs and answers carry it.
     private const int ErrorSizeMax = 1200;
 
@@ -27,7 +30,7 @@ public sealed class Re2Regex
     /// <summary>The maximum number of steps for one character of a value.</summary>
     internal int Size { get; }
 
-    /// <param name="pattern">UTF-8, at most <see cref="Limits.ExpressionSizeMax"/> bytes.</param>
+    /// <param name="pattern">UTF-8, at most <see cref="ExpressionSizeMax"/> bytes.</param>
     /// <param name="anchored">
     /// Puts <c>^</c> and <c>$</c> around the text without a group, as the original does: <c>a|b</c> becomes
     /// <c>^a|b$</c>.
@@ -40,9 +43,9 @@ public sealed class Re2Regex
         [NotNullWhen(false)] out string? error)
     {
         expression = null;
-        if (pattern.Length > Limits.ExpressionSizeMax)
+        if (pattern.Length > ExpressionSizeMax)
         {
-            error = $"expression exceeds limit of {Limits.ExpressionSizeMax} bytes";
+            error = $"expression exceeds limit of {ExpressionSizeMax} bytes";
             return false;
         }
 
@@ -75,8 +78,13 @@ public sealed class Re2Regex
 /// <summary>The expressions of the last queries. The same few usually come again and again.</summary>
 internal sealed class RegexCache
 {
+    /// <summary>
+    /// Compiled expressions of queries that are kept: some hundred kilobytes each, of any pattern in use.
+    /// </summary>
+    public const int ExpressionsKept = 8;
+
     private readonly (ByteString Pattern, Re2Regex? Expression)[] _kept =
-        new (ByteString, Re2Regex?)[Limits.ExpressionsKept];
+        new (ByteString, Re2Regex?)[ExpressionsKept];
 
     private int _next;
 

@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.History;
 using Serf.Cluster.Members;
-using Serf.Cluster.WorkQueue;
 
 namespace Serf.Rpc.Protocol;
 

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -12,6 +11,9 @@ namespace Serf.Rpc.Server;
 /// <summary>The commands for work queues (<c>docs/protocol/rpc.md#queues</c>).</summary>
 public sealed partial class RpcSession
 {
+    /// <summary>Bytes of names and payloads after which a list of jobs is cut.</summary>
+    private const int RpcJobsSizeMax = Limits.RpcPendingSizeMax / 2;
+
     private IJobQueues Jobs => _agent.Jobs;
 
     // Why this node's replica may differ from the cluster's. That of a leaving node is up to date.
@@ -44,7 +46,7 @@ public sealed partial class RpcSession
         int limit = request.Limit is > 0 and < Limits.RpcJobCountMax ? request.Limit : Limits.RpcJobCountMax;
         List<JobInfo> found = Jobs.List(request.Name, phase, limit + 1);
         List<RpcJob> jobs = [];
-        for (int size = 0; jobs.Count < Math.Min(found.Count, limit) && size < Limits.RpcJobsSizeMax;)
+        for (int size = 0; jobs.Count < Math.Min(found.Count, limit) && size < RpcJobsSizeMax;)
         {
             RpcJob job = RpcJob.Of(found[jobs.Count]);
             job.Payload = request.IsBrief ? null : job.Payload;

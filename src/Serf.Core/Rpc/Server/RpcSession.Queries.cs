@@ -18,6 +18,21 @@ namespace Serf.Rpc.Server;
 /// </summary>
 public sealed partial class RpcSession
 {
+    /// <summary>
+    /// Queries that one RPC connection has open: it must leave some of <see cref="Limits.PendingQueryCountMax"/> for
+    /// other connections.
+    /// </summary>
+    public const int RpcOpenQueryCountMax = Limits.PendingQueryCountMax / 2;
+
+    /// <summary>
+    /// Events whose handlers one RPC connection follows: it must leave some of <see cref="Limits.RunWatchCountMax"/>
+    /// for other connections.
+    /// </summary>
+    public const int RpcRunsCountMax = Limits.RunWatchCountMax / 2;
+
+    /// <summary>Histories that one RPC connection reads or follows.</summary>
+    public const int RpcHistoryCountMax = 16;
+
     // Time between the last answer and the end. When the original's client reads the end, it drops answers
     // that it has not handled yet. The original's agent sends the end seconds later.
     private static readonly TimeSpan _endDelay = TimeSpan.FromMilliseconds(100);
@@ -32,7 +47,7 @@ public sealed partial class RpcSession
             return;
         }
 
-        if (_openQueries.Count >= Limits.RpcOpenQueryCountMax)
+        if (_openQueries.Count >= RpcOpenQueryCountMax)
         {
             Reply("too many queries are open");
             return;
@@ -90,7 +105,7 @@ public sealed partial class RpcSession
             return;
         }
 
-        if (CountOpen(isHistory: false) >= Limits.RpcRunsCountMax)
+        if (CountOpen(isHistory: false) >= RpcRunsCountMax)
         {
             Reply("too many events are waited for");
             return;
@@ -105,7 +120,7 @@ public sealed partial class RpcSession
 
     private void ReadHistory(HistoryRequest request)
     {
-        if (CountOpen(isHistory: true) >= Limits.RpcHistoryCountMax)
+        if (CountOpen(isHistory: true) >= RpcHistoryCountMax)
         {
             Reply("too many histories are open");
             return;

@@ -14,6 +14,21 @@ namespace Serf.Rpc.Server;
 /// </summary>
 public sealed partial class RpcSession
 {
+    /// <summary>The filter list of one RPC stream; it is kept as long as the stream.</summary>
+    public const int RpcFilterSizeMax = 16 * 1024;
+
+    /// <summary>Query events one RPC connection may still answer; the oldest is evicted.</summary>
+    public const int RpcQueryCountMax = 1024;
+
+    /// <summary>
+    /// Records waiting in one RPC stream before new ones are dropped, if they take more bytes than
+    /// <see cref="Limits.RpcStreamSizeKept"/>.
+    /// </summary>
+    public const int RpcStreamDepthMax = 512;
+
+    /// <summary>Streams on one RPC connection.</summary>
+    public const int RpcStreamCountMax = 256;
+
     // By the number of the level.
     private static readonly string[] _levelNames = ["TRACE", "DEBUG", "INFO", "WARN", "ERR"];
 
@@ -147,7 +162,7 @@ public sealed partial class RpcSession
     private void OpenStream(StreamRequest request)
     {
         ByteString text = request.Filters;
-        bool isShort = text.Length <= Limits.RpcFilterSizeMax;
+        bool isShort = text.Length <= RpcFilterSizeMax;
         List<EventFilter> filters = isShort ? [.. EventFilter.ParseList(text.Span)] : [];
         if (!isShort || filters.Exists(static filter => !filter.IsValid))
         {
@@ -157,7 +172,7 @@ public sealed partial class RpcSession
         {
             Reply("Stream with given sequence exists");
         }
-        else if (_streams.Count >= Limits.RpcStreamCountMax)
+        else if (_streams.Count >= RpcStreamCountMax)
         {
             Reply("Too many streams");
         }
@@ -232,7 +247,7 @@ public sealed partial class RpcSession
     private ulong Register(QueryEvent query, Instant now)
     {
         Expire(now);
-        if (_queries.Count >= Limits.RpcQueryCountMax)
+        if (_queries.Count >= RpcQueryCountMax)
         {
             _queries.RemoveAt(0);
         }
@@ -249,7 +264,7 @@ public sealed partial class RpcSession
     private bool HasRoom()
     {
         int streams = Math.Max(_streams.Count + _openQueries.Count + (_monitor is null ? 0 : 1), 1);
-        bool isShort = _output.PendingRecordCount < Limits.RpcStreamDepthMax * streams
+        bool isShort = _output.PendingRecordCount < RpcStreamDepthMax * streams
             || _output.PendingSize < Limits.RpcStreamSizeKept;
         return isShort && _output.HasRoom;
     }

@@ -19,6 +19,11 @@ namespace Serf.Rpc.Server;
 [SuppressMessage("Design", "CA1001", Justification = "Closed gives all back")]
 public sealed partial class RpcSession : IClientSession
 {
+    /// <summary>
+    /// The same limit before the handshake, and before authentication if a token is required.
+    /// </summary>
+    public const int RpcEarlyRequestSizeMax = 64 * 1024;
+
     private readonly IClientAgent _agent;
     private readonly IRpcOutput _output;
     private readonly TokenGuard _guard;
@@ -161,7 +166,7 @@ public sealed partial class RpcSession : IClientSession
 
     private bool TryTakeObject(out ReadOnlySpan<byte> value)
     {
-        int limit = IsGreeted ? Limits.RpcRequestSizeMax : Limits.RpcEarlyRequestSizeMax;
+        int limit = IsGreeted ? Limits.RpcRequestSizeMax : RpcEarlyRequestSizeMax;
         ReadStatus status = _input.Take(limit - _requestSize, out value);
         _requestSize += value.Length;
         if (status is not (ReadStatus.Ok or ReadStatus.NeedMore))

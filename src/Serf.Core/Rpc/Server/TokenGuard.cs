@@ -20,12 +20,20 @@ public enum ClientAccess : byte
 /// </summary>
 public sealed class TokenGuard
 {
+    /// <summary>
+    /// Wrong tokens from all clients together within a short time, after which each token check is delayed.
+    /// </summary>
+    public const int RpcTokenMissCountMax = 16;
+
+    /// <summary>Wrong tokens that are remembered, so that their repetitions do not count.</summary>
+    private const int RpcWrongTokenCountMax = 64;
+
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(1);
 
     // Time after which one wrong token is forgotten.
     private static readonly TimeSpan _forgetInterval = TimeSpan.FromSeconds(1);
 
-    private readonly RecentSet<string> _wrongTokens = new(Limits.RpcWrongTokenCountMax);
+    private readonly RecentSet<string> _wrongTokens = new(RpcWrongTokenCountMax);
     private int _missCount;
     private Instant _forgottenNext = Instant.Never;
 
@@ -33,7 +41,7 @@ public sealed class TokenGuard
     public Instant Admission(Instant now)
     {
         Forget(now);
-        return _missCount < Limits.RpcTokenMissCountMax ? now : now + Delay;
+        return _missCount < RpcTokenMissCountMax ? now : now + Delay;
     }
 
     /// <summary>
@@ -56,9 +64,9 @@ public sealed class TokenGuard
 
         // The count stops at the limit. When the guesser has gone, tokens are therefore soon checked without
         // delay again.
-        bool hadRoom = _missCount < Limits.RpcTokenMissCountMax;
+        bool hadRoom = _missCount < RpcTokenMissCountMax;
         _missCount += hadRoom ? 1 : 0;
-        return hadRoom && _missCount == Limits.RpcTokenMissCountMax;
+        return hadRoom && _missCount == RpcTokenMissCountMax;
     }
 
     /// <param name="readOnly">Empty for none.</param>

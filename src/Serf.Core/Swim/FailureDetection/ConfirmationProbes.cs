@@ -13,6 +13,9 @@ namespace Serf.Swim.FailureDetection;
 /// </summary>
 internal sealed class ConfirmationProbes(SwimContext node, Prober probes) : SwimPart(node), IProbeOwner
 {
+    /// <summary>Members whose hosts have refused a packet, and that are checked a second time.</summary>
+    private const int SecondLookCountMax = 1024;
+
     // A restart that takes less than this time goes unnoticed.
     private static readonly TimeSpan _restartTime = TimeSpan.FromSeconds(1);
 
@@ -92,7 +95,7 @@ internal sealed class ConfirmationProbes(SwimContext node, Prober probes) : Swim
 
         // Many nodes send gossip to a dead member before they hear of its death. Only the nodes that probe it
         // take a second look; otherwise all of them would do so at once.
-        if (!probes.IsUnderWay(member) || _looks.Count >= Limits.SecondLookCountMax)
+        if (!probes.IsUnderWay(member) || _looks.Count >= SecondLookCountMax)
         {
             return false;
         }

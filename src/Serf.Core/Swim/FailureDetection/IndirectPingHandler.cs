@@ -13,11 +13,16 @@ namespace Serf.Swim.FailureDetection;
 internal sealed class IndirectPingHandler(SwimContext node, GossipPeerSet gossipPeers, PingSender sender)
     : SwimPart(node)
 {
+    /// <summary>
+    /// Pings in flight on behalf of other nodes: a forged flood of requests is capped here.
+    /// </summary>
+    private const int RelayCountMax = 1024;
+
     private readonly Dictionary<uint, RelayedPing> _pings = [];
     private readonly DeadlineIndex<RelayedPing> _deadlines = new();
     private readonly List<RelayedPing> _refused = [];
     private readonly DefaultObjectPool<RelayedPing> _pool =
-        new(new DefaultPooledObjectPolicy<RelayedPing>(), Limits.RelayCountMax);
+        new(new DefaultPooledObjectPolicy<RelayedPing>(), RelayCountMax);
 
     public override Instant Deadline => _deadlines.Earliest;
 
@@ -34,7 +39,7 @@ internal sealed class IndirectPingHandler(SwimContext node, GossipPeerSet gossip
             return request.Node.Length > Limits.NameSizeMax ? ReadStatus.TooLarge : ReadStatus.Ok;
         }
 
-        if (_pings.Count >= Limits.RelayCountMax)
+        if (_pings.Count >= RelayCountMax)
         {
             Node.ThrottledLog.Write(
                 now,

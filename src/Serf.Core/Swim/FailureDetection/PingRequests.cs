@@ -8,6 +8,9 @@ namespace Serf.Swim.FailureDetection;
 /// <summary>Pings other than probes. They do not decide whether a member is alive.</summary>
 internal sealed class PingRequests(SwimContext node, PingSender sender) : SwimPart(node)
 {
+    /// <summary>Pings asked for by the layer above and not yet answered.</summary>
+    public const int PingCallCountMax = 256;
+
     private readonly Dictionary<uint, Call> _calls = [];
     private readonly DeadlineIndex<Call> _deadlines = new();
 
@@ -46,7 +49,7 @@ internal sealed class PingRequests(SwimContext node, PingSender sender) : SwimPa
     public bool TryBegin(
         ReadOnlySpan<byte> name, in NodeAddress address, Instant now, Action<TimeSpan?> onCompleted, bool isRelayed)
     {
-        if (_calls.Count >= Limits.PingCallCountMax || name.Length > Limits.NameSizeMax)
+        if (_calls.Count >= PingCallCountMax || name.Length > Limits.NameSizeMax)
         {
             return false;
         }

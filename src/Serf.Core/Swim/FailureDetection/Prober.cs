@@ -23,6 +23,17 @@ internal sealed class Prober(
     StreamTable streams)
     : SwimPart(node), IStreamHandler
 {
+    /// <summary>
+    /// Members that are probed at the same time: all that died at once, in a cluster where few are left.
+    /// </summary>
+    private const int ProbeCountMax = 256;
+
+    /// <summary>
+    /// Members that are asked in turn whether a host refuses their packets too. Nine tenths of a cluster may
+    /// have died at once, and those members do not answer.
+    /// </summary>
+    private const int ProbeRelayCountMax = 64;
+
     // Protocol versions that introduced pings over streams, and nacks.
     private const byte ProtocolStreamPing = 3;
     private const byte ProtocolNack = 4;
@@ -37,14 +48,14 @@ internal sealed class Prober(
     private readonly List<SwimMember> _relays = [];
     private readonly DeadlineIndex<Probe> _deadlines = new();
     private readonly DefaultObjectPool<Probe> _pool =
-        new(new DefaultPooledObjectPolicy<Probe>(), Limits.ProbeCountMax);
+        new(new DefaultPooledObjectPolicy<Probe>(), ProbeCountMax);
 
     public override Instant Deadline => _deadlines.Earliest;
 
     /// <summary>Set once, before the start.</summary>
     public BulkProbe BulkProbe { get; set; } = null!;
 
-    public bool HasRoom => _all.Count < Limits.ProbeCountMax;
+    public bool HasRoom => _all.Count < ProbeCountMax;
 
     /// <param name="user">Null for any.</param>
     public bool IsUnderWay(SwimMember member, IProbeOwner? user = null)
@@ -297,7 +308,7 @@ internal sealed class Prober(
     // until a live relay is found.
     private void AskAnother(Probe probe, Instant now)
     {
-        if (probe.Asked.Count >= Limits.ProbeRelayCountMax)
+        if (probe.Asked.Count >= ProbeRelayCountMax)
         {
             return;
         }

@@ -14,6 +14,9 @@ internal sealed class AliveClaimHandler(
     FailureClaimHandler failureClaims,
     ClaimVerifier verifier)
 {
+    /// <summary>A node record on the wire without name and metadata: field names, numbers, address.</summary>
+    public const int MemberRecordOverhead = 96;
+
     /// <param name="source">
     /// The peer that this node has asked for its state, if the claim came from that state.
     /// </param>
@@ -99,7 +102,7 @@ internal sealed class AliveClaimHandler(
     private SwimMember? Add(in Alive alive, in NodeAddress address, NodeVersions versions, Instant now)
     {
         if (node.Members.Count >= Limits.MemberCountMax
-            || !HasRoom(Limits.MemberRecordOverhead + alive.Node.Length + alive.Meta.Length))
+            || !HasRoom(MemberRecordOverhead + alive.Node.Length + alive.Meta.Length))
         {
             Reject(alive, "does not fit into the member table", now);
             return null;

@@ -13,6 +13,19 @@ namespace Serf.Swim.Membership;
 internal sealed class ClaimVerifier(
     SwimContext node, LocalClaims own, OutgoingPacket packet, PushPullScheduler exchanges)
 {
+    /// <summary>
+    /// The highest incarnation that is believed if another node reports it. A member only counts its own
+    /// changes and refutations, and never comes near this limit. The numbers above are left for further
+    /// refutations.
+    /// </summary>
+    public const uint IncarnationMax = uint.MaxValue - 65536;
+
+    /// <summary>
+    /// Above <see cref="IncarnationMax"/>, an alive claim may be this far ahead of the last known one,
+    /// because some refutations may be lost.
+    /// </summary>
+    private const uint IncarnationStepMax = 16;
+
     private readonly OncePerWindow _asked = new(Limits.DoubtCountMax);
     private readonly OncePerWindow _synced = new(Limits.DoubtCountMax);
 
@@ -40,7 +53,7 @@ internal sealed class ClaimVerifier(
     public bool IsForgotten(in Alive claim, in NodeAddress address, Instant now)
     {
         uint? last = node.Members.Tombstones.Find(claim.Node, node.Options.GossipToTheDeadTime, now);
-        if (last is null or >= Limits.IncarnationMax || claim.Incarnation > last)
+        if (last is null or >= IncarnationMax || claim.Incarnation > last)
         {
             return false;
         }
@@ -62,7 +75,7 @@ internal sealed class ClaimVerifier(
     /// <summary>Returns whether the member can refute a peer's claim that it has failed.</summary>
     public bool IsRefutable(ReadOnlySpan<byte> name, uint incarnation, Instant now)
     {
-        bool isRefutable = incarnation < Limits.IncarnationMax
+        bool isRefutable = incarnation < IncarnationMax
             || (node.IsSelf(name) && incarnation <= own.Incarnation);
         if (!isRefutable)
         {
@@ -82,10 +95,10 @@ internal sealed class ClaimVerifier(
         in Alive alive, SwimMember? member, in NodeAddress address, in NodeAddress source, Instant now)
     {
         uint known = member?.Incarnation ?? 0;
-        bool isNear = alive.Incarnation <= known || alive.Incarnation - known <= Limits.IncarnationStepMax;
-        bool isTooHigh = alive.Incarnation > Limits.IncarnationMax && !isNear;
-        bool hasRestarted = member is { IsGone: true, Incarnation: >= Limits.IncarnationMax }
-            && alive.Incarnation < Limits.IncarnationMax;
+        bool isNear = alive.Incarnation <= known || alive.Incarnation - known <= IncarnationStepMax;
+        bool isTooHigh = alive.Incarnation > IncarnationMax && !isNear;
+        bool hasRestarted = member is { IsGone: true, Incarnation: >= IncarnationMax }
+            && alive.Incarnation < IncarnationMax;
         if ((!isTooHigh && !hasRestarted) || address == source)
         {
             return true;
@@ -113,7 +126,7 @@ internal sealed class ClaimVerifier(
     public static bool IsOwnWord(
         in Alive alive, SwimMember member, in NodeAddress address, in NodeAddress source) =>
         address == source && alive.Incarnation != member.Incarnation
-        && Math.Max(member.Incarnation, alive.Incarnation) >= Limits.IncarnationMax;
+        && Math.Max(member.Incarnation, alive.Incarnation) >= IncarnationMax;
 
     private void ProvokeRefutation(ReadOnlySpan<byte> name, uint incarnation, in NodeAddress address)
     {

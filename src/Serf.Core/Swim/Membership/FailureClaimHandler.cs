@@ -16,6 +16,9 @@ internal sealed class FailureClaimHandler(
     OutgoingPacket packet, DeathAnnouncer deathAnnouncer)
     : SwimPart(node)
 {
+    /// <summary>Members that pass a suspicion on to the suspect itself: all of a small cluster.</summary>
+    private const int SuspicionInformantCount = 32;
+
     private readonly DeadlineIndex<Suspicion> _suspicions = new();
 
     public override Instant Deadline => _suspicions.Earliest;
@@ -212,7 +215,7 @@ internal sealed class FailureClaimHandler(
 
             // The accuser may not reach the member, and gossip is slow to find a member that does.
             if (!suspect.From.SequenceEqual(Node.Self.Name.Span)
-                && Node.Random.Next(Node.Members.Count) < Limits.SuspicionInformantCount)
+                && Node.Random.Next(Node.Members.Count) < SuspicionInformantCount)
             {
                 packet.Send(member, Node.Encode(suspect));
             }

@@ -25,7 +25,7 @@ internal sealed class LocalAddressChange(SwimContext node, LocalClaims own, Outg
     private static readonly TimeSpan _repeatDelay = TimeSpan.FromSeconds(1);
 
     private readonly List<NodeAddress> _formerAddresses = [];
-    private readonly OncePerWindow _reminded = new(Limits.ReturnedCountMax);
+    private readonly OncePerWindow _reminded = new(RejoinSync.ReturnedCountMax);
     private Step _step;
     private Instant _nextAt = Instant.Never;
     private int _nextIndex;

@@ -10,6 +10,9 @@ namespace Serf.Swim.Membership;
 /// share <see cref="BaseMembers"/>. Each then copies the members that it changes.</summary>
 internal sealed class MemberTable
 {
+    /// <summary>Members that were forgotten and whose last incarnation is kept for a moment.</summary>
+    private const int TombstoneCountMax = 1024;
+
     /// <summary>Bits in the record of the members that were sent a message.</summary>
     public const int SentBitCount = 64;
 
@@ -32,7 +35,7 @@ internal sealed class MemberTable
 
     public IReadOnlyList<SwimMember> List => _list;
 
-    public MemberTombstones Tombstones { get; } = new(Limits.TombstoneCountMax);
+    public MemberTombstones Tombstones { get; } = new(TombstoneCountMax);
 
     public int Count => _list.Count;
 
@@ -243,7 +246,7 @@ internal sealed class MemberTable
     private void CountIn(SwimMember member, int change)
     {
         _sentBitUses[member.SentBitNumber] += change;
-        RecordSize += change * (Limits.MemberRecordOverhead + member.Name.Length + member.Meta.Length);
+        RecordSize += change * (AliveClaimHandler.MemberRecordOverhead + member.Name.Length + member.Meta.Length);
         _stateCounts[(int)member.State] += change;
         AliveCount += member.IsGone ? 0 : change;
         EagerCount += member.IsEager && !member.IsGone ? change : 0;

@@ -10,15 +10,34 @@ namespace Serf.Swim.Membership;
 internal sealed class RejoinSync(
     SwimContext node, LocalClaims own, ClaimVerifier verifier, OutgoingPacket packet, PushPullScheduler exchanges)
 {
-    private readonly OncePerWindow _informed = new(Limits.ReturnedCountMax);
-    private readonly OncePerWindow _takenBack = new(Limits.ReturnedCountMax);
+    /// <summary>
+    /// The approximate number of nodes that send a returned member a packet of alive claims. In a smaller
+    /// cluster all nodes do. If all did in a large one, the packets for each member would grow with the
+    /// cluster.
+    /// </summary>
+    public const int ReturnInformantCount = 32;
+
+    /// <summary>
+    /// Claims in the packet for a returned member: about as many as a gossip packet can carry.
+    /// </summary>
+    public const int ReturnClaimCountMax = 16;
+
+    /// <summary>
+    /// Returned members per second to which a node sends a packet of alive claims, each member once. Half of
+    /// a large cluster returns over several seconds. A forger who makes members fail and return causes no
+    /// more packets than this.
+    /// </summary>
+    public const int ReturnedCountMax = 32;
+
+    private readonly OncePerWindow _informed = new(ReturnedCountMax);
+    private readonly OncePerWindow _takenBack = new(ReturnedCountMax);
 
     /// <summary>Sends one packet with claims to a member that has just returned. After a partition, gossip
     /// alone would often leave a member out until its next state exchange.</summary>
     public void SendMembers(SwimMember member, Instant now)
     {
         MemberTable members = node.Members;
-        if (node.Random.Next(members.Count) >= Limits.ReturnInformantCount
+        if (node.Random.Next(members.Count) >= ReturnInformantCount
             || !_informed.Allows(member.Name, now))
         {
             return;
@@ -27,7 +46,7 @@ internal sealed class RejoinSync(
         packet.Begin(member);
         packet.TryAdd(node.EncodeAlive(node.Self));
         int start = node.Random.Next(members.Count);
-        for (int step = 0; step < members.Count && packet.PartCount < Limits.ReturnClaimCountMax; step++)
+        for (int step = 0; step < members.Count && packet.PartCount < ReturnClaimCountMax; step++)
         {
             SwimMember other = members[(start + step) % members.Count];
             if (other.State == MemberState.Alive && !ReferenceEquals(other, member)

@@ -13,6 +13,21 @@ namespace Serf.Swim.PushPull;
 /// (<c>docs/protocol/wire.md#streams</c>).</summary>
 internal sealed class StreamTable(SwimContext node) : SwimPart(node)
 {
+    /// <summary>Above this size, a state is so near the limit that the operator is warned.</summary>
+    private const int StreamSizeWarned = Limits.StreamSizeMax / 5 * 3;
+
+    /// <summary>Push/pulls served at the same time; one more is closed without an answer.</summary>
+    public const int PushPullCountMax = 127;
+
+    /// <summary>Gossip streams open at the same time: accepted ones, and as many of our own.</summary>
+    public const int StreamCountMax = 512;
+
+    /// <summary>
+    /// Bytes that all accepted streams together buffer while their messages are incomplete: a dozen full
+    /// states.
+    /// </summary>
+    public const int StreamTotalSizeMax = 256 * 1024 * 1024;
+
     private readonly Dictionary<long, SwimStream> _all = [];
     private readonly DeadlineIndex<SwimStream> _deadlines = new();
     private readonly GossipStreamWriter _writer = new(
@@ -32,11 +47,11 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
     /// This node may dial one more stream. Accepted streams have a limit of their own, so that peers cannot
     /// use up this limit.
     /// </summary>
-    public bool CanDial => _all.Count - _acceptedCount < Limits.StreamCountMax;
+    public bool CanDial => _all.Count - _acceptedCount < StreamCountMax;
 
     public StreamId Accept(in NodeAddress source, Instant now)
     {
-        if (_acceptedCount >= Limits.StreamCountMax)
+        if (_acceptedCount >= StreamCountMax)
         {
             // An honest exchange takes milliseconds. The oldest stream therefore makes room, so that idle
             // connections cannot keep joiners out.
@@ -182,7 +197,7 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
 
     public void WarnOfSize(string whose, int size)
     {
-        if (size > Limits.StreamSizeWarned)
+        if (size > StreamSizeWarned)
         {
             Node.Log.Write(
                 LogLevel.Warn,
@@ -286,7 +301,7 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
             or MessageType.Digest or MessageType.Difference;
         if (isPushPull && !stream.IsServedPushPull)
         {
-            if (_servedPushPullCount >= Limits.PushPullCountMax)
+            if (_servedPushPullCount >= PushPullCountMax)
             {
                 Close(stream, "too many pending push/pull requests", now);
                 return;
@@ -299,7 +314,7 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
         int size = stream.Reader.MemorySize;
         _acceptedSize += size - stream.CountedSize;
         stream.CountedSize = size;
-        if (_acceptedSize > Limits.StreamTotalSizeMax)
+        if (_acceptedSize > StreamTotalSizeMax)
         {
             Close(FindAccepted(isLargest: true), "too many bytes in unfinished streams", now);
         }

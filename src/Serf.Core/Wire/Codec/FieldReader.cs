@@ -13,6 +13,9 @@ namespace Serf.Wire.Codec;
 /// </summary>
 internal ref struct FieldReader : IFields
 {
+    /// <summary>A key of a MessagePack structure; the longest known one has 12.</summary>
+    private const int MsgpackKeySizeMax = 1024;
+
     private const int NoPlace = -1;
 
     private readonly int _valueSizeMax;
@@ -266,7 +269,7 @@ internal ref struct FieldReader : IFields
                 return;
             }
 
-            _status = _reader.ReadKey(Limits.MsgpackKeySizeMax, out _name);
+            _status = _reader.ReadKey(MsgpackKeySizeMax, out _name);
             if (_status == ReadStatus.Ok)
             {
                 return;

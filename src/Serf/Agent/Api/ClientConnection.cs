@@ -9,11 +9,17 @@ namespace Serf.Agent.Api;
 /// <summary>
 /// The socket of a client's session. Bytes are read from it only while the session wants more. Sending never
 /// blocks. If a client does not read, it loses records at first. It loses its connection when its unread
-/// output exceeds <see cref="Limits.StreamPendingSizeMax"/>, or the total for all clients exceeds
-/// <see cref="Limits.RpcPendingTotalSizeEnd"/>. Node thread only.
+/// output exceeds <see cref="StreamDriver.StreamPendingSizeMax"/>, or the total for all clients exceeds
+/// <see cref="ClientServer.RpcPendingTotalSizeEnd"/>. Node thread only.
 /// </summary>
 internal sealed class ClientConnection : IRpcOutput, IStreamOwner
 {
+    /// <summary>
+    /// Bytes that may always wait for one client, however many wait for other clients. With the maximum
+    /// number of connections they add up to <see cref="Limits.RpcPendingTotalSizeMax"/>.
+    /// </summary>
+    public const int RpcPendingSizeKept = 256 * 1024;
+
     private readonly ClientServer _server;
     private readonly StreamDriver _driver;
     private bool _resting;
@@ -44,7 +50,7 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
         get
         {
             long size = _driver.PendingSize;
-            return size <= Limits.RpcPendingSizeKept
+            return size <= RpcPendingSizeKept
                 || (size <= Limits.RpcPendingSizeMax
                     && _server.Pending.Size <= Limits.RpcPendingTotalSizeMax);
         }

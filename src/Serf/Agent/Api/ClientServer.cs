@@ -16,6 +16,21 @@ namespace Serf.Agent.Api;
 /// </summary>
 internal abstract class ClientServer : IAcceptOwner, ILoopTimer
 {
+    /// <summary>
+    /// Bytes that wait for all clients together, above which a client that would get more is disconnected.
+    /// There is no room for its answers.
+    /// </summary>
+    public const long RpcPendingTotalSizeEnd = 2 * Limits.RpcPendingTotalSizeMax;
+
+    /// <summary>RPC connections open at the same time.</summary>
+    private const int RpcConnectionCountMax = 1024;
+
+    /// <summary>
+    /// Seconds after which a connection without a handshake, or without the required token, is closed if
+    /// there is no room for a new client.
+    /// </summary>
+    private const int RpcGreetingSecondsMax = 10;
+
     // Records that are sent within this time share one write to the socket.
     private static readonly TimeSpan _gathering = TimeSpan.FromMilliseconds(1);
 
@@ -46,7 +61,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     public NodeMailbox Mailbox { get; }
 
     /// <summary>Output of all connections that clients have not read yet.</summary>
-    public StreamTotal Pending { get; } = new(Limits.RpcPendingTotalSizeEnd);
+    public StreamTotal Pending { get; } = new(RpcPendingTotalSizeEnd);
 
     /// <summary>The bound address; none for a socket file.</summary>
     public NodeAddress Address { get; }
@@ -54,12 +69,12 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     public int ConnectionCount => _connections.Count;
 
     /// <summary>Connections that may be open at the same time.</summary>
-    public int ConnectionCountMax { get; init; } = Limits.RpcConnectionCountMax;
+    public int ConnectionCountMax { get; init; } = RpcConnectionCountMax;
 
     /// <summary>
     /// Time for the greeting. After that, a silent client is disconnected if a new client needs its slot.
     /// </summary>
-    public TimeSpan GreetingTime { get; init; } = TimeSpan.FromSeconds(Limits.RpcGreetingSecondsMax);
+    public TimeSpan GreetingTime { get; init; } = TimeSpan.FromSeconds(RpcGreetingSecondsMax);
 
     public Instant NextDeadline => Instant.Min(
         _unsent.Count == 0 ? Instant.Never : _sendAt,

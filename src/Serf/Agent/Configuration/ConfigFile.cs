@@ -15,6 +15,12 @@ namespace Serf.Agent.Configuration;
 /// <summary>Reads configuration files (docs/protocol/agent.md#configuration-files).</summary>
 internal static class ConfigFile
 {
+    /// <summary>Files of a configuration directory that are not loaded, but searched for signers.</summary>
+    private const int SkippedFileCountMax = 100;
+
+    /// <summary>A larger file that is not loaded is not searched either.</summary>
+    private const int SkippedFileSizeMax = 1024 * 1024;
+
     // Characters that some editors and copying programs leave at the end of a file.
     private static ReadOnlySpan<byte> FileEnds => "\0\u001a\r\n"u8;
 
@@ -174,7 +180,7 @@ internal static class ConfigFile
             && !(name.LastIndexOf(".json", StringComparison.Ordinal) is > 0 and int end
                 && all.Contains(name[..end].TrimStart('.', '#') + ".json")));
         skipped.Sort(StringComparer.Ordinal);
-        foreach (string name in skipped[..Math.Min(skipped.Count, Limits.SkippedFileCountMax)])
+        foreach (string name in skipped[..Math.Min(skipped.Count, SkippedFileCountMax)])
         {
             if (MentionsSigners(path + "/" + name))
             {
@@ -190,7 +196,7 @@ internal static class ConfigFile
         try
         {
             return Libc.TryStat(path, out FileStat stat) && stat.IsRegular
-                && TextFile.Read(path, "", Limits.SkippedFileSizeMax).AsSpan().IndexOf("\"signers\""u8) >= 0;
+                && TextFile.Read(path, "", SkippedFileSizeMax).AsSpan().IndexOf("\"signers\""u8) >= 0;
         }
         catch (SerfException)
         {

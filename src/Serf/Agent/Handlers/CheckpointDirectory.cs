@@ -4,7 +4,6 @@ using System.IO;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
-using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
@@ -19,6 +18,9 @@ namespace Serf.Agent.Handlers;
 /// <param name="end">The position after the last event at the start of the agent.</param>
 internal sealed class CheckpointDirectory(string directory, ulong end, ILog log) : IHandlerCheckpoints
 {
+    /// <summary>Filters and command of a handler, as the event store remembers them.</summary>
+    private const int HandlerKeySizeMax = 128 * 1024;
+
     private const string Prefix = "handler-";
     private const string RemovedPrefix = "removed-";
     private const string CopyPrefix = "copy-";
@@ -117,7 +119,7 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
     private static byte[] ReadProgress(string path) => Read(path, 0, HandlerProgress.StoredSize);
 
     private static HandlerKey? ReadKey(string path) => HandlerKey.Parse(
-        ByteText.FromBytes(Read(path, HandlerProgress.StoredSize, Limits.HandlerKeySizeMax)));
+        ByteText.FromBytes(Read(path, HandlerProgress.StoredSize, HandlerKeySizeMax)));
 
     private static byte[] Read(string path, long offset, int sizeMax)
     {

@@ -6,6 +6,9 @@ namespace Serf.Agent.Handlers;
 /// <summary>The last bytes of a handler's output, and the size of all of it.</summary>
 internal sealed class OutputTail
 {
+    /// <summary>Bytes kept of one handler's output: the last ones.</summary>
+    public const int HandlerOutputSizeMax = 8192;
+
     // Sized at twice the limit, so that each byte moves once at most.
     private readonly ByteBuffer _kept = new();
 
@@ -13,7 +16,7 @@ internal sealed class OutputTail
     public long TotalSize { get; private set; }
 
     /// <summary>Maximum number of bytes that are kept.</summary>
-    public int Limit { get; private set; } = Limits.HandlerOutputSizeMax;
+    public int Limit { get; private set; } = HandlerOutputSizeMax;
 
     public void Append(ReadOnlySpan<byte> bytes)
     {
@@ -29,7 +32,7 @@ internal sealed class OutputTail
     public byte[] ToArray() => _kept.Written[Math.Max(_kept.Length - Limit, 0)..].ToArray();
 
     /// <param name="limit">How many bytes of the next output to keep.</param>
-    public void Clear(int limit = Limits.HandlerOutputSizeMax)
+    public void Clear(int limit = HandlerOutputSizeMax)
     {
         TotalSize = 0;
         Limit = limit;

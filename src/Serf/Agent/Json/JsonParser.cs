@@ -70,6 +70,9 @@ internal sealed record JsonError(string Text, string Where);
 /// </summary>
 internal ref struct JsonParser
 {
+    /// <summary>Nesting in a configuration file; no key needs more than two levels.</summary>
+    public const int ConfigDepthMax = 64;
+
     public const string AtKey = "looking for beginning of object key string";
     public const string AtValue = "looking for beginning of value";
     public const string BehindKey = "after object key";
@@ -159,7 +162,7 @@ internal ref struct JsonParser
 
     private List<JsonValue> ReadItems(char end)
     {
-        if (_depth == Limits.ConfigDepthMax)
+        if (_depth == ConfigDepthMax)
         {
             throw new SerfException("exceeded max depth");
         }

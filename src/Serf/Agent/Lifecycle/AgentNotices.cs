@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Threading;
-using Serf.Primitives;
 
 namespace Serf.Agent.Lifecycle;
 
@@ -45,20 +44,23 @@ internal readonly record struct AgentNotice(AgentNoticeKind Kind, string Text = 
 /// <summary>The queue of the main thread: signals, shutdown, the end of a leave.</summary>
 internal sealed class AgentNotices
 {
+    /// <summary>Signals waiting for the main thread; the third one already ends the process.</summary>
+    public const int SignalCountMax = 16;
+
     // A monitor waits 24 days at most. The leave timeout may be longer.
     private static readonly TimeSpan _longestWait = TimeSpan.FromDays(1);
 
     private readonly Queue<AgentNotice> _waiting = new();
 
     /// <summary>
-    /// Any thread; never blocks. Drops signals beyond <see cref="Limits.SignalCountMax"/>, which no longer
+    /// Any thread; never blocks. Drops signals beyond <see cref="SignalCountMax"/>, which no longer
     /// change anything.
     /// </summary>
     public void Post(AgentNotice notice)
     {
         lock (_waiting)
         {
-            if (!notice.IsSignal || _waiting.Count < Limits.SignalCountMax)
+            if (!notice.IsSignal || _waiting.Count < SignalCountMax)
             {
                 _waiting.Enqueue(notice);
                 Monitor.Pulse(_waiting);

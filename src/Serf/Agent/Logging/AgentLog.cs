@@ -1,6 +1,5 @@
 using System;
 using System.Threading;
-using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
@@ -28,7 +27,7 @@ internal sealed class AgentLog : ILog
         System.IO.Stream output,
         LogLevel level,
         Func<DateTime>? localTime = null,
-        int consoleLineCountMax = Limits.ConsoleLineCountMax)
+        int consoleLineCountMax = ConsoleWriter.ConsoleLineCountMax)
     {
         Console = new ConsoleWriter(output, ReportLoss, consoleLineCountMax, localTime);
         _localTime = localTime ?? new CoarseTime().Read;

@@ -16,6 +16,9 @@ namespace Serf.Agent.Logging;
 /// </summary>
 internal sealed class ConsoleWriter : IDisposable
 {
+    /// <summary>Console lines waiting for a terminal that has stalled.</summary>
+    public const int ConsoleLineCountMax = 4096;
+
     private const int BatchSizeMax = 64 * 1024;
 
     // Pause before a write, to batch more lines. One wake-up of the thread costs more than writing a line.
@@ -38,7 +41,7 @@ internal sealed class ConsoleWriter : IDisposable
     /// writer's thread.</param>
     /// <param name="localTime">Returns the time for lines in JSON; null for the system's clock.</param>
     public ConsoleWriter(
-        Stream stream, Action<long>? reportLoss = null, int lineCountMax = Limits.ConsoleLineCountMax,
+        Stream stream, Action<long>? reportLoss = null, int lineCountMax = ConsoleLineCountMax,
         Func<DateTime>? localTime = null)
     {
         _localTime = localTime ?? (static () => DateTime.Now);
@@ -74,7 +77,7 @@ internal sealed class ConsoleWriter : IDisposable
             {
                 _lines.Add(LineOf(line));
             }
-            else if (_held.Count < Limits.ConsoleLineCountMax / 2)
+            else if (_held.Count < ConsoleLineCountMax / 2)
             {
                 // Half of the queue, so that it has room for all buffered lines at once.
                 _held.Add(line);

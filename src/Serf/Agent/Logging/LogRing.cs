@@ -1,14 +1,16 @@
 using System;
 using System.Collections.Generic;
 using System.Threading;
-using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Logging;
 
 /// <summary>The last lines of the log with all levels, and the receivers of new ones. Any thread.</summary>
-internal sealed class LogRing(int countMax = Limits.LogHistoryCount)
+internal sealed class LogRing(int countMax = LogHistoryCount)
 {
+    /// <summary>Log lines kept for monitors.</summary>
+    private const int LogHistoryCount = 512;
+
     private readonly Lock _lock = new();
 
     // A line is a string, or a function that builds it.

@@ -15,6 +15,12 @@ namespace Serf.Agent.Logging;
 /// </summary>
 internal sealed class SyslogWriter : IDisposable
 {
+    /// <summary>Lines of the log waiting for syslog.</summary>
+    private const int SyslogLineCountMax = 1024;
+
+    /// <summary>One record to syslog, far above what daemons accept.</summary>
+    private const int SyslogRecordSizeMax = 64 * 1024;
+
     /// <summary>Sockets of syslog daemons, the most common one first.</summary>
     public static readonly IReadOnlyList<string> Paths = ["/dev/log", "/var/run/syslog", "/var/run/log"];
 
@@ -23,7 +29,7 @@ internal sealed class SyslogWriter : IDisposable
     private const int CloseMillisecondsMax = 500;
     private const int StackSize = 128 * 1024;
 
-    private readonly BatchQueue<string> _records = new(Limits.SyslogLineCountMax);
+    private readonly BatchQueue<string> _records = new(SyslogLineCountMax);
     private readonly IReadOnlyList<string> _paths;
     private readonly int _facility;
     private readonly Func<DateTime> _localTime;
@@ -62,7 +68,7 @@ internal sealed class SyslogWriter : IDisposable
     {
         // 7 is the number of debugging lines, and 3 that of errors.
         int severity = 7 - (int)level;
-        string shown = text.Length > Limits.SyslogRecordSizeMax ? text[..Limits.SyslogRecordSizeMax] : text;
+        string shown = text.Length > SyslogRecordSizeMax ? text[..SyslogRecordSizeMax] : text;
         string end = shown.EndsWith('\n') ? "" : "\n";
         return $"<{(8 * facility) + severity}>{time:MMM} {time.Day,2} {time:HH:mm:ss} "
             + $"{Program}[{Environment.ProcessId}]: {shown}{end}";

@@ -1,7 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.History;
-using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Host;
 

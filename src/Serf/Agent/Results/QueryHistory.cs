@@ -15,6 +15,17 @@ namespace Serf.Agent.Results;
 /// <param name="note">Adds an entry to the history.</param>
 internal sealed class QueryHistory(ILog log, Action<HistoryEntry> note)
 {
+    /// <summary>
+    /// Consecutive queries of one name that the history and the log record. Monitors send queries all day,
+    /// and must not displace everything else.
+    /// </summary>
+    public const int RecordedQueryCountMax = 30;
+
+    /// <summary>
+    /// Query names that have their own limit on recorded queries. All further names share one limit.
+    /// </summary>
+    public const int RecordedQueryNameCountMax = 64;
+
     private static readonly TimeSpan _interval = TimeSpan.FromMinutes(1);
 
     private readonly List<Budget> _budgets = [];
@@ -25,7 +36,7 @@ internal sealed class QueryHistory(ILog log, Action<HistoryEntry> note)
     {
         Budget budget = BudgetOf(query.Name, now);
         Instant fullAt = Instant.Max(budget.FullAt, now) + _interval;
-        if (fullAt - now > _interval * Limits.RecordedQueryCountMax)
+        if (fullAt - now > _interval * RecordedQueryCountMax)
         {
             budget.LeftOutCount++;
             return;
@@ -93,7 +104,7 @@ internal sealed class QueryHistory(ILog log, Action<HistoryEntry> note)
             unused = budget.FullAt <= now ? budget : unused;
         }
 
-        if (unused is null && _budgets.Count < Limits.RecordedQueryNameCountMax)
+        if (unused is null && _budgets.Count < RecordedQueryNameCountMax)
         {
             _budgets.Add(unused = new Budget());
         }

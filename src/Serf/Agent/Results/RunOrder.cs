@@ -12,6 +12,9 @@ namespace Serf.Agent.Results;
 /// </summary>
 internal sealed class RunOrder
 {
+    /// <summary>The latest events of one name that are compared with an event that arrives late.</summary>
+    private const int RunOrderCountMax = 16;
+
     // The latest events of each name, in the right order.
     private readonly Dictionary<ByteString, List<Place>> _byName = new(ByteString.Comparer);
 
@@ -32,7 +35,7 @@ internal sealed class RunOrder
 
         place.OutOfOrderWith = index < places.Count ? MarkNewer(userEvent) : null;
         places.Insert(index, place);
-        if (places.Count > Limits.RunOrderCountMax)
+        if (places.Count > RunOrderCountMax)
         {
             places.RemoveAt(0);
         }

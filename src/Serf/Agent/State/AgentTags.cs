@@ -131,6 +131,9 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
 internal sealed class TagChanges(
     Func<Tags, bool> fits, Func<Tags, string?> save, Action<Action<Instant>> post)
 {
+    /// <summary>Changes of the tags that wait for their file: many more than an operator makes.</summary>
+    public const int TagChangeCountMax = 64;
+
     private const int StackSize = 256 * 1024;
 
     private readonly Queue<Change> _waiting = new();
@@ -142,7 +145,7 @@ internal sealed class TagChanges(
     /// <param name="done">Called immediately if nothing is to be saved.</param>
     public void Begin(Func<Tags> change, Done done, Instant now)
     {
-        if (_waiting.Count == Limits.TagChangeCountMax)
+        if (_waiting.Count == TagChangeCountMax)
         {
             done(Tags.Empty, "too many changes of the tags wait for the disk", now);
             return;

@@ -16,6 +16,10 @@ namespace Serf.Agent.State;
 /// </summary>
 internal static class MemberFile
 {
+    /// <summary>Bytes of their file: enough for the longest names and tags.</summary>
+    private const int PersistedMemberSizeMax =
+        (Limits.PersistedMemberCountMax + Limits.FormerTagsCountMax) * (Limits.NameSizeMax + (3 * Limits.MetaSizeMax));
+
     /// <param name="schedule">Does work soon, on a thread that may wait for the disk.</param>
     public static void Open(
         AgentConfig config, SerfNode node, NodeLoop loop, Action<Action> schedule, ILog log)
@@ -49,7 +53,7 @@ internal static class MemberFile
     {
         try
         {
-            return RecordFile.Read(path, Limits.PersistedMemberSizeMax);
+            return RecordFile.Read(path, PersistedMemberSizeMax);
         }
         catch (SerfException exception)
         {

@@ -15,6 +15,9 @@ namespace Serf.Agent.State;
 /// </summary>
 internal sealed class SnapshotFile : ISnapshotStore, IDisposable
 {
+    /// <summary>Lines waiting for a disk that has stalled: minutes of heavy traffic.</summary>
+    private const int SnapshotPendingSizeMax = 4 * 1024 * 1024;
+
     // Interval of checks whether the file still has its name.
     private const int CheckMilliseconds = 2000;
 
@@ -40,7 +43,7 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
 
     /// <param name="disk">This object owns it.</param>
     /// <param name="pendingSizeMax">Limit of the waiting lines in bytes.</param>
-    public SnapshotFile(SnapshotDisk disk, int pendingSizeMax = Limits.SnapshotPendingSizeMax)
+    public SnapshotFile(SnapshotDisk disk, int pendingSizeMax = SnapshotPendingSizeMax)
     {
         _disk = disk;
         _pendingSizeMax = pendingSizeMax;

@@ -3,7 +3,6 @@ using Serf.Agent.Files;
 using Serf.Cluster.Once;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Linux.Processes;
-using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Store;
@@ -11,13 +10,16 @@ namespace Serf.Agent.Store;
 /// <summary>The file of a <see cref="VoteStore"/>, in the directory of the event store.</summary>
 internal static class VoteFile
 {
+    /// <summary>The file of votes. With the counts above it stays smaller.</summary>
+    private const int OnceFileSizeMax = 512 << 20;
+
     /// <param name="runner">Its thread waits for the disk.</param>
-    /// <exception cref="SerfException">The file cannot be read, or a later version wrote it.</exception>
+    /// <exception cref="Primitives.SerfException">The file cannot be read, or a later version wrote it.</exception>
     public static VoteStore Open(string path, IStoreRunner runner, ILog log)
     {
         string? lastError = null;
         return new VoteStore(
-            RecordFile.Read(path, Limits.OnceFileSizeMax),
+            RecordFile.Read(path, OnceFileSizeMax),
             Write,
             static () => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
             static () => Environment.TickCount64,

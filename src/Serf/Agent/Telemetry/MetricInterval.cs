@@ -103,6 +103,15 @@ internal struct MetricTotals
 /// </summary>
 internal sealed class MetricNames
 {
+    /// <summary>
+    /// Names of user events that have a metric of their own; the same for queries, and for commands. Peers
+    /// can invent any number of names, too many for this node and for the receiver of the metrics.
+    /// </summary>
+    public const int MetricNameCountMax = 256;
+
+    /// <summary>A name in the key of a metric: one line for a sink must fit into a packet.</summary>
+    public const int MetricNameSizeMax = 256;
+
     private readonly List<(Metric Metric, ByteString Name)> _places = [];
     private readonly Family?[] _families = new Family?[Metric.All.Count];
 
@@ -128,7 +137,7 @@ internal sealed class MetricNames
             return index;
         }
 
-        if (name.Length > Limits.MetricNameSizeMax || known.Places.Count >= Limits.MetricNameCountMax)
+        if (name.Length > MetricNameSizeMax || known.Places.Count >= MetricNameCountMax)
         {
             known.OtherPlace ??= Add(metric, ByteString.FromText(Metric.OtherName));
             return known.OtherPlace.Value;

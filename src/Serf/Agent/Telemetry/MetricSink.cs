@@ -1,7 +1,6 @@
 using System;
 using System.Threading;
 using Serf.Agent.Logging;
-using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Telemetry;
@@ -13,6 +12,12 @@ namespace Serf.Agent.Telemetry;
 /// </summary>
 internal sealed class MetricSink : IDisposable
 {
+    /// <summary>Values waiting for one sink of metrics, as in the original.</summary>
+    private const int MetricQueueCountMax = 4096;
+
+    /// <summary>Bytes written to a sink at a time, as in the original: less than an Ethernet frame.</summary>
+    private const int MetricPacketSizeMax = 1400;
+
     private const int FlushMilliseconds = 100;
     private const int DelayMilliseconds = 5000;
     private const int StopMilliseconds = 300;
@@ -28,7 +33,7 @@ internal sealed class MetricSink : IDisposable
     private readonly Thread _thread;
 
     // Used by the thread only.
-    private readonly byte[] _packet = new byte[Limits.MetricPacketSizeMax];
+    private readonly byte[] _packet = new byte[MetricPacketSizeMax];
     private int _packetSize;
     private string _reportedFailure = "";
     private long _reportedMilliseconds;
@@ -36,7 +41,7 @@ internal sealed class MetricSink : IDisposable
     /// <param name="transport">The sink owns it.</param>
     /// <param name="report">Receives failures, on the sink's thread.</param>
     public MetricSink(
-        IMetricTransport transport, Action<string> report, int countMax = Limits.MetricQueueCountMax,
+        IMetricTransport transport, Action<string> report, int countMax = MetricQueueCountMax,
         int delayMilliseconds = DelayMilliseconds)
     {
         _transport = transport;

@@ -21,6 +21,12 @@ namespace Serf.Cli.Commands;
 internal sealed class AgentLifecycle(
     AgentArguments arguments, CliContext context, AgentLog log, Signals signals, ZombieReaper? reaper)
 {
+    /// <summary>
+    /// How long a graceful shutdown waits until handlers have started for all events. As PID 1, the agent
+    /// also waits for the handlers to exit, because they die with it.
+    /// </summary>
+    private const int HandlerDrainMillisecondsMax = 2000;
+
     private const int Failure = 1;
 
     // How long to wait before looking for exited orphans again, after finding some and after finding none.
@@ -234,7 +240,7 @@ internal sealed class AgentLifecycle(
         // The other handlers were also running during the wait for items, so that time counts.
         Instant end = Instant.Max(
             Instant.Min(_handlersEndAt, MonotonicClock.Now + HandlerEndTime(agent)),
-            MonotonicClock.Now + TimeSpan.FromMilliseconds(Limits.HandlerDrainMillisecondsMax));
+            MonotonicClock.Now + TimeSpan.FromMilliseconds(HandlerDrainMillisecondsMax));
 
         // As in HashiCorp Serf, handlers outlive the agent, unless it is PID 1. With an event store, wait for
         // them: an unfinished run would be repeated after the next start.
@@ -285,7 +291,7 @@ internal sealed class AgentLifecycle(
     private TimeSpan HandlerEndTime(SerfAgent agent) => TimeSpan.FromMilliseconds(
         agent.HasStore && reaper is not { IsFirst: true }
             ? Limits.StoredHandlerEndMillisecondsMax
-            : Limits.HandlerDrainMillisecondsMax);
+            : HandlerDrainMillisecondsMax);
 
     // Poll for orphans. With a SIGCHLD handler in PID 1, the runtime would reap every child and lose the exit
     // codes of event handlers.

@@ -15,6 +15,12 @@ namespace Serf.Cli.Commands;
 /// <summary><c>serf decode</c>: decodes captured packets and streams.</summary>
 internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
 {
+    /// <summary>
+    /// One stream as <c>serf decode</c> accepts it: the largest message, its headers, its frame and its
+    /// label.
+    /// </summary>
+    private const int DecodeStreamSizeMax = Limits.StreamExpansionMax + (2 * Limits.StreamHeaderSizeMax);
+
     private const string ReadFailure = "Error reading standard input: ";
     private const string WriteFailure = "Error writing standard output: ";
     private const int ReadSize = 64 * 1024;
@@ -115,7 +121,7 @@ internal sealed class DecodeCommand(FlagSet flags) : Command(flags)
 
     private static int Decode(Dissect dissect, bool isStream, DecodePrinter printer, CliContext context)
     {
-        int sizeMax = isStream ? Limits.DecodeStreamSizeMax : Limits.PacketSizeMax;
+        int sizeMax = isStream ? DecodeStreamSizeMax : Limits.PacketSizeMax;
         using LineDecoder decoder = new(dissect, printer, sizeMax);
         using HexLines lines = new(decoder, sizeMax);
         byte[] input = new byte[ReadSize];

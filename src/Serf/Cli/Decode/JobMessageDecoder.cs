@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.History;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Wire.Codec;

@@ -17,6 +17,12 @@ namespace Serf.Cli.Decode;
 /// </summary>
 internal static class MessageDecoder
 {
+    /// <summary>
+    /// User events of one push/pull that <c>serf decode</c> prints: all that fit into the 512 slots of a
+    /// node. An event may take one byte on the wire, and takes many times that when it is printed.
+    /// </summary>
+    public const int DecodeEventCountMax = 512 * Limits.EventsPerTimeMax;
+
     private const byte CoordinateVersion = 1;
 
     /// <summary>Null for a type that carries no message.</summary>
@@ -222,7 +228,7 @@ internal static class MessageDecoder
     private static string? ReadPushPull(ReadOnlySpan<byte> body, DecodedObject decoded)
     {
         ReadStatus status = WireCodec.Read(body, out SerfPushPullView view);
-        if (status != ReadStatus.Ok || CountEvents(view.Events) > Limits.DecodeEventCountMax)
+        if (status != ReadStatus.Ok || CountEvents(view.Events) > DecodeEventCountMax)
         {
             return Reason(status == ReadStatus.Ok ? ReadStatus.TooLarge : status);
         }
@@ -239,7 +245,7 @@ internal static class MessageDecoder
     {
         int count = 0;
         ListReader<EventBucketElement> buckets = new(events);
-        while (count <= Limits.DecodeEventCountMax && buckets.TryNext(out EventBucketElement bucket))
+        while (count <= DecodeEventCountMax && buckets.TryNext(out EventBucketElement bucket))
         {
             MsgpackReader reader = new(bucket.Entries);
             reader.ReadArrayHeader(Limits.MemberCountMax, out int entryCount);

@@ -12,6 +12,9 @@ namespace Serf.Cli.Parsing;
 /// <summary>Reads keys and tokens from files or stdin, which keeps them out of the process list.</summary>
 internal static class SecretText
 {
+    /// <summary>A key or token that a command reads from a file or from stdin.</summary>
+    private const int CommandSecretSizeMax = 64 * 1024;
+
     private const string StandardInput = "-";
     private const char FileMark = '@';
 
@@ -54,7 +57,7 @@ internal static class SecretText
     // A pipe has no length, so the source is read to its end.
     private static string Read(Stream source, string name)
     {
-        byte[] bytes = new byte[Limits.CommandSecretSizeMax + 1];
+        byte[] bytes = new byte[CommandSecretSizeMax + 1];
         int size;
         try
         {
@@ -66,9 +69,9 @@ internal static class SecretText
             throw new SerfException($"read {name}: {reason}");
         }
 
-        if (size > Limits.CommandSecretSizeMax)
+        if (size > CommandSecretSizeMax)
         {
-            throw new SerfException($"{name}: larger than {Limits.CommandSecretSizeMax} bytes");
+            throw new SerfException($"{name}: larger than {CommandSecretSizeMax} bytes");
         }
 
         return TextFile.Secret(TextDecoder.Decode(bytes.AsSpan(0, size)), name);

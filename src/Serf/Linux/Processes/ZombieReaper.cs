@@ -1,7 +1,6 @@
 using System;
 using System.Threading;
 using Serf.Linux.Interop;
-using Serf.Primitives;
 
 namespace Serf.Linux.Processes;
 
@@ -17,6 +16,11 @@ namespace Serf.Linux.Processes;
 /// </remarks>
 internal sealed unsafe class ZombieReaper
 {
+    /// <summary>
+    /// How long an agent that is PID 1 waits at shutdown for the other processes that it has asked to exit.
+    /// </summary>
+    private const int OrphanEndMillisecondsMax = 1000;
+
     private const int DelayMilliseconds = 10;
 
     private ZombieReaper(bool isFirst) => IsFirst = isFirst;
@@ -57,7 +61,7 @@ internal sealed unsafe class ZombieReaper
 
         _ = Libc.SendSignal(Libc.WaitAnyProcess, Libc.SignalTerminate);
         _ = Libc.SendSignal(Libc.WaitAnyProcess, Libc.SignalContinue);
-        long end = Environment.TickCount64 + Limits.OrphanEndMillisecondsMax;
+        long end = Environment.TickCount64 + OrphanEndMillisecondsMax;
         while ((Reap() || areHandlersLeft()) && Environment.TickCount64 < end)
         {
             Thread.Sleep(DelayMilliseconds);

@@ -23,12 +23,21 @@ namespace Serf.Net.Dns;
 /// <param name="stepLimit">The timeout for each of dialing, asking and reading.</param>
 internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeSpan stepLimit) : IDisposable
 {
+    /// <summary>Joins that wait for addresses of names, some of them after their client has gone.</summary>
+    public const int ResolverRequestCountMax = 256;
+
+    /// <summary>
+    /// Time limit for each step of a lookup of one name over TCP: to connect to the name server, to send the
+    /// questions, and to read the answers.
+    /// </summary>
+    private const int NameServerStepMillisecondsMax = 2000;
+
     private readonly CancellationTokenSource _stop = new();
     private readonly HashSet<string> _silent = new(StringComparer.OrdinalIgnoreCase);
     private int _requestCount;
 
     public Resolver(Action<string> report)
-        : this(report, new ResolverFiles(), TimeSpan.FromMilliseconds(Limits.NameServerStepMillisecondsMax))
+        : this(report, new ResolverFiles(), TimeSpan.FromMilliseconds(NameServerStepMillisecondsMax))
     {
     }
 
@@ -47,7 +56,7 @@ internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeS
         IReadOnlyList<string> texts, ushort defaultPort, Action<IReadOnlyList<JoinTarget>> completed)
     {
         if (_stop.IsCancellationRequested
-            || Interlocked.Increment(ref _requestCount) > Limits.ResolverRequestCountMax)
+            || Interlocked.Increment(ref _requestCount) > ResolverRequestCountMax)
         {
             Interlocked.Decrement(ref _requestCount);
             return false;

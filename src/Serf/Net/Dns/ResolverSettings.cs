@@ -5,7 +5,6 @@ using System.IO;
 using System.Net;
 using System.Text;
 using Serf.Linux.Interop;
-using Serf.Primitives;
 
 namespace Serf.Net.Dns;
 
@@ -28,6 +27,9 @@ internal sealed record ResolverFiles
 /// <summary>The settings of <c>resolv.conf(5)</c> that matter for questions over TCP.</summary>
 internal sealed class ResolverSettings
 {
+    /// <summary>Bytes that are read from the file that lists the name servers. The rest is ignored.</summary>
+    private const int ResolverFileSizeMax = 64 * 1024;
+
     private const ushort DefaultPort = 53;
     private const int ServerCountMax = 3;
     private const int SearchDomainCountMax = 64;
@@ -59,7 +61,7 @@ internal sealed class ResolverSettings
         {
             using FileStream file = new(
                 files.Resolver, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, 0);
-            byte[] bytes = new byte[Limits.ResolverFileSizeMax];
+            byte[] bytes = new byte[ResolverFileSizeMax];
             int size = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             text = Encoding.UTF8.GetString(bytes, 0, size);
         }

@@ -15,6 +15,14 @@ namespace Serf.Net.Mdns;
 /// </remarks>
 internal sealed class MdnsCollector(MdnsService service)
 {
+    /// <summary>
+    /// Nodes in one poll of which some records have arrived and others are missing. A peer sends all at once.
+    /// </summary>
+    public const int MdnsEntryCountMax = 128;
+
+    /// <summary>Questions about the missing records of incomplete nodes in one poll.</summary>
+    public const int MdnsFollowUpCountMax = 16;
+
     private readonly List<Entry> _incomplete = [];
     private int _messageCount;
     private int _questionCount;
@@ -54,12 +62,12 @@ internal sealed class MdnsCollector(MdnsService service)
     }
 
     /// <summary>Returns the name of an incomplete node, to ask for it. Each name comes once, and a poll has
-    /// at most <see cref="Limits.MdnsFollowUpCountMax"/> of them.</summary>
+    /// at most <see cref="MdnsFollowUpCountMax"/> of them.</summary>
     /// <param name="name">In wire form.</param>
     public bool TryTakeQuestion(out ReadOnlySpan<byte> name)
     {
         name = default;
-        if (_questionCount >= Limits.MdnsFollowUpCountMax
+        if (_questionCount >= MdnsFollowUpCountMax
             || _incomplete.Find(static entry => !entry.IsAskedFor) is not { } entry)
         {
             return false;
@@ -188,7 +196,7 @@ internal sealed class MdnsCollector(MdnsService service)
     private Entry? Find(ReadOnlySpan<byte> name)
     {
         Entry? entry = FindKnown(name);
-        if (entry is null && _incomplete.Count < Limits.MdnsEntryCountMax && IsInstance(name))
+        if (entry is null && _incomplete.Count < MdnsEntryCountMax && IsInstance(name))
         {
             entry = new(name.ToArray());
             _incomplete.Add(entry);

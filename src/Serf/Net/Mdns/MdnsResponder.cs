@@ -11,14 +11,20 @@ namespace Serf.Net.Mdns;
 /// </summary>
 internal sealed class MdnsResponder(MdnsService service)
 {
+    /// <summary>One answer by multicast DNS: what a network carries without fragmentation.</summary>
+    public const int MdnsResponseSizeMax = Limits.PacketBudget;
+
+    /// <summary>Questions of one message that are answered; peers send one.</summary>
+    public const int MdnsQuestionCountMax = 16;
+
     private const uint TimeToLive = 120;
     private const byte Priority = 10;
     private const byte Weight = 1;
     private const ushort FlagsAnswer = 0x8400;
     private const ushort ClassUnicastMark = 0x8000;
 
-    private readonly DnsWriter _plain = new(Limits.MdnsResponseSizeMax);
-    private readonly DnsWriter _echoing = new(Limits.MdnsResponseSizeMax);
+    private readonly DnsWriter _plain = new(MdnsResponseSizeMax);
+    private readonly DnsWriter _echoing = new(MdnsResponseSizeMax);
 
     /// <summary>The answer to multicast questions, with identifier 0. Empty if there is none.</summary>
     public ReadOnlySpan<byte> Plain => _plain.RecordCount == 0 ? default : _plain.Message;
@@ -43,7 +49,7 @@ internal sealed class MdnsResponder(MdnsService service)
         _plain.Begin(0, FlagsAnswer);
         _echoing.Begin(isQuestion ? reader.Id : (ushort)0, FlagsAnswer);
         Span<byte> name = stackalloc byte[DnsName.SizeMax];
-        int left = isQuestion ? Math.Min(reader.QuestionCount, Limits.MdnsQuestionCountMax) : 0;
+        int left = isQuestion ? Math.Min(reader.QuestionCount, MdnsQuestionCountMax) : 0;
         for (; left > 0; left--)
         {
             if (!reader.TryReadQuestion(name, out int size, out ushort type, out ushort @class))
@@ -137,14 +143,25 @@ internal sealed class MdnsResponder(MdnsService service)
 /// </summary>
 internal sealed class MdnsReplyLimit
 {
-    private readonly RateLimiter _answers = new(Limits.MdnsResponseCountMax);
+    /// <summary>
+    /// Answers by multicast DNS in one second: each node of a large network asks once a minute.
+    /// </summary>
+    public const int MdnsResponseCountMax = 1024;
+
+    /// <summary>
+    /// The same limit for one address: many nodes may run on one host. The victim of a forged sender address
+    /// receives no more than this.
+    /// </summary>
+    public const int MdnsResponsesToOneCountMax = 64;
+
+    private readonly RateLimiter _answers = new(MdnsResponseCountMax);
     private readonly Dictionary<NodeAddress, int> _counts = [];
 
     /// <summary>Counts an answer and returns whether it may be sent.</summary>
     public bool Allows(in NodeAddress source, Instant now)
     {
         ref long left = ref _answers.Left(now);
-        if (left == Limits.MdnsResponseCountMax)
+        if (left == MdnsResponseCountMax)
         {
             // A new second has begun.
             _counts.Clear();
@@ -152,7 +169,7 @@ internal sealed class MdnsReplyLimit
 
         NodeAddress host = source.WithPort(0);
         int toHost = _counts.GetValueOrDefault(host);
-        if (left == 0 || toHost >= Limits.MdnsResponsesToOneCountMax)
+        if (left == 0 || toHost >= MdnsResponsesToOneCountMax)
         {
             return false;
         }

@@ -23,6 +23,9 @@ internal delegate void PacketHandler(in NodeAddress source, uint scope, ReadOnly
 /// </remarks>
 internal sealed class MdnsSocket : IDisposable
 {
+    /// <summary>A message of multicast DNS (RFC 6762, section 17).</summary>
+    public const int MdnsMessageSizeMax = 9000;
+
     private const ushort Port = 5353;
     private const int ReuseAddress = 2;
     private const int LevelIPv4 = 0;
@@ -186,7 +189,7 @@ internal sealed class MdnsSocket : IDisposable
         public void Start()
         {
             RemoteEndPoint = _source;
-            SetBuffer(new byte[Limits.MdnsMessageSizeMax], 0, Limits.MdnsMessageSizeMax);
+            SetBuffer(new byte[MdnsMessageSizeMax], 0, MdnsMessageSizeMax);
             if (CompletesAtOnce())
             {
                 OnCompleted(this);

@@ -14,6 +14,9 @@ namespace Serf.Net.Sockets;
 /// </summary>
 internal sealed class UdpSender
 {
+    /// <summary>UDP sends in flight; they pend only while the socket's send buffer is full.</summary>
+    private const int UdpSendCountMax = 64;
+
     private const int AttemptCountMax = 4;
 
     private readonly Socket _socket;
@@ -27,7 +30,7 @@ internal sealed class UdpSender
         _socket = socket;
         _target = new RawEndPoint(socket.AddressFamily);
         _unresolved = new UnresolvedHosts(socket);
-        _pool = new DefaultObjectPool<Transmission>(new TransmissionPolicy(this), Limits.UdpSendCountMax);
+        _pool = new DefaultObjectPool<Transmission>(new TransmissionPolicy(this), UdpSendCountMax);
     }
 
     /// <summary>Copies and sends a datagram. One thread at a time, and not after the socket's end.</summary>
@@ -53,7 +56,7 @@ internal sealed class UdpSender
             return error;
         }
 
-        if (pendingCount < Limits.UdpSendCountMax)
+        if (pendingCount < UdpSendCountMax)
         {
             Transmission transmission = _pool.Get();
             transmission.Prepare(target, scope, packet);

@@ -1,6 +1,8 @@
 using System;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Events;
+using Serf.Cluster.Gossip;
 using Serf.Cluster.Queries;
 using Serf.Core.Tests.Cluster.Queries;
 using Serf.Primitives;
@@ -130,10 +132,10 @@ public sealed class ClusterEarlyEventTests
         world.Run(7);
         second.Join([first], ignoreOld: true);
         world.Run(100);
-        Assert.Equal(Math.Min(count, Limits.EarlyEventCountMax), first.CountOf("user e"));
+        Assert.Equal(Math.Min(count, EarlyEvents.EarlyEventCountMax), first.CountOf("user e"));
         Assert.Equal(count, second.CountOf("user e"));
         Assert.Equal(
-            count > Limits.EarlyEventCountMax ? 1 : 0,
+            count > EarlyEvents.EarlyEventCountMax ? 1 : 0,
             second.Lines.Count(line => line.Contains("No other node is known yet", StringComparison.Ordinal)));
     }
 
@@ -170,7 +172,7 @@ public sealed class ClusterEarlyEventTests
         SerfHost fresh = world.Add("fresh");
         fresh.Join([alone]);
         world.Run(0.01);
-        Assert.InRange(int.Parse(alone.Stat("event_queue")), 1, Limits.LonelyEventCountMax);
+        Assert.InRange(int.Parse(alone.Stat("event_queue")), 1, BroadcastQueues.LonelyEventCountMax);
         world.Run(60);
         Assert.Equal(0, fresh.CountOf("query: q"));
         Assert.Equal(1, fresh.CountOf("user e999"));

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Events;
 using Serf.Core.Tests.Cluster.Queries;
 using Serf.Primitives;
 using Serf.Swim;
@@ -156,7 +157,7 @@ public sealed class ClusterUserEventTests
         }
 
         int kept = host.CountOf("user fat");
-        Assert.Equal(Limits.EventBufferSizeMax / (9000 + 3 + Limits.EventOverhead), kept);
+        Assert.Equal(EventBuffer.EventBufferSizeMax / (9000 + 3 + Limits.EventOverhead), kept);
         host.HearEvent("fat", 11, payload);
         Assert.Equal(kept, host.CountOf("user fat"));
         host.HearEvent("small", 12);

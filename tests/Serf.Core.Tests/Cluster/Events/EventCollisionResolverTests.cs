@@ -4,6 +4,7 @@ using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Simulation;
 using Xunit;

@@ -2,9 +2,9 @@ using System;
 using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Gossip;
 using Serf.Core.Tests.Cluster.Events;
 using Serf.Core.Tests.Cluster.Queries;
-using Serf.Primitives;
 using Serf.Swim;
 using Xunit;
 
@@ -81,7 +81,7 @@ public sealed class BroadcastQueuesTests
         }
 
         int count = int.Parse(host.Stat("event_queue"), CultureInfo.InvariantCulture);
-        Assert.InRange(count, Limits.LonelyEventCountMax, 2 * Limits.LonelyEventCountMax);
+        Assert.InRange(count, BroadcastQueues.LonelyEventCountMax, 2 * BroadcastQueues.LonelyEventCountMax);
         Assert.Equal(1000, host.CountOf("user e"));
     }
 

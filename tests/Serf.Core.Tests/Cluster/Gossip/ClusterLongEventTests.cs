@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -154,7 +155,7 @@ public sealed class ClusterLongEventTests
             dials += from == sender ? 1 : 0;
             return true;
         };
-        for (int number = 0; number < Limits.LongEventCountMax; number++)
+        for (int number = 0; number < LongEventSender.LongEventCountMax; number++)
         {
             Assert.Null(sender.SendEvent("e" + number, new byte[2000]));
         }
@@ -166,10 +167,10 @@ public sealed class ClusterLongEventTests
         Assert.Equal([new("broadcasts", "1")], sender.Serf.Losses());
         Assert.Equal(0, dials);
         world.Run(0.001);
-        Assert.Equal(Limits.LongEventStreamCountMax, dials);
+        Assert.Equal(LongEventPushPull.LongEventStreamCountMax, dials);
         world.Run(10);
         Assert.Equal(
-            Limits.LongEventCountMax,
+            LongEventSender.LongEventCountMax,
             world.Hosts[5].Delivered.OfType<UserEvent>().Count(one => one.Name.ToString() != "heard"));
     }
 

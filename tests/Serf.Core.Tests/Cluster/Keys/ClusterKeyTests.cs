@@ -6,6 +6,7 @@ using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
+using Serf.Cluster.Queries;
 using Serf.Core.Tests.Cluster.Queries;
 using Serf.Core.Tests.Cluster.Snapshot;
 using Serf.Core.Tests.Swim;
@@ -237,7 +238,7 @@ public sealed class ClusterKeyTests
     {
         ClusterWorld world = Sealed(1, 9);
         Keyring ring = world.Hosts[0].Serf.Swim.Options.Encryption!.Keyring;
-        for (int number = 0; ring.Count < Limits.KeyringCountMax; number++)
+        for (int number = 0; ring.Count < InternalQueries.KeyringCountMax; number++)
         {
             byte[] key = new byte[24];
             BinaryPrimitives.WriteInt32LittleEndian(key, number);

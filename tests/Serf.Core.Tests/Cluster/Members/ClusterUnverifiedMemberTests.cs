@@ -2,6 +2,7 @@ using System;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Queries;
 using Serf.Core.Tests.Cluster.Queries;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -25,7 +26,7 @@ public sealed class ClusterUnverifiedMemberTests
             host.Hear(Ask(id, Victim, "who"));
         }
 
-        Assert.Equal(Limits.UnverifiedResponseCountMax, SentTo(host, Victim));
+        Assert.Equal(QueryResponder.UnverifiedResponseCountMax, SentTo(host, Victim));
         Assert.Contains(host.Lines, line => line.Contains($"failed to send ack to {Victim}"));
 
         // The name of a member does not help at another address, and a second later it starts again.
@@ -35,7 +36,7 @@ public sealed class ClusterUnverifiedMemberTests
             host.Hear(Ask(id, Victim, "n1"));
         }
 
-        Assert.Equal(2 * Limits.UnverifiedResponseCountMax, SentTo(host, Victim));
+        Assert.Equal(2 * QueryResponder.UnverifiedResponseCountMax, SentTo(host, Victim));
         QueryEvent query = host.Delivered.OfType<QueryEvent>().Last();
         Assert.Equal($"failed to send the response to {Victim}", host.Serf.Respond(query, "x"u8, world.Now));
         world.Run(1);

@@ -130,7 +130,7 @@ public sealed class SerfNodeCoordinatesTests
             "Trace serf: Rejected coordinate from peer: round trip time not in valid range, "
             + "duration 10.5s is not a positive value less than 10s ",
             node.Effects.Lines[before]);
-        Assert.Equal(before + Limits.RefusalLogCountMax, node.Effects.Lines.Count);
+        Assert.Equal(before + ThrottledLog.RefusalLogCountMax, node.Effects.Lines.Count);
         Assert.Equal(100, node.ValuesOf(Metric.CoordinateRejected).Count);
         Assert.Null(node.Node.GetCachedCoordinate("peer"u8));
     }

@@ -296,7 +296,7 @@ public sealed class CatalogueQueryTests
         Assert.Same(first, again);
         Assert.False(cache.TryGet("("u8, out _, out error));
         Assert.Equal("error parsing regexp: missing closing ): `(`", error);
-        for (int number = 0; number < Limits.ExpressionsKept; number++)
+        for (int number = 0; number < RegexCache.ExpressionsKept; number++)
         {
             Assert.True(cache.TryGet(Encoding.ASCII.GetBytes($"(x){number}"), out Re2Regex? other, out _));
             Assert.True(other.Matches(Encoding.ASCII.GetBytes($"x{number}")));

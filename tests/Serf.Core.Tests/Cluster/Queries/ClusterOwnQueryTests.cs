@@ -7,6 +7,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Core.Tests.Swim;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Swim;
 using Serf.Wire.Codec;
 using Serf.Wire.Messages;
@@ -358,14 +359,14 @@ public sealed class ClusterOwnQueryTests
         SerfHost host = world.Hosts[0];
         RecordingSink sink = Ask(host, Load with { RequestAck = false });
         QueryEvent query = (QueryEvent)host.Delivered[0];
-        for (int number = 0; number < 2 * Limits.QueryUnverifiedCountMax; number++)
+        for (int number = 0; number < 2 * PendingQuery.QueryUnverifiedCountMax; number++)
         {
             host.Hear(Response(query.LamportTime, query.Id, "s" + number, "x"));
         }
 
-        Assert.Equal(Limits.QueryUnverifiedCountMax, sink.Lines.Count);
+        Assert.Equal(PendingQuery.QueryUnverifiedCountMax, sink.Lines.Count);
         Assert.Contains(host.Lines, line => line.Contains("from s0, which is not a member"));
-        Assert.Equal(Limits.RefusalLogCountMax, host.Lines.Count(line => line.Contains("not a member")));
+        Assert.Equal(ThrottledLog.RefusalLogCountMax, host.Lines.Count(line => line.Contains("not a member")));
         world.Run(1);
         Answer(world, 0, "a");
         Answer(world, 1, "b");

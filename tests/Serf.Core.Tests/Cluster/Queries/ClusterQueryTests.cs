@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Text;
 using Serf.Cluster;
+using Serf.Cluster.Queries;
 using Serf.Core.Tests.Swim;
 using Serf.Primitives;
 using Serf.Swim;
@@ -123,12 +124,12 @@ public sealed class ClusterQueryTests
         host.Hear(Ask("e", 0, id: 5, time: 999));
         Assert.Equal(["query: a", "query: b", "query: c", "query: d"], host.Events);
         Assert.Equal("1512", host.Stat("query_time"));
-        for (uint id = 100; id < 100 + (2 * Limits.QueriesPerTimeMax); id++)
+        for (uint id = 100; id < 100 + (2 * QueryReceiver.QueriesPerTimeMax); id++)
         {
             host.Hear(Ask("flood", 0, id, time: 1600));
         }
 
-        Assert.Equal(Limits.QueriesPerTimeMax, host.CountOf("query: flood"));
+        Assert.Equal(QueryReceiver.QueriesPerTimeMax, host.CountOf("query: flood"));
     }
 
     [Theory]

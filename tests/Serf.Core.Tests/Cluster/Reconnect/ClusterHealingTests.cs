@@ -4,7 +4,6 @@ using System.Linq;
 using System.Text;
 using Serf.Cluster;
 using Serf.Cluster.Members;
-using Serf.Cluster.Reconnect;
 using Serf.Primitives;
 using Serf.Simulation;
 using Serf.Swim;
@@ -310,7 +309,7 @@ public sealed class ClusterHealingTests
         LostPeers lost = new(new ClusterMemberTable(default));
         ClusterMember[] peers =
         [
-            .. Enumerable.Range(0, Limits.LostPeerCountMax + 5).Select(number => ClusterMember.Lost(
+            .. Enumerable.Range(0, LostPeers.LostPeerCountMax + 5).Select(number => ClusterMember.Lost(
                 new(ByteString.FromText($"x{number}"), NodeAddress.FromIPv4(0x0B000000 + (uint)number, 7946)),
                 new(1))),
         ];
@@ -329,7 +328,7 @@ public sealed class ClusterHealingTests
         Assert.Equal([.. peers.Skip(5).Where(peer => peer != peers[9]), again], lost.All);
         Assert.True(lost.Forget(peers[9].Name.Span));
         Assert.False(lost.Forget(peers[9].Name.Span));
-        Assert.Equal(Limits.LostPeerCountMax - 1, lost.Count);
+        Assert.Equal(LostPeers.LostPeerCountMax - 1, lost.Count);
         Assert.Null(lost.Find(again.Name.Span));
     }
 

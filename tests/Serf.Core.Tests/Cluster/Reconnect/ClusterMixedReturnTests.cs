@@ -119,7 +119,7 @@ public sealed class ClusterMixedReturnTests
         };
         originals.ForEach(host => host.Node.PushPull(world.Hosts[0].Address, join: true, world.Now));
         world.Run(3);
-        Assert.InRange(calls, 8, 3 * 3 * Limits.IntroductionCountMax);
+        Assert.InRange(calls, 8, 3 * 3 * JoinSync.IntroductionCountMax);
     }
 
     [Fact]

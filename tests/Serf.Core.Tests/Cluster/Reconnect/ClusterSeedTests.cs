@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Members;
+using Serf.Cluster.Reconnect;
 using Serf.Primitives;
 using Serf.Swim;
 using Xunit;
@@ -116,7 +117,7 @@ public sealed class ClusterSeedTests
         {
             int before = Dials(host).Count;
             world.Run(1);
-            Assert.InRange(Dials(host).Count - before, 0, Limits.ReconnectCountMax);
+            Assert.InRange(Dials(host).Count - before, 0, Reconnector.ReconnectCountMax);
         }
 
         world.Run(1);

@@ -95,7 +95,7 @@ internal sealed class MemorySnapshot : ISnapshotStore
     public SnapshotLog Open(
         ILog? told = null,
         bool rejoinAfterLeave = false,
-        long compactionSizeMin = Limits.SnapshotCompactionSizeMin,
+        long compactionSizeMin = SnapshotLog.SnapshotCompactionSizeMin,
         bool keepsFailed = true)
     {
         ILog log = told ?? new RecordingEffects();

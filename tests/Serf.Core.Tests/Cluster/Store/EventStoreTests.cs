@@ -8,7 +8,6 @@ using Serf.Cluster.Store;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Repair;
 using Serf.Cluster.Store.Replication;
-using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Simulation;
 using Xunit;

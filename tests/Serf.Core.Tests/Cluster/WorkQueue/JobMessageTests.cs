@@ -1,7 +1,8 @@
 using System;
 using System.Linq;
 using Serf.Cluster;
-using Serf.Cluster.Results;
+using Serf.Cluster.History;
+using Serf.Cluster.Signing;
 using Serf.Cluster.Store.Format;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -103,9 +104,9 @@ public sealed class JobMessageTests
             new JobCompletions(uint.MaxValue, [.. Enumerable.Repeat(mark with { Id = new EventId(uint.MaxValue, 1) }, count)]),
         ];
 
-        Assert.All(Of(Limits.JobsPerMessageMax), message => Assert.NotNull(Read(Write(message))));
-        Assert.All(Of(Limits.JobsPerMessageMax), message => Assert.InRange(Write(message).Length, 1, Limits.PacketBudget - 200));
-        Assert.All(Of(Limits.JobsPerMessageMax + 1), message => Assert.Null(Read(Write(message))));
+        Assert.All(Of(LeaseRequest.JobsPerMessageMax), message => Assert.NotNull(Read(Write(message))));
+        Assert.All(Of(LeaseRequest.JobsPerMessageMax), message => Assert.InRange(Write(message).Length, 1, Limits.PacketBudget - 200));
+        Assert.All(Of(LeaseRequest.JobsPerMessageMax + 1), message => Assert.Null(Read(Write(message))));
     }
 
     [Fact]

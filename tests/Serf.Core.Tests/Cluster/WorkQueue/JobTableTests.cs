@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Cluster;
+using Serf.Cluster.History;
 using Serf.Cluster.Store.Replication;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -52,9 +53,9 @@ public sealed class JobTableTests
         JobQueue queue = table.QueueOf(ByteString.FromText("q"))!;
         table.SetEpoch(queue, 1);
 
-        Assert.All(Enumerable.Range(1, 3 * Limits.JobNameCountMax), time => Add(table, $"name{time}", (ulong)time));
+        Assert.All(Enumerable.Range(1, 3 * JobHello.JobNameCountMax), time => Add(table, $"name{time}", (ulong)time));
 
-        Assert.Equal((Limits.JobNameCountMax, queue), (table.Queues.Count, table.Find(queue.Name)));
+        Assert.Equal((JobHello.JobNameCountMax, queue), (table.Queues.Count, table.Find(queue.Name)));
     }
 
     [Fact]

@@ -1,6 +1,5 @@
 using System;
 using System.Text;
-using Serf.Primitives;
 using Serf.Primitives.RegularExpressions;
 using Xunit;
 
@@ -167,8 +166,8 @@ public sealed class Re2RegexTests
     [Fact]
     public void Length_and_size_are_bounded()
     {
-        Assert.True(Create(new string('a', Limits.ExpressionSizeMax), true, out _, out _));
-        Assert.False(Create(new string('a', Limits.ExpressionSizeMax + 1), true, out _, out string? error));
+        Assert.True(Create(new string('a', Re2Regex.ExpressionSizeMax), true, out _, out _));
+        Assert.False(Create(new string('a', Re2Regex.ExpressionSizeMax + 1), true, out _, out string? error));
         Assert.Equal("expression exceeds limit of 1048576 bytes", error);
         string large = string.Concat(System.Linq.Enumerable.Repeat("a{1000}", 100));
         Assert.False(Create(large, true, out _, out error));

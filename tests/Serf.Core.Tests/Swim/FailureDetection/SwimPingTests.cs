@@ -1,6 +1,6 @@
 using System;
-using Serf.Primitives;
 using Serf.Swim;
+using Serf.Swim.FailureDetection;
 using Serf.Swim.Membership;
 using Xunit;
 
@@ -63,14 +63,14 @@ public sealed class SwimPingTests
         host.RefusesPackets = true;
         Assert.True(host.Ping("b"u8, host.Address));
         host.RefusesPackets = false;
-        for (int count = 1; count < Limits.PingCallCountMax; count++)
+        for (int count = 1; count < PingRequests.PingCallCountMax; count++)
         {
             Assert.True(host.Ping("b"u8, host.Address));
         }
 
         Assert.False(host.Ping("b"u8, host.Address));
         world.Run(Options.ProbeTimeout);
-        Assert.Equal(Limits.PingCallCountMax, host.EndedPings.Count);
+        Assert.Equal(PingRequests.PingCallCountMax, host.EndedPings.Count);
         Assert.True(host.Ping("b"u8, host.Address));
         host.Node.Shutdown();
         Assert.False(host.Ping("b"u8, host.Address));

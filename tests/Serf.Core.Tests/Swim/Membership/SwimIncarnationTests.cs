@@ -21,7 +21,7 @@ public sealed class SwimIncarnationTests
         foreach (string kind in (string[])["alive", "suspect", "dead", "left"])
         {
             foreach (uint incarnation in (uint[])
-                [Limits.IncarnationMax + 1, uint.MaxValue - 65534, uint.MaxValue - 1, uint.MaxValue])
+                [ClaimVerifier.IncarnationMax + 1, uint.MaxValue - 65534, uint.MaxValue - 1, uint.MaxValue])
             {
                 forgeries.Add(kind, incarnation);
             }
@@ -52,7 +52,7 @@ public sealed class SwimIncarnationTests
         Assert.All(hosts, host => Assert.Equal(3, host.Node.AliveCount));
         Assert.All(hosts, host => Assert.DoesNotContain(host.Events, one => one.StartsWith("dead")));
         Assert.DoesNotContain(target.Sent, packet => packet.Messages.Any(
-            one => IncarnationOf(one) > Limits.IncarnationMax));
+            one => IncarnationOf(one) > ClaimVerifier.IncarnationMax));
     }
 
     [Theory]
@@ -69,11 +69,11 @@ public sealed class SwimIncarnationTests
             SwimHost subject = hosts[1];
             for (int round = 0; round < 5; round++)
             {
-                uint known = Math.Max(subject.Node.Self.Incarnation, Limits.IncarnationMax);
+                uint known = Math.Max(subject.Node.Self.Incarnation, ClaimVerifier.IncarnationMax);
                 foreach (int receiver in receivers)
                 {
                     foreach (uint incarnation in (uint[])
-                        [Limits.IncarnationMax - 1, Limits.IncarnationMax, known])
+                        [ClaimVerifier.IncarnationMax - 1, ClaimVerifier.IncarnationMax, known])
                     {
                         hosts[receiver].Node.Receive(Stranger, Claim(kind, subject, incarnation), world.Now);
                     }
@@ -97,11 +97,11 @@ public sealed class SwimIncarnationTests
         SwimWorld world = Cluster(3, out SwimHost[] hosts);
         foreach (SwimHost host in hosts)
         {
-            host.Node.Receive(Stranger, Claim("alive", hosts[1], Limits.IncarnationMax), world.Now);
+            host.Node.Receive(Stranger, Claim("alive", hosts[1], ClaimVerifier.IncarnationMax), world.Now);
         }
 
         world.Run(TimeSpan.FromSeconds(2));
-        Assert.Equal(Limits.IncarnationMax + 1, hosts[0].Node.Find("n1"u8)!.Incarnation);
+        Assert.Equal(ClaimVerifier.IncarnationMax + 1, hosts[0].Node.Find("n1"u8)!.Incarnation);
         hosts[1].Stopped = true;
         world.Run(TimeSpan.FromSeconds(25));
         Assert.Equal(MemberState.Dead, hosts[0].StateOf("n1"));
@@ -119,7 +119,7 @@ public sealed class SwimIncarnationTests
         SwimWorld world = Cluster(3, out SwimHost[] hosts);
         foreach (SwimHost host in hosts)
         {
-            host.Node.Receive(Stranger, Claim("alive", hosts[1], Limits.IncarnationMax), world.Now);
+            host.Node.Receive(Stranger, Claim("alive", hosts[1], ClaimVerifier.IncarnationMax), world.Now);
         }
 
         world.Run(TimeSpan.FromSeconds(2));

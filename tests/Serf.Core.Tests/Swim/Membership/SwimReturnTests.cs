@@ -34,7 +34,7 @@ public sealed class SwimReturnTests
     {
         SwimHost host = Recorder(30, out SwimWorld world, metaSize: 8);
         host.Node.SendMembersTo(host.Node.Find("n0"u8)!, world.Now);
-        Assert.Equal(Limits.ReturnClaimCountMax, NamesIn(Assert.Single(host.Sent)).Length);
+        Assert.Equal(RejoinSync.ReturnClaimCountMax, NamesIn(Assert.Single(host.Sent)).Length);
 
         host = Recorder(30, out world, metaSize: Limits.MetaSizeMax);
         host.Node.SendMembersTo(host.Node.Find("n0"u8)!, world.Now);
@@ -61,7 +61,7 @@ public sealed class SwimReturnTests
         }
 
         // Each with a chance of 32 in 501.
-        Assert.InRange(host.Sent.Count, 8, Limits.ReturnedCountMax);
+        Assert.InRange(host.Sent.Count, 8, RejoinSync.ReturnedCountMax);
     }
 
     [Fact]
@@ -74,7 +74,7 @@ public sealed class SwimReturnTests
             host.Node.SendMembersTo(member, world.Now + TimeSpan.FromSeconds(second));
         }
 
-        Assert.InRange(host.Sent.Count, Limits.ReturnInformantCount / 2, Limits.ReturnInformantCount * 2);
+        Assert.InRange(host.Sent.Count, RejoinSync.ReturnInformantCount / 2, RejoinSync.ReturnInformantCount * 2);
     }
 
     private static SwimHost Recorder(int count, out SwimWorld world, int metaSize = 1)

@@ -1,7 +1,6 @@
 using System;
 using System.Linq;
 using Serf.Agent.Handlers;
-using Serf.Primitives;
 using Xunit;
 
 namespace Serf.Tests.Agent.Handlers;
@@ -32,7 +31,7 @@ public sealed class OutputTailTests
         }
 
         Assert.Equal(size, tail.TotalSize);
-        Assert.Equal(output.TakeLast(Limits.HandlerOutputSizeMax), tail.ToArray());
+        Assert.Equal(output.TakeLast(OutputTail.HandlerOutputSizeMax), tail.ToArray());
 
         tail.Clear();
         Assert.Empty(tail.ToArray());

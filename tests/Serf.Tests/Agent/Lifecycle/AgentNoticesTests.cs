@@ -1,7 +1,6 @@
 using System;
 using System.Threading;
 using Serf.Agent.Lifecycle;
-using Serf.Primitives;
 using Xunit;
 
 namespace Serf.Tests.Agent.Lifecycle;
@@ -48,14 +47,14 @@ public sealed class AgentNoticesTests
     [Fact]
     public void A_flood_of_signals_is_bounded_and_nothing_else_is_lost_for_it()
     {
-        for (int index = 0; index < 10 * Limits.SignalCountMax; index++)
+        for (int index = 0; index < 10 * AgentNotices.SignalCountMax; index++)
         {
             _notices.Post(new AgentNotice(AgentNoticeKind.Hangup));
         }
 
         _notices.Post(new AgentNotice(AgentNoticeKind.LeaveFinished));
 
-        for (int index = 0; index < Limits.SignalCountMax; index++)
+        for (int index = 0; index < AgentNotices.SignalCountMax; index++)
         {
             Assert.Equal(AgentNoticeKind.Hangup, _notices.Take().Kind);
         }

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Globalization;
 using System.Threading;
 using Serf.Agent.Logging;
-using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Xunit;
 
@@ -114,7 +113,7 @@ public sealed class AgentLogTests : IDisposable
     [Fact]
     public void A_start_that_logs_too_much_holds_the_first_lines_and_counts_the_rest()
     {
-        const int Held = Limits.ConsoleLineCountMax / 2;
+        const int Held = ConsoleWriter.ConsoleLineCountMax / 2;
         AgentLog log = Create(LogLevel.Info);
         for (int index = 0; index < Held + 3; index++)
         {

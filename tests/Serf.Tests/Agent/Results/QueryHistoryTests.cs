@@ -61,7 +61,7 @@ public sealed class QueryHistoryTests : ILog
             Ask($"name{count}", second: 0);
         }
 
-        Assert.Equal(2 * (Limits.RecordedQueryNameCountMax + Limits.RecordedQueryCountMax), _entries.Count);
+        Assert.Equal(2 * (QueryHistory.RecordedQueryNameCountMax + QueryHistory.RecordedQueryCountMax), _entries.Count);
         Ask("later", second: 60);
         Assert.Equal(("later", ""), (_entries[^2].Name, _entries[^2].Detail));
     }

@@ -75,18 +75,18 @@ public sealed class TagChangesTests : IDisposable
     [Fact]
     public void Only_so_many_wait()
     {
-        for (int count = 0; count <= Limits.TagChangeCountMax; count++)
+        for (int count = 0; count <= TagChanges.TagChangeCountMax; count++)
         {
             Begin(() => _current + "x");
         }
 
         Assert.Equal(["too many changes of the tags wait for the disk"], _done);
-        for (int count = 0; count < Limits.TagChangeCountMax; count++)
+        for (int count = 0; count < TagChanges.TagChangeCountMax; count++)
         {
             Finish();
         }
 
-        Assert.Equal(Limits.TagChangeCountMax + 1, _current.Length);
+        Assert.Equal(TagChanges.TagChangeCountMax + 1, _current.Length);
     }
 
     private static string Text(Tags tags) => tags["v"u8].ToString();

@@ -5,6 +5,7 @@ using System.Globalization;
 using System.Linq;
 using System.Text;
 using System.Text.Json;
+using Serf.Cli.Decode;
 using Serf.Core.Tests.Vectors;
 using Serf.Primitives;
 using Xunit;
@@ -84,7 +85,7 @@ public sealed class HostileInputTests
     public void A_user_state_of_countless_events_is_not_told()
     {
         // One bucket with one entry more than the limit. Each entry takes one byte.
-        int count = Limits.DecodeEventCountMax;
+        int count = MessageDecoder.DecodeEventCountMax;
         foreach ((int more, string? error) in new[] { (-1, null), (0, "pushPull: user state: pushPull: larger than anything a node takes") })
         {
             string entries = new StringBuilder().Insert(0, "c0", count + more).ToString();

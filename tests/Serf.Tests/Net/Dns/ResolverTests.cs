@@ -135,8 +135,8 @@ public sealed class ResolverTests : IDisposable
     {
         Resolver resolver = new(Assert.Fail);
         using ManualResetEventSlim release = new(false);
-        using CountdownEvent told = new(Limits.ResolverRequestCountMax);
-        for (int number = 0; number < Limits.ResolverRequestCountMax; number++)
+        using CountdownEvent told = new(Resolver.ResolverRequestCountMax);
+        for (int number = 0; number < Resolver.ResolverRequestCountMax; number++)
         {
             Assert.True(resolver.TryBegin(["127.0.0.1"], 1, _ =>
             {

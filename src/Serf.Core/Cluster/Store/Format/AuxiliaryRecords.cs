@@ -1,6 +1,5 @@
 using System;
 using Serf.Cluster.History;
-using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

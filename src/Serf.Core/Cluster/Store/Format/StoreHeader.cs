@@ -17,6 +17,9 @@ namespace Serf.Cluster.Store.Format;
 /// </summary>
 internal sealed class StoreHeader
 {
+    /// <summary>Bytes of the head of an event store: its few lines with the longest name of a node.</summary>
+    private const int StoreHeadSizeMax = 64 * 1024;
+
     public const string File = "head";
 
     /// <summary>The same content, in case the first file is damaged.</summary>
@@ -69,7 +72,7 @@ internal sealed class StoreHeader
             StoreFile? file = StoreSalvage.Find(directory, name);
             using ByteBuffer content = new();
             bool isRead = file is { } found && directory.Read(
-                name, 0, (int)Math.Min(found.Size, Limits.StoreHeadSizeMax), content) is null;
+                name, 0, (int)Math.Min(found.Size, StoreHeadSizeMax), content) is null;
             StoreHeader? read = isRead ? Parse(content.Written) : null;
             if (read is null && file is not null)
             {

@@ -19,6 +19,9 @@ namespace Serf.Cluster.Store.Pipeline;
 /// </remarks>
 internal sealed class StoreWriter : NodePart
 {
+    /// <summary>Bytes of events that are written to the store in one step.</summary>
+    private const int StoreBatchSizeMax = 1024 * 1024;
+
     // How often the files are synced and tidied while events come.
     private static readonly TimeSpan _tidyInterval = TimeSpan.FromSeconds(1);
 
@@ -279,7 +282,7 @@ internal sealed class StoreWriter : NodePart
     private List<Kept> TakeBatch()
     {
         int count = 0;
-        int sizeMax = _makesRoom ? Limits.StoreBatchSizeMax / 64 : Limits.StoreBatchSizeMax;
+        int sizeMax = _makesRoom ? StoreBatchSizeMax / 64 : StoreBatchSizeMax;
         for (int size = 0; count < _waiting.Count && size < sizeMax; count++)
         {
             UserEvent next = _waiting[count].Event;

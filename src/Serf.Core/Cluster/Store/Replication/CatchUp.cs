@@ -27,6 +27,15 @@ internal sealed class CatchUp(
     PeerClient peers)
     : NodePart(node)
 {
+    /// <summary>
+    /// Blocks of events that differ from a peer's permanently, for example because this node refuses some
+    /// events.
+    /// </summary>
+    private const int StoreSettledCountMax = 1024;
+
+    /// <summary>Requests of peers for events that wait for the disk.</summary>
+    private const int StoreResponseCountMax = 64;
+
     // How long a node that is behind waits for a state exchange. After that it continues without the events
     // that it may have missed.
     private static readonly TimeSpan _contactTimeout = TimeSpan.FromSeconds(5);
@@ -263,7 +272,7 @@ internal sealed class CatchUp(
     /// <summary>Sends a peer the events that it asked for.</summary>
     public void Respond(in StoreRequest request)
     {
-        if (_responseCount >= Limits.StoreResponseCountMax || members.Find(request.Node) is not { } member)
+        if (_responseCount >= StoreResponseCountMax || members.Find(request.Node) is not { } member)
         {
             return;
         }
@@ -427,7 +436,7 @@ internal sealed class CatchUp(
         {
             // If too many events wait for earlier ones, they are dropped, and the peer must be asked again.
             if (sum != writer.Sums.SumOf(block) && reorderBuffer.Count == 0
-                && _settled.Count < Limits.StoreSettledCountMax)
+                && _settled.Count < StoreSettledCountMax)
             {
                 _settled.Add((block, sum));
             }

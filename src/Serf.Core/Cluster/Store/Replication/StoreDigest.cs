@@ -10,6 +10,11 @@ namespace Serf.Cluster.Store.Replication;
 /// </summary>
 internal sealed class StoreDigest
 {
+    /// <summary>
+    /// Pasts that one event store shares with other stores: each merge of clusters adds one.
+    /// </summary>
+    public const int StoreHistoryCountMax = 16;
+
     private const byte Version = 1;
 
     public required ByteString Node { get; init; }
@@ -73,7 +78,7 @@ internal sealed class StoreDigest
         }
 
         StoreDigest digest = new() { Node = ByteString.Copy(parts.Text()), Floor = parts.Number() };
-        ulong historyCount = parts.Number(Limits.StoreHistoryCountMax);
+        ulong historyCount = parts.Number(StoreHistoryCountMax);
         for (ulong index = 0; index < historyCount; index++)
         {
             digest.Histories.Add(new StoreLineage(parts.Fixed(sizeof(ulong)), parts.Number()));

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Primitives;
 
 namespace Serf.Cluster.Store.Replication;
 
@@ -31,7 +30,7 @@ internal static class StoreLineages
         List<StoreLineage> joined = [.. own];
         foreach (StoreLineage theirs in other)
         {
-            if (joined.Count < Limits.StoreHistoryCountMax && !joined.Exists(mine => mine.Id == theirs.Id))
+            if (joined.Count < StoreDigest.StoreHistoryCountMax && !joined.Exists(mine => mine.Id == theirs.Id))
             {
                 joined.Add(theirs with { Since = Math.Max(theirs.Since, shared) });
             }

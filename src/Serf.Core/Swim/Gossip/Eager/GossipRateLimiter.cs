@@ -17,6 +17,12 @@ internal sealed class GossipRateLimiter(
     SwimContext node, GossipPeerSet gossipPeers, OutgoingPacket packet, PingRequests pings)
 {
     /// <summary>
+    /// Pings in flight above which members that have never answered are not pinged. These members may be
+    /// forged, with the address of a victim.
+    /// </summary>
+    private const int UnverifiedPingCountMax = 32;
+
+    /// <summary>
     /// How far packets may be sent ahead of a rate. Three times as much would fill a typical socket buffer.
     /// </summary>
     public static readonly TimeSpan BurstLength = TimeSpan.FromMilliseconds(4);
@@ -213,7 +219,7 @@ internal sealed class GossipRateLimiter(
     /// <summary>Pings a member that has not yet answered one.</summary>
     public void Ask(SwimMember unverified, Instant now)
     {
-        if (unverified.IsAsked || pings.Count >= Limits.UnverifiedPingCountMax)
+        if (unverified.IsAsked || pings.Count >= UnverifiedPingCountMax)
         {
             return;
         }

@@ -23,6 +23,9 @@ internal sealed class HttpServer(
     ClientListener listener, HttpRouter site, EventFeeds feeds, RunTotals runs, ILog log, NodeMailbox mailbox)
     : ClientServer(listener, log, mailbox)
 {
+    /// <summary>HTTP connections open at the same time, each with a read buffer.</summary>
+    public const int HttpConnectionCountMax = 256;
+
     private const int Octal = 8;
 
     public EventFeeds Feeds => feeds;
@@ -67,7 +70,7 @@ internal sealed class HttpServer(
         HttpRouter site = new(agent, gate, guard, feeds, page, new SystemEntropy());
         return new HttpServer(listener, site, feeds, runs, agent.Log, mailbox)
         {
-            ConnectionCountMax = Limits.HttpConnectionCountMax,
+            ConnectionCountMax = HttpConnectionCountMax,
         };
     }
 

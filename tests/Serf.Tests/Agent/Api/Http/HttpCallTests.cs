@@ -1,6 +1,7 @@
 using System;
 using System.Linq;
 using System.Text.Json.Nodes;
+using Serf.Agent.Api.Http.Endpoints;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
@@ -220,7 +221,7 @@ public sealed class HttpCallTests
     {
         HttpFixture first = new();
         first.Get(path);
-        for (int number = 1; number < Limits.HttpFeedCountMax; number++)
+        for (int number = 1; number < EventFeeds.HttpFeedCountMax; number++)
         {
             Assert.Equal(200, new HttpFixture(first).Get("/v1/events").Status);
         }

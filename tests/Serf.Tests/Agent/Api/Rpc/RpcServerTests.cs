@@ -331,7 +331,7 @@ public sealed class RpcServerTests : IDisposable
                 return held > 0;
             },
             Patience));
-        Assert.InRange(held, 1, Limits.RpcPendingSizeKept + 8192);
+        Assert.InRange(held, 1, ClientConnection.RpcPendingSizeKept + 8192);
         using Client other = new(_server.Address);
         other.Calls.Send(RpcCommands.Handshake, new(RpcNames.Version));
         other.Flush();
@@ -387,7 +387,7 @@ public sealed class RpcServerTests : IDisposable
         guesser.Calls.Send(RpcCommands.Handshake, new(RpcNames.Version));
         guesser.Flush();
         Assert.Equal("", guesser.Next().Error);
-        for (int index = 0; index < Limits.RpcTokenMissCountMax; index++)
+        for (int index = 0; index < TokenGuard.RpcTokenMissCountMax; index++)
         {
             guesser.Calls.Send(RpcCommands.Auth, new(ByteString.FromText("guess")));
             guesser.Flush();

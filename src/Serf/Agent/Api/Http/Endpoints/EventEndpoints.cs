@@ -18,6 +18,9 @@ namespace Serf.Agent.Api.Http.Endpoints;
 /// <summary>Events and queries over HTTP (<c>docs/http.md</c>).</summary>
 internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
 {
+    /// <summary>The events that stay in memory for each of these names.</summary>
+    public const int HttpEventsPerNameMax = 10;
+
     private const string EventStreamType = "text/event-stream";
 
     /// <summary>
@@ -33,7 +36,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
         int perNameCount = 0;
         HttpError? error = parameters.Take("members", ref withMembers)
             ?? parameters.Take("recent", Limits.HistoryCountMax, ref recentCount)
-            ?? parameters.Take("per_name", Limits.HttpEventsPerNameMax, ref perNameCount)
+            ?? parameters.Take("per_name", HttpEventsPerNameMax, ref perNameCount)
             ?? parameters.Rest();
         List<EventFilter> filters = [.. EventFilter.ParseList(types.Span)];
         List<string> results = [HistoryEntry.Run, HistoryEntry.Done];

@@ -12,6 +12,9 @@ namespace Serf.Agent.Api.Http.Endpoints;
 /// </summary>
 internal sealed class LastEventsByName(IPastEvents past)
 {
+    /// <summary>Names whose last events stay in memory for new clients of the event stream.</summary>
+    public const int HttpEventNameCountMax = 100;
+
     private readonly Dictionary<ByteString, List<Entry>> _names = new(ByteString.Comparer);
 
     // The position of the first event that has not been looked at.
@@ -77,12 +80,12 @@ internal sealed class LastEventsByName(IPastEvents past)
         }
 
         entries.Add(entry);
-        entries.RemoveRange(0, Math.Max(entries.Count - Limits.HttpEventsPerNameMax, 0));
+        entries.RemoveRange(0, Math.Max(entries.Count - EventEndpoints.HttpEventsPerNameMax, 0));
     }
 
     private void MakeRoom()
     {
-        if (_names.Count < Limits.HttpEventNameCountMax)
+        if (_names.Count < HttpEventNameCountMax)
         {
             return;
         }

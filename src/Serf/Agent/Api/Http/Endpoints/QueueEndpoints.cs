@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Serf.Agent.Json;
 using Serf.Cluster;
-using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;

@@ -1,6 +1,6 @@
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Cluster.History;
 
 /// <summary>How an item has ended.</summary>
 public enum JobOutcome : byte

@@ -1,0 +1,8 @@
+using Serf.Primitives;
+
+namespace Serf.Cluster.Members;
+
+/// <summary>A node to join again.</summary>
+/// <param name="Name">Empty if only the address is known.</param>
+/// <param name="Address">The last known address of the node.</param>
+public readonly record struct KnownPeer(ByteString Name, NodeAddress Address);
