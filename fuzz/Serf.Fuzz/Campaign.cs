@@ -6,7 +6,7 @@ using Serf.Fuzz.Engine;
 namespace Serf.Fuzz;
 
 /// <summary>Runs a search in the instrumented copy.</summary>
-public static class Campaign
+internal static class Campaign
 {
     /// <param name="folder">The directory with the words, and for the findings.</param>
     /// <param name="seconds">The time for each target.</param>

@@ -5,7 +5,7 @@ using System.Threading;
 namespace Serf.Simulation;
 
 /// <summary>Many seeds, on several threads: each world has one thread, and no world knows another.</summary>
-public sealed class Campaign(ulong first, ulong last)
+internal sealed class Campaign(ulong first, ulong last)
 {
     private readonly Lock _gate = new();
     private readonly List<SimResult> _failures = [];

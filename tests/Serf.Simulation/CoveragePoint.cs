@@ -3,7 +3,7 @@ namespace Serf.Simulation;
 /// <summary>
 /// The things that a campaign counts: every injected fault, and every state that was reached.
 /// </summary>
-public enum CoveragePoint
+internal enum CoveragePoint
 {
     PacketDelivered,
     PacketLost,

@@ -10,7 +10,7 @@ namespace Serf.Simulation;
 /// The examination of a calm cluster whose members agree. All nodes must answer queries and get events,
 /// members that are gone can be pruned everywhere, and keys can be changed.
 /// </summary>
-public sealed class FinalCheck(SimWorld world)
+internal sealed class FinalCheck(SimWorld world)
 {
     private const int AskerCount = 3;
     private const int EventCount = 4;

@@ -6,7 +6,7 @@ using Serf.Swim;
 namespace Serf.Simulation;
 
 /// <summary>How soon a cluster is whole again after a partition.</summary>
-public static class Healing
+internal static class Healing
 {
     /// <summary>
     /// The longest time from the end of a partition until a node of one part exchanges states with one of the

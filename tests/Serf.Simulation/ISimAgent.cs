@@ -8,7 +8,7 @@ using Serf.Cluster.Store.Pipeline;
 namespace Serf.Simulation;
 
 /// <summary>The program around a <see cref="SimHost"/> in a world that has its own stores and handlers.</summary>
-public interface ISimAgent
+internal interface ISimAgent
 {
     /// <inheritdoc cref="ISerfEffects.Votes"/>
     VoteStore? Votes { get; }

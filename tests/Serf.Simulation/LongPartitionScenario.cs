@@ -6,7 +6,7 @@ using Serf.Primitives;
 namespace Serf.Simulation;
 
 /// <summary>Parts the nodes that run for a long time. Nobody helps them afterwards.</summary>
-public sealed class LongPartitionScenario
+internal sealed class LongPartitionScenario
 {
     private const int OccasionCount = 12;
 

@@ -10,7 +10,7 @@ using Serf.Primitives;
 namespace Serf.Simulation;
 
 /// <summary>Files of an event store in memory.</summary>
-public sealed class MemoryDirectory : IStoreDirectory
+internal sealed class MemoryDirectory : IStoreDirectory
 {
     private readonly SortedDictionary<string, byte[]> _files = new(StringComparer.Ordinal);
 
@@ -168,7 +168,7 @@ public sealed class MemoryDirectory : IStoreDirectory
 }
 
 /// <summary>Gives events of one store to another.</summary>
-public static class StoreCopies
+internal static class StoreCopies
 {
     /// <param name="records">The events, as <see cref="EventStore.CopyTimes"/> writes them.</param>
     /// <param name="added">Gets those that the store has lacked.</param>

@@ -11,7 +11,7 @@ namespace Serf.Simulation;
 /// Two clusters that have a node of the same name each become one. The node that fewer members know has to
 /// end, and no other. If both are known equally well, both stay.
 /// </summary>
-public sealed class NameConflictScenario
+internal sealed class NameConflictScenario
 {
     public const int NodeCountMin = 2;
     public const int NodeCountMax = 12;

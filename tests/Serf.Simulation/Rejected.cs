@@ -4,7 +4,7 @@ namespace Serf.Simulation;
 
 /// <summary>What a firewall rejects, and where it is.</summary>
 [Flags]
-public enum Rejected
+internal enum Rejected
 {
     None = 0,
     Packets = 1,

@@ -4,7 +4,7 @@ using Serf.Primitives;
 namespace Serf.Simulation;
 
 /// <summary>Bytes from a seed: nobody attacks a simulation, but a run must repeat.</summary>
-public sealed class SeededEntropy(ulong seed) : IEntropy
+internal sealed class SeededEntropy(ulong seed) : IEntropy
 {
     private Prng _prng = new(seed);
 

@@ -4,7 +4,7 @@ using Serf.Primitives;
 namespace Serf.Simulation;
 
 // Snapshots, and what disks do to them.
-public sealed partial class SimChaos
+internal sealed partial class SimChaos
 {
     private static readonly TimeSpan _fullMax = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan _lastWordsMax = TimeSpan.FromMilliseconds(30);

@@ -8,7 +8,7 @@ using Serf.Simulation.Checkers;
 namespace Serf.Simulation;
 
 // Queries, force-leaves and key operations at any time.
-public sealed partial class SimChaos
+internal sealed partial class SimChaos
 {
     private const int BurstCountMax = 4;
     private const int StrayKeyCountMax = 3;

@@ -8,7 +8,7 @@ using Serf.Wire.Messages;
 namespace Serf.Simulation;
 
 /// <summary>The faults of nodes and links during the chaos, and the actions of the operators.</summary>
-public sealed partial class SimChaos(SimWorld world)
+internal sealed partial class SimChaos(SimWorld world)
 {
     private const int JoinTargetCount = 3;
     private static readonly TimeSpan _startMax = TimeSpan.FromSeconds(2);

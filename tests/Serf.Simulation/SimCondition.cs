@@ -6,7 +6,7 @@ namespace Serf.Simulation;
 /// <summary>
 /// A tag filter twice: the expression that the nodes are sent, and what it means, said without one.
 /// </summary>
-public sealed class SimCondition
+internal sealed class SimCondition
 {
     private static readonly SimCondition[] _all =
     [

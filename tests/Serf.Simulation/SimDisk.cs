@@ -12,7 +12,7 @@ namespace Serf.Simulation;
 /// process loses the waiting ones. A power failure also loses everything that was not synced, and may leave
 /// half a line or zero bytes behind. Now and then the disk is full, or refuses a new file.
 /// </summary>
-public sealed class SimDisk(SimWorld world, byte[]? content = null) : ISnapshotStore
+internal sealed class SimDisk(SimWorld world, byte[]? content = null) : ISnapshotStore
 {
     private const int NulCountMax = 64;
     private static readonly TimeSpan _writeMax = TimeSpan.FromMilliseconds(30);

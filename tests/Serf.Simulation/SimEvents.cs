@@ -13,7 +13,7 @@ using Serf.Simulation.Checkers;
 namespace Serf.Simulation;
 
 /// <summary>The user events of one world.</summary>
-public sealed class SimEvents
+internal sealed class SimEvents
 {
     private const int NameCount = 5;
     private const int PayloadSizeMax = 200;

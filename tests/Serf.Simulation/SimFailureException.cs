@@ -3,4 +3,4 @@ using System;
 namespace Serf.Simulation;
 
 /// <summary>Something happened that must not happen.</summary>
-public sealed class SimFailureException(string reason) : Exception(reason);
+internal sealed class SimFailureException(string reason) : Exception(reason);

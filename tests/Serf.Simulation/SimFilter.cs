@@ -5,7 +5,7 @@ using Serf.Wire.Messages;
 namespace Serf.Simulation;
 
 /// <summary>Whom a query asks, as the world understands it.</summary>
-public sealed class SimFilter
+internal sealed class SimFilter
 {
     public static readonly SimFilter None = new();
 

@@ -6,7 +6,7 @@ using Serf.Primitives;
 namespace Serf.Simulation;
 
 // Calls beside joins and leaves.
-public sealed partial class SimHost
+internal sealed partial class SimHost
 {
     /// <summary>Calls still open, joins not counted.</summary>
     public int OpenCallCount { get; private set; }

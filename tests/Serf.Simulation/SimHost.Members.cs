@@ -8,7 +8,7 @@ using Serf.Simulation.Checkers;
 namespace Serf.Simulation;
 
 // Those who follow the members by their events: one at once, a load balancer, and one that is always far behind.
-public sealed partial class SimHost
+internal sealed partial class SimHost
 {
     // The list is compared now and then when no event came, too: a change may lack its event.
     private const int CallsBetweenViews = 256;

@@ -10,7 +10,7 @@ using Serf.Simulation.Checkers;
 namespace Serf.Simulation;
 
 // Queries: those of this node, and its application's answers to those of others.
-public sealed partial class SimHost
+internal sealed partial class SimHost
 {
     private const int AnswerSizeMax = 200;
     private static readonly TimeSpan _promptMax = TimeSpan.FromMilliseconds(10);

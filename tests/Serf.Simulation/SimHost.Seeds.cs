@@ -6,7 +6,7 @@ using Serf.Primitives;
 namespace Serf.Simulation;
 
 // Configured join addresses, joins that do not want the past, and a name that another has.
-public sealed partial class SimHost
+internal sealed partial class SimHost
 {
     private const int SeedCount = 3;
 

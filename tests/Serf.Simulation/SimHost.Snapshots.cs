@@ -4,7 +4,7 @@ using Serf.Cluster.Snapshot;
 namespace Serf.Simulation;
 
 // Coming back from a snapshot.
-public sealed partial class SimHost
+internal sealed partial class SimHost
 {
     private readonly SnapshotLog? _snapshot;
     private ulong _eventFloor;

@@ -9,7 +9,7 @@ using Serf.Primitives;
 namespace Serf.Simulation;
 
 // The event store of a node.
-public sealed partial class SimHost
+internal sealed partial class SimHost
 {
     private bool _isFirstStore;
 

@@ -13,7 +13,7 @@ using Serf.Wire.Messages;
 namespace Serf.Simulation;
 
 /// <summary>One life of one node: from a start to a crash or the end of a leave.</summary>
-public sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
+internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
 {
     // Packets that a socket's receive buffer holds while the process is paused.
     private const int BacklogPacketCountMax = 256;

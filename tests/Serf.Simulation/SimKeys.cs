@@ -8,7 +8,7 @@ namespace Serf.Simulation;
 /// The keys of a world that seals: one, or two in the middle of a rotation, where each node may seal with
 /// either and opens both.
 /// </summary>
-public sealed class SimKeys
+internal sealed class SimKeys
 {
     // A source of its own: what else a seed means must not depend on it.
     private const ulong Salt = 0x5EA1_5EA1_5EA1_5EA1;

@@ -5,7 +5,7 @@ using Serf.Wire.Messages;
 namespace Serf.Simulation;
 
 /// <summary>Moves packets, and does to them what networks do.</summary>
-public sealed class SimNetwork(SimWorld world)
+internal sealed class SimNetwork(SimWorld world)
 {
     public static readonly TimeSpan DelayMin = TimeSpan.FromMilliseconds(20);
     public static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(3);

@@ -14,7 +14,7 @@ namespace Serf.Simulation;
 /// <summary>
 /// The settings of one world. Each seed switches some faults off and makes others frequent.
 /// </summary>
-public sealed class SimOptions
+internal sealed class SimOptions
 {
     public const int NodeCountMin = 2;
     public const int NodeCountMax = 64;

@@ -8,7 +8,7 @@ namespace Serf.Simulation;
 /// A cluster that is cut into parts once it has settled, for so long that the parts may forget each other,
 /// and that then has to become one again by itself.
 /// </summary>
-public sealed class SimPartition
+internal sealed class SimPartition
 {
     public const int NodeCountMin = 4;
     public const int NodeCountMax = 9;

@@ -6,7 +6,7 @@ using Serf.Primitives;
 namespace Serf.Simulation;
 
 /// <summary>All queries of one world.</summary>
-public sealed class SimQueries(SimWorld world)
+internal sealed class SimQueries(SimWorld world)
 {
     private const int PayloadSizeMax = 200;
 

@@ -11,7 +11,7 @@ using Serf.Wire.Messages;
 namespace Serf.Simulation;
 
 /// <summary>One query of one node, from its beginning to its end.</summary>
-public sealed class SimQuery : IQuerySink
+internal sealed class SimQuery : IQuerySink
 {
     public static readonly ByteString PingName = ByteString.FromText("_serf_ping");
 

@@ -4,7 +4,7 @@ using Serf.Primitives;
 namespace Serf.Simulation;
 
 /// <summary>The only source of chance in a world: one seed, one order of draws.</summary>
-public sealed class SimRandom(ulong seed)
+internal sealed class SimRandom(ulong seed)
 {
     private Prng _prng = new(seed);
 

@@ -6,7 +6,7 @@ using Serf.Simulation.Jobs;
 namespace Serf.Simulation;
 
 /// <summary>Counts of faults and states, in one world or in all worlds of a campaign.</summary>
-public sealed class SimReport
+internal sealed class SimReport
 {
     private readonly long[] _counts = new long[Enum.GetValues<CoveragePoint>().Length];
     private readonly long[] _itemCounts = new long[Enum.GetValues<JobCoveragePoint>().Length];

@@ -9,7 +9,7 @@ namespace Serf.Simulation;
 /// <param name="Failure">Null when nothing was wrong.</param>
 /// <param name="Trace">Hash over everything delivered.</param>
 /// <param name="Report">The counts of faults and states.</param>
-public sealed record SimResult(ulong Seed, TimeSpan At, string? Failure, ulong Trace, SimReport Report)
+internal sealed record SimResult(ulong Seed, TimeSpan At, string? Failure, ulong Trace, SimReport Report)
 {
     /// <summary>One line: seed, virtual time, reason, and the command that replays it.</summary>
     public string FailureLine => string.Create(

@@ -11,7 +11,7 @@ namespace Serf.Simulation;
 /// A key rotation as an operator does it: a new key is installed, used, and all others are removed, each step
 /// by another node, and again until every node has said yes.
 /// </summary>
-public sealed class SimRotation
+internal sealed class SimRotation
 {
     private readonly SimWorld _world;
     private readonly byte[] _key;

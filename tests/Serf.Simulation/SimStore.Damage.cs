@@ -5,7 +5,7 @@ using System.Linq;
 namespace Serf.Simulation;
 
 // Damage to one file while the node is down, and syncs that fail.
-public sealed partial class SimStore
+internal sealed partial class SimStore
 {
     private const int PageSize = 512;
     private const int CopyShare = 50;

@@ -14,7 +14,7 @@ namespace Serf.Simulation;
 /// A crash may come in the middle of a write and between any two of them; a failure of power also takes what
 /// was not synced. Now and then the disk is full.
 /// </summary>
-public sealed partial class SimStore(SimWorld world, ByteString node) : IStoreDirectory, IStoreRunner
+internal sealed partial class SimStore(SimWorld world, ByteString node) : IStoreDirectory, IStoreRunner
 {
     private const int NulCountMax = 64;
     private const int CrashStepMax = 4;

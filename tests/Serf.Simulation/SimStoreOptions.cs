@@ -15,7 +15,7 @@ namespace Serf.Simulation;
 /// <param name="LastWords">Crashes per second that come just after a node has sent something.</param>
 /// <param name="Damage">Crashes per second after which one file is damaged.</param>
 /// <param name="SyncFaults">Probability that a file cannot be synced.</param>
-public sealed record SimStoreOptions(
+internal sealed record SimStoreOptions(
     double Share,
     int SegmentSize,
     long SizeMax,

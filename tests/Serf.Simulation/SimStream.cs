@@ -8,7 +8,7 @@ namespace Serf.Simulation;
 /// One TCP connection. Bytes arrive whole and in order or not at all: TCP hides everything but delay,
 /// silence and the end.
 /// </summary>
-public sealed class SimStream
+internal sealed class SimStream
 {
     private const int PieceSizeMin = 64;
     private const int PieceSizeMax = 4096;

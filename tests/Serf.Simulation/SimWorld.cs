@@ -11,7 +11,7 @@ namespace Serf.Simulation;
 /// A cluster in one thread: a heap of what is due, ordered by instant and then by sequence number. Time jumps
 /// from one entry to the next, and everything is drawn from one seed.
 /// </summary>
-public sealed class SimWorld
+internal sealed class SimWorld
 {
     public static readonly Instant Origin = new(1_000_000_000);
 

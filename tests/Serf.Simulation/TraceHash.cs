@@ -8,7 +8,7 @@ namespace Serf.Simulation;
 /// One number for a whole run: everything that was delivered, to whom and when. Not meant against an
 /// adversary; the same on every machine and runtime.
 /// </summary>
-public sealed class TraceHash
+internal sealed class TraceHash
 {
     private const ulong Factor = 0x9E3779B97F4A7C15;
 

@@ -81,9 +81,9 @@ public class OwnQueryBench : IQuerySink
         return _count;
     }
 
-    public void Acked(ByteString name) => _count++;
+    void IQuerySink.Acked(ByteString name) => _count++;
 
-    public void Answered(ByteString name, byte[]? payload) => _count++;
+    void IQuerySink.Answered(ByteString name, byte[]? payload) => _count++;
 
     public void Ended()
     {

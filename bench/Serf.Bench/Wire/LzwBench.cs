@@ -41,9 +41,9 @@ public class LzwBench
     public bool EncodeNoiseWithNoRoomToGrow() => _encoder.TryEncode(_noise, _output.AsSpan(0, Size - 14), out _);
 
     [Benchmark]
-    public ReadStatus Decode()
+    public int Decode()
     {
         _expanded.Clear();
-        return _decoder.Decode(_packed, Size, _expanded, out _);
+        return (int)_decoder.Decode(_packed, Size, _expanded, out _);
     }
 }

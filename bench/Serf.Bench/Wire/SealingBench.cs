@@ -45,14 +45,14 @@ public class SealingBench
     public int Seal() => Block(_one, _sealed);
 
     [Benchmark]
-    public DecryptError Open() => _one.Decrypt(_block, default, _opened);
+    public int Open() => (int)_one.Decrypt(_block, default, _opened);
 
     /// <summary>The node first tries the last key that fitted this sender.</summary>
     [Benchmark]
-    public DecryptError OpenWithThirdKeyRemembered() => _three.Decrypt(_blockOfThird, default, _opened);
+    public int OpenWithThirdKeyRemembered() => (int)_three.Decrypt(_blockOfThird, default, _opened);
 
     [Benchmark]
-    public DecryptError RefuseForged() => _strange.Decrypt(_block, default, _opened);
+    public int RefuseForged() => (int)_strange.Decrypt(_block, default, _opened);
 
     private int Block(Encryption encryption, ByteBuffer buffer)
     {

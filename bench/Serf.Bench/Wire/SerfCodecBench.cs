@@ -28,29 +28,29 @@ public class SerfCodecBench
     public int EncodeUserEvent() => WireCodec.Write(Samples.UserEvent, _buffer);
 
     [Benchmark]
-    public ReadStatus DecodeUserEvent() => WireCodec.Read(_userEvent.AsSpan(1), out UserEventMessage _);
+    public int DecodeUserEvent() => (int)WireCodec.Read(_userEvent.AsSpan(1), out UserEventMessage _);
 
     [Benchmark]
     public int EncodeQuery() => WireCodec.Write(Samples.Query, _buffer);
 
     [Benchmark]
-    public ReadStatus DecodeQuery() => WireCodec.Read(_query.AsSpan(1), out QueryMessage _);
+    public int DecodeQuery() => (int)WireCodec.Read(_query.AsSpan(1), out QueryMessage _);
 
     [Benchmark]
     public int EncodeQueryResponse() => WireCodec.Write(Samples.QueryResponse, _buffer);
 
     [Benchmark]
-    public ReadStatus DecodeQueryResponse() => WireCodec.Read(_queryResponse.AsSpan(1), out QueryResponseMessage _);
+    public int DecodeQueryResponse() => (int)WireCodec.Read(_queryResponse.AsSpan(1), out QueryResponseMessage _);
 
     [Benchmark]
     public int EncodeLeaveIntent() => WireCodec.Write(Samples.LeaveIntent, _buffer);
 
     [Benchmark]
-    public ReadStatus DecodeLeaveIntent() => WireCodec.Read(_leaveIntent.AsSpan(1), out LeaveIntent _);
+    public int DecodeLeaveIntent() => (int)WireCodec.Read(_leaveIntent.AsSpan(1), out LeaveIntent _);
 
     [Benchmark]
     public int EncodeJoinIntent() => WireCodec.Write(Samples.JoinIntent, _buffer);
 
     [Benchmark]
-    public ReadStatus DecodeJoinIntent() => WireCodec.Read(_joinIntent.AsSpan(1), out JoinIntent _);
+    public int DecodeJoinIntent() => (int)WireCodec.Read(_joinIntent.AsSpan(1), out JoinIntent _);
 }

@@ -32,41 +32,41 @@ public class SwimCodecBench
     public int EncodePing() => WireCodec.Write(Samples.Ping, _buffer);
 
     [Benchmark]
-    public ReadStatus DecodePing() => WireCodec.Read(_ping.AsSpan(1), out Ping _);
+    public int DecodePing() => (int)WireCodec.Read(_ping.AsSpan(1), out Ping _);
 
     [Benchmark]
     public int EncodeIndirectPing() => WireCodec.Write(Samples.IndirectPing, _buffer);
 
     [Benchmark]
-    public ReadStatus DecodeIndirectPing() => WireCodec.Read(_indirectPing.AsSpan(1), out IndirectPing _);
+    public int DecodeIndirectPing() => (int)WireCodec.Read(_indirectPing.AsSpan(1), out IndirectPing _);
 
     [Benchmark]
     public int EncodeAck() => WireCodec.Write(Samples.Ack, _buffer);
 
     [Benchmark]
-    public ReadStatus DecodeAck() => WireCodec.Read(_ack.AsSpan(1), out Ack _);
+    public int DecodeAck() => (int)WireCodec.Read(_ack.AsSpan(1), out Ack _);
 
     [Benchmark]
     public int EncodeNack() => WireCodec.Write(Samples.Nack, _buffer);
 
     [Benchmark]
-    public ReadStatus DecodeNack() => WireCodec.Read(_nack.AsSpan(1), out Nack _);
+    public int DecodeNack() => (int)WireCodec.Read(_nack.AsSpan(1), out Nack _);
 
     [Benchmark]
     public int EncodeSuspect() => WireCodec.Write(Samples.Suspect, _buffer);
 
     [Benchmark]
-    public ReadStatus DecodeSuspect() => WireCodec.Read(_suspect.AsSpan(1), out Suspect _);
+    public int DecodeSuspect() => (int)WireCodec.Read(_suspect.AsSpan(1), out Suspect _);
 
     [Benchmark]
     public int EncodeAlive() => WireCodec.Write(Samples.Alive, _buffer);
 
     [Benchmark]
-    public ReadStatus DecodeAlive() => WireCodec.Read(_alive.AsSpan(1), out Alive _);
+    public int DecodeAlive() => (int)WireCodec.Read(_alive.AsSpan(1), out Alive _);
 
     [Benchmark]
     public int EncodeDead() => WireCodec.Write(Samples.Dead, _buffer);
 
     [Benchmark]
-    public ReadStatus DecodeDead() => WireCodec.Read(_dead.AsSpan(1), out Dead _);
+    public int DecodeDead() => (int)WireCodec.Read(_dead.AsSpan(1), out Dead _);
 }

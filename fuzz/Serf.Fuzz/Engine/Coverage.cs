@@ -8,7 +8,7 @@ namespace Serf.Fuzz.Engine;
 /// Records the transitions between basic blocks of a run, with their numbers in classes (1, 2, 3, 4 to 7 and
 /// so on). The instrumented code calls <see cref="Hit"/> at the start of every block.
 /// </summary>
-public static class Coverage
+internal static class Coverage
 {
     /// <summary>The size of the map, a power of two.</summary>
     public const int Size = 1 << 15;

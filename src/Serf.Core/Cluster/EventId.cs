@@ -8,7 +8,7 @@ namespace Serf.Cluster;
 /// Identifies a user event, with the same value on every node: its Lamport time, and a hash of its name and
 /// payload. Other fields do not reach every node, because the state exchanges of originals leave them out.
 /// </summary>
-public readonly record struct EventId(ulong Time, ulong Hash)
+internal readonly record struct EventId(ulong Time, ulong Hash)
 {
     // All nodes must compute the same hash, so the key is public: "serf event store" in ASCII.
     private static readonly SipHash _public = new(0x7365726620657665, 0x6E742073746F7265);

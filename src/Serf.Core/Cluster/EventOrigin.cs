@@ -12,7 +12,7 @@ namespace Serf.Cluster;
 /// <param name="SentAt">Milliseconds since 1970.</param>
 /// <param name="PreviousTime">Lamport time of the sender's previous event; 0 for none.</param>
 /// <param name="Lifetime">Seconds after which handlers no longer run for the event; 0 for no limit.</param>
-public readonly record struct EventOrigin(uint Sender, long SentAt, ulong PreviousTime, uint Lifetime)
+internal readonly record struct EventOrigin(uint Sender, long SentAt, ulong PreviousTime, uint Lifetime)
 {
     private static readonly SipHash _public = new(0, 0);
 

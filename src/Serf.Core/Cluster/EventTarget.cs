@@ -13,7 +13,7 @@ namespace Serf.Cluster;
 /// target is appended to the event's name, because state exchanges carry nothing else: an event that lost its
 /// target would run everywhere.
 /// </summary>
-public sealed class EventTarget
+internal sealed class EventTarget
 {
     /// <summary>Tag filters of one event. Every node compiles them for each event that has them.</summary>
     private const int TargetTagCountMax = 8;

@@ -13,7 +13,7 @@ namespace Serf.Cluster;
 /// <see cref="Swim.SwimNode"/>. Calls come on the node's thread. They must not call the node, except where a
 /// method allows it.
 /// </summary>
-public interface ISerfEffects
+internal interface ISerfEffects
 {
     /// <summary>Cryptographically secure random bytes.</summary>
     IEntropy Entropy { get; }
@@ -95,13 +95,13 @@ public interface ISerfEffects
 /// <summary>A call of the host has ended. The host may call the node from here.</summary>
 /// <param name="error">Null on success, otherwise the original's error message.</param>
 /// <param name="count">For a join, the number of addresses that answered.</param>
-public delegate void CallCompleted(string? error, int count, Instant now);
+internal delegate void CallCompleted(string? error, int count, Instant now);
 
 /// <summary>An address to join, or the reason why there is none.</summary>
 /// <param name="Text">The name of the target in errors, such as <c>10.0.0.1:7946</c>.</param>
 /// <param name="Address">None if there is a <paramref name="Error"/>.</param>
 /// <param name="Error">The error line for a name that could not be resolved, else null.</param>
-public readonly record struct JoinTarget(string Text, NodeAddress Address, string? Error)
+internal readonly record struct JoinTarget(string Text, NodeAddress Address, string? Error)
 {
     /// <summary>The name does not exist, perhaps not yet.</summary>
     public bool IsUnknown { get; init; }

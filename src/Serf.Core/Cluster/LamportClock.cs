@@ -7,7 +7,7 @@ namespace Serf.Cluster;
 /// checked with <see cref="NodeContext.IsPlausible"/> before the clock witnesses them, so that it cannot
 /// overflow.
 /// </summary>
-public sealed class LamportClock
+internal sealed class LamportClock
 {
     /// <summary>
     /// A higher clock in a push/pull is clamped to this number. From here on, a single message may raise a

@@ -194,7 +194,7 @@ internal abstract class NodePart(NodeContext node) : TimedPart
 }
 
 /// <summary>The state of this node itself.</summary>
-public enum LifecycleState : byte
+internal enum LifecycleState : byte
 {
     Alive = 0,
     Leaving = 1,

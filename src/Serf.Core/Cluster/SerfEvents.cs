@@ -9,7 +9,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster;
 
 /// <summary>Kinds of events, with the original's numbers.</summary>
-public enum SerfEventKind : byte
+internal enum SerfEventKind : byte
 {
     MemberJoin = 0,
     MemberLeave = 1,
@@ -23,7 +23,7 @@ public enum SerfEventKind : byte
 /// <summary>
 /// Labels of <see cref="SerfEventKind"/>. Handlers get them in SERF_EVENT, and event filters use them.
 /// </summary>
-public static class SerfEventKinds
+internal static class SerfEventKinds
 {
     public static string Label(this SerfEventKind kind) => kind switch
     {
@@ -39,7 +39,7 @@ public static class SerfEventKinds
 }
 
 /// <summary>An event for the application. It never changes, so other threads may use it.</summary>
-public abstract class SerfEvent(SerfEventKind kind)
+internal abstract class SerfEvent(SerfEventKind kind)
 {
     public SerfEventKind Kind { get; } = kind;
 
@@ -51,7 +51,7 @@ public abstract class SerfEvent(SerfEventKind kind)
 }
 
 /// <summary>One or more members changed in the same way.</summary>
-public sealed class MemberEvent(SerfEventKind kind, IReadOnlyList<MemberInfo> members) : SerfEvent(kind)
+internal sealed class MemberEvent(SerfEventKind kind, IReadOnlyList<MemberInfo> members) : SerfEvent(kind)
 {
     public IReadOnlyList<MemberInfo> Members { get; } = members;
 
@@ -59,7 +59,7 @@ public sealed class MemberEvent(SerfEventKind kind, IReadOnlyList<MemberInfo> me
 }
 
 /// <summary>A custom event.</summary>
-public sealed class UserEvent : SerfEvent
+internal sealed class UserEvent : SerfEvent
 {
     private bool _isSelected;
 
@@ -170,7 +170,7 @@ public sealed class UserEvent : SerfEvent
 }
 
 /// <summary>A query that this node may answer, once, with <see cref="SerfNode.Respond"/>.</summary>
-public sealed class QueryEvent(
+internal sealed class QueryEvent(
     ulong lamportTime, uint id, ByteString name, byte[]? payload, ByteString sourceNode, NodeAddress source,
     byte relayFactor, Instant deadline)
     : SerfEvent(SerfEventKind.Query)
@@ -211,7 +211,7 @@ public sealed class QueryEvent(
 
 /// <summary>Why an event of the host was not sent.</summary>
 /// <param name="Text">For the operator.</param>
-public sealed record EventRejection(EventRejectionKind Kind, string Text)
+internal sealed record EventRejection(EventRejectionKind Kind, string Text)
 {
     /// <returns>Null if the text is null.</returns>
     public static EventRejection? Invalid(string? text) =>
@@ -219,7 +219,7 @@ public sealed record EventRejection(EventRejectionKind Kind, string Text)
 }
 
 /// <summary>The cause of an <see cref="EventRejection"/>, classified by who can fix it.</summary>
-public enum EventRejectionKind : byte
+internal enum EventRejectionKind : byte
 {
     /// <summary>The sender: the same event will always be refused.</summary>
     Invalid,

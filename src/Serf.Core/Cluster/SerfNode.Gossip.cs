@@ -15,7 +15,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster;
 
 /// <summary>Dispatches the reports and requests of the gossip layer to the part they concern.</summary>
-public sealed partial class SerfNode : ISwimObserver
+internal sealed partial class SerfNode : ISwimObserver
 {
     ReadOnlySpan<byte> ISwimObserver.LocalMeta => _tags.Meta;
 

@@ -8,7 +8,7 @@ using Serf.Primitives;
 namespace Serf.Cluster;
 
 // The work queue.
-public sealed partial class SerfNode
+internal sealed partial class SerfNode
 {
     /// <summary>The work queue, for the host's <c>one:</c> handlers.</summary>
     public IWorkQueue WorkQueue => _workQueue;

@@ -7,7 +7,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster;
 
 // The calls and messages of `serf once`.
-public sealed partial class SerfNode
+internal sealed partial class SerfNode
 {
     private readonly OnceCoordinator _once;
 

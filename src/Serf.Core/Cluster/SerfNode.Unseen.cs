@@ -8,7 +8,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster;
 
 // Members that peers list, and that this node has not seen alive.
-public sealed partial class SerfNode
+internal sealed partial class SerfNode
 {
     /// <summary>Remembers the members across restarts. Call this once, before the start.</summary>
     /// <param name="content">The file; empty if there is none.</param>

@@ -30,7 +30,7 @@ namespace Serf.Cluster;
 /// Bytes and instants go in, effects come out. Its parts do the work; docs/architecture.md names the main
 /// ones.
 /// </summary>
-public sealed partial class SerfNode
+internal sealed partial class SerfNode
 {
     // The maximum number of passes in one Advance. It takes several, because one part may create work for
     // another. The next call does the rest.

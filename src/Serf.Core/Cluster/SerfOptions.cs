@@ -6,7 +6,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster;
 
 /// <summary>Settings of the Serf layer, with the agent's defaults.</summary>
-public sealed record SerfOptions
+internal sealed record SerfOptions
 {
     public const int ProtocolVersionMin = 2;
     public const int ProtocolVersionMax = 5;

@@ -8,7 +8,7 @@ namespace Serf.Coordinates;
 /// points estimates the round trip between their nodes. All values are seconds, except <see cref="Error"/>,
 /// which has no unit. Only its owner changes a coordinate; other code uses a <see cref="Clone"/>.
 /// </summary>
-public sealed class Coordinate(
+internal sealed class Coordinate(
     ReadOnlySpan<double> vector, double error, double adjustment, double height)
 {
     private const double NanosecondsPerSecond = 1e9;

@@ -8,7 +8,7 @@ namespace Serf.Coordinates;
 /// (<c>docs/protocol/cluster.md#coordinate-update</c>). The order of all sums and products is that of the
 /// original, so that the results are equal to the last bit.
 /// </summary>
-public sealed class CoordinateClient
+internal sealed class CoordinateClient
 {
     // A smaller distance or divisor is treated as 0.
     private const double ZeroThreshold = 1e-6;
@@ -229,7 +229,7 @@ public sealed class CoordinateClient
 }
 
 /// <summary>The result of an observation.</summary>
-public enum CoordinateStatus : byte
+internal enum CoordinateStatus : byte
 {
     Accepted,
 
@@ -244,7 +244,7 @@ public enum CoordinateStatus : byte
 }
 
 /// <summary>The last round trips to one node. Their median filters out occasional slow answers.</summary>
-public sealed class LatencySamples
+internal sealed class LatencySamples
 {
     // The samples are sorted on the stack.
     private const int SizeMax = 64;
@@ -279,7 +279,7 @@ public sealed class LatencySamples
 /// Constants of the network coordinates (<c>docs/protocol/cluster.md#network-coordinates</c>). All nodes use
 /// the defaults; tests use other values.
 /// </summary>
-public sealed record CoordinateOptions
+internal sealed record CoordinateOptions
 {
     /// <summary>
     /// Components of the vector, at least 1. Nodes with different numbers ignore each other's coordinates.

@@ -7,7 +7,7 @@ namespace Serf.Primitives;
 /// Sums of the hashes of named entries, spread over buckets by name. Two sets are equal if their sums are,
 /// and only entries in buckets that differ need to be compared. The order of the entries does not matter.
 /// </summary>
-public sealed class BucketChecksums
+internal sealed class BucketChecksums
 {
     /// <summary>The number of buckets. Each has one bit in a 64-bit mask.</summary>
     public const int Count = 64;

@@ -4,7 +4,7 @@ using System.Buffers;
 namespace Serf.Primitives;
 
 /// <summary>Growable output over pooled memory, with one owner at a time.</summary>
-public sealed class ByteBuffer : IDisposable
+internal sealed class ByteBuffer : IDisposable
 {
     /// <summary>
     /// Memory up to this size is pooled. Larger pieces are needed rarely, and a pool would keep them

@@ -9,7 +9,7 @@ namespace Serf.Primitives;
 /// guarantee an encoding for them, so they are compared, stored and forwarded as bytes, and converted to text
 /// only for display.
 /// </summary>
-public readonly struct ByteString : IEquatable<ByteString>, IComparable<ByteString>
+internal readonly struct ByteString : IEquatable<ByteString>, IComparable<ByteString>
 {
     private readonly byte[]? _bytes;
 
@@ -84,7 +84,7 @@ public readonly struct ByteString : IEquatable<ByteString>, IComparable<ByteStri
 /// Distinguishes nil from empty, as some peers do. The default span is nil. A span that points into memory is
 /// not, even if its length is 0.
 /// </summary>
-public static class NilSpan
+internal static class NilSpan
 {
     public static bool IsNil<T>(this ReadOnlySpan<T> span) => span == ReadOnlySpan<T>.Empty;
 }

@@ -3,7 +3,7 @@ using System;
 namespace Serf.Primitives;
 
 /// <summary>Something that has a deadline, kept in at most one <see cref="DeadlineIndex{T}"/>.</summary>
-public abstract class DeadlineEntry
+internal abstract class DeadlineEntry
 {
     /// <summary><see cref="Instant.Never"/> while in no index.</summary>
     public Instant Deadline { get; internal set; } = Instant.Never;
@@ -17,7 +17,7 @@ public abstract class DeadlineEntry
 /// The earliest deadline over a set of entries. An entry is moved or removed in place, so no entry ever fires
 /// late or twice. Equal deadlines come in the order they were set.
 /// </summary>
-public sealed class DeadlineIndex<T>
+internal sealed class DeadlineIndex<T>
     where T : DeadlineEntry
 {
     // A binary heap whose entries know their index.

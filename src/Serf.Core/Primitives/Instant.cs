@@ -7,7 +7,7 @@ namespace Serf.Primitives;
 /// The core never reads a clock: every entry point takes the instant it happens at, so a run
 /// depends on nothing but its inputs.
 /// </summary>
-public readonly record struct Instant(long Nanoseconds) : IComparable<Instant>
+internal readonly record struct Instant(long Nanoseconds) : IComparable<Instant>
 {
     /// <summary>No deadline is pending.</summary>
     public static readonly Instant Never = new(long.MaxValue);

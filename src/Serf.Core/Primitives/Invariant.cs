@@ -8,7 +8,7 @@ namespace Serf.Primitives;
 /// Assertions that stay enabled in the shipped binary. A failure ends the process, because a node with
 /// inconsistent state must not gossip. Never used on untrusted input.
 /// </summary>
-public static class Invariant
+internal static class Invariant
 {
     public static void Holds(
         [DoesNotReturnIf(false)] bool condition,
@@ -25,12 +25,12 @@ public static class Invariant
 }
 
 /// <summary>An invariant was violated. Nothing catches it: the process stops.</summary>
-public sealed class InvariantException(string text) : Exception("Invariant violated: " + text);
+internal sealed class InvariantException(string text) : Exception("Invariant violated: " + text);
 
 /// <summary>
 /// An operator error or a system failure, with the message to show. Peers never cause this exception.
 /// </summary>
-public sealed class SerfException(string text) : Exception(text)
+internal sealed class SerfException(string text) : Exception(text)
 {
     /// <summary>
     /// Where the operator can correct the error, if the message is the original's fixed text and does not say

@@ -1,7 +1,7 @@
 namespace Serf.Primitives;
 
 // Limits of the agent around the node: handlers, logs, files and statistics.
-public static partial class Limits
+internal static partial class Limits
 {
     /// <summary>Protected names in the log, and names and keys of signers in the metrics.</summary>
     public const int ShownSignerCountMax = 200;

@@ -1,7 +1,7 @@
 namespace Serf.Primitives;
 
 // Limits on what the clients of an agent can ask for, over RPC and HTTP.
-public static partial class Limits
+internal static partial class Limits
 {
     /// <summary>One RPC request, header and body.</summary>
     public const int RpcRequestSizeMax = 1 << 20;

@@ -1,7 +1,7 @@
 namespace Serf.Primitives;
 
 // Limits of `serf once`.
-public static partial class Limits
+internal static partial class Limits
 {
     /// <summary>A key. With a node's name and the winner's name, it fits into one packet.</summary>
     public const int OnceKeySizeMax = 160;

@@ -1,7 +1,7 @@
 namespace Serf.Primitives;
 
 // Limits of the work queue of `one:` handlers.
-public static partial class Limits
+internal static partial class Limits
 {
     /// <summary>
     /// The bytes of jobs that senders may add, however large the event store is. All are in memory.

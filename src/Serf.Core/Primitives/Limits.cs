@@ -4,7 +4,7 @@ namespace Serf.Primitives;
 /// The bounds on memory and work, each with its reason. The other Limits files have the limits of the agent,
 /// of clients, of <c>serf once</c> and of the work queue. Sizes are in bytes.
 /// </summary>
-public static partial class Limits
+internal static partial class Limits
 {
     /// <summary>
     /// A chunk of the event store: 64 KiB of records, and the batch that crossed this size.

@@ -12,7 +12,7 @@ namespace Serf.Primitives;
 /// address are equal, yet the form that was received is kept, because older peers compare addresses
 /// byte by byte (<c>docs/protocol/wire.md#address-bytes</c>).
 /// </summary>
-public readonly struct NodeAddress : IEquatable<NodeAddress>
+internal readonly struct NodeAddress : IEquatable<NodeAddress>
 {
     /// <summary>The longest string that <see cref="WriteIpText"/> writes.</summary>
     public const int IpTextSizeMax = 39;

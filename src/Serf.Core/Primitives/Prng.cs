@@ -9,7 +9,7 @@ namespace Serf.Primitives;
 /// state filled from the seed by SplitMix64.
 /// </summary>
 /// <remarks>A mutable struct: keep it in a field and never copy it.</remarks>
-public struct Prng
+internal struct Prng
 {
     private ulong _a;
     private ulong _b;
@@ -82,7 +82,7 @@ public struct Prng
 }
 
 /// <summary>Unpredictable bytes, for nonces, keys and query identifiers.</summary>
-public interface IEntropy
+internal interface IEntropy
 {
     void Fill(Span<byte> destination);
 }

@@ -4,7 +4,7 @@ using System.Collections.Generic;
 namespace Serf.Primitives;
 
 /// <summary>A budget that resets every second.</summary>
-public sealed class RateLimiter(long amount)
+internal sealed class RateLimiter(long amount)
 {
     private static readonly TimeSpan _window = TimeSpan.FromSeconds(1);
     private Instant _windowEnd = new(long.MinValue);

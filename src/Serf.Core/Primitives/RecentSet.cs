@@ -3,7 +3,7 @@ using System.Collections.Generic;
 namespace Serf.Primitives;
 
 /// <summary>A set that forgets its oldest item when it is full.</summary>
-public sealed class RecentSet<T>(int countMax)
+internal sealed class RecentSet<T>(int countMax)
     where T : notnull
 {
     private readonly HashSet<T> _items = [];

@@ -5,7 +5,7 @@ using Serf.Swim.PushPull;
 namespace Serf.Swim;
 
 /// <summary>The calls of a <see cref="SwimNode"/> that the network makes. Tests replace the node.</summary>
-public interface IGossipNode
+internal interface IGossipNode
 {
     void Receive(in NodeAddress source, ReadOnlySpan<byte> packet, Instant now);
 

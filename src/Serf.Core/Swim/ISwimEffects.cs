@@ -7,7 +7,7 @@ namespace Serf.Swim;
 
 /// <summary>Log, packets and streams of a <see cref="SwimNode"/>, provided by its host. The methods must not
 /// call the node. Spans are valid until a call returns.</summary>
-public interface ISwimEffects
+internal interface ISwimEffects
 {
     ILog Log { get; }
 

@@ -13,7 +13,7 @@ namespace Serf.Swim;
 /// send something. Methods that ask for data or report the end of something may only read, except that
 /// <see cref="CollectBroadcasts"/> may take messages from queues.
 /// </remarks>
-public interface ISwimObserver
+internal interface ISwimObserver
 {
     /// <summary>Metadata for the next announcement, at most <see cref="Limits.MetaSizeMax"/> bytes.</summary>
     ReadOnlySpan<byte> LocalMeta { get; }
@@ -104,7 +104,7 @@ public interface ISwimObserver
 }
 
 /// <summary>Collects messages for the packet being filled.</summary>
-public interface IBroadcastSink
+internal interface IBroadcastSink
 {
     /// <param name="message">Copied before the call returns.</param>
     void Add(ReadOnlySpan<byte> message);

@@ -15,7 +15,7 @@ namespace Serf.Swim;
 /// Bytes and instants go in, effects and reports come out. Its parts do the work; docs/architecture.md names
 /// the main ones.
 /// </summary>
-public sealed class SwimNode : IGossipNode
+internal sealed class SwimNode : IGossipNode
 {
     private readonly SwimContext _node;
     private readonly PacketHandler _packets;

@@ -6,7 +6,7 @@ using Serf.Wire.Crypto;
 namespace Serf.Swim;
 
 /// <summary>Settings of the gossip layer (<c>docs/protocol/membership.md#defaults</c>).</summary>
-public sealed record SwimOptions
+internal sealed record SwimOptions
 {
     private const int LanSuspicionMultiplier = 4;
 

@@ -11,12 +11,12 @@ namespace Serf.Host;
 /// The queue of the node thread: actions for it, which other threads post. It is bounded, and the thread
 /// sleeps while it is empty.
 /// </summary>
-internal sealed class NodeMailbox(int capacity = InboxCountMax)
+internal sealed class NodeMailbox(int capacity = NodeMailbox.CapacityDefault)
 {
     /// <summary>
     /// Items waiting for the node thread. Anything beyond that stays in the system's own buffers.
     /// </summary>
-    private const int InboxCountMax = 4096;
+    private const int CapacityDefault = 4096;
 
     // More items than this wake up the thread, even if each of them could wait.
     private const int PatientCountMax = 64;

@@ -44,7 +44,7 @@ public sealed class CheckerTests
     [InlineData(MemberState.Left, 5, false)]
     [InlineData(MemberState.Dead, 6, true)]
     [InlineData(MemberState.Left, 6, true)]
-    public void A_resurrection_needs_a_newer_incarnation(MemberState gone, uint incarnation, bool legal)
+    internal void A_resurrection_needs_a_newer_incarnation(MemberState gone, uint incarnation, bool legal)
     {
         ResurrectionChecker checker = new();
         object record = new();
@@ -56,7 +56,7 @@ public sealed class CheckerTests
     [Theory]
     [InlineData(MemberState.Left, true)]
     [InlineData(MemberState.Dead, false)]
-    public void Only_who_left_may_be_replaced_from_another_address(MemberState gone, bool legal)
+    internal void Only_who_left_may_be_replaced_from_another_address(MemberState gone, bool legal)
     {
         ResurrectionChecker checker = new();
         object record = new();

@@ -15,7 +15,7 @@ public sealed class FailureTrialTests
     [InlineData(FailureKind.MostKilled, 20, 3.0)]
     [InlineData(FailureKind.Silent, 10, 9.0)]
     [InlineData(FailureKind.MostSilent, 20, 15.0)]
-    public void All_see_who_has_died_in_time(FailureKind kind, int nodeCount, double limit)
+    internal void All_see_who_has_died_in_time(FailureKind kind, int nodeCount, double limit)
     {
         FailureTrial[] trials = Run(kind, nodeCount, 5);
 
@@ -32,7 +32,7 @@ public sealed class FailureTrialTests
     [InlineData(FailureKind.LinkDown)]
     [InlineData(FailureKind.UdpRejected)]
     [InlineData(FailureKind.OwnFirewall)]
-    public void Nobody_is_taken_for_dead_who_only_seems_to_be(FailureKind kind) =>
+    internal void Nobody_is_taken_for_dead_who_only_seems_to_be(FailureKind kind) =>
         Assert.All(Run(kind, 8, 4), trial => Assert.Equal(0, trial.AlarmCount));
 
     [Theory]

@@ -34,7 +34,7 @@ public sealed class SteadyAllocationTests
 
     private static readonly ConcurrentDictionary<string, Lazy<SteadyWorld>> _worlds = new();
 
-    public static TheoryData<string, MessageType> Received()
+    internal static TheoryData<string, MessageType> Received()
     {
         TheoryData<string, MessageType> rows = [];
         foreach (string layers in _layers.Keys)
@@ -48,7 +48,7 @@ public sealed class SteadyAllocationTests
         return rows;
     }
 
-    public static TheoryData<string, MessageType> Sent()
+    internal static TheoryData<string, MessageType> Sent()
     {
         TheoryData<string, MessageType> rows = [];
         foreach (string layers in _layers.Keys)
@@ -64,12 +64,12 @@ public sealed class SteadyAllocationTests
 
     [Theory]
     [MemberData(nameof(Received))]
-    public void Receiving_allocates_nothing(string layers, MessageType type) =>
+    internal void Receiving_allocates_nothing(string layers, MessageType type) =>
         AssertNothing(World(layers), Doing.Receiving, type);
 
     [Theory]
     [MemberData(nameof(Sent))]
-    public void Sending_allocates_nothing(string layers, MessageType type) =>
+    internal void Sending_allocates_nothing(string layers, MessageType type) =>
         AssertNothing(World(layers), Doing.Sending, type);
 
     [Fact]

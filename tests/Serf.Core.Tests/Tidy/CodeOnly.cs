@@ -6,7 +6,7 @@ namespace Serf.Core.Tests.Tidy;
 /// Blanks everything that is not code, or everything that is not a comment. Expressions inside interpolated strings do not
 /// count as code: rules look at names and braces, and braces inside strings would mislead them.
 /// </summary>
-public ref struct CodeOnly
+internal ref struct CodeOnly
 {
     private readonly ReadOnlySpan<char> _text;
     private readonly Span<char> _kept;

@@ -4,10 +4,10 @@ using System.Text.RegularExpressions;
 namespace Serf.Core.Tests.Tidy;
 
 /// <summary>A member with a body: where it begins, and how many lines it takes with its signature.</summary>
-public readonly record struct MemberBody(string Header, int FirstLine, int LineCount);
+internal readonly record struct MemberBody(string Header, int FirstLine, int LineCount);
 
 /// <summary>Finds the members of types by counting braces in code without comments and literals.</summary>
-public static partial class MemberScan
+internal static partial class MemberScan
 {
     private enum BlockKind
     {

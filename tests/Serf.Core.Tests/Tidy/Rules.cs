@@ -8,7 +8,7 @@ namespace Serf.Core.Tests.Tidy;
 /// <summary>
 /// The rules of the style guide that can be checked. Each gives complaints of the form "path:line: what".
 /// </summary>
-public static partial class Rules
+internal static partial class Rules
 {
     public const int LineWidthMax = 120;
     public const int MemberLineCountMax = 70;

@@ -6,7 +6,7 @@ using System.Linq;
 namespace Serf.Core.Tests.Tidy;
 
 /// <summary>One file of C#, as it is and with comments and literals blanked out.</summary>
-public sealed class SourceFile
+internal sealed class SourceFile
 {
     public SourceFile(string path, string text)
     {

@@ -10,7 +10,7 @@ namespace Serf.Simulation.Checkers;
 /// In the end every node that runs sees every other as it is, nobody sees a ghost, those who still list a node that is
 /// gone say the same of it, and nothing is left to gossip.
 /// </summary>
-public sealed class AgreementChecker
+internal sealed class AgreementChecker
 {
     /// <param name="hosts">By slot; null where no process runs.</param>
     /// <param name="pruned">Slots of those that were removed everywhere.</param>

@@ -6,7 +6,7 @@ namespace Serf.Simulation.Checkers;
 /// Checks how a node treats its application's answers to a query. One that is in time is sent, and no other. A
 /// long one may be refused, because only members that run this program take it.
 /// </summary>
-public sealed class AnswerChecker
+internal sealed class AnswerChecker
 {
     private bool _sent;
 

@@ -8,7 +8,7 @@ namespace Serf.Simulation.Checkers;
 /// A user event reaches the consumer of a node at most once. Events that fall out of the node's window are
 /// refused, so this holds for the node's whole life.
 /// </summary>
-public sealed class EventChecker
+internal sealed class EventChecker
 {
     private readonly HashSet<(ulong Time, ByteString Name, ByteString Payload)> _seen = [];
 

@@ -9,7 +9,7 @@ namespace Serf.Simulation.Checkers;
 /// </summary>
 /// <param name="window">Lamport times that a node remembers events of.</param>
 /// <param name="coalesces">Events that may be merged are.</param>
-public sealed class EventReachChecker(int window, bool coalesces)
+internal sealed class EventReachChecker(int window, bool coalesces)
 {
     private readonly List<Sent> _sent = [];
     private readonly Dictionary<object, Told> _told = new(ReferenceEqualityComparer.Instance);

@@ -8,7 +8,7 @@ namespace Serf.Simulation.Checkers;
 /// store. The event is repeated only if the run has failed, and as often as that is configured, or if the agent has
 /// ended meanwhile; that happens once more, and not at once. A handler that must not be repeated never is.
 /// </summary>
-public sealed class HandlerChecker
+internal sealed class HandlerChecker
 {
     // The pause is longer, but each start of the agent halves it.
     private static readonly TimeSpan _pauseMin = TimeSpan.FromMilliseconds(100);

@@ -8,7 +8,7 @@ namespace Serf.Simulation.Checkers;
 /// The incarnation that one observer believes of one subject never becomes lower. A record that was forgotten
 /// begins anew, and so does one whose name was taken over from another address.
 /// </summary>
-public sealed class IncarnationChecker
+internal sealed class IncarnationChecker
 {
     private readonly Dictionary<object, (uint Incarnation, bool Left, NodeAddress Address)> _latest =
         new(ReferenceEqualityComparer.Instance);

@@ -3,7 +3,7 @@ using Serf.Cluster.Keys;
 namespace Serf.Simulation.Checkers;
 
 /// <summary>A report on keys adds up, and its verdict is that of its numbers.</summary>
-public static class KeyReportChecker
+internal static class KeyReportChecker
 {
     /// <returns>The reason the report is illegal, or null.</returns>
     public static string? Observe(KeyOperation operation, KeyReport report, string? error)

@@ -1,7 +1,7 @@
 namespace Serf.Simulation.Checkers;
 
 /// <summary>The three logical clocks of a node never step back.</summary>
-public sealed class LamportChecker
+internal sealed class LamportChecker
 {
     private ulong _member;
     private ulong _event;

@@ -13,7 +13,7 @@ namespace Serf.Simulation.Checkers;
 /// <param name="hearsAll">
 /// False for a load balancer that listens to joins, leaves and failures alone: it knows who is there, and where.
 /// </param>
-public sealed class MemberViewChecker(bool hearsAll = true)
+internal sealed class MemberViewChecker(bool hearsAll = true)
 {
     private readonly Dictionary<ByteString, (MemberStatus Status, MemberInfo Info)> _view =
         new(ByteString.Comparer);

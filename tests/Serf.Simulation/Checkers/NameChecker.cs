@@ -8,7 +8,7 @@ namespace Serf.Simulation.Checkers;
 /// </summary>
 /// <param name="knowFirst">Those who know the first of the two.</param>
 /// <param name="knowSecond">Those who know the second.</param>
-public sealed class NameChecker(int knowFirst, int knowSecond)
+internal sealed class NameChecker(int knowFirst, int knowSecond)
 {
     /// <summary>One of the two has to end.</summary>
     public bool IsDecided => knowFirst != knowSecond;

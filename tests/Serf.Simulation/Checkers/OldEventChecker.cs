@@ -6,7 +6,7 @@ namespace Serf.Simulation.Checkers;
 /// A node that joined without wanting the past does not receive it: no event from before the join's begin comes once
 /// the join is through.
 /// </summary>
-public sealed class OldEventChecker
+internal sealed class OldEventChecker
 {
     private ulong _floor;
 

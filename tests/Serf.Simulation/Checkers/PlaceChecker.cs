@@ -9,7 +9,7 @@ namespace Serf.Simulation.Checkers;
 /// A node begins at the last coordinate that its snapshot records in full, read here a second time and by another
 /// reader of JSON.
 /// </summary>
-public static class PlaceChecker
+internal static class PlaceChecker
 {
     private const string Prefix = "coordinate: ";
 

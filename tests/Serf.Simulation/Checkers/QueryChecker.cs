@@ -11,7 +11,7 @@ namespace Serf.Simulation.Checkers;
 /// <param name="wantsAcks">Acks were asked for.</param>
 /// <param name="wantsAnswers">False where nothing but acks can come.</param>
 /// <param name="deadline">The end, at the latest.</param>
-public sealed class QueryChecker(ulong number, bool wantsAcks, bool wantsAnswers, Instant deadline)
+internal sealed class QueryChecker(ulong number, bool wantsAcks, bool wantsAnswers, Instant deadline)
 {
     private readonly HashSet<ByteString> _concerned = new(ByteString.Comparer);
     private readonly HashSet<ByteString> _acked = new(ByteString.Comparer);

@@ -4,7 +4,7 @@ namespace Serf.Simulation.Checkers;
 /// Queues stay bounded: at most one claim for each name ever heard of, and no more messages of the layer
 /// above than its limit.
 /// </summary>
-public sealed class QueueChecker(int nameCountMax, int queueDepthMax)
+internal sealed class QueueChecker(int nameCountMax, int queueDepthMax)
 {
     /// <returns>The reason the state is illegal, or null.</returns>
     public string? Observe(int claims, int intents, int events, int queries)

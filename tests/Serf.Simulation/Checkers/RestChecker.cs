@@ -16,7 +16,7 @@ namespace Serf.Simulation.Checkers;
 /// Nodes that agree have the same digest, and a state exchange between two of them carries nothing but clocks,
 /// unless the names of two members that are gone share a bucket.
 /// </summary>
-public static class RestChecker
+internal static class RestChecker
 {
     /// <param name="hosts">By slot; null where no process runs.</param>
     /// <returns>The first difference, or null.</returns>

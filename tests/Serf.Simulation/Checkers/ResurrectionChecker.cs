@@ -8,7 +8,7 @@ namespace Serf.Simulation.Checkers;
 /// A member that is dead or left becomes alive again only with a newer incarnation, or, if it has left, at
 /// another address. A record that was forgotten begins anew.
 /// </summary>
-public sealed class ResurrectionChecker
+internal sealed class ResurrectionChecker
 {
     private readonly Dictionary<object, (MemberState State, uint Incarnation, NodeAddress Address)> _gone =
         new(ReferenceEqualityComparer.Instance);

@@ -3,7 +3,7 @@ using Serf.Swim.Membership;
 namespace Serf.Simulation.Checkers;
 
 /// <summary>A node never believes itself dead or suspect, unless it leaves.</summary>
-public sealed class SelfChecker
+internal sealed class SelfChecker
 {
     private bool _leaving;
 

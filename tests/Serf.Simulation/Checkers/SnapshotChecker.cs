@@ -12,7 +12,7 @@ namespace Serf.Simulation.Checkers;
 /// A snapshot replays to what was recorded: the nodes and times of its whole lines, said a second time here in the
 /// simplest way; and no time is earlier than what was known to be on the disk.
 /// </summary>
-public sealed class SnapshotChecker
+internal sealed class SnapshotChecker
 {
     private (ulong Member, ulong Event, ulong Query) _synced;
 

@@ -15,7 +15,7 @@ namespace Serf.Simulation.Checkers;
 /// </summary>
 /// <param name="isOrdered">False if some nodes have no store: these pass events on without their
 /// sender.</param>
-public sealed class StoredEventChecker(bool isOrdered)
+internal sealed class StoredEventChecker(bool isOrdered)
 {
     // An event waits so long for its sender's previous one at least.
     private static readonly TimeSpan _patience = TimeSpan.FromSeconds(1);
@@ -380,4 +380,4 @@ public sealed class StoredEventChecker(bool isOrdered)
 /// <param name="Position">Its place there.</param>
 /// <param name="Number">The same for the event on all nodes.</param>
 /// <param name="Time">The Lamport time that the node knows it by.</param>
-public readonly record struct StoredArrival(ulong Position, int Number, ulong Time);
+internal readonly record struct StoredArrival(ulong Position, int Number, ulong Time);

@@ -1,7 +1,7 @@
 namespace Serf.Simulation.Failures;
 
 /// <summary>The trouble of a <see cref="FailureTrial"/>.</summary>
-public enum FailureKind
+internal enum FailureKind
 {
     /// <summary>An agent dies on a living host, which refuses packets and connections.</summary>
     Killed,

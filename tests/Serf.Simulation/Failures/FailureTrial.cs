@@ -11,7 +11,7 @@ namespace Serf.Simulation.Failures;
 
 /// <summary>One cluster in which members die, or only seem to. It measures how soon the others see a death, and counts
 /// the living members that were taken for dead.</summary>
-public sealed class FailureTrial
+internal sealed class FailureTrial
 {
     private static readonly TimeSpan _settling = TimeSpan.FromSeconds(15);
     private static readonly TimeSpan _limit = TimeSpan.FromSeconds(200);

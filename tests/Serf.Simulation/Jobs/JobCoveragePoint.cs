@@ -1,7 +1,7 @@
 namespace Serf.Simulation.Jobs;
 
 /// <summary>The things that the worlds of the work queue count.</summary>
-public enum JobCoveragePoint
+internal enum JobCoveragePoint
 {
     GentleWorld,
     ItemSent,

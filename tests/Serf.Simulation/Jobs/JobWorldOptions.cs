@@ -7,7 +7,7 @@ using Serf.Swim;
 namespace Serf.Simulation.Jobs;
 
 /// <summary>The settings of a world of the work queue, beside those of its network. Rates are per second.</summary>
-public sealed record JobWorldOptions
+internal sealed record JobWorldOptions
 {
     public const ulong FirstSeed = 3_000_000;
     public const ulong LastSeed = 3_999_999;

@@ -12,7 +12,7 @@ using Serf.Wire.Crypto;
 
 namespace Serf.Simulation.Once;
 
-public enum OnceMachineKind
+internal enum OnceMachineKind
 {
     Voter,
     WithoutStore,
@@ -25,7 +25,7 @@ public enum OnceMachineKind
 }
 
 /// <summary>A machine with a disk and a clock. They outlast its processes.</summary>
-public sealed class OnceMachine(OnceNetwork network, int number, OnceMachineKind kind)
+internal sealed class OnceMachine(OnceNetwork network, int number, OnceMachineKind kind)
 {
     /// <summary>Takes effect at the next start.</summary>
     public OnceMachineKind Kind { get; set; } = kind;
@@ -119,7 +119,7 @@ public sealed class OnceMachine(OnceNetwork network, int number, OnceMachineKind
 }
 
 /// <summary>One life of an agent. It has no snapshot, and knows no member at its start.</summary>
-public sealed class OnceProcess : ISerfEffects, ISwimEffects, ILog
+internal sealed class OnceProcess : ISerfEffects, ISwimEffects, ILog
 {
     private const double StreamSeconds = 0.002;
 

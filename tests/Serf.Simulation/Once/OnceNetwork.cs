@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Simulation.Once;
 
 /// <summary>Virtual time, and machines whose packets are lost, late and doubled.</summary>
-public sealed class OnceNetwork(ulong seed)
+internal sealed class OnceNetwork(ulong seed)
 {
     private readonly PriorityQueue<Action, (long Time, long Sequence)> _heap = new();
     private long _sequence;

@@ -14,7 +14,7 @@ namespace Serf.Simulation.Once;
 /// Machines join, leave, lose their disks and are replaced. A quarter of the worlds begin with release 1.12 and fixed
 /// voters instead, and are upgraded at each restart.
 /// </remarks>
-public sealed class OnceWorld
+internal sealed class OnceWorld
 {
     private const int PeriodCount = 3;
     private const double PeriodSeconds = 40;

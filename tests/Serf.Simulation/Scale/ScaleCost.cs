@@ -9,7 +9,7 @@ namespace Serf.Simulation.Scale;
 /// <param name="Join">A second while the nodes join; null for a cluster that began converged.</param>
 /// <param name="Rest">A second while nothing happens.</param>
 /// <param name="Broadcast">One message, until no node gossips it any more.</param>
-public sealed record ScaleCost(
+internal sealed record ScaleCost(
     int NodeCount, (double Packets, double Bytes)? Join, (double Packets, double Bytes) Rest,
     (double Packets, double Bytes) Broadcast)
 {

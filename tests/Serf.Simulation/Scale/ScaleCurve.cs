@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Simulation.Scale;
 
 /// <summary>How something spreads: the part of all that know, against time.</summary>
-public sealed class ScaleCurve(long total, Instant start)
+internal sealed class ScaleCurve(long total, Instant start)
 {
     private const int PointCount = 400;
 

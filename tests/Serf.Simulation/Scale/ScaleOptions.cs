@@ -4,7 +4,7 @@ using Serf.Swim;
 namespace Serf.Simulation.Scale;
 
 /// <summary>The size of a large cluster, its network, and the way in which it forms.</summary>
-public sealed class ScaleOptions
+internal sealed class ScaleOptions
 {
     /// <summary>The least number of crashes, where one node in a hundred crashes.</summary>
     public const int NodeCountMin = 4;

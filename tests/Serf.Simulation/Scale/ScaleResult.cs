@@ -7,7 +7,7 @@ using System.Text;
 namespace Serf.Simulation.Scale;
 
 /// <summary>How a large cluster did.</summary>
-public sealed class ScaleResult
+internal sealed class ScaleResult
 {
     public required ScaleOptions Options { get; init; }
 

@@ -4,7 +4,7 @@ using Serf.Primitives;
 namespace Serf.Simulation.Scale;
 
 /// <summary>One large cluster from its start to the end: join, rest, broadcast, crash.</summary>
-public sealed class ScaleRun
+internal sealed class ScaleRun
 {
     private static readonly TimeSpan _quietLimit = TimeSpan.FromMinutes(15);
     private static readonly TimeSpan _spreadLimit = TimeSpan.FromMinutes(1);

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Serf.Simulation.Scale;
 
 /// <summary>The payloads of UDP and TCP that all nodes sent in one part of a run.</summary>
-public sealed record ScaleTraffic(
+internal sealed record ScaleTraffic(
     string Phase, double Seconds, int NodeCount, long PacketCount, long PacketSize, long StreamCount,
     long StreamSize)
 {

@@ -8,7 +8,7 @@ namespace Serf.Cluster.Delivery;
 /// Member events that wait for a consumer. For each member, the backlog keeps only the events needed to reach
 /// its current state. The consumer ends up with the same list of members as if it had seen all events.
 /// </summary>
-public sealed class MemberBacklog
+internal sealed class MemberBacklog
 {
     // The order of the events. Joins come last, because earlier events of a member go before its join.
     private static readonly SerfEventKind[] _kinds =

@@ -11,7 +11,7 @@ namespace Serf.Cluster.Handlers;
 /// </summary>
 /// <param name="Type">The word before the colon.</param>
 /// <param name="Name">The text after the colon; empty for every name.</param>
-public sealed record EventFilter(string Type, ByteString Name)
+internal sealed record EventFilter(string Type, ByteString Name)
 {
     private const string Everything = "*";
     private const string User = "user";

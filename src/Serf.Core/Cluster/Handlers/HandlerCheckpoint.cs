@@ -4,7 +4,7 @@ using System.Collections.Generic;
 namespace Serf.Cluster.Handlers;
 
 /// <summary>The progress of one handler in the event store, and the file that keeps it.</summary>
-public abstract class HandlerCheckpoint(HandlerKey key) : IDisposable
+internal abstract class HandlerCheckpoint(HandlerKey key) : IDisposable
 {
     /// <summary>The next <see cref="Save"/> writes a new key to the file.</summary>
     public HandlerKey Key { get; set; } = key;
@@ -32,7 +32,7 @@ public abstract class HandlerCheckpoint(HandlerKey key) : IDisposable
 }
 
 /// <summary>All files with the progress of handlers.</summary>
-public interface IHandlerCheckpoints
+internal interface IHandlerCheckpoints
 {
     HandlerCheckpoint Create(HandlerKey key);
 

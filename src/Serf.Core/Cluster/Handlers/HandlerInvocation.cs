@@ -7,7 +7,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Handlers;
 
 /// <summary>An event for handlers, with this node's name and tags at that time.</summary>
-public sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, Tags SelfTags)
+internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, Tags SelfTags)
 {
     /// <summary>The number of this run of the event: 1 for the first.</summary>
     public int Attempt { get; init; } = 1;

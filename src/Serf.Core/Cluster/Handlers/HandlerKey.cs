@@ -5,7 +5,7 @@ namespace Serf.Cluster.Handlers;
 
 /// <summary>Identifies a handler across restarts.</summary>
 /// <param name="Filters">As configured, separated by commas. A worker has the prefix <c>worker </c>.</param>
-public sealed record HandlerKey(string Filters, string Command)
+internal sealed record HandlerKey(string Filters, string Command)
 {
     public ulong Hash => EventId.Of(0, ByteText.ToBytes(Filters), ByteText.ToBytes(Command)).Hash;
 

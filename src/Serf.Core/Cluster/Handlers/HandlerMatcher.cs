@@ -7,7 +7,7 @@ namespace Serf.Cluster.Handlers;
 /// Counts the runs that an event will cause. The node's thread needs this number at once, and does not wait
 /// for the thread of the handlers. Immutable: each configuration has its own matcher.
 /// </summary>
-public sealed class HandlerMatcher
+internal sealed class HandlerMatcher
 {
     // The filters of each command.
     private readonly List<EventFilter>[] _handlers;

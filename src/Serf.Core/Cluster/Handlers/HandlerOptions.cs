@@ -11,7 +11,7 @@ namespace Serf.Cluster.Handlers;
 /// <param name="Timeout">Null for <c>handler_timeout</c>; zero for no limit.</param>
 /// <param name="Retries">Null for <c>handler_retries</c>.</param>
 /// <param name="Concurrency">How many jobs run at once on this node; null for one.</param>
-public readonly record struct HandlerOptions(
+internal readonly record struct HandlerOptions(
     TimeSpan? Timeout = null, int? Retries = null, int? Concurrency = null)
 {
     public const string TimeoutWord = "timeout";

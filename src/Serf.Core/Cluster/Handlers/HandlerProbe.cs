@@ -7,7 +7,7 @@ namespace Serf.Cluster.Handlers;
 /// results of an event with the Lamport time 0, which no event has
 /// (<c>docs/protocol/extensions.md#results</c>).
 /// </summary>
-public static class HandlerProbe
+internal static class HandlerProbe
 {
     private const ulong QueryBit = 1;
 

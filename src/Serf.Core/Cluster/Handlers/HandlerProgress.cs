@@ -12,14 +12,14 @@ namespace Serf.Cluster.Handlers;
 /// <param name="InterruptedAge">
 /// 0 if the last run ended by itself; 1 if it ended with its agent, plus 1 for each agent start since then.
 /// </param>
-public readonly record struct OpenEvent(ushort RunCount, bool IsRunning = false, byte InterruptedAge = 0);
+internal readonly record struct OpenEvent(ushort RunCount, bool IsRunning = false, byte InterruptedAge = 0);
 
 /// <summary>
 /// The progress of one event handler in the event store. Runs end out of order where events are merged or
 /// retried, so one position is not enough. After a restart the handler continues with <see cref="Open"/>, and
 /// then with the events from <see cref="Next"/> on.
 /// </summary>
-public sealed class HandlerProgress
+internal sealed class HandlerProgress
 {
     /// <summary>The size of the stored form. A disk writes this many bytes atomically.</summary>
     public const int StoredSize = 512;

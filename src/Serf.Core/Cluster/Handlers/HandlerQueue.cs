@@ -15,7 +15,7 @@ namespace Serf.Cluster.Handlers;
 /// those that are too old when their turn comes. The queue merges member events, and passes them on when it
 /// has room again: the handler learns the state of the cluster late, but correctly.
 /// </remarks>
-public sealed class HandlerQueue
+internal sealed class HandlerQueue
 {
     // The memory overhead of an event and of each of its members, in addition to the payload.
     private const int EventWeight = 128;

@@ -6,4 +6,4 @@ namespace Serf.Cluster.Handlers;
 /// <param name="Count">The maximum number of retries after the first run has failed.</param>
 /// <param name="KeepsOrder">Later events wait until the failed event needs no more retries.</param>
 /// <param name="AgeMax">No handler runs for older events; zero for no limit.</param>
-public readonly record struct HandlerRetryPolicy(int Count, bool KeepsOrder, TimeSpan AgeMax);
+internal readonly record struct HandlerRetryPolicy(int Count, bool KeepsOrder, TimeSpan AgeMax);

@@ -11,7 +11,7 @@ namespace Serf.Cluster.Handlers;
 /// <param name="Command">Passed to <c>/bin/sh -c</c> without changes.</param>
 /// <param name="IsWorker">The command keeps running, and receives one event at a time.</param>
 /// <param name="IsOnce">The command never runs again for an event, however its run has ended.</param>
-public sealed record HandlerRule(
+internal sealed record HandlerRule(
     EventFilter Filter, string Command, bool IsWorker = false, bool IsOnce = false)
 {
     /// <summary>The filter word that sets <see cref="IsOnce"/>.</summary>

@@ -12,7 +12,7 @@ namespace Serf.Cluster.Handlers;
 /// to retry. The runs of one command keep the order of the events and never overlap. One thread owns this;
 /// <see cref="IHandlerHost"/> starts the programs.
 /// </summary>
-public sealed class HandlerScheduler(IHandlerObserver observer, IHandlerHost host, int queueDepthMax)
+internal sealed class HandlerScheduler(IHandlerObserver observer, IHandlerHost host, int queueDepthMax)
 {
     // Runs that begin as soon as a file is synced.
     private readonly List<(HandlerQueue Queue, HandlerInvocation Invocation)> _syncing = [];

@@ -7,7 +7,7 @@ namespace Serf.Cluster.Handlers;
 /// Where a handler gets the events that outlive the agent: the event store, or the work queue. It moves to
 /// the new handler when a reload edits the command.
 /// </summary>
-public abstract class HandlerSource(IHandlerHost host, HandlerCheckpoint checkpoint)
+internal abstract class HandlerSource(IHandlerHost host, HandlerCheckpoint checkpoint)
 {
     private static readonly TimeSpan _retryDelayMax = TimeSpan.FromMinutes(1);
 

@@ -11,7 +11,7 @@ namespace Serf.Cluster.Handlers;
 /// <summary>
 /// The configured handlers, and their checkpoints in the event store.
 /// </summary>
-public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, int queueDepthMax)
+internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, int queueDepthMax)
 {
     private readonly List<HandlerQueue> _queues = [];
 
@@ -340,7 +340,7 @@ public sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host, i
 /// A handler has not finished the event. The work queue knows the rest about jobs.
 /// </param>
 /// <param name="Nearest">If no handler matches: a similar name that has a handler, or null.</param>
-public readonly record struct EventHandling(int Count, int JobCount, bool IsPending, string? Nearest = null)
+internal readonly record struct EventHandling(int Count, int JobCount, bool IsPending, string? Nearest = null)
 {
     /// <summary>The commands of the matching <c>one:</c> handlers; null for none.</summary>
     public List<string>? JobCommands { get; init; }

@@ -3,7 +3,7 @@ using System;
 namespace Serf.Cluster.Handlers;
 
 /// <summary>The program around <see cref="HandlerScheduler"/>: its clocks, processes and thread.</summary>
-public interface IHandlerHost
+internal interface IHandlerHost
 {
     /// <summary>Milliseconds on a monotonic clock.</summary>
     long Now { get; }
@@ -35,7 +35,7 @@ public interface IHandlerHost
 }
 
 /// <summary>A process of a handler that has outlived the agent which started it.</summary>
-public interface IOrphanedHandler
+internal interface IOrphanedHandler
 {
     int Process { get; }
 }

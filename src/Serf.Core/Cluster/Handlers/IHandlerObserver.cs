@@ -6,7 +6,7 @@ using Serf.Primitives.Diagnostics;
 namespace Serf.Cluster.Handlers;
 
 /// <summary>Receives the results of handlers, on their thread.</summary>
-public interface IHandlerObserver
+internal interface IHandlerObserver
 {
     /// <summary>Reports the duration of a run.</summary>
     /// <param name="command">With a zero byte at the end. Must not be changed.</param>

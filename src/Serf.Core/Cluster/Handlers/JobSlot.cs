@@ -9,7 +9,7 @@ namespace Serf.Cluster.Handlers;
 /// Asks the work queue for jobs while a <c>one:</c> handler is free, and runs them one at a time. A handler
 /// has as many slots as it may run jobs at once.
 /// </summary>
-public sealed class JobSlot : HandlerSource, IJobHandler
+internal sealed class JobSlot : HandlerSource, IJobHandler
 {
     // A slot asks for as many jobs at once as it can finish in this time, to save round trips.
     private const int BatchMilliseconds = 20;

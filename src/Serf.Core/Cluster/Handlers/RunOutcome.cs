@@ -8,7 +8,7 @@ namespace Serf.Cluster.Handlers;
 /// False if the system could not start the program. The event store then keeps the event, and the run does
 /// not count as an attempt.
 /// </param>
-public readonly record struct RunOutcome(string? Failure, bool IsAttempt = true)
+internal readonly record struct RunOutcome(string? Failure, bool IsAttempt = true)
 {
     public static RunOutcome Success => new(null);
 

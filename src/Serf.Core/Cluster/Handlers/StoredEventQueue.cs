@@ -8,7 +8,7 @@ namespace Serf.Cluster.Handlers;
 /// The user events of one handler on their way from the event store. Some of them wait in memory; a handler
 /// that is behind reads the rest from the store.
 /// </summary>
-public sealed class StoredEventQueue : HandlerSource
+internal sealed class StoredEventQueue : HandlerSource
 {
     /// <summary>Bytes of stored events that wait in memory for one handler.</summary>
     private const int StoredQueueSizeMax = 1024 * 1024;

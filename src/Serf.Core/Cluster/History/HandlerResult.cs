@@ -10,7 +10,7 @@ namespace Serf.Cluster.History;
 /// <param name="EndedAt">Milliseconds since 1970.</param>
 /// <param name="Output">The end of the output.</param>
 /// <param name="IsOver">The handler will not be retried automatically for this event.</param>
-public sealed record HandlerResult(
+internal sealed record HandlerResult(
     string Command, int Attempt, string Failure, TimeSpan Duration, long EndedAt, byte[] Output, bool IsOver)
 {
     private const byte OverFlag = 1;

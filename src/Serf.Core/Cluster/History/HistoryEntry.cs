@@ -20,7 +20,7 @@ namespace Serf.Cluster.History;
 /// The reason for a change or for a failed run; empty for success. For <c>done</c>, the outcome.
 /// </param>
 /// <param name="Command">The handler of a run.</param>
-public sealed record HistoryEntry(
+internal sealed record HistoryEntry(
     long At, string Kind, string Name, EventId Id = default, byte[]? Payload = null, uint Sender = 0,
     string Detail = "", string Command = "", TimeSpan Duration = default)
 {

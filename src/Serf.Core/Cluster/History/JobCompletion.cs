@@ -3,7 +3,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.History;
 
 /// <summary>How an item has ended.</summary>
-public enum JobOutcome : byte
+internal enum JobOutcome : byte
 {
     Ok = 0,
 
@@ -25,7 +25,7 @@ public enum JobOutcome : byte
 /// <param name="Node">The node that has ended it, see <see cref="EventOrigin.HashOf"/>.</param>
 /// <param name="At">Milliseconds since 1970. For <see cref="JobOutcome.Retimed"/>, the new Lamport
 /// time.</param>
-public readonly record struct JobCompletion(EventId Id, JobOutcome Outcome, uint Node, long At)
+internal readonly record struct JobCompletion(EventId Id, JobOutcome Outcome, uint Node, long At)
 {
     /// <summary>A handler has run for the item.</summary>
     public bool IsRun => Outcome is JobOutcome.Ok or JobOutcome.Failed;

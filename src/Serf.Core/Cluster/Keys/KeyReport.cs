@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Keys;
 
 /// <summary>The answers of a cluster to a <see cref="KeyOperation"/>.</summary>
-public sealed class KeyReport
+internal sealed class KeyReport
 {
     /// <summary>Errors and warnings, by node.</summary>
     public SortedDictionary<ByteString, ByteString> Messages { get; } = [];
@@ -36,7 +36,7 @@ public sealed class KeyReport
 }
 
 /// <summary>An operation on the keys of all nodes (<c>docs/protocol/cluster.md#key-operations</c>).</summary>
-public enum KeyOperation : byte
+internal enum KeyOperation : byte
 {
     /// <summary>Every node accepts packets that are encrypted with the key.</summary>
     Install,

@@ -5,4 +5,4 @@ namespace Serf.Cluster.Members;
 /// <summary>A node to join again.</summary>
 /// <param name="Name">Empty if only the address is known.</param>
 /// <param name="Address">The last known address of the node.</param>
-public readonly record struct KnownPeer(ByteString Name, NodeAddress Address);
+internal readonly record struct KnownPeer(ByteString Name, NodeAddress Address);

@@ -6,7 +6,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Members;
 
 /// <summary>A member as it was at one moment, for events and lists.</summary>
-public sealed record MemberInfo(
+internal sealed record MemberInfo(
     ByteString Name, NodeAddress Address, Tags Tags, MemberStatus Status, NodeVersions Versions)
 {
     public ProgramRelease Release { get; init; }
@@ -27,7 +27,7 @@ public sealed record MemberInfo(
 }
 
 /// <summary>The status of a member, with its number on the wire.</summary>
-public enum MemberStatus : byte
+internal enum MemberStatus : byte
 {
     None = 0,
     Alive = 1,
@@ -37,7 +37,7 @@ public enum MemberStatus : byte
 }
 
 /// <summary>Labels of <see cref="MemberStatus"/>, for output and RPC.</summary>
-public static class MemberStatusNames
+internal static class MemberStatusNames
 {
     public static string Label(this MemberStatus status) => status switch
     {

@@ -6,7 +6,7 @@ namespace Serf.Cluster.Members;
 
 /// <summary>Replaces the file of members, on another thread.</summary>
 /// <param name="onCompleted">Runs on the node's thread afterwards.</param>
-public delegate void MemberFileWrite(byte[] content, Action onCompleted);
+internal delegate void MemberFileWrite(byte[] content, Action onCompleted);
 
 /// <summary>
 /// Keeps the members that have not left, and this node's former tags, across restarts

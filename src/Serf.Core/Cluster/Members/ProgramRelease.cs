@@ -10,7 +10,7 @@ namespace Serf.Cluster.Members;
 /// The release of Serf.Native that a node runs. It travels in the metadata, between the tags and the eager
 /// mark, as a MessagePack array of three small numbers. The original reads neither and passes both on.
 /// </summary>
-public readonly record struct ProgramRelease(byte Major, byte Minor, byte Patch)
+internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patch)
 {
     private const int Size = 4;
     private const byte ArrayOfThree = 0x93;

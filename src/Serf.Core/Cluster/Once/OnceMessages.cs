@@ -9,7 +9,7 @@ namespace Serf.Cluster.Once;
 /// A message of <c>serf once</c> between members of release 1.15 or later
 /// (<c>docs/protocol/once.md#messages</c>).
 /// </summary>
-public abstract record OnceMessage
+internal abstract record OnceMessage
 {
     /// <summary>A key with the number of its instance.</summary>
     public const int OnceInstanceKeySizeMax = Limits.OnceKeySizeMax + 2;
@@ -64,7 +64,7 @@ public abstract record OnceMessage
 /// <param name="Token">Echoed in the answer; 0 if none is wanted.</param>
 /// <param name="NameSize">See <see cref="KeptVote.NameSize"/>.</param>
 /// <param name="Key">Empty for the next change of the voters.</param>
-public sealed record BallotRequest(
+internal sealed record BallotRequest(
     ulong Token, VoterStamp Stamp, int KeepSeconds, int NameSize, ByteString Key, Vote Wanted) : OnceMessage
 {
     private protected override byte Kind => 0;
@@ -84,7 +84,7 @@ public sealed record BallotRequest(
 
 /// <summary>The answer to a <see cref="BallotRequest"/>.</summary>
 /// <param name="Vote">As it is on the voter's disk; the default if it has no room for the key.</param>
-public sealed record BallotResponse(ulong Token, WinnerState State, Vote Vote, List<OpenRun> OpenRuns)
+internal sealed record BallotResponse(ulong Token, WinnerState State, Vote Vote, List<OpenRun> OpenRuns)
     : OnceMessage
 {
     /// <summary>Runs of other periods in one answer.</summary>
@@ -121,7 +121,7 @@ public sealed record BallotResponse(ulong Token, WinnerState State, Vote Vote, L
 
 /// <summary>The facts about a node in its <see cref="VoterStatus"/>.</summary>
 [Flags]
-public enum VoterTraits
+internal enum VoterTraits
 {
     None = 0,
     WantsReply = 1,
@@ -146,7 +146,7 @@ public enum VoterTraits
 /// <summary>Tells a member which set of voters this node knows.</summary>
 /// <param name="Id">See <see cref="Voter.Id"/>; 0 for a node without an event store.</param>
 /// <param name="ReadyEpoch">See <see cref="VoteStore.ReadyEpoch"/>.</param>
-public sealed record VoterStatus(ulong Id, ulong ReadyEpoch, VoterTraits Traits, VoterSet? Set) : OnceMessage
+internal sealed record VoterStatus(ulong Id, ulong ReadyEpoch, VoterTraits Traits, VoterSet? Set) : OnceMessage
 {
     private protected override byte Kind => 2;
 
@@ -169,7 +169,7 @@ public sealed record VoterStatus(ulong Id, ulong ReadyEpoch, VoterTraits Traits,
 /// Asks a member for its votes. The member first adopts the set, and so leaves the previous one.
 /// </summary>
 /// <param name="After">Only later keys are wanted.</param>
-public sealed record VotePull(ulong Token, ByteString After, VoterStatus Status) : OnceMessage
+internal sealed record VotePull(ulong Token, ByteString After, VoterStatus Status) : OnceMessage
 {
     private protected override byte Kind => 3;
 
@@ -187,7 +187,7 @@ public sealed record VotePull(ulong Token, ByteString After, VoterStatus Status)
 /// <summary>The answer to a <see cref="VotePull"/>.</summary>
 /// <param name="Last">The key after which the next request continues; empty at the end.</param>
 /// <param name="Votes">See <see cref="VoteStore.Export"/>.</param>
-public sealed record VotePullResponse(ulong Token, ByteString Last, VoterStatus Status, byte[] Votes) : OnceMessage
+internal sealed record VotePullResponse(ulong Token, ByteString Last, VoterStatus Status, byte[] Votes) : OnceMessage
 {
     private protected override byte Kind => 4;
 
@@ -204,7 +204,7 @@ public sealed record VotePullResponse(ulong Token, ByteString Last, VoterStatus 
 }
 
 /// <summary>What a <see cref="OnceRunUpdate"/> says about the command of a call.</summary>
-public enum OnceRunState : byte
+internal enum OnceRunState : byte
 {
     /// <summary>To the call's node: is it running, or may it still start?</summary>
     Request = 0,
@@ -218,7 +218,7 @@ public enum OnceRunState : byte
 
 /// <summary>Tells or asks about the command of a call that has won its key.</summary>
 /// <param name="Text">For the history; empty for no entry.</param>
-public sealed record OnceRunUpdate(OnceRunState State, ulong Call, ByteString Key, ByteString Text) : OnceMessage
+internal sealed record OnceRunUpdate(OnceRunState State, ulong Call, ByteString Key, ByteString Text) : OnceMessage
 {
     /// <summary>The text about a run, for the history.</summary>
     private const int OnceNoteSizeMax = 400;

@@ -7,7 +7,7 @@ namespace Serf.Cluster.Once;
 /// <summary>A client asks for the right to start the command of a key.</summary>
 /// <param name="VoterCountMin">How many voters the client expects at least; 0 for any number.</param>
 /// <param name="Keep">The time for which the key stays taken after this call.</param>
-public readonly record struct OnceParameters(ByteString Key, int VoterCountMin, TimeSpan Keep, TimeSpan Timeout)
+internal readonly record struct OnceParameters(ByteString Key, int VoterCountMin, TimeSpan Keep, TimeSpan Timeout)
 {
     /// <summary>The client reports the end of its command, and the history shows the run.</summary>
     public bool ReportsRun { get; init; }
@@ -29,7 +29,7 @@ public readonly record struct OnceParameters(ByteString Key, int VoterCountMin, 
 }
 
 /// <summary>The end of a call.</summary>
-public enum OnceOutcome : byte
+internal enum OnceOutcome : byte
 {
     NoMajority,
     Won,
@@ -41,12 +41,12 @@ public enum OnceOutcome : byte
 
 /// <summary>Identifies the win of a call.</summary>
 /// <param name="Instance">See <see cref="OnceParameters.KeyOf"/>.</param>
-public readonly record struct OnceTicket(ulong Call, int Instance);
+internal readonly record struct OnceTicket(ulong Call, int Instance);
 
 /// <param name="Detail">
 /// The node of the winner, the run that is in the way, or why there was no majority.
 /// </param>
-public readonly record struct OnceResult(OnceOutcome Outcome, string Detail)
+internal readonly record struct OnceResult(OnceOutcome Outcome, string Detail)
 {
     /// <summary>Null unless the call has won, and its client is to report its run.</summary>
     public OnceTicket? Ticket { get; init; }
@@ -56,7 +56,7 @@ public readonly record struct OnceResult(OnceOutcome Outcome, string Detail)
 /// <param name="IsWaiting">
 /// False when the client is gone. The call ends then, without a result, and its command counts as ended.
 /// </param>
-public readonly record struct OnceClient(Func<bool> IsWaiting, Action<OnceResult> OnCompleted);
+internal readonly record struct OnceClient(Func<bool> IsWaiting, Action<OnceResult> OnCompleted);
 
 /// <summary>One call on its way to a decision: the proposer of single-decree Paxos.</summary>
 /// <param name="proposal">The winner that the call proposes if no other may have been chosen.</param>

@@ -7,7 +7,7 @@ namespace Serf.Cluster.Once;
 /// <summary>Writes to the file of votes and syncs it, on another thread.</summary>
 /// <param name="replaces">If true, the bytes replace the whole file; otherwise they are appended.</param>
 /// <param name="onCompleted">Runs on the node's thread afterwards, with null or the error.</param>
-public delegate void VoteWrite(byte[] bytes, bool replaces, Action<string?> onCompleted);
+internal delegate void VoteWrite(byte[] bytes, bool replaces, Action<string?> onCompleted);
 
 /// <summary>
 /// Appends records to the file of votes with group commit, and rewrites the file as it grows.

@@ -5,7 +5,7 @@ namespace Serf.Cluster.Once;
 
 /// <summary>One attempt of one call to win a key. A higher ballot supersedes a lower one.</summary>
 /// <param name="Call">The random number of the call.</param>
-public readonly record struct Ballot(ulong Round, ulong Call)
+internal readonly record struct Ballot(ulong Round, ulong Call)
 {
     /// <summary>Higher than any other ballot. It carries a winner that a majority has accepted.</summary>
     public static readonly Ballot Final = new(ulong.MaxValue, ulong.MaxValue);
@@ -14,12 +14,12 @@ public readonly record struct Ballot(ulong Round, ulong Call)
 }
 
 /// <summary>A call that is to start the command, and its node. The default is none.</summary>
-public readonly record struct Winner(ulong Call, ByteString Node);
+internal readonly record struct Winner(ulong Call, ByteString Node);
 
 /// <summary>The state of one key at one voter (<c>docs/protocol/once.md#calls</c>).</summary>
 /// <param name="Promised">The voter refuses lower ballots.</param>
 /// <param name="Accepted">The ballot with which it has accepted the winner.</param>
-public readonly record struct Vote(Ballot Promised, Ballot Accepted, Winner Winner)
+internal readonly record struct Vote(Ballot Promised, Ballot Accepted, Winner Winner)
 {
     public bool IsFinal => Accepted == Ballot.Final;
 
@@ -53,7 +53,7 @@ public readonly record struct Vote(Ballot Promised, Ballot Accepted, Winner Winn
 /// </summary>
 /// <param name="Wanted">The vote that the sender wants the voter to have.</param>
 /// <param name="KeepSeconds">The voter keeps its vote for at least this long.</param>
-public readonly record struct VoteRequest(ByteString Key, Vote Wanted, int KeepSeconds, ByteString Node)
+internal readonly record struct VoteRequest(ByteString Key, Vote Wanted, int KeepSeconds, ByteString Node)
 {
     public static VoteRequest? Read(ReadOnlySpan<byte> source)
     {
@@ -79,7 +79,7 @@ public readonly record struct VoteRequest(ByteString Key, Vote Wanted, int KeepS
 /// <param name="Call">The call that has asked.</param>
 /// <param name="Vote">As it is on the voter's disk. The default if the node is not a voter.</param>
 /// <param name="VoterCount">The voters that the node remembers, including itself.</param>
-public readonly record struct VoteResponse(ulong Call, Vote Vote, int VoterCount, ByteString Node)
+internal readonly record struct VoteResponse(ulong Call, Vote Vote, int VoterCount, ByteString Node)
 {
     public static VoteResponse? Read(ReadOnlySpan<byte> source)
     {

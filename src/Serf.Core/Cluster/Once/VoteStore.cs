@@ -11,7 +11,7 @@ namespace Serf.Cluster.Once;
 /// The durable state of a Paxos acceptor: its identity, the set of voters, and its votes
 /// (<c>docs/protocol/once.md#file-of-votes</c>). The empty key stands for the next change of the set.
 /// </summary>
-public sealed class VoteStore
+internal sealed class VoteStore
 {
     /// <summary>Keys of a voter that has fetched the votes of all others. It refuses none of them.</summary>
     private const int OnceImportedKeyCountMax = Limits.VoterCountMax * Limits.OnceKeyReserveCountMax;

@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Once;
 
 /// <summary>What has become of the winner of a key. A later value replaces an earlier one.</summary>
-public enum WinnerState : byte
+internal enum WinnerState : byte
 {
     /// <summary>Its command may be running.</summary>
     Open = 0,
@@ -23,7 +23,7 @@ public enum WinnerState : byte
 /// <param name="NameSize">
 /// The start of the key that all its periods share; 0 for a key without periods.
 /// </param>
-public readonly record struct KeptVote(
+internal readonly record struct KeptVote(
     Vote Vote, long Until, int NameSize = 0, WinnerState State = WinnerState.Open)
 {
     /// <summary>What a voter may assume that has this vote and learns of another voter's.</summary>
@@ -41,7 +41,7 @@ public readonly record struct KeptVote(
 }
 
 /// <summary>The winner of another period of a key, whose command may still be running.</summary>
-public readonly record struct OpenRun(ByteString Key, Winner Winner);
+internal readonly record struct OpenRun(ByteString Key, Winner Winner);
 
 /// <summary>The votes in memory, with the indexes for limits and for the runs of periodic keys.</summary>
 internal sealed class VoteTable

@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Once;
 
 /// <summary>A node with its votes. A node that has lost them has another ID, and is another voter.</summary>
-public readonly record struct Voter(ByteString Name, ulong Id)
+internal readonly record struct Voter(ByteString Name, ulong Id)
 {
     internal static Voter Read(ref VarintReader parts) => new(Vote.Shorten(parts.Text()), parts.Number());
 
@@ -17,7 +17,7 @@ public readonly record struct Voter(ByteString Name, ulong Id)
 }
 
 /// <summary>Names one <see cref="VoterSet"/>. A vote counts only in the set for which it was asked.</summary>
-public readonly record struct VoterStamp(ulong Lineage, ulong Epoch);
+internal readonly record struct VoterStamp(ulong Lineage, ulong Epoch);
 
 /// <summary>
 /// The voters of one epoch (<c>docs/protocol/once.md#changing-the-voters</c>). Each set of a lineage follows
@@ -26,7 +26,7 @@ public readonly record struct VoterStamp(ulong Lineage, ulong Epoch);
 /// <param name="Lineage">A random number that the first set has been given.</param>
 /// <param name="Epoch">1 for the first set.</param>
 /// <param name="Voters">Ordered by name.</param>
-public sealed record VoterSet(ulong Lineage, ulong Epoch, Voter[] Voters)
+internal sealed record VoterSet(ulong Lineage, ulong Epoch, Voter[] Voters)
 {
     /// <summary>How often an operator has started afresh before this lineage.</summary>
     public ulong Generation { get; init; }

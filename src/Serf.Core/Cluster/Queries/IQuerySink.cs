@@ -6,7 +6,7 @@ namespace Serf.Cluster.Queries;
 /// <summary>
 /// Receives the responses to a query: at most one ack and one answer from each node, in any order.
 /// </summary>
-public interface IQuerySink
+internal interface IQuerySink
 {
     /// <summary>
     /// A node has received the query. Called only if the query requests acks. This must not call the local
@@ -47,7 +47,7 @@ public interface IQuerySink
 /// <summary>
 /// Why a node has no answer to a query (<c>docs/protocol/extensions.md#reports-on-queries</c>).
 /// </summary>
-public enum QuerySilence : byte
+internal enum QuerySilence : byte
 {
     /// <summary>The node has not responded.</summary>
     Unknown = 0,

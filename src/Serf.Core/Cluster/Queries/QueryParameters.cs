@@ -6,7 +6,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.Queries;
 
 /// <summary>A query to send (<c>docs/protocol/cluster.md#queries</c>).</summary>
-public sealed record QueryParameters
+internal sealed record QueryParameters
 {
     public required ByteString Name { get; init; }
 

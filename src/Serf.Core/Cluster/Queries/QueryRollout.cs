@@ -11,7 +11,7 @@ namespace Serf.Cluster.Queries;
 /// The queries that one client sends as the batches of a rollout, and the nodes that other rollouts of the
 /// same name have asked since (<c>docs/protocol/extensions.md#query-rollouts</c>).
 /// </summary>
-public sealed class QueryRollout
+internal sealed class QueryRollout
 {
     /// <summary>Nodes of other rollouts that a rollout of a query learns of during one batch.</summary>
     private const int OvertakenNodeCountMax = 4096;

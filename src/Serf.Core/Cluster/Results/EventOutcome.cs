@@ -4,7 +4,7 @@ using System.Collections.Generic;
 namespace Serf.Cluster.Results;
 
 /// <summary>How one selected node counts. Each node has exactly one outcome.</summary>
-public enum NodeOutcome : byte
+internal enum NodeOutcome : byte
 {
     Succeeded,
     Failed,
@@ -19,7 +19,7 @@ public enum NodeOutcome : byte
 }
 
 /// <summary>Whether an event or a query has succeeded, or why not.</summary>
-public enum OutcomeVerdict : byte
+internal enum OutcomeVerdict : byte
 {
     Success,
 
@@ -43,7 +43,7 @@ public enum OutcomeVerdict : byte
 /// The one rule for success (<c>docs/commands.md#wait-for-the-results</c>). Waiting, batches, retries and
 /// HTTP all pass the reports of the selected nodes to it.
 /// </summary>
-public sealed class EventOutcome(Expectation expectation)
+internal sealed class EventOutcome(Expectation expectation)
 {
     private readonly SortedDictionary<string, EventReport> _reports = new(StringComparer.Ordinal);
 

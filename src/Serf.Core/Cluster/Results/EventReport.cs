@@ -7,7 +7,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Results;
 
 /// <summary>The progress of one node's handlers on one event.</summary>
-public enum RunState : byte
+internal enum RunState : byte
 {
     /// <summary>The node does not know the event, or has forgotten it.</summary>
     Unknown = 0,
@@ -56,7 +56,7 @@ public enum RunState : byte
 /// <param name="KeepsEvents">
 /// The node has an event store. Of a node that is down: it receives the event when it is back.
 /// </param>
-public sealed record EventReport(
+internal sealed record EventReport(
     RunState State, IReadOnlyList<HandlerResult> Results, bool KeepsEvents = false)
 {
     /// <summary>Only <c>one:</c> handlers of the node match the event.</summary>
@@ -151,14 +151,14 @@ public sealed record EventReport(
 }
 
 /// <summary>The host's knowledge of how its handlers have ended. Calls come on the node's thread.</summary>
-public interface IHandlerResultStore
+internal interface IHandlerResultStore
 {
     /// <param name="found">Called at once or later, on the node's thread.</param>
     void Find(EventId id, RetryRequest retry, Action<EventReport> found);
 }
 
 /// <summary>Receives the nodes' reports on one event. It must not call the node.</summary>
-public interface IResultSink
+internal interface IResultSink
 {
     /// <summary>A node has news.</summary>
     void Reported(ByteString node, EventReport report);

@@ -3,7 +3,7 @@ using System.Globalization;
 namespace Serf.Cluster.Results;
 
 /// <summary>The value of <c>-expect</c>: the number or percentage of nodes that must succeed.</summary>
-public readonly record struct Expectation(int Number, bool IsShare)
+internal readonly record struct Expectation(int Number, bool IsShare)
 {
     /// <summary>All nodes must succeed.</summary>
     public static Expectation All => new(100, IsShare: true);

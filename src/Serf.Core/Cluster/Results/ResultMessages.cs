@@ -10,7 +10,7 @@ namespace Serf.Cluster.Results;
 /// <summary>
 /// Asks a node for the results of its handlers for an event (<c>docs/protocol/extensions.md#results</c>).
 /// </summary>
-public readonly ref struct ResultRequest
+internal readonly ref struct ResultRequest
 {
     /// <summary>Chosen by the sender. Echoed in the answer.</summary>
     public ulong Token { get; init; }
@@ -53,7 +53,7 @@ public readonly ref struct ResultRequest
 }
 
 /// <summary>The answer to a <see cref="ResultRequest"/>.</summary>
-public static class ResultResponse
+internal static class ResultResponse
 {
     private const byte KeepsEvents = 0x80;
     private const byte IsJob = 0x40;

@@ -4,7 +4,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Signing;
 
 /// <summary>The purpose of a signature. A signature of one kind is not valid for another.</summary>
-public enum SignedKind : byte
+internal enum SignedKind : byte
 {
     Event = 1,
     Query = 2,
@@ -14,14 +14,14 @@ public enum SignedKind : byte
 /// <summary>The parts of an event, a query or a retry that a signature covers.</summary>
 /// <param name="Name">The name; for a retry, the ID of the event.</param>
 /// <param name="Target">See <see cref="EventTarget.Bytes"/>; empty for all nodes.</param>
-public readonly record struct SignedContent(
+internal readonly record struct SignedContent(
     SignedKind Kind, ByteString Name, ByteString Target = default, byte[]? Payload = null);
 
 /// <summary>
 /// An Ed25519 signature with its time and time limit (<c>docs/protocol/signatures.md</c>). It is appended to
 /// the name, because state exchanges carry only the name and payload of an event.
 /// </summary>
-public sealed class Signature
+internal sealed class Signature
 {
     /// <summary>Bytes of a signature with its header.</summary>
     public const int Size = HeaderSize + 64;

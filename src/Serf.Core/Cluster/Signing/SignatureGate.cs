@@ -7,7 +7,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Signing;
 
 /// <summary>Checks an Ed25519 signature.</summary>
-public delegate bool ProofCheck(
+internal delegate bool ProofCheck(
     ReadOnlySpan<byte> publicKey, ReadOnlySpan<byte> message, ReadOnlySpan<byte> proof);
 
 /// <summary>This node's decision about an event, a query or a retry whose name needs a signature.</summary>
@@ -15,7 +15,7 @@ public delegate bool ProofCheck(
 /// <param name="Rejection">Null, or the reason why no handler may run.</param>
 /// <param name="ExpiresAt">No run begins after this time, in milliseconds since 1970.</param>
 /// <param name="Number">Handlers wait until <see cref="ISignatureFile.SavedCount"/> has reached it.</param>
-public sealed record Admission(Signer? Signer, string? Rejection, long ExpiresAt = 0, long Number = 0);
+internal sealed record Admission(Signer? Signer, string? Rejection, long ExpiresAt = 0, long Number = 0);
 
 /// <summary>
 /// Decides whether handlers may run for a name in <see cref="Signers"/> (<c>docs/signing.md</c>). Each event
@@ -24,7 +24,7 @@ public sealed record Admission(Signer? Signer, string? Rejection, long ExpiresAt
 /// their comment names another thread.
 /// </summary>
 /// <param name="file">The file of <paramref name="used"/>.</param>
-public sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignatureFile? file)
+internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISignatureFile? file)
 {
     /// <summary>The prefix of the failure message of a refused run.</summary>
     public const string Rejected = "refused: ";

@@ -6,7 +6,7 @@ using Serf.Primitives.Text;
 namespace Serf.Cluster.Signing;
 
 /// <summary>A person or a program that may sign, with an Ed25519 public key.</summary>
-public sealed record Signer(string Name, ByteString Key)
+internal sealed record Signer(string Name, ByteString Key)
 {
     private const int KeySize = 32;
     private const int NameSizeMax = 64;
@@ -70,7 +70,7 @@ public sealed record Signer(string Name, ByteString Key)
 /// The setting <c>signers</c>: who may run the handlers of each name (<c>docs/signing.md</c>). It never
 /// changes, so any thread may use it.
 /// </summary>
-public sealed class Signers
+internal sealed class Signers
 {
     private readonly Dictionary<ByteString, List<Signer>> _names = new(ByteString.Comparer);
 

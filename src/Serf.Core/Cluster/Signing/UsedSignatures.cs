@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Signing;
 
 /// <summary>The file of <see cref="UsedSignatures"/>. May be called from any thread.</summary>
-public interface ISignatureFile
+internal interface ISignatureFile
 {
     /// <summary>The number of the last <see cref="Add"/> that has reached the disk.</summary>
     long SavedCount { get; }
@@ -24,7 +24,7 @@ public interface ISignatureFile
 /// The valid signatures that this node has seen, so that it detects a replay
 /// (<c>docs/protocol/signatures.md#file-of-used-signatures</c>).
 /// </summary>
-public sealed class UsedSignatures
+internal sealed class UsedSignatures
 {
     public const int RecordSize = 4 * sizeof(ulong);
 

@@ -15,7 +15,7 @@ namespace Serf.Cluster.Snapshot;
 /// any loss. The owner calls <see cref="Advance"/> at <see cref="NextDeadlineAt"/>. The store reports the
 /// results of its calls.
 /// </summary>
-public sealed class SnapshotLog
+internal sealed class SnapshotLog
 {
     /// <summary>
     /// A snapshot file is rewritten above this size, or above a multiple of its live content.
@@ -542,7 +542,7 @@ public sealed class SnapshotLog
 /// a disk, and the log gets their results later. A store that failed to append refuses further lines until it
 /// has replaced the whole content, because a reader would not notice a gap in the middle.
 /// </summary>
-public interface ISnapshotStore
+internal interface ISnapshotStore
 {
     /// <summary>Adds whole lines at the end.</summary>
     /// <returns>False when too many lines wait already. These lines are lost, and so are all further ones up

@@ -13,7 +13,7 @@ namespace Serf.Cluster.Snapshot;
 /// <param name="log">
 /// Receives a warning for each of the first few unusable lines, and then their total number.
 /// </param>
-public sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
+internal sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
 {
     /// <summary>One line of a snapshot. It contains a name that arrived in a packet.</summary>
     public const int SnapshotLineSizeMax = Limits.PacketSizeMax;

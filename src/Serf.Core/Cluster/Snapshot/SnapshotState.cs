@@ -6,7 +6,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Snapshot;
 
 /// <summary>The content of a snapshot, as <see cref="SnapshotReader"/> has read it.</summary>
-public sealed class SnapshotState
+internal sealed class SnapshotState
 {
     /// <summary>Last time of the member clock; 0 for none, as with the next two.</summary>
     public ulong MemberTime { get; internal set; }

@@ -9,7 +9,7 @@ using Serf.Primitives.Diagnostics;
 namespace Serf.Cluster.Store;
 
 // Syncing, packing, and the repair of damaged files.
-public sealed partial class EventStore
+internal sealed partial class EventStore
 {
     // The records since the last sync. If a sync fails, the disk may have lost them, even though the next
     // sync succeeds.

@@ -6,7 +6,7 @@ using Serf.Primitives.Diagnostics;
 namespace Serf.Cluster.Store;
 
 // How the store stays within its limits, and those of its disk.
-public sealed partial class EventStore
+internal sealed partial class EventStore
 {
     // A file was finished, and can be packed.
     private bool _hasFinished;

@@ -8,7 +8,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Store;
 
 // Single events, and the history.
-public sealed partial class EventStore
+internal sealed partial class EventStore
 {
     /// <param name="results">Receives the runs of handlers for the event, in their order.</param>
     /// <returns>Null if the store does not contain the event.</returns>
@@ -138,4 +138,4 @@ public sealed partial class EventStore
 }
 
 /// <summary>How far the history of a store was read.</summary>
-public readonly record struct HistoryCursor(ulong Segment, int Chunk);
+internal readonly record struct HistoryCursor(ulong Segment, int Chunk);

@@ -5,7 +5,7 @@ using Serf.Cluster.Store.Pipeline;
 namespace Serf.Cluster.Store;
 
 /// <summary>The events that this node has sent before it met another one.</summary>
-public sealed partial class EventStore
+internal sealed partial class EventStore
 {
     /// <summary>
     /// Ranges of early events with new Lamport times that the head of a store keeps. Each start of the agent

@@ -13,7 +13,7 @@ namespace Serf.Cluster.Store;
 /// position is its number in that order, and never changes. Only one thread may use the object at a time, and
 /// calls may block on the disk.
 /// </summary>
-public sealed partial class EventStore
+internal sealed partial class EventStore
 {
     /// <summary>The position of an event that is not in any store.</summary>
     public const ulong NoPosition = ulong.MaxValue;

@@ -8,7 +8,7 @@ namespace Serf.Cluster.Store;
 /// The files of an <see cref="EventStore"/>. Calls may wait for the disk. They return null, or the reason why
 /// they failed, such as <c>write /var/lib/serf/events/5.log: no space left on device</c>.
 /// </summary>
-public interface IStoreDirectory
+internal interface IStoreDirectory
 {
     /// <summary>The disk had no room for the last <see cref="Append"/> or <see cref="Replace"/>.</summary>
     bool IsFull => false;
@@ -38,4 +38,4 @@ public interface IStoreDirectory
 }
 
 /// <summary>A file and its size in bytes.</summary>
-public readonly record struct StoreFile(string Name, long Size);
+internal readonly record struct StoreFile(string Name, long Size);

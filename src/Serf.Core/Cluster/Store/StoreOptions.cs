@@ -4,7 +4,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Store;
 
 /// <summary>Settings of an <see cref="EventStore"/>.</summary>
-public sealed record StoreOptions
+internal sealed record StoreOptions
 {
     public const long SizeDefault = 64 * 1024 * 1024;
 

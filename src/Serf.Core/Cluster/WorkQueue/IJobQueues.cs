@@ -10,7 +10,7 @@ namespace Serf.Cluster.WorkQueue;
 /// The work queues of the cluster as operators see and change them. Each node answers from its own replica.
 /// Calls come on the node's thread.
 /// </summary>
-public interface IJobQueues
+internal interface IJobQueues
 {
     /// <summary>This node takes no further jobs until it is resumed or restarted.</summary>
     bool IsDraining { get; }
@@ -92,14 +92,14 @@ public interface IJobQueues
 /// </param>
 /// <param name="SucceededCount">Since the start of this agent.</param>
 /// <param name="Workers">The live nodes with a <c>one:</c> handler for the name, ordered by name.</param>
-public sealed record QueueSummary(
+internal sealed record QueueSummary(
     ByteString Name, bool IsQueue, int WaitingCount, int RunningCount, int FailedCount, long OldestAt,
     long SucceededCount, int SucceededInLastMinute, List<WorkerSummary> Workers);
 
 /// <summary>A node that runs jobs of a queue.</summary>
 /// <param name="IsDraining">It takes no jobs, on request or because it is stopping.</param>
 /// <param name="IsBackingOff">Several jobs in a row have failed there, and it pauses between jobs.</param>
-public sealed record WorkerSummary(ByteString Node, int RunningCount, bool IsDraining, bool IsBackingOff);
+internal sealed record WorkerSummary(ByteString Node, int RunningCount, bool IsDraining, bool IsBackingOff);
 
 /// <summary>A job that has not ended.</summary>
 /// <param name="SentAt">Milliseconds since 1970.</param>
@@ -107,7 +107,7 @@ public sealed record WorkerSummary(ByteString Node, int RunningCount, bool IsDra
 /// The node that runs it or ran it last; empty for none. A hash if its name is unknown.
 /// </param>
 /// <param name="Phase">Differs from that of the state if the job's holder is gone.</param>
-public sealed record JobInfo(
+internal sealed record JobInfo(
     EventId Id, UserEvent Event, long SentAt, JobPhase Phase, string Node, JobState State)
 {
     /// <summary>A handler of this node has the job.</summary>

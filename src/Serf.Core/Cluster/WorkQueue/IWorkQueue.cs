@@ -9,7 +9,7 @@ namespace Serf.Cluster.WorkQueue;
 /// The work queue as <c>one:</c> handlers use it. Calls come on the node's thread, and take effect in their
 /// order.
 /// </summary>
-public interface IWorkQueue
+internal interface IWorkQueue
 {
     /// <summary>
     /// The handler is free. The request lasts until the next <see cref="IJobHandler.Give"/>.
@@ -42,7 +42,7 @@ public interface IWorkQueue
 /// A <c>one:</c> handler as the work queue uses it. Calls come on the node's thread, and must not call the
 /// node.
 /// </summary>
-public interface IJobHandler
+internal interface IJobHandler
 {
     /// <summary>Its runs count towards the limit of processes that run at the same time.</summary>
     bool StartsProcesses { get; }
@@ -55,7 +55,7 @@ public interface IJobHandler
 }
 
 /// <summary>The right to run a job once. Any thread may pass it on.</summary>
-public sealed class JobLease
+internal sealed class JobLease
 {
     internal JobLease(Job job, int failureCount) => (Job, FailureCount) = (job, failureCount);
 

@@ -7,7 +7,7 @@ using Serf.Wire.Messages;
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>News about one job. It has either a mark or a state.</summary>
-public readonly record struct JobUpdate(EventId Id, JobCompletion? Completion, JobState? State)
+internal readonly record struct JobUpdate(EventId Id, JobCompletion? Completion, JobState? State)
 {
     private const int CompletionSizeMax = 24;
 
@@ -21,7 +21,7 @@ public readonly record struct JobUpdate(EventId Id, JobCompletion? Completion, J
 
 /// <summary>Done marks and job states.</summary>
 /// <param name="Token">Echoed in the receipt; 0 if none is wanted.</param>
-public sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : JobMessage
+internal sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : JobMessage
 {
     internal override SerfMessageType Type => SerfMessageType.JobUpdates;
 
@@ -54,7 +54,7 @@ public sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : JobMessa
 
 /// <summary>The facts about a node in its <see cref="JobHello"/>.</summary>
 [Flags]
-public enum HelloTraits
+internal enum HelloTraits
 {
     None = 0,
 
@@ -83,7 +83,7 @@ public enum HelloTraits
 }
 
 /// <summary>A queue for which a node has a <c>one:</c> handler.</summary>
-public readonly record struct WorkerEntry(QueueEntry Queue, bool IsBackingOff);
+internal readonly record struct WorkerEntry(QueueEntry Queue, bool IsBackingOff);
 
 /// <summary>Tells a member about this node's handlers, and whether their tables differ.</summary>
 /// <param name="Session">Differs after each start of the agent.</param>
@@ -92,7 +92,7 @@ public readonly record struct WorkerEntry(QueueEntry Queue, bool IsBackingOff);
 /// <param name="Sum">See <see cref="JobTable.Sum"/>.</param>
 /// <param name="UnhandledSum">The total of <see cref="JobTable.UnhandledSums"/>.</param>
 /// <param name="Handled">The hashes of the names in its <c>user:NAME</c> handlers.</param>
-public sealed record JobHello(
+internal sealed record JobHello(
     ulong Session, ulong Version, ulong Seen, HelloTraits Traits, ulong Sum, ulong UnhandledSum,
     List<uint> Handled, List<WorkerEntry> Queues) : JobMessage
 {
@@ -179,7 +179,7 @@ public sealed record JobHello(
 }
 
 /// <summary>The parts of a job table, in the order in which a node fetches them.</summary>
-public enum TableSection : byte
+internal enum TableSection : byte
 {
     Tombstones = 0,
     Jobs = 1,
@@ -193,7 +193,7 @@ public enum TableSection : byte
 /// <param name="From">The first ID that is wanted.</param>
 /// <param name="Queues">The names that this node knows; only in the first request.</param>
 /// <param name="Sums">This node's sums for the section, in the order of their blocks.</param>
-public sealed record JobTableRequest(
+internal sealed record JobTableRequest(
     ulong Token, TableSection Section, EventId From, List<QueueEntry> Queues,
     List<(ulong Block, ulong Sum)> Sums) : JobMessage
 {
@@ -247,7 +247,7 @@ public sealed record JobTableRequest(
 /// <summary>The answer to a <see cref="JobTableRequest"/>.</summary>
 /// <param name="Next">Where the next request continues; null at the end of the section.</param>
 /// <param name="Records">Jobs or tombstones, as in the journal.</param>
-public sealed record JobTableResponse(ulong Token, EventId? Next, List<QueueEntry> Queues, byte[] Records)
+internal sealed record JobTableResponse(ulong Token, EventId? Next, List<QueueEntry> Queues, byte[] Records)
     : JobMessage
 {
     internal override SerfMessageType Type => SerfMessageType.JobTableResponse;
@@ -273,7 +273,7 @@ public sealed record JobTableResponse(ulong Token, EventId? Next, List<QueueEntr
 }
 
 /// <summary>A message that packets did not get answered. The receiver answers over TCP for a while.</summary>
-public sealed record StreamedMessage(JobMessage Inner) : JobMessage
+internal sealed record StreamedMessage(JobMessage Inner) : JobMessage
 {
     internal override SerfMessageType Type => SerfMessageType.JobStreamed;
 

@@ -106,7 +106,7 @@ internal enum QueueRole : byte
 /// <summary>What nodes tell each other about a name.</summary>
 /// <param name="Epoch">See <see cref="JobQueue.Epoch"/>.</param>
 /// <param name="HandledUntil">See <see cref="JobQueue.HandledUntil"/>.</param>
-public readonly record struct QueueEntry(ByteString Name, ulong Epoch, ulong HandledUntil)
+internal readonly record struct QueueEntry(ByteString Name, ulong Epoch, ulong HandledUntil)
 {
     internal static QueueEntry Read(ref VarintReader parts) => new(
         ByteString.Copy(parts.Text()), parts.Number(uint.MaxValue), parts.Number(Limits.LamportTimeMax - 1));

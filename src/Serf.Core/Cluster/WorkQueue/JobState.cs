@@ -6,7 +6,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>The phases of one turn of a job, in their order.</summary>
-public enum JobPhase : byte
+internal enum JobPhase : byte
 {
     /// <summary>A node holds the job, unless that node has died.</summary>
     Running = 0,
@@ -18,7 +18,7 @@ public enum JobPhase : byte
 }
 
 /// <summary>The words for <see cref="JobPhase"/> in the output, over RPC and over HTTP.</summary>
-public static class JobPhases
+internal static class JobPhases
 {
     public static string Label(this JobPhase phase) =>
         phase == JobPhase.Running ? "running" : phase == JobPhase.Waiting ? "waiting" : "failed";
@@ -31,7 +31,7 @@ public static class JobPhases
 /// <param name="Turn">Rises each time that a node takes the job, and with each requested retry.</param>
 /// <param name="Node">The node of this turn, see <see cref="EventOrigin.HashOf"/>.</param>
 /// <param name="At">When the phase began, in milliseconds since 1970.</param>
-public sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
+internal sealed record JobState(uint Turn, JobPhase Phase, uint Node, long At)
 {
     internal const int FailedOnCountMax = 4;
     internal const int ReasonSizeMax = 120;

@@ -10,7 +10,7 @@ namespace Serf.Cluster.WorkQueue;
 /// A message of the work queue (<c>docs/protocol/queue.md#messages</c>). Each begins with the name of the
 /// member that sends it.
 /// </summary>
-public abstract record JobMessage
+internal abstract record JobMessage
 {
     internal abstract SerfMessageType Type { get; }
 
@@ -63,7 +63,7 @@ public abstract record JobMessage
 }
 
 /// <summary>The purpose of an <see cref="LeaseRequest"/>.</summary>
-public enum LeaseRequestKind : byte
+internal enum LeaseRequestKind : byte
 {
     /// <summary>To the sender of the items: "give me some of these".</summary>
     Take = 0,
@@ -79,7 +79,7 @@ public enum LeaseRequestKind : byte
 /// <param name="Token">Echoed in the answer.</param>
 /// <param name="Count">How many of the items the asking member wants; 0 if it only wants their state.</param>
 /// <param name="Name">The hash of the items' name.</param>
-public sealed record LeaseRequest(ulong Token, LeaseRequestKind Kind, int Count, uint Name, List<EventId> Ids)
+internal sealed record LeaseRequest(ulong Token, LeaseRequestKind Kind, int Count, uint Name, List<EventId> Ids)
     : JobMessage
 {
     /// <summary>
@@ -116,7 +116,7 @@ public sealed record LeaseRequest(ulong Token, LeaseRequestKind Kind, int Count,
 }
 
 /// <summary>The knowledge of one member about one item.</summary>
-public enum LeaseStatus : byte
+internal enum LeaseStatus : byte
 {
     /// <summary>The member knows of no node that has the item, and does not give it out.</summary>
     Free = 0,
@@ -140,7 +140,7 @@ public enum LeaseStatus : byte
 /// <param name="Jobs">
 /// One for each item of the question. For a done item it includes the mark, without the ID.
 /// </param>
-public sealed record LeaseResponse(
+internal sealed record LeaseResponse(
     ulong Token, int WaitingCount, List<(LeaseStatus State, JobCompletion Completion)> Jobs)
     : JobMessage
 {
@@ -198,7 +198,7 @@ public sealed record LeaseResponse(
 /// <summary>A sender has a new item for a node that waits.</summary>
 /// <param name="Name">The hash of the item's name.</param>
 /// <param name="Time">Its Lamport time. Earlier items of that name are given out.</param>
-public sealed record JobNotification(uint Name, ulong Time) : JobMessage
+internal sealed record JobNotification(uint Name, ulong Time) : JobMessage
 {
     internal override SerfMessageType Type => SerfMessageType.JobNotification;
 
@@ -211,7 +211,7 @@ public sealed record JobNotification(uint Name, ulong Time) : JobMessage
 
 /// <summary>Items that have ended.</summary>
 /// <param name="Token">Echoed in the receipt.</param>
-public sealed record JobCompletions(ulong Token, List<JobCompletion> Completions) : JobMessage
+internal sealed record JobCompletions(ulong Token, List<JobCompletion> Completions) : JobMessage
 {
     internal override SerfMessageType Type => SerfMessageType.JobCompletions;
 
@@ -234,7 +234,7 @@ public sealed record JobCompletions(ulong Token, List<JobCompletion> Completions
 }
 
 /// <summary>The answer to <see cref="JobCompletions"/>.</summary>
-public sealed record UpdateAck(ulong Token) : JobMessage
+internal sealed record UpdateAck(ulong Token) : JobMessage
 {
     internal override SerfMessageType Type => SerfMessageType.UpdateAck;
 

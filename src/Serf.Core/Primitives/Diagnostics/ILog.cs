@@ -4,7 +4,7 @@ namespace Serf.Primitives.Diagnostics;
 /// Receives log lines. The text begins with the subsystem, as in <c>serf: EventMemberJoin: n1 127.0.0.1</c>.
 /// It does not contain the level. Called on the node thread only.
 /// </summary>
-public interface ILog
+internal interface ILog
 {
     void Write(LogLevel level, string text);
 
@@ -16,7 +16,7 @@ public interface ILog
 }
 
 /// <summary>Levels of a log line, lowest first.</summary>
-public enum LogLevel : byte
+internal enum LogLevel : byte
 {
     Trace,
     Debug,

@@ -7,13 +7,13 @@ namespace Serf.Primitives.Diagnostics;
 /// Everything that is counted or timed, with the original's keys. Durations are in milliseconds, sizes in
 /// bytes. A metric whose key ends with a dot has values for each name, of which there is a limited number.
 /// </summary>
-public sealed class Metric
+internal sealed class Metric
 {
     /// <summary>The start of all keys.</summary>
     public const string Prefix = "serf-agent";
 
     /// <summary>
-    /// Replaces names beyond <see cref="Serf.Agent.Telemetry.MetricNames.MetricNameCountMax"/>, and of those that are too long to be
+    /// Replaces names beyond <c>MetricNameCountMax</c>, and of those that are too long to be
     /// keys.
     /// </summary>
     public const string OtherName = "_other";
@@ -172,7 +172,7 @@ public sealed class Metric
 }
 
 /// <summary>How the values of a metric are aggregated, in the order of the dump.</summary>
-public enum MetricKind : byte
+internal enum MetricKind : byte
 {
     /// <summary>The last value wins.</summary>
     Gauge,
@@ -189,7 +189,7 @@ public enum MetricKind : byte
 /// Receives counts and durations. Nothing that a node does depends on them. Calls neither block nor re-enter
 /// the node. They come from the node's thread, and in the agent from other threads too.
 /// </summary>
-public interface IMetrics
+internal interface IMetrics
 {
     /// <param name="value">The increment for a counter, otherwise the value itself.</param>
     void Add(Metric metric, double value);
@@ -209,7 +209,7 @@ public interface IMetrics
 }
 
 /// <summary>Drops all values.</summary>
-public sealed class NoMetrics : IMetrics
+internal sealed class NoMetrics : IMetrics
 {
     public static readonly NoMetrics Instance = new();
 

@@ -8,7 +8,7 @@ namespace Serf.Primitives.Diagnostics;
 /// Log lines that a peer can cause at will. A few per second are written; the rest are counted, and their
 /// number is written later.
 /// </summary>
-public sealed class ThrottledLog(ILog log, string subsystem)
+internal sealed class ThrottledLog(ILog log, string subsystem)
 {
     /// <summary>
     /// Log lines about refused input in one second; more are counted and reported as a number.
@@ -71,7 +71,7 @@ public sealed class ThrottledLog(ILog log, string subsystem)
 /// no room, nothing in the braces is evaluated.
 /// </summary>
 [InterpolatedStringHandler]
-public ref struct ThrottledText
+internal ref struct ThrottledText
 {
     private DefaultInterpolatedStringHandler _text;
 

@@ -10,7 +10,7 @@ namespace Serf.Primitives.RegularExpressions;
 /// A regular expression of a member or query filter, in the syntax of RE2
 /// (<c>docs/protocol/cluster.md#query-filters</c>). Unicode scripts such as <c>\p{Greek}</c> are refused.
 /// </summary>
-public sealed class Re2Regex
+internal sealed class Re2Regex
 {
     /// <summary>A tag filter or member filter expression: a list of names as long as a request.</summary>
     public const int ExpressionSizeMax = Limits.RpcRequestSizeMax;

@@ -10,7 +10,7 @@ namespace Serf.Primitives.Text;
 /// U+DC80 to U+DCFF, which no valid text contains. Names and payloads that are not UTF-8 therefore pass
 /// through arguments, log lines and the terminal unchanged.
 /// </summary>
-public static class ByteText
+internal static class ByteText
 {
     private const char EscapeFirst = '\uDC80';
     private const char EscapeLast = '\uDCFF';

@@ -6,7 +6,7 @@ using System.Text;
 namespace Serf.Primitives.Text;
 
 /// <summary>Durations as text: <c>300ms</c>, <c>1.5h</c>, <c>2h45m</c>.</summary>
-public static class GoDuration
+internal static class GoDuration
 {
     private const ulong MagnitudeMax = 1UL << 63;
 
@@ -180,7 +180,7 @@ public static class GoDuration
 }
 
 /// <summary>Finds the duration that a user means by <c>3d</c>, <c>10</c> or <c>5 minutes</c>.</summary>
-public static class DurationHint
+internal static class DurationHint
 {
     private const int SizeMax = 32;
 

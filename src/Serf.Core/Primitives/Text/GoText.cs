@@ -6,7 +6,7 @@ using System.Text;
 namespace Serf.Primitives.Text;
 
 /// <summary>Quotes strings the way the original does in its messages.</summary>
-public static class GoText
+internal static class GoText
 {
     /// <summary>In double quotes, with backslash escapes for unprintable characters: <c>"a\tb"</c>.</summary>
     public static string Quote(string text) => Quote(ByteText.ToBytes(text));

@@ -4,7 +4,7 @@ using System.Collections.Generic;
 namespace Serf.Primitives.Text;
 
 /// <summary>Finds the known name that a user most likely meant by a mistyped name.</summary>
-public static class NearestName
+internal static class NearestName
 {
     private const int SizeMax = 64;
 

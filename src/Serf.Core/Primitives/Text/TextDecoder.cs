@@ -9,7 +9,7 @@ namespace Serf.Primitives.Text;
 /// Turns text as people save it into plain UTF-8, piece by piece. A byte-order mark is dropped. UTF-16 and
 /// UTF-32 are converted, UTF-16 also without a mark. Everything else passes unchanged and uncopied.
 /// </summary>
-public sealed class TextDecoder
+internal sealed class TextDecoder
 {
     private const int DecidingSize = 4;
 

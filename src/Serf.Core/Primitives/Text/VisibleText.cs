@@ -8,7 +8,7 @@ namespace Serf.Primitives.Text;
 /// Makes text safe for a log or a terminal. Names, payloads and errors come from any node of the cluster: a
 /// newline in one would start a new line, and a terminal would obey its escape codes.
 /// </summary>
-public static class VisibleText
+internal static class VisibleText
 {
     // The characters that ByteText has for the bytes 0xA0 to 0xFF. Lower bytes are control characters in the
     // older encodings.

@@ -11,7 +11,7 @@ namespace Serf.Rpc.Protocol;
 /// </param>
 /// <param name="Node">The node that has ended it; empty if unknown. A hash for a former member.</param>
 /// <param name="At">Milliseconds since 1970; 0 if unknown.</param>
-public sealed record JobEnd(EventId Id, string State, string Node, long At)
+internal sealed record JobEnd(EventId Id, string State, string Node, long At)
 {
     public static JobEnd Of(JobCompletion mark, IReadOnlyList<MemberInfo> members)
     {

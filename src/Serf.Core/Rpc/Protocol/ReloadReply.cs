@@ -7,7 +7,7 @@ namespace Serf.Rpc.Protocol;
 /// <summary>Reply to <c>reload</c>.</summary>
 /// <param name="Result"><see cref="Ok"/>, <see cref="Partial"/> or <see cref="Failed"/>.</param>
 /// <param name="Errors">What has not taken effect, and why.</param>
-public record struct ReloadReply(
+internal record struct ReloadReply(
     string Result, IReadOnlyList<ByteString> Errors, IReadOnlyList<ByteString> Warnings) : IRecord
 {
     /// <summary>The whole configuration is in effect.</summary>

@@ -10,13 +10,13 @@ namespace Serf.Rpc.Protocol;
 /// <param name="Error">The server's error message; empty on success.</param>
 /// <param name="IsRecord">Whether it is a stream record and not the reply.</param>
 /// <param name="Body">The value after the header; empty if there is none.</param>
-public sealed record RpcResponse(ulong Sequence, string Error, bool IsRecord, byte[] Body);
+internal sealed record RpcResponse(ulong Sequence, string Error, bool IsRecord, byte[] Body);
 
 /// <summary>
 /// The client's side of one connection. It numbers requests from 1, writes them, and matches each answer to
 /// its request (<c>docs/rpc.md#common-mistakes</c>). The caller sends and receives the bytes.
 /// </summary>
-public sealed class RpcClientProtocol : IDisposable
+internal sealed class RpcClientProtocol : IDisposable
 {
     private readonly Dictionary<ulong, RpcResponseForm> _open = [];
     private readonly RpcInput _input = new();

@@ -10,7 +10,7 @@ using Serf.Wire.Messages;
 namespace Serf.Rpc.Protocol;
 
 /// <summary>Reads and writes headers and bodies (<c>docs/protocol/rpc.md#encoding</c>).</summary>
-public static class RpcCodec
+internal static class RpcCodec
 {
     /// <param name="coordinate">Null if the agent does not know it.</param>
     public static ReadStatus ReadCoordinate(ReadOnlySpan<byte> source, out Coordinate? coordinate)

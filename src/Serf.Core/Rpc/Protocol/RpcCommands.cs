@@ -4,7 +4,7 @@ using Serf.Wire.Codec;
 namespace Serf.Rpc.Protocol;
 
 /// <summary>The next thing that a client gets for a command.</summary>
-public enum RpcResponseForm : byte
+internal enum RpcResponseForm : byte
 {
     /// <summary>A reply without a body.</summary>
     Plain,
@@ -21,7 +21,7 @@ public enum RpcResponseForm : byte
 
 /// <summary>A command of the protocol, for the client and for the agent.</summary>
 /// <param name="hasBody">Whether the request has a body.</param>
-public class RpcCommand(string name, RpcResponseForm response = RpcResponseForm.Plain, bool hasBody = false)
+internal class RpcCommand(string name, RpcResponseForm response = RpcResponseForm.Plain, bool hasBody = false)
 {
     public ByteString Name { get; } = ByteString.FromText(name);
 
@@ -34,12 +34,12 @@ public class RpcCommand(string name, RpcResponseForm response = RpcResponseForm.
 }
 
 /// <summary>A command whose request has the body <typeparamref name="TRequest"/>.</summary>
-public sealed class RpcCommand<TRequest>(string name, RpcResponseForm response = RpcResponseForm.Plain)
+internal sealed class RpcCommand<TRequest>(string name, RpcResponseForm response = RpcResponseForm.Plain)
     : RpcCommand(name, response, hasBody: true)
     where TRequest : struct, IRecord;
 
 /// <summary>All commands (<c>docs/protocol/rpc.md#commands</c>).</summary>
-public static class RpcCommands
+internal static class RpcCommands
 {
     public static readonly RpcCommand<HandshakeRequest> Handshake = new("handshake") { IsReadOnly = true };
     public static readonly RpcCommand<AuthRequest> Auth = new("auth") { IsReadOnly = true };

@@ -14,7 +14,7 @@ namespace Serf.Rpc.Protocol;
 /// <param name="Limit">0 for the most that a reply can have.</param>
 /// <param name="Id">If not empty, only this job, which may have ended.</param>
 /// <param name="IsBrief">The payloads are left out.</param>
-public record struct JobsRequest(ByteString Name, string State, int Limit, string Id, bool IsBrief) : IRecord
+internal record struct JobsRequest(ByteString Name, string State, int Limit, string Id, bool IsBrief) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -28,7 +28,7 @@ public record struct JobsRequest(ByteString Name, string State, int Limit, strin
 
 /// <summary>Body of <c>cancel-job</c>, and an entry of <see cref="RetryJobsRequest"/>.</summary>
 /// <param name="Signature">Of a retry; null for none.</param>
-public record struct NamedJob(string Id, byte[]? Signature = null) : IRecord
+internal record struct NamedJob(string Id, byte[]? Signature = null) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -38,13 +38,13 @@ public record struct NamedJob(string Id, byte[]? Signature = null) : IRecord
 }
 
 /// <summary>Body of <c>retry-jobs</c>.</summary>
-public record struct RetryJobsRequest(IReadOnlyList<NamedJob> Jobs) : IRecord
+internal record struct RetryJobsRequest(IReadOnlyList<NamedJob> Jobs) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Jobs = fields.Records(0, "Jobs"u8, Jobs);
 }
 
 /// <summary>Body of <c>create-queue</c> and <c>delete-queue</c>.</summary>
-public record struct QueueRequest(ByteString Name) : IRecord
+internal record struct QueueRequest(ByteString Name) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Name = fields.Text(0, "Name"u8, Name);
 }
@@ -53,7 +53,7 @@ public record struct QueueRequest(ByteString Name) : IRecord
 /// <param name="Count">The jobs that were retried or cancelled.</param>
 /// <param name="Running">The nodes on which cancelled jobs are still running, separated by commas.</param>
 /// <param name="Unconfirmed">Why the change may be missing on a disk or on a member; or empty.</param>
-public record struct QueueChange(int Count, string Running = "", string Unconfirmed = "") : IRecord
+internal record struct QueueChange(int Count, string Running = "", string Unconfirmed = "") : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -65,7 +65,7 @@ public record struct QueueChange(int Count, string Running = "", string Unconfir
 
 /// <summary>Reply to <c>queues</c>. The fields are those of <see cref="IJobQueues"/>.</summary>
 /// <param name="NotReadyReason">Why the node has not joined its cluster; or empty.</param>
-public record struct QueueList(
+internal record struct QueueList(
     IReadOnlyList<RpcQueue> Queues, bool IsDraining, int HeldCount, string Pause, string NotReadyReason) : IRecord
 {
     public readonly List<QueueSummary> Summaries =>
@@ -82,7 +82,7 @@ public record struct QueueList(
 }
 
 /// <summary>One queue of a <see cref="QueueList"/>.</summary>
-public record struct RpcQueue(QueueSummary Summary) : IRecord
+internal record struct RpcQueue(QueueSummary Summary) : IRecord
 {
     private static readonly QueueSummary _empty = new(default, false, 0, 0, 0, 0, 0, 0, []);
 
@@ -107,7 +107,7 @@ public record struct RpcQueue(QueueSummary Summary) : IRecord
 }
 
 /// <summary>One worker of an <see cref="RpcQueue"/>.</summary>
-public record struct RpcWorker(WorkerSummary Summary) : IRecord
+internal record struct RpcWorker(WorkerSummary Summary) : IRecord
 {
     private static readonly WorkerSummary _empty = new(default, 0, false, false);
 
@@ -127,7 +127,7 @@ public record struct RpcWorker(WorkerSummary Summary) : IRecord
 /// <summary>Reply to <c>jobs</c>.</summary>
 /// <param name="HasMore">Further jobs match the request.</param>
 /// <param name="NotReadyReason">Why the node has not joined its cluster; or empty.</param>
-public record struct JobList(IReadOnlyList<RpcJob> Jobs, bool HasMore, string NotReadyReason) : IRecord
+internal record struct JobList(IReadOnlyList<RpcJob> Jobs, bool HasMore, string NotReadyReason) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -139,7 +139,7 @@ public record struct JobList(IReadOnlyList<RpcJob> Jobs, bool HasMore, string No
 
 /// <summary>A <see cref="JobInfo"/> or a <see cref="JobEnd"/>.</summary>
 /// <param name="Since">When the state began, in milliseconds since 1970; 0 for a new job.</param>
-public record struct RpcJob(
+internal record struct RpcJob(
     string Id, string State, string Node, long Since, ByteString Name = default, long SentAt = 0,
     int AttemptCount = 0, ByteString Reason = default, byte[]? Payload = null) : IRecord
 {

@@ -3,7 +3,7 @@ using Serf.Cluster.Queries;
 namespace Serf.Rpc.Protocol;
 
 /// <summary>Kinds of records and error strings, verbatim (<c>docs/protocol/rpc.md#commands</c>).</summary>
-public static class RpcNames
+internal static class RpcNames
 {
     /// <summary>Kinds of records of a query.</summary>
     public const string Ack = "ack";

@@ -7,7 +7,7 @@ using Serf.Wire.Codec;
 namespace Serf.Rpc.Protocol;
 
 /// <summary>Body of <c>once</c>. The fields are those of <see cref="OnceParameters"/>.</summary>
-public record struct OnceRequest(ByteString Key, int VoterCountMin, TimeSpan Keep, TimeSpan Timeout) : IRecord
+internal record struct OnceRequest(ByteString Key, int VoterCountMin, TimeSpan Keep, TimeSpan Timeout) : IRecord
 {
     public bool ReportsRun { get; set; }
 
@@ -36,7 +36,7 @@ public record struct OnceRequest(ByteString Key, int VoterCountMin, TimeSpan Kee
 
 /// <summary>Reply to <c>once</c>. All strings are empty if the call was refused.</summary>
 /// <param name="Ticket">For <c>once-run</c>; empty unless the call has won and reports its run.</param>
-public record struct OnceReply(string Outcome, string Detail, string Ticket = "") : IRecord
+internal record struct OnceReply(string Outcome, string Detail, string Ticket = "") : IRecord
 {
     internal static string TextOf(OnceTicket? ticket) =>
         ticket is { } known ? $"{known.Call:x16}{known.Instance:x2}" : "";
@@ -58,7 +58,7 @@ public record struct OnceReply(string Outcome, string Detail, string Ticket = ""
 /// <summary>Body of <c>once-run</c>: what has become of the command of a call that has won.</summary>
 /// <param name="State">One of the constants.</param>
 /// <param name="Detail">The exit status, or why the command could not start.</param>
-public record struct OnceRunRequest(
+internal record struct OnceRunRequest(
     ByteString Key, int NameSize, TimeSpan Keep, string Ticket, string State, string Detail) : IRecord
 {
     public const string Running = "running";
@@ -78,7 +78,7 @@ public record struct OnceRunRequest(
 
 /// <summary>Reply to <c>reset-voters</c>.</summary>
 /// <param name="Voters">The names, separated by commas.</param>
-public record struct VotersReply(string Voters) : IRecord
+internal record struct VotersReply(string Voters) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Voters = fields.Text(0, "Voters"u8, Voters);
 }

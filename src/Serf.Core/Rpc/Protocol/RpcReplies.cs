@@ -21,7 +21,7 @@ namespace Serf.Rpc.Protocol;
 /// The header of every reply and record (<c>docs/protocol/rpc.md#headers</c>).
 /// </summary>
 /// <param name="Error">Empty on success.</param>
-public record struct ResponseHeader(string Error, ulong Sequence) : IRecord
+internal record struct ResponseHeader(string Error, ulong Sequence) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -32,13 +32,13 @@ public record struct ResponseHeader(string Error, ulong Sequence) : IRecord
 
 /// <summary>Reply to <c>join</c>.</summary>
 /// <param name="Count">The addresses that have answered.</param>
-public record struct JoinReply(int Count) : IRecord
+internal record struct JoinReply(int Count) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Count = fields.Number(0, "Num"u8, Count);
 }
 
 /// <summary>Reply to <c>members</c> and <c>members-filtered</c>.</summary>
-public struct MembersReply(IReadOnlyList<RpcMember> members) : IRecord
+internal struct MembersReply(IReadOnlyList<RpcMember> members) : IRecord
 {
     public IReadOnlyList<RpcMember> Members = members;
 
@@ -57,7 +57,7 @@ public struct MembersReply(IReadOnlyList<RpcMember> members) : IRecord
 
 /// <summary>A member as clients see it (<c>docs/protocol/rpc.md#members</c>).</summary>
 /// <param name="Status">The string that the agent sends, such as <c>alive</c>.</param>
-public record struct RpcMember(
+internal record struct RpcMember(
     ByteString Name, NodeAddress Address, Tags Tags, string Status, NodeVersions Versions) : IRecord
 {
     internal RpcMember(MemberInfo member, bool isDetailed)
@@ -136,7 +136,7 @@ public record struct RpcMember(
 }
 
 /// <summary>Makes the records of members one by one, because clusters are large.</summary>
-public sealed class RpcMembers(IReadOnlyList<MemberInfo> members, bool isDetailed = false)
+internal sealed class RpcMembers(IReadOnlyList<MemberInfo> members, bool isDetailed = false)
     : IReadOnlyList<RpcMember>
 {
     public int Count => members.Count;
@@ -170,7 +170,7 @@ internal struct StatsReply(IReadOnlyList<KeyValuePair<string, Tags>> sections) :
 }
 
 /// <summary>Reply to <c>get-coordinate</c>.</summary>
-public ref struct CoordinateReply : IRecord
+internal ref struct CoordinateReply : IRecord
 {
     public CoordinateMessage Coordinate;
 
@@ -191,7 +191,7 @@ public ref struct CoordinateReply : IRecord
 }
 
 /// <summary>Reply to the key commands.</summary>
-public ref struct KeyReply : IRecord
+internal ref struct KeyReply : IRecord
 {
     /// <summary>Encoded map from keys to numbers of nodes, or empty.</summary>
     public ReadOnlySpan<byte> Keys;
@@ -237,7 +237,7 @@ public ref struct KeyReply : IRecord
 }
 
 /// <summary>Reply to <c>rotate-keys</c>: the steps that were done.</summary>
-public record struct RotateKeysReply(IReadOnlyList<ByteString> Lines) : IRecord
+internal record struct RotateKeysReply(IReadOnlyList<ByteString> Lines) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -248,14 +248,14 @@ public record struct RotateKeysReply(IReadOnlyList<ByteString> Lines) : IRecord
 }
 
 /// <summary>Reply to <c>publish</c>: the ID of the event, or nothing if it was refused.</summary>
-public record struct PublishReply(string Id) : IRecord
+internal record struct PublishReply(string Id) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Id = fields.Text(0, "ID"u8, Id);
 }
 
 /// <summary>Reply to <c>handlers</c>: the event handlers in the order of the configuration.</summary>
 /// <param name="EventCount">The user events that the agent has received since its start.</param>
-public record struct HandlerList(IReadOnlyList<HandlerState> Handlers, long EventCount) : IRecord
+internal record struct HandlerList(IReadOnlyList<HandlerState> Handlers, long EventCount) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -279,7 +279,7 @@ public record struct HandlerList(IReadOnlyList<HandlerState> Handlers, long Even
 /// <param name="Pause">
 /// Why the next run waits: <c>until TIME</c>, or <c>for process 123 of an earlier agent</c>. Empty otherwise.
 /// </param>
-public record struct HandlerState(
+internal record struct HandlerState(
     string Events, string Command, bool IsWorker, bool IsRunning, long Waiting, long Position,
     string LastStatus, string Pause = "", string Job = "") : IRecord
 {
@@ -306,19 +306,19 @@ public record struct HandlerState(
 }
 
 /// <summary>Reply to <c>skip-handler</c>: the events that the handler will not get.</summary>
-public record struct SkipHandlerReply(long Count) : IRecord
+internal record struct SkipHandlerReply(long Count) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Count = fields.Number(0, "Skipped"u8, Count);
 }
 
 /// <summary>A record of <c>monitor</c>.</summary>
-public record struct LogRecord(string Line) : IRecord
+internal record struct LogRecord(string Line) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Line = fields.Text(0, "Log"u8, Line);
 }
 
 /// <summary>A record of <c>query</c> (<c>docs/protocol/rpc.md#query-records</c>).</summary>
-public record struct QueryRecord(string Kind, ByteString From, byte[]? Payload) : IRecord
+internal record struct QueryRecord(string Kind, ByteString From, byte[]? Payload) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -369,7 +369,7 @@ internal struct StreamRecord(SerfEvent serfEvent, ulong id) : IRecord
 /// A record of <c>runs</c> (<c>docs/protocol/rpc.md#runs</c>): the report of one node, or the end.
 /// </summary>
 /// <param name="State">Empty at the end.</param>
-public record struct RunsRecord(
+internal record struct RunsRecord(
     ByteString Node, string State, bool KeepsEvents, IReadOnlyList<ResultRecord> Results, string Nearest = "",
     string Signer = "") : IRecord
 {
@@ -463,7 +463,7 @@ public record struct RunsRecord(
 }
 
 /// <summary>The run of one handler.</summary>
-public record struct ResultRecord(HandlerResult Result) : IRecord
+internal record struct ResultRecord(HandlerResult Result) : IRecord
 {
     private static readonly HandlerResult _empty = new("", 0, "", default, 0, [], IsOver: false);
 
@@ -488,7 +488,7 @@ public record struct ResultRecord(HandlerResult Result) : IRecord
 
 /// <summary>A record of <c>history</c> (<c>docs/protocol/rpc.md#history</c>).</summary>
 /// <param name="Entry">At the end, an entry without a kind.</param>
-public record struct HistoryRecord(HistoryEntry Entry) : IRecord
+internal record struct HistoryRecord(HistoryEntry Entry) : IRecord
 {
     private static readonly HistoryEntry _end = new(0, "", "");
 
@@ -525,7 +525,7 @@ public record struct HistoryRecord(HistoryEntry Entry) : IRecord
 }
 
 /// <summary>Receives the history. It must not call the node.</summary>
-public interface IHistorySink
+internal interface IHistorySink
 {
     /// <summary>False while the reader is too slow for more old entries.</summary>
     bool HasRoom { get; }

@@ -9,7 +9,7 @@ namespace Serf.Rpc.Protocol;
 // The requests of clients: docs/protocol/rpc.md#commands.
 
 /// <summary>The header of every request (<c>docs/protocol/rpc.md#headers</c>).</summary>
-public record struct RequestHeader(ByteString Command, ulong Sequence) : IRecord
+internal record struct RequestHeader(ByteString Command, ulong Sequence) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -19,13 +19,13 @@ public record struct RequestHeader(ByteString Command, ulong Sequence) : IRecord
 }
 
 /// <summary>Body of <c>handshake</c>.</summary>
-public record struct HandshakeRequest(int Version) : IRecord
+internal record struct HandshakeRequest(int Version) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Version = fields.Number(0, "Version"u8, Version);
 }
 
 /// <summary>Body of <c>auth</c>.</summary>
-public record struct AuthRequest(ByteString Token) : IRecord
+internal record struct AuthRequest(ByteString Token) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Token = fields.Text(0, "AuthKey"u8, Token);
 }
@@ -33,7 +33,7 @@ public record struct AuthRequest(ByteString Token) : IRecord
 /// <summary>Body of <c>event</c> and <c>publish</c>.</summary>
 /// <param name="Payload">Null if none was given.</param>
 /// <param name="Lifetime">Seconds after which no handler runs for the event; 0 for no limit.</param>
-public record struct EventRequest(
+internal record struct EventRequest(
     ByteString Name, byte[]? Payload, bool Coalesce, uint Lifetime = 0) : IRecord
 {
     /// <summary>The nodes that the event is for; null for all. See <see cref="PublishToRequest"/>.</summary>
@@ -56,7 +56,7 @@ public record struct EventRequest(
 /// Body of <c>publish-to</c>. It is a command of its own, because an agent that ignored the filters would run
 /// the event everywhere.
 /// </summary>
-public record struct PublishToRequest(
+internal record struct PublishToRequest(
     ByteString Name, byte[]? Payload, bool Coalesce, uint Lifetime, IReadOnlyList<ByteString> FilterNodes,
     Tags FilterTags) : IRecord
 {
@@ -79,7 +79,7 @@ public record struct PublishToRequest(
 }
 
 /// <summary>Body of <c>force-leave</c>.</summary>
-public record struct ForceLeaveRequest(ByteString Node, bool Prune) : IRecord
+internal record struct ForceLeaveRequest(ByteString Node, bool Prune) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -89,7 +89,7 @@ public record struct ForceLeaveRequest(ByteString Node, bool Prune) : IRecord
 }
 
 /// <summary>Body of <c>join</c>.</summary>
-public record struct JoinRequest(IReadOnlyList<ByteString> Existing, bool Replay) : IRecord
+internal record struct JoinRequest(IReadOnlyList<ByteString> Existing, bool Replay) : IRecord
 {
     public static int EntryCountMax => Limits.RpcListCountMax;
 
@@ -103,7 +103,7 @@ public record struct JoinRequest(IReadOnlyList<ByteString> Existing, bool Replay
 /// <summary>Body of <c>members-filtered</c>: regular expressions.</summary>
 /// <param name="Release">An extension: asks for the fields of <see cref="RpcMember.IsDetailed"/>.</param>
 /// <param name="Unseen">An extension: also lists the nodes that only peers know.</param>
-public record struct MembersFilteredRequest(
+internal record struct MembersFilteredRequest(
     Tags Tags, ByteString Status, ByteString Name, bool Release = false, bool Unseen = false) : IRecord
 {
     public static int EntryCountMax => Limits.RpcListCountMax;
@@ -119,7 +119,7 @@ public record struct MembersFilteredRequest(
 }
 
 /// <summary>Body of <c>tags</c>.</summary>
-public record struct TagsRequest(Tags Set, IReadOnlyList<ByteString> Delete) : IRecord
+internal record struct TagsRequest(Tags Set, IReadOnlyList<ByteString> Delete) : IRecord
 {
     public static int EntryCountMax => Limits.RpcListCountMax;
 
@@ -133,7 +133,7 @@ public record struct TagsRequest(Tags Set, IReadOnlyList<ByteString> Delete) : I
 /// <summary>Body of <c>stream</c>.</summary>
 /// <param name="Filters">Event filters, separated by commas.</param>
 /// <param name="IsPassive">An extension: the client responds to no query, so nobody waits for it.</param>
-public record struct StreamRequest(ByteString Filters, bool IsPassive = false) : IRecord
+internal record struct StreamRequest(ByteString Filters, bool IsPassive = false) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -143,20 +143,20 @@ public record struct StreamRequest(ByteString Filters, bool IsPassive = false) :
 }
 
 /// <summary>Body of <c>monitor</c>.</summary>
-public record struct MonitorRequest(string Level) : IRecord
+internal record struct MonitorRequest(string Level) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Level = fields.Text(0, "LogLevel"u8, Level);
 }
 
 /// <summary>Body of <c>stop</c>.</summary>
 /// <param name="Sequence">The number of the command that opened the stream.</param>
-public record struct StopRequest(ulong Sequence) : IRecord
+internal record struct StopRequest(ulong Sequence) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Sequence = fields.Number(0, "Stop"u8, Sequence);
 }
 
 /// <summary>Body of <c>respond</c>.</summary>
-public record struct RespondRequest(ulong Id, byte[]? Payload) : IRecord
+internal record struct RespondRequest(ulong Id, byte[]? Payload) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -172,7 +172,7 @@ public record struct RespondRequest(ulong Id, byte[]? Payload) : IRecord
 /// An extension: this client handles all records before <c>done</c>, which therefore need not wait.
 /// </param>
 /// <param name="Reports">An extension: the client wants to know which nodes have no answer, and why.</param>
-public record struct QueryRequest(
+internal record struct QueryRequest(
     IReadOnlyList<ByteString> FilterNodes,
     Tags FilterTags,
     bool RequestAck,
@@ -203,7 +203,7 @@ public record struct QueryRequest(
 
 /// <summary>Body of <c>install-key</c>, <c>use-key</c> and <c>remove-key</c>.</summary>
 /// <param name="Key">In base64.</param>
-public record struct ChangeKeysRequest(ByteString Key) : IRecord
+internal record struct ChangeKeysRequest(ByteString Key) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Key = fields.Text(0, "Key"u8, Key);
 }
@@ -211,7 +211,7 @@ public record struct ChangeKeysRequest(ByteString Key) : IRecord
 /// <summary>Body of <c>rotate-keys</c>.</summary>
 /// <param name="IsForced">Does not wait for members that are away, and so locks them out.</param>
 /// <param name="Allowed">Members that may get the new key although they were forced to leave.</param>
-public record struct RotateKeysRequest(bool IsForced, IReadOnlyList<ByteString> Allowed) : IRecord
+internal record struct RotateKeysRequest(bool IsForced, IReadOnlyList<ByteString> Allowed) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -221,13 +221,13 @@ public record struct RotateKeysRequest(bool IsForced, IReadOnlyList<ByteString> 
 }
 
 /// <summary>Body of <c>get-coordinate</c>.</summary>
-public record struct CoordinateRequest(ByteString Node) : IRecord
+internal record struct CoordinateRequest(ByteString Node) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Node = fields.Text(0, "Node"u8, Node);
 }
 
 /// <summary>Body of <c>skip-handler</c>.</summary>
-public record struct SkipHandlerRequest(string Command) : IRecord
+internal record struct SkipHandlerRequest(string Command) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields) => Command = fields.Text(0, "Command"u8, Command);
 }
@@ -239,7 +239,7 @@ public record struct SkipHandlerRequest(string Command) : IRecord
 /// <param name="Retry">Handlers whose last run failed are run again.</param>
 /// <param name="Timeout">Nanoseconds; 0 leaves it to the agent.</param>
 /// <param name="OutputSize">Bytes of each output, at most.</param>
-public record struct FollowRunsRequest(
+internal record struct FollowRunsRequest(
     string Id, bool Follow, bool Retry, long Timeout, int OutputSize, byte[]? Signature = null) : IRecord
 {
     /// <summary>The client has the read-only token. Set by the agent, and not part of the body.</summary>
@@ -261,7 +261,7 @@ public record struct FollowRunsRequest(
 /// <param name="Name">Only events of this name; empty for everything.</param>
 /// <param name="Follow">Later entries follow until the client ends the connection.</param>
 /// <param name="Node">The runs of this member are added to the past; empty for none.</param>
-public record struct HistoryRequest(long Since, string Name, bool Follow, string Node = "") : IRecord
+internal record struct HistoryRequest(long Since, string Name, bool Follow, string Node = "") : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {

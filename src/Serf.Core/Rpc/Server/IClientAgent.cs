@@ -19,7 +19,7 @@ namespace Serf.Rpc.Server;
 /// The agent behind an <see cref="RpcSession"/>. All calls come on the node's thread. The agent calls each
 /// <c>ended</c> exactly once, either immediately or later.
 /// </summary>
-public interface IClientAgent
+internal interface IClientAgent
 {
     ILog Log { get; }
 

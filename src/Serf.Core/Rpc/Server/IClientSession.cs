@@ -7,7 +7,7 @@ namespace Serf.Rpc.Server;
 /// The session of one client, without its underlying connection. It sends through an
 /// <see cref="IRpcOutput"/>.
 /// </summary>
-public interface IClientSession
+internal interface IClientSession
 {
     /// <summary>False while the connection need not be read.</summary>
     bool WantsInput { get; }
@@ -42,7 +42,7 @@ public interface IClientSession
 }
 
 /// <summary>The connection underlying a session.</summary>
-public interface IRpcOutput
+internal interface IRpcOutput
 {
     /// <summary>Bytes queued and not yet written.</summary>
     long PendingSize { get; }

@@ -12,7 +12,7 @@ namespace Serf.Rpc.Server;
 /// The expressions of <c>members-filtered</c>; a member passes if all match
 /// (<c>docs/protocol/rpc.md#members-filtered</c>).
 /// </summary>
-public static class MemberFilter
+internal static class MemberFilter
 {
     /// <summary>Milliseconds for which one filter may occupy the node, which does nothing else
     /// meanwhile.</summary>

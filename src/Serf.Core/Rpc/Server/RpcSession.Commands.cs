@@ -11,7 +11,7 @@ using Serf.Wire.Codec;
 namespace Serf.Rpc.Server;
 
 /// <summary>The commands (<c>docs/protocol/rpc.md#commands</c>).</summary>
-public sealed partial class RpcSession
+internal sealed partial class RpcSession
 {
     private static readonly CommandTable _commands = new()
     {

@@ -9,7 +9,7 @@ using Serf.Rpc.Protocol;
 namespace Serf.Rpc.Server;
 
 /// <summary>The commands for work queues (<c>docs/protocol/rpc.md#queues</c>).</summary>
-public sealed partial class RpcSession
+internal sealed partial class RpcSession
 {
     /// <summary>Bytes of names and payloads after which a list of jobs is cut.</summary>
     private const int RpcJobsSizeMax = Limits.RpcPendingSizeMax / 2;

@@ -5,7 +5,7 @@ using Serf.Rpc.Protocol;
 namespace Serf.Rpc.Server;
 
 // The commands of `serf once`.
-public sealed partial class RpcSession
+internal sealed partial class RpcSession
 {
     private void Once(OnceRequest request)
     {

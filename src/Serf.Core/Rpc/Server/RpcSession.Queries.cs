@@ -16,7 +16,7 @@ namespace Serf.Rpc.Server;
 /// Commands whose answers are records: queries (<c>docs/protocol/rpc.md#query</c>), results of handlers and
 /// the history (<c>docs/protocol/rpc.md#runs</c>).
 /// </summary>
-public sealed partial class RpcSession
+internal sealed partial class RpcSession
 {
     /// <summary>
     /// Queries that one RPC connection has open: it must leave some of <see cref="Limits.PendingQueryCountMax"/> for

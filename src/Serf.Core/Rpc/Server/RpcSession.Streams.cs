@@ -12,7 +12,7 @@ namespace Serf.Rpc.Server;
 /// <summary>
 /// Event streams, the monitor, and the queries that were streamed (<c>docs/protocol/rpc.md#streams</c>).
 /// </summary>
-public sealed partial class RpcSession
+internal sealed partial class RpcSession
 {
     /// <summary>The filter list of one RPC stream; it is kept as long as the stream.</summary>
     public const int RpcFilterSizeMax = 16 * 1024;

@@ -17,7 +17,7 @@ namespace Serf.Rpc.Server;
 /// records may come between the replies.
 /// </summary>
 [SuppressMessage("Design", "CA1001", Justification = "Closed gives all back")]
-public sealed partial class RpcSession : IClientSession
+internal sealed partial class RpcSession : IClientSession
 {
     /// <summary>
     /// The same limit before the handshake, and before authentication if a token is required.

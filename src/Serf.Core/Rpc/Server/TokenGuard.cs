@@ -6,7 +6,7 @@ using Serf.Primitives.Text;
 namespace Serf.Rpc.Server;
 
 /// <summary>What a token permits. Each value includes the lower ones.</summary>
-public enum ClientAccess : byte
+internal enum ClientAccess : byte
 {
     None,
     ReadOnly,
@@ -18,7 +18,7 @@ public enum ClientAccess : byte
 /// wrong. A guesser that does not wait learns nothing, and the number of its connections is limited. The
 /// count is shared by all connections, so reconnecting does not reset it. The original has no such limit.
 /// </summary>
-public sealed class TokenGuard
+internal sealed class TokenGuard
 {
     /// <summary>
     /// Wrong tokens from all clients together within a short time, after which each token check is delayed.

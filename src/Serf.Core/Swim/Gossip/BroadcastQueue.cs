@@ -6,7 +6,7 @@ namespace Serf.Swim.Gossip;
 
 /// <summary>The queue of the original (<c>docs/protocol/membership.md#gossip-queue</c>). The message that was
 /// sent least often goes first, among these the longest, and among equally long ones the newest.</summary>
-public sealed class BroadcastQueue
+internal sealed class BroadcastQueue
 {
     // The first message is stored last. New messages are then near the end, so inserting them moves few
     // entries.

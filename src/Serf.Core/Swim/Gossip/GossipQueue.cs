@@ -8,7 +8,7 @@ namespace Serf.Swim.Gossip;
 /// Messages that wait to be gossiped: one lane is for eager members, the other for members that wait for
 /// ticks. Without peers a message waits in both lanes for the first peer.
 /// </summary>
-public sealed class GossipQueue
+internal sealed class GossipQueue
 {
     private readonly SwimContext _node;
     private readonly GossipPeerSet _gossipPeers;

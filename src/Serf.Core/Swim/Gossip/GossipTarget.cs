@@ -5,7 +5,7 @@ namespace Serf.Swim.Gossip;
 /// for any other member: it gets what the original would send.</param>
 /// <param name="NeighbourPlace">The <see cref="Membership.SwimMember.RingPosition"/> if the member is this node's <see
 /// cref="Eager.EagerNeighbour"/>, and else 0.</param>
-public readonly record struct GossipTarget(ulong SentBits, ulong NeighbourPlace = 0)
+internal readonly record struct GossipTarget(ulong SentBits, ulong NeighbourPlace = 0)
 {
     public bool IsEager => SentBits != 0;
 }

@@ -1,7 +1,7 @@
 namespace Serf.Swim.Membership;
 
 /// <summary>The states of <c>docs/protocol/membership.md#member-states</c>.</summary>
-public enum MemberState : byte
+internal enum MemberState : byte
 {
     Alive = 0,
     Suspect = 1,

@@ -4,7 +4,7 @@ namespace Serf.Swim.Membership;
 
 /// <summary>The six version numbers of a node, in the order of the wire
 /// (<c>docs/protocol/membership.md#protocol-versions</c>).</summary>
-public readonly record struct NodeVersions(
+internal readonly record struct NodeVersions(
     byte ProtocolMin, byte ProtocolMax, byte ProtocolCur,
     byte DelegateMin, byte DelegateMax, byte DelegateCur)
 {

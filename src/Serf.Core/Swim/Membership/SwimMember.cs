@@ -5,7 +5,7 @@ using Serf.Swim.FailureDetection;
 namespace Serf.Swim.Membership;
 
 /// <summary>One node as the gossip layer knows it. Only <see cref="SwimNode"/> changes it.</summary>
-public sealed class SwimMember(ByteString name)
+internal sealed class SwimMember(ByteString name)
 {
     // Further in the past than any interval, but far enough from the lowest instant that subtraction is safe.
     internal static readonly Instant LongAgo = new(long.MinValue / 2);

@@ -107,4 +107,4 @@ internal sealed class SwimStream : DeadlineEntry
 /// Null on success, or an error such as <c>dial tcp 10.0.0.1:7946: connect: connection refused</c>.
 /// </param>
 /// <param name="IsItself">The address led back to this node.</param>
-public readonly record struct PeerOutcome(string? Error, bool IsItself = false);
+internal readonly record struct PeerOutcome(string? Error, bool IsItself = false);

@@ -6,7 +6,7 @@ namespace Serf.Wire.Codec;
 // The elements of lists that stay encoded in messages.
 
 /// <summary>A string, such as the name of a member that left.</summary>
-public ref struct TextElement : IElement<TextElement>
+internal ref struct TextElement : IElement<TextElement>
 {
     public ReadOnlySpan<byte> Value;
 
@@ -22,7 +22,7 @@ public ref struct TextElement : IElement<TextElement>
 /// <summary>
 /// One filter of a query: a kind byte and a MessagePack body. A nil or empty element is an empty span.
 /// </summary>
-public ref struct QueryFilterElement : IElement<QueryFilterElement>
+internal ref struct QueryFilterElement : IElement<QueryFilterElement>
 {
     public ReadOnlySpan<byte> Value;
 
@@ -40,7 +40,7 @@ public ref struct QueryFilterElement : IElement<QueryFilterElement>
 /// <summary>
 /// A member and the Lamport time of its last intent. If a name comes twice, the last time wins.
 /// </summary>
-public ref struct StatusTimeElement : IElement<StatusTimeElement>
+internal ref struct StatusTimeElement : IElement<StatusTimeElement>
 {
     public ReadOnlySpan<byte> Name;
     public ulong Time;
@@ -62,7 +62,7 @@ public ref struct StatusTimeElement : IElement<StatusTimeElement>
 }
 
 /// <summary>The user events of one Lamport time.</summary>
-public ref struct EventBucketElement : IElement<EventBucketElement>
+internal ref struct EventBucketElement : IElement<EventBucketElement>
 {
     public ulong Time;
 
@@ -79,7 +79,7 @@ public ref struct EventBucketElement : IElement<EventBucketElement>
 }
 
 /// <summary>One user event. A nil element is an event without a name.</summary>
-public ref struct EventEntryElement : IElement<EventEntryElement>
+internal ref struct EventEntryElement : IElement<EventEntryElement>
 {
     public ReadOnlySpan<byte> Name;
     public ReadOnlySpan<byte> Payload;
@@ -95,7 +95,7 @@ public ref struct EventEntryElement : IElement<EventEntryElement>
 /// One element of a list inside a message, or one entry of a map. An element that is a plain value passes it
 /// to a visitor as its only field, without a name.
 /// </summary>
-public interface IElement<TSelf> : IRecord
+internal interface IElement<TSelf> : IRecord
     where TSelf : IElement<TSelf>, allows ref struct
 {
     /// <summary>Whether the elements are the entries of a map.</summary>
@@ -112,7 +112,7 @@ public interface IElement<TSelf> : IRecord
 }
 
 /// <summary>Reads a list that stayed encoded in a message, element by element and without a copy.</summary>
-public ref struct ListReader<TElement>
+internal ref struct ListReader<TElement>
     where TElement : IElement<TElement>, allows ref struct
 {
     private MsgpackReader _reader;

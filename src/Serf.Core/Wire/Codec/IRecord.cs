@@ -10,7 +10,7 @@ namespace Serf.Wire.Codec;
 /// A structure on the wire: a MessagePack map from fixed names to values. <see cref="Visit"/> is its only
 /// description. Reading, writing, measuring and printing a record all follow from it.
 /// </summary>
-public interface IRecord
+internal interface IRecord
 {
     /// <summary>The byte that precedes a record that is a message of its own.</summary>
     static virtual byte? TypeByte => null;
@@ -33,7 +33,7 @@ public interface IRecord
 /// has a name and a position. Peers may send a record as a list, in which the positions determine the order
 /// of values.
 /// </summary>
-public interface IFields
+internal interface IFields
 {
     /// <summary>Whether the visitor sets the values.</summary>
     static virtual bool IsReader => false;

@@ -9,7 +9,7 @@ namespace Serf.Wire.Codec;
 /// reader accepts every form that peers of any version accept
 /// (<c>docs/protocol/wire.md#accepted-encodings</c>). Nil is the zero value of every kind.
 /// </summary>
-public ref struct MsgpackReader
+internal ref struct MsgpackReader
 {
     private readonly ReadOnlySpan<byte> _source;
     private int _position;
@@ -337,7 +337,7 @@ public ref struct MsgpackReader
 }
 
 /// <summary>How a read ended. Nothing a peer sends raises an exception.</summary>
-public enum ReadStatus : byte
+internal enum ReadStatus : byte
 {
     Ok,
 

@@ -8,7 +8,7 @@ namespace Serf.Wire.Codec;
 /// Finds the end of a MessagePack object in a stream. Each call takes the bytes that have arrived since the
 /// last one, and no byte is scanned twice.
 /// </summary>
-public struct MsgpackScanner
+internal struct MsgpackScanner
 {
     /// <summary>Per open container, the values still to come.</summary>
     private Levels _open;

@@ -10,7 +10,7 @@ namespace Serf.Wire.Codec;
 /// and bytes (docs/protocol/wire.md#encoding). RPC has the modern ones
 /// (docs/protocol/rpc.md#values-from-the-agent).
 /// </summary>
-public ref struct MsgpackWriter
+internal ref struct MsgpackWriter
 {
     private readonly Span<byte> _destination;
     private readonly bool _modern;

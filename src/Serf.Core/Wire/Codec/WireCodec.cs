@@ -5,7 +5,7 @@ using Serf.Wire.Messages;
 namespace Serf.Wire.Codec;
 
 /// <summary>Reads and writes messages of both layers, and the records of RPC.</summary>
-public static class WireCodec
+internal static class WireCodec
 {
     /// <summary>First byte of a filter that contains a list of node names.</summary>
     public const byte NodeFilterKind = 0;

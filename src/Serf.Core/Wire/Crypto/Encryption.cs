@@ -10,7 +10,7 @@ namespace Serf.Wire.Crypto;
 /// pads to a whole number of blocks first, version 1 does not. The keyring may change at any time; an empty
 /// one means that nothing is sealed, and that sealed streams are refused.
 /// </summary>
-public sealed class Encryption
+internal sealed class Encryption
 {
     public const int NonceSize = 12;
     public const int TagSize = 16;
@@ -229,7 +229,7 @@ public sealed class Encryption
 }
 
 /// <summary>Why a sealed block could not be opened.</summary>
-public enum DecryptError : byte
+internal enum DecryptError : byte
 {
     None,
     Empty,

@@ -9,7 +9,7 @@ namespace Serf.Wire.Crypto;
 /// (<c>docs/protocol/wire.md#keyring</c>). Changes take effect with the next packet. An empty ring means that
 /// nothing is sealed; the first key added to it turns sealing on. Owned by the node's thread.
 /// </summary>
-public sealed class Keyring
+internal sealed class Keyring
 {
     private readonly List<GcmCipher> _keys = [];
 

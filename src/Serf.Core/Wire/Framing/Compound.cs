@@ -10,7 +10,7 @@ namespace Serf.Wire.Framing;
 /// Many messages in one (<c>docs/protocol/wire.md#compound-messages</c>): <c>07 | count | count x BE16 length
 /// | parts</c>. An instance walks the parts of a received one.
 /// </summary>
-public ref struct Compound
+internal ref struct Compound
 {
     private ReadOnlySpan<byte> _sizes;
     private ReadOnlySpan<byte> _parts;

@@ -13,7 +13,7 @@ namespace Serf.Wire.Framing;
 /// (<c>docs/protocol/wire.md#streams</c>). Memory follows the bytes that arrived, never a number that was
 /// announced, and no byte is scanned twice.
 /// </summary>
-public sealed class GossipStreamReader : IDisposable
+internal sealed class GossipStreamReader : IDisposable
 {
     // 0a | BE32
     private const int FrameHeadSize = 5;
@@ -435,7 +435,7 @@ public sealed class GossipStreamReader : IDisposable
 }
 
 /// <summary>Why a stream was refused.</summary>
-public enum StreamError : byte
+internal enum StreamError : byte
 {
     None,
 

@@ -12,7 +12,7 @@ namespace Serf.Wire.Framing;
 /// header (dialling side only), sealed frame, compress message. The message comes in pieces and is compressed
 /// as it comes, so that a state of many megabytes is in memory once: as it will be sent, sealed in place.
 /// </summary>
-public sealed class GossipStreamWriter
+internal sealed class GossipStreamWriter
 {
     // 0a | BE32
     private const int FrameHeadSize = 5;

@@ -9,7 +9,7 @@ namespace Serf.Wire.Framing;
 /// The cluster label that prefixes packets and dialled streams (<c>docs/protocol/wire.md#labels</c>). Empty
 /// label: no header.
 /// </summary>
-public static class Label
+internal static class Label
 {
     /// <summary>
     /// The maximum size in bytes of a label: its length is one byte on the wire. A longer one is refused at

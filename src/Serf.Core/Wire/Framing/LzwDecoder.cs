@@ -12,7 +12,7 @@ namespace Serf.Wire.Framing;
 /// its table between calls. An entry is a range in the output: the expansion of one code and the byte after
 /// it.
 /// </summary>
-public sealed class LzwDecoder
+internal sealed class LzwDecoder
 {
     private const int CodeClear = 256;
     private const int CodeEnd = 257;

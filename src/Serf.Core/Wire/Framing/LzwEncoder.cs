@@ -10,7 +10,7 @@ namespace Serf.Wire.Framing;
 /// the current run, so that the table is not cleared for every packet. It grows with the longest input, and a
 /// short one uses only its beginning: most packets are short, and then touch little memory.
 /// </summary>
-public sealed class LzwEncoder
+internal sealed class LzwEncoder
 {
     private const int CodeClear = 256;
     private const int CodeEnd = 257;

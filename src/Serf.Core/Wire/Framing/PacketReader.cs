@@ -13,7 +13,7 @@ namespace Serf.Wire.Framing;
 /// up to <see cref="Limits.PacketDepthMax"/> (<c>docs/protocol/wire.md#packet-layers</c>). One per node;
 /// keeps its scratch memory. Parts are passed on in order, and a refused part does not stop later parts.
 /// </summary>
-public sealed class PacketReader
+internal sealed class PacketReader
 {
     private const int ChecksumHeaderSize = 5;
 
@@ -212,7 +212,7 @@ public sealed class PacketReader
 }
 
 /// <summary>Receives the commands of a packet. Spans are valid until the call returns.</summary>
-public interface IPacketSink
+internal interface IPacketSink
 {
     /// <param name="type">A type that may occur in a packet and carries a message.</param>
     /// <param name="body">The bytes after the type byte.</param>
@@ -239,7 +239,7 @@ public interface IPacketSink
 /// <summary>
 /// Why a packet, or a part of one, was refused (<c>docs/protocol/wire.md#refused-input</c>).
 /// </summary>
-public enum PacketError : byte
+internal enum PacketError : byte
 {
     Empty,
     LabelMalformed,

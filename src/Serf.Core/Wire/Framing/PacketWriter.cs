@@ -14,7 +14,7 @@ namespace Serf.Wire.Framing;
 /// (<c>docs/protocol/wire.md#packet-layers</c>). Parts are written once, with room before them; each layer is
 /// then written into that room, from the inside out.
 /// </summary>
-public sealed class PacketWriter
+internal sealed class PacketWriter
 {
     // 0c | BE32
     private const int ChecksumHeaderSize = 5;

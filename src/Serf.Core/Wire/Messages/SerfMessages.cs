@@ -9,7 +9,7 @@ namespace Serf.Wire.Messages;
 // those of the gossip layer's messages.
 
 /// <summary>leave (0)</summary>
-public ref struct LeaveIntent : IRecord
+internal ref struct LeaveIntent : IRecord
 {
     public ulong LamportTime;
     public ReadOnlySpan<byte> Node;
@@ -33,7 +33,7 @@ public ref struct LeaveIntent : IRecord
 }
 
 /// <summary>join (1)</summary>
-public ref struct JoinIntent : IRecord
+internal ref struct JoinIntent : IRecord
 {
     public ulong LamportTime;
     public ReadOnlySpan<byte> Node;
@@ -48,7 +48,7 @@ public ref struct JoinIntent : IRecord
 }
 
 /// <summary>user event (3)</summary>
-public ref struct UserEventMessage : IRecord
+internal ref struct UserEventMessage : IRecord
 {
     public ulong LamportTime;
     public ReadOnlySpan<byte> Name;
@@ -82,7 +82,7 @@ public ref struct UserEventMessage : IRecord
 }
 
 /// <summary>query (4)</summary>
-public ref struct QueryMessage : IRecord
+internal ref struct QueryMessage : IRecord
 {
     public const uint FlagAck = 1;
     public const uint FlagNoBroadcast = 2;
@@ -131,7 +131,7 @@ public ref struct QueryMessage : IRecord
 }
 
 /// <summary>Body of a filter that compares a tag with an expression.</summary>
-public ref struct TagFilter : IRecord
+internal ref struct TagFilter : IRecord
 {
     public ReadOnlySpan<byte> Tag;
     public ReadOnlySpan<byte> Expression;
@@ -146,7 +146,7 @@ public ref struct TagFilter : IRecord
 }
 
 /// <summary>query response or acknowledgement (5)</summary>
-public ref struct QueryResponseMessage : IRecord
+internal ref struct QueryResponseMessage : IRecord
 {
     public const uint FlagAck = 1;
 
@@ -187,7 +187,7 @@ public ref struct QueryResponseMessage : IRecord
 }
 
 /// <summary>conflict response (6): one member, as the answering node knows it.</summary>
-public ref struct ConflictResponse : IRecord
+internal ref struct ConflictResponse : IRecord
 {
     public ReadOnlySpan<byte> Name;
     public ReadOnlySpan<byte> Address;
@@ -223,7 +223,7 @@ public ref struct ConflictResponse : IRecord
 }
 
 /// <summary>key request (7)</summary>
-public ref struct KeyRequest : IRecord
+internal ref struct KeyRequest : IRecord
 {
     public ReadOnlySpan<byte> Key;
 
@@ -234,7 +234,7 @@ public ref struct KeyRequest : IRecord
 }
 
 /// <summary>key response (8)</summary>
-public ref struct KeyResponse : IRecord
+internal ref struct KeyResponse : IRecord
 {
     public bool Result;
     public ReadOnlySpan<byte> Message;
@@ -263,7 +263,7 @@ public ref struct KeyResponse : IRecord
 }
 
 /// <summary>Head of a relay (9). The whole inner Serf message follows it without a length.</summary>
-public ref struct RelayHeader : IRecord
+internal ref struct RelayHeader : IRecord
 {
     public ReadOnlySpan<byte> Ip;
     public long Port;
@@ -298,7 +298,7 @@ public ref struct RelayHeader : IRecord
 }
 
 /// <summary>First byte of a Serf message (<c>docs/protocol/cluster.md#serf-message-types</c>).</summary>
-public enum SerfMessageType : byte
+internal enum SerfMessageType : byte
 {
     Leave = 0,
     Join = 1,
@@ -336,7 +336,7 @@ public enum SerfMessageType : byte
 /// <summary>
 /// A network coordinate, in the payload of an ack and over RPC: docs/protocol/cluster.md#ping-payload.
 /// </summary>
-public ref struct CoordinateMessage : IRecord
+internal ref struct CoordinateMessage : IRecord
 {
     /// <summary>Seconds in each dimension. The default span is the wire's nil.</summary>
     public ReadOnlySpan<double> Vector;
@@ -357,7 +357,7 @@ public ref struct CoordinateMessage : IRecord
 /// <summary>
 /// push/pull (2) as a node writes it, from its own lists (<c>docs/protocol/wire.md#cluster-state</c>).
 /// </summary>
-public ref struct SerfPushPull
+internal ref struct SerfPushPull
 {
     public ulong LamportTime;
     public ReadOnlySpan<StatusTime> Statuses;
@@ -377,10 +377,10 @@ public ref struct SerfPushPull
 }
 
 /// <summary>A member's name and the Lamport time of its last intent.</summary>
-public readonly record struct StatusTime(ByteString Name, ulong Time);
+internal readonly record struct StatusTime(ByteString Name, ulong Time);
 
 /// <summary>The user events of one Lamport time.</summary>
-public sealed class EventBucket(ulong time)
+internal sealed class EventBucket(ulong time)
 {
     public ulong Time { get; } = time;
 
@@ -388,10 +388,10 @@ public sealed class EventBucket(ulong time)
 }
 
 /// <summary>A user event as a state exchange repeats it; a null payload is the wire's nil.</summary>
-public readonly record struct EventEntry(ByteString Name, byte[]? Payload);
+internal readonly record struct EventEntry(ByteString Name, byte[]? Payload);
 
 /// <summary>push/pull (2) as a node reads it. The lists are checked, but stay encoded.</summary>
-public ref struct SerfPushPullView : IRecord
+internal ref struct SerfPushPullView : IRecord
 {
     public ulong LamportTime;
 

@@ -8,7 +8,7 @@ namespace Serf.Wire.Messages;
 /// The first message of a state exchange by difference
 /// (<c>docs/protocol/extensions.md#exchange-by-difference</c>).
 /// </summary>
-public readonly ref struct StateDigest
+internal readonly ref struct StateDigest
 {
     /// <summary>
     /// The state of the layer above, without anything that <see cref="UserDigest"/> covers.
@@ -46,7 +46,7 @@ public readonly ref struct StateDigest
 /// The second and the third message of a state exchange by difference
 /// (<c>docs/protocol/extensions.md#exchange-by-difference</c>).
 /// </summary>
-public readonly ref struct StateDifference
+internal readonly ref struct StateDifference
 {
     // Minimum bytes of content that are compressed. Less is not worth the time.
     private const int PackedSizeMin = 512;

@@ -9,7 +9,7 @@ namespace Serf.Wire.Messages;
 // points somewhere is the wire's empty string (a0).
 
 /// <summary>ping (0)</summary>
-public ref struct Ping : IRecord
+internal ref struct Ping : IRecord
 {
     public uint SequenceNumber;
     public ReadOnlySpan<byte> Node;
@@ -42,7 +42,7 @@ public ref struct Ping : IRecord
 }
 
 /// <summary>indirectPing (1)</summary>
-public ref struct IndirectPing : IRecord
+internal ref struct IndirectPing : IRecord
 {
     public uint SequenceNumber;
     public ReadOnlySpan<byte> Target;
@@ -82,7 +82,7 @@ public ref struct IndirectPing : IRecord
 }
 
 /// <summary>ackResp (2)</summary>
-public ref struct Ack : IRecord
+internal ref struct Ack : IRecord
 {
     public uint SequenceNumber;
     public ReadOnlySpan<byte> Payload;
@@ -97,7 +97,7 @@ public ref struct Ack : IRecord
 }
 
 /// <summary>nackResp (11)</summary>
-public struct Nack : IRecord
+internal struct Nack : IRecord
 {
     public uint SequenceNumber;
 
@@ -118,7 +118,7 @@ public struct Nack : IRecord
 }
 
 /// <summary>err (13)</summary>
-public ref struct ErrReply : IRecord
+internal ref struct ErrReply : IRecord
 {
     public ReadOnlySpan<byte> Error;
 
@@ -129,7 +129,7 @@ public ref struct ErrReply : IRecord
 }
 
 /// <summary>suspect (3)</summary>
-public ref struct Suspect : IRecord
+internal ref struct Suspect : IRecord
 {
     public uint Incarnation;
     public ReadOnlySpan<byte> Node;
@@ -146,7 +146,7 @@ public ref struct Suspect : IRecord
 }
 
 /// <summary>dead (5). A node that reports itself has left on purpose.</summary>
-public ref struct Dead : IRecord
+internal ref struct Dead : IRecord
 {
     public uint Incarnation;
     public ReadOnlySpan<byte> Node;
@@ -189,7 +189,7 @@ public ref struct Dead : IRecord
 }
 
 /// <summary>alive (4)</summary>
-public ref struct Alive : IRecord
+internal ref struct Alive : IRecord
 {
     public uint Incarnation;
     public ReadOnlySpan<byte> Node;
@@ -216,7 +216,7 @@ public ref struct Alive : IRecord
 /// <summary>
 /// The head of a push/pull (6), after the type byte. Node records and the user state follow it.
 /// </summary>
-public struct PushPullHeader : IRecord
+internal struct PushPullHeader : IRecord
 {
     public long NodeCount;
     public long UserStateSize;
@@ -231,7 +231,7 @@ public struct PushPullHeader : IRecord
 }
 
 /// <summary>One node of a push/pull.</summary>
-public ref struct NodeRecord : IRecord
+internal ref struct NodeRecord : IRecord
 {
     public ReadOnlySpan<byte> Name;
     public ReadOnlySpan<byte> Address;
@@ -257,7 +257,7 @@ public ref struct NodeRecord : IRecord
 }
 
 /// <summary>The head of a user message on a stream (8), after the type byte.</summary>
-public struct UserStreamHeader : IRecord
+internal struct UserStreamHeader : IRecord
 {
     public long MessageSize;
 
@@ -266,7 +266,7 @@ public struct UserStreamHeader : IRecord
 }
 
 /// <summary>compress (9)</summary>
-public ref struct Compressed : IRecord
+internal ref struct Compressed : IRecord
 {
     /// <summary>The maximum number of bytes before the content.</summary>
     public const int HeaderSizeMax = 17;
@@ -288,7 +288,7 @@ public ref struct Compressed : IRecord
 }
 
 /// <summary>First byte of a gossip message (<c>docs/protocol/wire.md#message-types</c>).</summary>
-public enum MessageType : byte
+internal enum MessageType : byte
 {
     Ping = 0,
     IndirectPing = 1,

@@ -7,7 +7,7 @@ namespace Serf.Wire.Messages;
 /// <summary>
 /// A node's tags: an immutable map of byte strings, ordered by key so that its encoding is deterministic.
 /// </summary>
-public sealed class Tags
+internal sealed class Tags
 {
     private readonly KeyValuePair<ByteString, ByteString>[] _entries;
 

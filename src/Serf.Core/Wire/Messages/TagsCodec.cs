@@ -6,7 +6,7 @@ using Serf.Wire.Codec;
 namespace Serf.Wire.Messages;
 
 /// <summary>Tags in node metadata (<c>docs/protocol/cluster.md#tags</c>).</summary>
-public static class TagsCodec
+internal static class TagsCodec
 {
     /// <summary>First byte of metadata that contains a map; no other metadata begins with it.</summary>
     private const byte Magic = 0xff;

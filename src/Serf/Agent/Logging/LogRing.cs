@@ -6,7 +6,7 @@ using Serf.Primitives.Diagnostics;
 namespace Serf.Agent.Logging;
 
 /// <summary>The last lines of the log with all levels, and the receivers of new ones. Any thread.</summary>
-internal sealed class LogRing(int countMax = LogHistoryCount)
+internal sealed class LogRing(int countMax = LogRing.LogHistoryCount)
 {
     /// <summary>Log lines kept for monitors.</summary>
     private const int LogHistoryCount = 512;

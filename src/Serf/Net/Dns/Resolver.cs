@@ -78,7 +78,7 @@ internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeS
         return true;
     }
 
-    /// <summary>Whether <see cref="Resolve"/> needs no name server: every address is an IP address,
+    /// <summary>Whether <c>Resolve</c> needs no name server: every address is an IP address,
     /// <c>localhost</c> or malformed.</summary>
     public static bool CanAnswerAtOnce(IReadOnlyList<string> texts, ushort defaultPort)
     {

@@ -132,7 +132,7 @@ public sealed class ClusterKeyTests
     [InlineData(KeyOperation.Install, 3, "key size must be 16, 24 or 32 bytes")]
     [InlineData(KeyOperation.Use, 16, "requested key is not in the keyring")]
     [InlineData(KeyOperation.Remove, 0, "removing the primary key is not allowed")]
-    public void What_cannot_be_done_is_said_by_every_node(KeyOperation operation, int size, string message)
+    internal void What_cannot_be_done_is_said_by_every_node(KeyOperation operation, int size, string message)
     {
         ClusterWorld world = Sealed(2, 4);
         byte[] key = size == 0 ? Key(1) : new byte[size];
@@ -223,7 +223,7 @@ public sealed class ClusterKeyTests
     [InlineData(
         KeyOperation.List, "1/1 nodes reported failure: 1 1 1 n0:Keyring is empty (encryption not enabled)")]
     [InlineData(KeyOperation.Install, "1 1 0")]
-    public void An_empty_ring_is_served_like_any_other(KeyOperation operation, string outcome)
+    internal void An_empty_ring_is_served_like_any_other(KeyOperation operation, string outcome)
     {
         ClusterWorld world = new(13);
         world.Add("n0", swim: SwimOptions.Lan with

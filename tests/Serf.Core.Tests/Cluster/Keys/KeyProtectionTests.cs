@@ -25,7 +25,7 @@ public sealed class KeyProtectionTests
     [InlineData(KeyOperation.Install)]
     [InlineData(KeyOperation.Use)]
     [InlineData(KeyOperation.Remove)]
-    public void A_node_that_accepts_plaintext_refuses_every_key_operation(KeyOperation operation)
+    internal void A_node_that_accepts_plaintext_refuses_every_key_operation(KeyOperation operation)
     {
         SerfHost partial = Add("partial", verifiesIncoming: false, verifiesOutgoing: false);
         SerfHost keyless = _world.Add("keyless");

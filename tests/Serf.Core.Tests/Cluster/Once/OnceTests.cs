@@ -278,7 +278,7 @@ public sealed class OnceTests
     [Theory]
     [InlineData(OnceMachineKind.WithoutStore)]
     [InlineData(OnceMachineKind.EarlierRelease)]
-    public void Members_that_cannot_vote_do_not_count(OnceMachineKind kind)
+    internal void Members_that_cannot_vote_do_not_count(OnceMachineKind kind)
     {
         _ = Enumerable.Range(0, 6).Select(_ => _network.Add(kind)).ToList();
         OnceMachine[] voters = Form(3)[6..];

@@ -244,7 +244,7 @@ public sealed class SerfDeltaExchangeTests
     [InlineData(MessageType.Digest, -5)]
     [InlineData(MessageType.Difference, 0)]
     [InlineData(MessageType.Difference, 1)]
-    public void A_damaged_message_loses_nothing(MessageType type, int place)
+    internal void A_damaged_message_loses_nothing(MessageType type, int place)
     {
         (ClusterWorld world, SerfHost first, SerfHost second) = Pair();
         first.Node.Receive(Stranger, SwimMessage.Alive("x", Stranger), world.Now);

@@ -19,7 +19,7 @@ public sealed class ClusterQueryTests
     private static readonly NodeAddress AskerAddress = NodeAddress.FromIPv4(0x0A0000FA, 7946);
 
     /// <summary>The message, type byte first.</summary>
-    public static byte[] Message(in QueryMessage query)
+    internal static byte[] Message(in QueryMessage query)
     {
         byte[] message = new byte[WireCodec.SizeOf(query)];
         WireCodec.Write(query, message);

@@ -29,7 +29,7 @@ public sealed class EventOutcomeTests
     [InlineData("Ended Queued", "1", OutcomeVerdict.JobQueued)]
     [InlineData("Ended Taken", "1", OutcomeVerdict.TooFew)]
     [InlineData("Ended Elsewhere", "100%", OutcomeVerdict.JobWithoutResult)]
-    public void The_verdict_follows_from_all_nodes(string states, string expect, OutcomeVerdict verdict)
+    internal void The_verdict_follows_from_all_nodes(string states, string expect, OutcomeVerdict verdict)
     {
         Assert.True(Expectation.TryParse(expect, out Expectation expectation));
         EventOutcome outcome = new(expectation);

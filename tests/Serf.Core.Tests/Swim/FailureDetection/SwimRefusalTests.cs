@@ -40,7 +40,7 @@ public sealed class SwimRefusalTests
     [Theory]
     [InlineData(true, MemberState.Alive)]
     [InlineData(false, MemberState.Dead)]
-    public void A_large_cluster_asks_more_relays_in_place_of_a_suspicion(bool isReached, MemberState state)
+    internal void A_large_cluster_asks_more_relays_in_place_of_a_suspicion(bool isReached, MemberState state)
     {
         (SwimWorld world, SwimHost host, NodeAddress gone) = Refused(100);
         SentPacket request = Requests(host)[0];
@@ -81,7 +81,7 @@ public sealed class SwimRefusalTests
     [Theory]
     [InlineData(true, MemberState.Dead)]
     [InlineData(false, MemberState.Suspect)]
-    public void Refused_packets_are_a_death_only_if_the_TCP_ping_is_refused_too(bool isRefused, MemberState state)
+    internal void Refused_packets_are_a_death_only_if_the_TCP_ping_is_refused_too(bool isRefused, MemberState state)
     {
         (SwimWorld world, SwimHost host, NodeAddress gone) = Refused(options: Options with { DisableTcpPings = false });
         SentPacket request = Requests(host)[0];

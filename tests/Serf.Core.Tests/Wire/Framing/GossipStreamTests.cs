@@ -85,7 +85,7 @@ public sealed class GossipStreamTests
     [InlineData("0881aa557365724d73674c656ece01400001", StreamError.BodyMalformed, null)]
     [InlineData("0683a44a6f696ec3a54e6f646573ce00100001ac5573657253746174654c656e00", StreamError.BodyMalformed, null)]
     [InlineData("0683a44a6f696ec3a54e6f64657301ac5573657253746174654c656e0005", StreamError.BodyMalformed, null)]
-    public void Each_fault_is_told(string stream, StreamError fault, string? errReply)
+    internal void Each_fault_is_told(string stream, StreamError fault, string? errReply)
     {
         using GossipStreamReader reader = new(default, expectLabel: true);
         Assert.NotEqual(ReadStatus.NeedMore, reader.Receive(Convert.FromHexString(stream)));
@@ -98,7 +98,7 @@ public sealed class GossipStreamTests
     [InlineData("f4", StreamError.LabelMalformed)]
     [InlineData("0982a441", StreamError.Truncated)]
     [InlineData("0881aa557365724d73674c656e0568656c6c", StreamError.Truncated)]
-    public void A_stream_that_ends_early_is_refused_without_an_answer(string stream, StreamError fault)
+    internal void A_stream_that_ends_early_is_refused_without_an_answer(string stream, StreamError fault)
     {
         using GossipStreamReader reader = new(default, expectLabel: true);
         Assert.Equal(ReadStatus.NeedMore, reader.Receive(Convert.FromHexString(stream)));

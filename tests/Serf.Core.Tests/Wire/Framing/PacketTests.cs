@@ -94,7 +94,7 @@ public sealed class PacketTests
     [InlineData("07", PacketError.CompoundMalformed, 0)]
     [InlineData("07020001000a08", PacketError.CompoundTruncated, 1)]
     [InlineData("070100020702", PacketError.CompoundMalformed, 0)]
-    public void Each_fault_is_told(string packet, PacketError fault, int detail)
+    internal void Each_fault_is_told(string packet, PacketError fault, int detail)
     {
         RecordingSink sink = Read(Convert.FromHexString(packet), []);
         Assert.Contains((fault, detail), sink.Refused);

@@ -46,7 +46,7 @@ public sealed class TagsCodecTests
     [InlineData("ff82a161a131a16207", "a=1", ReadStatus.Mismatch)]
     [InlineData("ff", "", ReadStatus.NeedMore)]
     [InlineData("ff05", "", ReadStatus.Mismatch)]
-    public void What_can_be_read_is_kept(string hex, string expected, ReadStatus status)
+    internal void What_can_be_read_is_kept(string hex, string expected, ReadStatus status)
     {
         Assert.Equal(status, TagsCodec.Read(Convert.FromHexString(hex), out Tags tags));
         Assert.Equal(

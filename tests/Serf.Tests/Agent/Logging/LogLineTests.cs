@@ -15,7 +15,7 @@ public sealed class LogLineTests
     [InlineData(LogLevel.Info, "2026/11/21 00:52:07 [INFO] serf: x")]
     [InlineData(LogLevel.Warn, "2026/11/21 00:52:07 [WARN] serf: x")]
     [InlineData(LogLevel.Err, "2026/11/21 00:52:07 [ERR] serf: x")]
-    public void A_line_has_time_level_and_text(LogLevel level, string expected)
+    internal void A_line_has_time_level_and_text(LogLevel level, string expected)
     {
         Assert.Equal(expected, LogLine.Format(_time, level, "serf: x"));
     }
@@ -47,7 +47,7 @@ public sealed class LogLineTests
     [InlineData("INFO", LogLevel.Info)]
     [InlineData("wArN", LogLevel.Warn)]
     [InlineData("err", LogLevel.Err)]
-    public void A_level_may_be_written_in_any_case(string name, LogLevel expected)
+    internal void A_level_may_be_written_in_any_case(string name, LogLevel expected)
     {
         Assert.Null(LogLevels.Parse(name, out LogLevel level));
 

@@ -27,7 +27,7 @@ public sealed class SyslogWriterTests : IDisposable
     [InlineData(LogLevel.Info, 133)]
     [InlineData(LogLevel.Warn, 132)]
     [InlineData(LogLevel.Err, 131)]
-    public void A_record_has_priority_time_and_program(LogLevel level, int priority)
+    internal void A_record_has_priority_time_and_program(LogLevel level, int priority)
     {
         Assert.Equal(
             $"<{priority}>Nov  1 01:02:03 serf[{Environment.ProcessId}]: agent: x\n",

@@ -27,7 +27,7 @@ public sealed class MetricSinkTests
     [InlineData(MetricKind.Counter, 2, "serf-agent.key:2.000000|c\n")]
     [InlineData(MetricKind.Gauge, 1048576, "serf-agent.key:1048576.000000|g\n")]
     [InlineData(MetricKind.Sample, 0.0158641, "serf-agent.key:0.015864|ms\n")]
-    public void A_line_has_key_value_and_kind(MetricKind kind, double value, string expected)
+    internal void A_line_has_key_value_and_kind(MetricKind kind, double value, string expected)
     {
         byte[] line = new byte[100];
         int size = MetricText.WriteLine(line, _key, value, kind);

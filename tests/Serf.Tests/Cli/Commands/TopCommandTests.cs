@@ -120,7 +120,7 @@ public sealed class TopCommandTests
     [InlineData(RunState.Foreign, true, "1 ok", true)]
     [InlineData(RunState.Foreign, false, "1 ok, 1 unknown", false)]
     [InlineData(RunState.Queued, false, "queued, 1 ok", false)]
-    public void An_event_is_green_only_if_waiting_for_it_succeeds(RunState other, bool isItem, string text, bool isGreen)
+    internal void An_event_is_green_only_if_waiting_for_it_succeeds(RunState other, bool isItem, string text, bool isGreen)
     {
         HistoryEntry entry = new(Now, HistoryEntry.Event, "job", new EventId(1, 6));
         EventReport ended = new(RunState.Ended, []) { IsJob = isItem };

@@ -9,7 +9,7 @@ namespace Serf.Cluster.Store.Format;
 /// The records of a store that are not events: queries, handler results, finished items and member changes
 /// (<c>docs/protocol/event-store.md#records</c>).
 /// </summary>
-public static class AuxiliaryRecords
+internal static class AuxiliaryRecords
 {
     /// <summary>Adds the record of a handler's run.</summary>
     public static void Write(EventId id, HandlerResult result, ByteBuffer output)

@@ -9,10 +9,10 @@ namespace Serf.Cluster.Store.Pipeline;
 /// </summary>
 /// <param name="wallTime">Milliseconds since 1970.</param>
 /// <returns>Runs on the node's thread afterwards; null for nothing.</returns>
-public delegate Action<Instant>? StoreWork(EventStore store, long wallTime);
+internal delegate Action<Instant>? StoreWork(EventStore store, long wallTime);
 
 /// <summary>Runs a node's work on its event store, one piece of work at a time.</summary>
-public interface IStoreRunner
+internal interface IStoreRunner
 {
     /// <summary>Returns at once. Work that is not finished when the process is killed is lost.</summary>
     void Run(StoreWork work);

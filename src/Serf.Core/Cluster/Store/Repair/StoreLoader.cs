@@ -10,7 +10,7 @@ using Serf.Primitives.Diagnostics;
 namespace Serf.Cluster.Store.Repair;
 
 /// <summary>Opens the files of an event store, even after a crash or a power failure.</summary>
-public static class StoreLoader
+internal static class StoreLoader
 {
     private const string DamagedPrefix = "damaged-";
 

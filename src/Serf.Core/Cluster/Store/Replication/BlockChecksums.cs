@@ -6,7 +6,7 @@ namespace Serf.Cluster.Store.Replication;
 /// For each block of Lamport times, one sum over its events. Two stores with equal sums contain the same
 /// events, so a few bytes show in which blocks they differ.
 /// </summary>
-public sealed class BlockChecksums
+internal sealed class BlockChecksums
 {
     /// <summary>Number of Lamport times in one block.</summary>
     public const int BlockSize = 1024;

@@ -10,7 +10,7 @@ namespace Serf.Cluster.Store.Replication;
 /// </summary>
 /// <param name="Id">A random number.</param>
 /// <param name="Since">The Lamport time from which the store has the events of this history.</param>
-public readonly record struct StoreLineage(ulong Id, ulong Since)
+internal readonly record struct StoreLineage(ulong Id, ulong Since)
 {
     /// <returns>The earliest time of the histories; the highest number if there is none.</returns>
     internal static ulong FirstOf(IReadOnlyList<StoreLineage> histories)

@@ -8,7 +8,7 @@ namespace Serf.Cluster.Store.Replication;
 /// Asks a peer for the events of a range of Lamport times
 /// (<c>docs/protocol/extensions.md#event-stores</c>).
 /// </summary>
-public readonly ref struct StoreRequest
+internal readonly ref struct StoreRequest
 {
     /// <summary>Chosen by the sender. Echoed in the answer.</summary>
     public ulong Token { get; init; }
@@ -41,7 +41,7 @@ public readonly ref struct StoreRequest
 }
 
 /// <summary>The answer to a <see cref="StoreRequest"/>: a compressed piece of the events.</summary>
-public readonly ref struct StoreResponse
+internal readonly ref struct StoreResponse
 {
     public ulong Token { get; init; }
 

@@ -8,7 +8,7 @@ namespace Serf.Swim.Gossip.Eager;
 /// (<c>docs/protocol/extensions.md#program-release</c>). The original reads metadata only as far as the tags
 /// go.
 /// </summary>
-public static class EagerFlag
+internal static class EagerFlag
 {
     // Neither MessagePack nor UTF-8 has this byte, so no metadata ends with it by chance.
     private const byte Mark = 0xC1;

@@ -118,7 +118,7 @@ public sealed class HttpCallTests
     [Theory]
     [InlineData(RunState.Taken, "false")]
     [InlineData(RunState.Waiting, "true")]
-    public void A_node_without_results_counts_unless_the_event_is_an_item(RunState other, string counted)
+    internal void A_node_without_results_counts_unless_the_event_is_an_item(RunState other, string counted)
     {
         HttpFixture bed = new();
         bed.Send($"GET /v1/events/{Id} HTTP/1.0\n\n");

@@ -236,7 +236,7 @@ public sealed class HttpSessionTests
     [InlineData("event", EventRejectionKind.Unwritten, 507)]
     [InlineData("query", EventRejectionKind.Invalid, 400)]
     [InlineData("query", EventRejectionKind.Overload, 503)]
-    public void The_status_shows_who_can_help_a_request_that_was_refused(
+    internal void The_status_shows_who_can_help_a_request_that_was_refused(
         string place, EventRejectionKind kind, int status)
     {
         HttpFixture bed = new();
