@@ -18,7 +18,7 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
     // Packets that a socket's receive buffer holds while the process is paused.
     private const int BacklogPacketCountMax = 256;
 
-    private const int ItemCallCountMax = 16;
+    private const int JobCallCountMax = 16;
 
     private const ulong EarlierSalt = 0xEA11_1E12_EA11_1E12;
 
@@ -380,8 +380,8 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
         {
             Serf.Advance(_world.Now);
 
-            // A node asks itself about its own items, a message at a time. A backlog takes several calls.
-            for (int call = 0; _agent is not null && call < ItemCallCountMax && Serf.NextDeadline <= _world.Now; call++)
+            // A node asks itself about its own jobs, a message at a time. A backlog takes several calls.
+            for (int call = 0; _agent is not null && call < JobCallCountMax && Serf.NextDeadline <= _world.Now; call++)
             {
                 Serf.Advance(_world.Now);
             }

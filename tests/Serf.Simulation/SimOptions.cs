@@ -118,7 +118,7 @@ internal sealed class SimOptions
     public SimStoreOptions? Stores { get; init; }
 
     /// <summary>The world is about the work queue; null in all others.</summary>
-    public JobWorldOptions? Items { get; init; }
+    public JobWorldOptions? Jobs { get; init; }
 
     /// <summary>Nodes keep a snapshot, and come back from it.</summary>
     public bool HasSnapshots { get; init; }
@@ -258,7 +258,7 @@ internal sealed class SimOptions
         };
     }
 
-    public override string ToString() => Items is not null ? Items.Describe(this) : string.Create(
+    public override string ToString() => Jobs is not null ? Jobs.Describe(this) : string.Create(
         CultureInfo.InvariantCulture,
         $"nodes={NodeCount} keys={Keys?.ToString() ?? "none"} probe={Swim.ProbeInterval.TotalSeconds}s chaos={Chaos.TotalSeconds:F1}s "
         + $"loss={Loss:F3} duplication={Duplication:F3} delay={Delay:F3} reordering={Reordering:F3} "

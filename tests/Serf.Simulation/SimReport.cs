@@ -9,7 +9,7 @@ namespace Serf.Simulation;
 internal sealed class SimReport
 {
     private readonly long[] _counts = new long[Enum.GetValues<CoveragePoint>().Length];
-    private readonly long[] _itemCounts = new long[Enum.GetValues<JobCoveragePoint>().Length];
+    private readonly long[] _jobCounts = new long[Enum.GetValues<JobCoveragePoint>().Length];
 
     public int WorldCount { get; set; }
 
@@ -41,9 +41,9 @@ internal sealed class SimReport
 
     public void See(CoveragePoint sight) => _counts[(int)sight]++;
 
-    public long this[JobCoveragePoint sight] => _itemCounts[(int)sight];
+    public long this[JobCoveragePoint sight] => _jobCounts[(int)sight];
 
-    public void See(JobCoveragePoint sight) => _itemCounts[(int)sight]++;
+    public void See(JobCoveragePoint sight) => _jobCounts[(int)sight]++;
 
     public void Add(SimReport other)
     {
@@ -61,9 +61,9 @@ internal sealed class SimReport
             _counts[index] += other._counts[index];
         }
 
-        for (int index = 0; index < _itemCounts.Length; index++)
+        for (int index = 0; index < _jobCounts.Length; index++)
         {
-            _itemCounts[index] += other._itemCounts[index];
+            _jobCounts[index] += other._jobCounts[index];
         }
     }
 
@@ -84,7 +84,7 @@ internal sealed class SimReport
             text.AppendLine(CultureInfo.InvariantCulture, $"  {sight,-28} {this[sight],12}");
         }
 
-        foreach (JobCoveragePoint sight in this[JobCoveragePoint.ItemSent] > 0 ? Enum.GetValues<JobCoveragePoint>() : [])
+        foreach (JobCoveragePoint sight in this[JobCoveragePoint.JobSent] > 0 ? Enum.GetValues<JobCoveragePoint>() : [])
         {
             text.AppendLine(CultureInfo.InvariantCulture, $"  {sight,-28} {this[sight],12}");
         }

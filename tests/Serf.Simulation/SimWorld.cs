@@ -76,7 +76,7 @@ internal sealed class SimWorld
         string? failure = null;
         try
         {
-            failure = Options.Items is { } items ? new JobWorld(this, items).Run()
+            failure = Options.Jobs is { } jobs ? new JobWorld(this, jobs).Run()
                 : Options.DuelFirstCount > 0 ? RunDuel()
                 : RunChaos();
         }

@@ -18,8 +18,8 @@ public sealed class JobWorldTests
         Assert.Empty(campaign.Failures.Select(static failure => failure.FailureLine));
         Assert.All(
             [
-                JobCoveragePoint.ItemSentInGentleWorld, JobCoveragePoint.ItemSentWithoutStore, JobCoveragePoint.ItemSentBeforeContact,
-                JobCoveragePoint.ItemSentByTwo, JobCoveragePoint.ItemRetry, JobCoveragePoint.NodePowerLost, JobCoveragePoint.NodesAllRestarted,
+                JobCoveragePoint.JobSentInGentleWorld, JobCoveragePoint.JobSentWithoutStore, JobCoveragePoint.JobSentBeforeContact,
+                JobCoveragePoint.JobSentByTwo, JobCoveragePoint.JobRetry, JobCoveragePoint.NodePowerLost, JobCoveragePoint.NodesAllRestarted,
                 JobCoveragePoint.AllMachinesReplaced, JobCoveragePoint.WorkersAddedLate, JobCoveragePoint.DiskFull, JobCoveragePoint.GivenUpAfterCrashes,
                 JobCoveragePoint.RetryRequested, JobCoveragePoint.HandlerRemoved, JobCoveragePoint.AgainAfterDeath, JobCoveragePoint.AgainAfterCut,
                 JobCoveragePoint.OnceTakenAfterAllVotersChanged, JobCoveragePoint.OnceVotersReset,

@@ -28,7 +28,7 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     // The open jobs at the last calls of NoteKept.
     private readonly Queue<List<SimJob>> _seen = [];
     private readonly SimWorld _world;
-    private readonly JobWorld _items;
+    private readonly JobWorld _jobWorld;
     private readonly bool _expectsPeers;
     private readonly JobLane _disk;
     private readonly JobLane _replies;
@@ -36,14 +36,14 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     private EventStore? _store;
     private Instant _frozenAt;
 
-    public JobAgent(SimWorld world, JobWorld items, JobMachine machine, bool expectsPeers)
+    public JobAgent(SimWorld world, JobWorld jobWorld, JobMachine machine, bool expectsPeers)
     {
-        (_world, _items, Machine, _expectsPeers, StartedAt) = (world, items, machine, expectsPeers, world.Now);
+        (_world, _jobWorld, Machine, _expectsPeers, StartedAt) = (world, jobWorld, machine, expectsPeers, world.Now);
         NodeAddress address = NodeAddress.FromIPv4(0x0A000001 + (uint)machine.Slot, 7946);
         Host = new SimHost(world, machine.Slot, address, Tags.Empty, world.Random.Seed(), machine.Snapshot, agent: this);
         _disk = new JobLane(world, Host, _diskTime, _diskStall);
         _replies = new JobLane(world, Host, _diskTime / 4, _diskTime);
-        _handlers = machine.HasHandlers ? new JobHandlers(world, items, this, _store!) : null;
+        _handlers = machine.HasHandlers ? new JobHandlers(world, jobWorld, this, _store!) : null;
         Machine.Marks.Clear();
         RecallMarks();
     }
@@ -63,25 +63,25 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     /// <summary>It has got its signal.</summary>
     public bool IsEnding { get; private set; }
 
-    /// <summary>The handlers have an item or wait for one.</summary>
+    /// <summary>The handlers have a job or wait for one.</summary>
     public bool IsBusy => _handlers?.IsBusy == true;
 
     public override string ToString() => Machine.ToString();
 
     public List<UserEvent> StoredEvents() => _store is null ? [] : SimStore.ReadAll(_store);
 
-    /// <summary>The jobs in the node's table that an item has become: two for equal items.</summary>
-    public List<JobInfo> JobsOf(SimJob item) => [.. item.Ids.Select(Host.Serf.Jobs.Find).OfType<JobInfo>()];
+    /// <summary>A job's entries in the node's table: two for equal jobs.</summary>
+    public List<JobInfo> EntriesOf(SimJob job) => [.. job.Ids.Select(Host.Serf.Jobs.Find).OfType<JobInfo>()];
 
     /// <summary>Notes the jobs whose end the node has from its journal, or from another node's table.</summary>
     public void RecallMarks()
     {
-        foreach (SimJob item in _items.Checker.Items.Where(item => item.Turns.Count > 0 && !Machine.Marks.ContainsKey(item)))
+        foreach (SimJob job in _jobWorld.Checker.Jobs.Where(job => job.Turns.Count > 0 && !Machine.Marks.ContainsKey(job)))
         {
-            if (item.Ids.Any(id => Host.Serf.Jobs.FindEnd(id) is not null))
+            if (job.Ids.Any(id => Host.Serf.Jobs.FindEnd(id) is not null))
             {
-                Machine.Marks[item] = _world.Now;
-                _items.NoteKnower(item, Machine);
+                Machine.Marks[job] = _world.Now;
+                _jobWorld.NoteKnower(job, Machine);
             }
         }
     }
@@ -92,7 +92,7 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
         bool isSound = Machine is { SharesWork: true, Disk: not null } && Machine.DiskFullAt + _recoveryTime < _world.Now
             && !WasFrozenSince(_world.Now + -_recoveryTime);
         Machine.Kept.UnionWith(isSound && _seen.Count > 1 ? _seen.Dequeue() : []);
-        _seen.Enqueue(OpenItems());
+        _seen.Enqueue(OpenJobs());
         if (!isSound)
         {
             _seen.Clear();
@@ -101,17 +101,17 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
 
     public bool WasFrozenSince(Instant since) => _frozenAt >= since;
 
-    public bool HasTold(SimJob item) => _items.Knowers(item).Any(other => other != Machine);
+    public bool HasTold(SimJob job) => _jobWorld.Knowers(job).Any(other => other != Machine);
 
     public void Note(string text) => _world.Log?.Invoke(Host, LogLevel.Debug, $"simulation: {text}");
 
-    public void Send(SimJob item)
+    public void Send(SimJob job)
     {
-        Note($"sends {item}");
-        Host.BeginUserEvent(ByteString.FromText(SimJob.Name), JobChecker.PayloadOf(item), _world.Random.Below(2) == 0, fault =>
+        Note($"sends {job}");
+        Host.BeginUserEvent(ByteString.FromText(SimJob.Name), JobChecker.PayloadOf(job), _world.Random.Below(2) == 0, fault =>
         {
-            item.ConfirmedCount += fault is null ? 1 : 0;
-            item.ConfirmedAt = _world.Now;
+            job.ConfirmedCount += fault is null ? 1 : 0;
+            job.ConfirmedAt = _world.Now;
         });
     }
 
@@ -138,7 +138,7 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
 
         void Finished()
         {
-            Host.Require(_items.Checker.End(this, _handlers?.Turns ?? [], since));
+            Host.Require(_jobWorld.Checker.End(this, _handlers?.Turns ?? [], since));
             if (leaves)
             {
                 Host.Leave(() => Stop(ended));
@@ -154,8 +154,8 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     {
         Note(isPowerLost ? "loses power" : "is killed");
         IsKilled = true;
-        Host.Serf.Jobs.List(default, JobPhase.Running, int.MaxValue).FindAll(static job => job.IsHeldHere)
-            .ForEach(job => _items.Checker.Find(job.Id).DeathCount++);
+        Host.Serf.Jobs.List(default, JobPhase.Running, int.MaxValue).FindAll(static info => info.IsHeldHere)
+            .ForEach(info => _jobWorld.Checker.Find(info.Id).DeathCount++);
         Remove(isSilent: isPowerLost);
         Machine.Snapshot?.Crash(isPowerLost);
         if (isPowerLost)
@@ -196,30 +196,30 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
     {
         if (_world.Log is not null)
         {
-            Note($"gets {_items.Checker.Find(userEvent.Id)} as {userEvent.Id} at {userEvent.Position}");
+            Note($"gets {_jobWorld.Checker.Find(userEvent.Id)} as {userEvent.Id} at {userEvent.Position}");
         }
 
-        _items.Checker.Find(userEvent.Id).Ids.Add(userEvent.Id);
-        _items.NoteWork();
+        _jobWorld.Checker.Find(userEvent.Id).Ids.Add(userEvent.Id);
+        _jobWorld.NoteWork();
         _handlers?.Take(userEvent, isMerging);
     }
 
     void ISimAgent.NoteMark(HistoryEntry done)
     {
-        SimJob item = _items.Checker.Find(done.Id);
-        Note($"knows that {item} is done as {done.Id}");
-        item.Ids.Add(done.Id);
-        if (done.Detail == "ok" || !item.WasRetried)
+        SimJob job = _jobWorld.Checker.Find(done.Id);
+        Note($"knows that {job} is done as {done.Id}");
+        job.Ids.Add(done.Id);
+        if (done.Detail == "ok" || !job.WasRetried)
         {
-            Machine.Marks.TryAdd(item, _world.Now);
+            Machine.Marks.TryAdd(job, _world.Now);
         }
 
-        _items.NoteKnower(item, Machine);
+        _jobWorld.NoteKnower(job, Machine);
     }
 
     void ISimAgent.NotePacket(ReadOnlySpan<byte> packet)
     {
-        if (_items.IsAtRest || _world.Log is not null)
+        if (_jobWorld.IsAtRest || _world.Log is not null)
         {
             new PacketReader([]).Read(packet, this);
         }
@@ -232,13 +232,13 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
             Note(message switch
             {
                 LeaseRequest question => $"asks {question.Token:x} {question.Kind} {question.Count}: "
-                    + string.Join(", ", question.Ids.Select(_items.Checker.Find)),
+                    + string.Join(", ", question.Ids.Select(_jobWorld.Checker.Find)),
                 LeaseResponse answer => $"answers {answer.Token:x}: {string.Join(", ", answer.Jobs.Select(one => one.State))}",
                 JobUpdates news => "tells " + string.Join(", ", news.Updates.Select(
-                    one => $"{_items.Checker.Find(one.Id)} {one.Completion?.OutcomeText} {one.State?.Turn} {one.State?.Phase}")),
+                    one => $"{_jobWorld.Checker.Find(one.Id)} {one.Completion?.OutcomeText} {one.State?.Turn} {one.State?.Phase}")),
                 _ => $"sends {message.Type}",
             });
-            Host.Require(_items.IsAtRest && message is not (JobHello or StreamedMessage { Inner: JobHello }) ? $"it sends {message.Type} at rest" : null);
+            Host.Require(_jobWorld.IsAtRest && message is not (JobHello or StreamedMessage { Inner: JobHello }) ? $"it sends {message.Type} at rest" : null);
         }
     }
 
@@ -251,7 +251,7 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
         return _ => ended(fault);
     });
 
-    private List<SimJob> OpenItems() => [.. _items.Checker.Items.Where(item => !Machine.Kept.Contains(item) && JobsOf(item).Count > 0)];
+    private List<SimJob> OpenJobs() => [.. _jobWorld.Checker.Jobs.Where(job => !Machine.Kept.Contains(job) && EntriesOf(job).Count > 0)];
 
     private void Stop(Action ended)
     {
@@ -262,7 +262,7 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
 
         Note("has ended");
         bool keeps = Machine is { SharesWork: true, Disk: not null } && Machine.DiskFullAt + _recoveryTime < _world.Now;
-        Machine.Kept.UnionWith(keeps ? OpenItems() : []);
+        Machine.Kept.UnionWith(keeps ? OpenJobs() : []);
         Host.Serf.Shutdown(_world.Now);
         Machine.Snapshot?.Finish();
         _handlers?.Finish();

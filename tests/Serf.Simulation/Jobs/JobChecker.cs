@@ -11,7 +11,7 @@ using Serf.Primitives;
 namespace Serf.Simulation.Jobs;
 
 /// <summary>
-/// The promises of the work queue. An item that begins again, or never ends, needs an excuse that concerns this item
+/// The promises of the work queue. A job that begins again, or never ends, needs an excuse that concerns this job
 /// and the nodes that had it. Gentle worlds have none for a second run.
 /// </summary>
 internal sealed class JobChecker(SimWorld world, JobWorldOptions options, JobMachine[] machines, JobLinks links)
@@ -22,118 +22,118 @@ internal sealed class JobChecker(SimWorld world, JobWorldOptions options, JobMac
     // The store syncs each second, and the disk may be slow.
     private static readonly TimeSpan _syncTime = TimeSpan.FromSeconds(2);
 
-    private readonly List<SimJob> _items = [];
+    private readonly List<SimJob> _jobs = [];
     private readonly Dictionary<ulong, SimJob> _byHash = [];
 
-    public IReadOnlyList<SimJob> Items => _items;
+    public IReadOnlyList<SimJob> Jobs => _jobs;
 
     public SimJob Add(params JobAgent[] senders)
     {
-        SimJob item = new(_items.Count, senders, world.Now);
-        _items.Add(item);
+        SimJob job = new(_jobs.Count, senders, world.Now);
+        _jobs.Add(job);
         if (senders is [{ Machine.Slot: int first }, { Machine.Slot: int second }])
         {
             bool isUnsure = links.AreApart(first, second) || world.Options.Loss > 0;
-            world.Schedule(_syncTime, () => item.MayMissTwin = isUnsure || links.WereTroubled(first, second, item.SentAt));
+            world.Schedule(_syncTime, () => job.MayMissTwin = isUnsure || links.WereTroubled(first, second, job.SentAt));
         }
 
-        _byHash.Add(EventId.Of(0, Encoding.ASCII.GetBytes(SimJob.Name), PayloadOf(item)).Hash, item);
-        return item;
+        _byHash.Add(EventId.Of(0, Encoding.ASCII.GetBytes(SimJob.Name), PayloadOf(job)).Hash, job);
+        return job;
     }
 
-    public static byte[] PayloadOf(SimJob item) => Encoding.ASCII.GetBytes(item.Number.ToString(CultureInfo.InvariantCulture));
+    public static byte[] PayloadOf(SimJob job) => Encoding.ASCII.GetBytes(job.Number.ToString(CultureInfo.InvariantCulture));
 
     public SimJob Find(EventId id) => _byHash[id.Hash];
 
-    /// <summary>A node gets an item.</summary>
-    public JobTurn Give(SimJob item, JobAgent agent)
+    /// <summary>A node gets a job.</summary>
+    public JobTurn Give(SimJob job, JobAgent agent)
     {
         int slot = agent.Machine.Slot;
-        item.TakeCount++;
+        job.TakeCount++;
         links.Look();
         JobCoveragePoint?[] rifts = [.. machines.Select(other => other.Slot == slot ? null : links.RiftOf(slot, other.Slot))];
         List<JobAgent> witnesses = [];
         foreach (JobMachine other in machines)
         {
             // A node that has only just started is not alive yet in the eyes of the others.
-            if (other.Agent is { } living && other.Marks.TryGetValue(item, out Instant at) && at + _claimTime <= world.Now
+            if (other.Agent is { } living && other.Marks.TryGetValue(job, out Instant at) && at + _claimTime <= world.Now
                 && (other.Slot == slot || rifts[other.Slot] is not null || !links.AreApart(slot, other.Slot)))
             {
                 witnesses.Add(living);
             }
         }
 
-        return new JobTurn(item, agent, world.Now) { Rifts = rifts, Witnesses = witnesses };
+        return new JobTurn(job, agent, world.Now) { Rifts = rifts, Witnesses = witnesses };
     }
 
     /// <summary>A run begins.</summary>
     public string? Begin(JobTurn turn)
     {
-        SimJob item = turn.Item;
+        SimJob job = turn.Job;
         if (turn.IsRunning || turn.IsDone || turn.ReturnedAt != Instant.Never)
         {
-            return $"{item} runs on a node that does not have it";
+            return $"{job} runs on a node that does not have it";
         }
 
         turn.IsRunning = true;
-        world.Report.See(item.Turns.Count == 0 ? JobCoveragePoint.ItemRun : JobCoveragePoint.ItemRetry);
-        List<JobCoveragePoint?> excuses = item.Turns.ConvertAll(earlier => Excuse(earlier, turn));
-        if (item is { Senders.Length: > 1, Turns.Count: > 1 } && !options.IsGentle
-            && (world.Options.Loss > JobWorldOptions.GentleLossMax || item.Senders.Any(static sender => sender.IsKilled)
-                || item.Turns.Exists(static one => one.Agent.IsKilled)
-                || item.Turns.Append(turn).Any(one => WereSendersTroubled(item, one.Agent))))
+        world.Report.See(job.Turns.Count == 0 ? JobCoveragePoint.JobRun : JobCoveragePoint.JobRetry);
+        List<JobCoveragePoint?> excuses = job.Turns.ConvertAll(earlier => Excuse(earlier, turn));
+        if (job is { Senders.Length: > 1, Turns.Count: > 1 } && !options.IsGentle
+            && (world.Options.Loss > JobWorldOptions.GentleLossMax || job.Senders.Any(static sender => sender.IsKilled)
+                || job.Turns.Exists(static one => one.Agent.IsKilled)
+                || job.Turns.Append(turn).Any(one => WereSendersTroubled(job, one.Agent))))
         {
             excuses = excuses.ConvertAll<JobCoveragePoint?>(static excuse => excuse ?? JobCoveragePoint.AgainAsTwin);
         }
 
-        if (excuses.Count(static excuse => excuse is null) >= item.Senders.Length)
+        if (excuses.Count(static excuse => excuse is null) >= job.Senders.Length)
         {
-            JobTurn earlier = item.Turns[excuses.LastIndexOf(null)];
-            return $"{item} of {string.Join<JobAgent>(" and ", item.Senders)} begins again, although {earlier.Agent} "
+            JobTurn earlier = job.Turns[excuses.LastIndexOf(null)];
+            return $"{job} of {string.Join<JobAgent>(" and ", job.Senders)} begins again, although {earlier.Agent} "
                 + $"{(earlier.IsDone ? "has done" : "has")} it since {(earlier.GivenAt - SimWorld.Origin).TotalSeconds:F3}s";
         }
 
-        if (item.Turns.Count >= item.Senders.Length)
+        if (job.Turns.Count >= job.Senders.Length)
         {
             world.Report.See(excuses.FindLast(static excuse => excuse is not null)!.Value);
         }
 
-        item.Turns.Add(turn);
+        job.Turns.Add(turn);
         return null;
     }
 
     /// <summary>A run has ended. Without faults, attempts are counted exactly, on whichever nodes they run.</summary>
     public string? EndRun(JobTurn turn)
     {
-        SimJob item = turn.Item;
-        item.FailureCount += turn.HasFailed ? 1 : 0;
-        return options.IsGentle && item is { Senders.Length: 1, WasRetried: false } && turn.HasFailed
-            && turn.IsDone != (item.FailureCount > turn.Agent.Machine.Retries.Count)
-                ? $"{item} is {(turn.IsDone ? "given up" : "retried")} after {item.FailureCount} failures"
+        SimJob job = turn.Job;
+        job.FailureCount += turn.HasFailed ? 1 : 0;
+        return options.IsGentle && job is { Senders.Length: 1, WasRetried: false } && turn.HasFailed
+            && turn.IsDone != (job.FailureCount > turn.Agent.Machine.Retries.Count)
+                ? $"{job} is {(turn.IsDone ? "given up" : "retried")} after {job.FailureCount} failures"
                 : null;
     }
 
     /// <summary>An operator has retried a failed job.</summary>
-    public void NoteRetry(SimJob item)
+    public void NoteRetry(SimJob job)
     {
-        item.WasRetried = true;
-        item.Turns.FindAll(static turn => turn.HasFailed).ForEach(static turn => turn.IsDone = false);
+        job.WasRetried = true;
+        job.Turns.FindAll(static turn => turn.HasFailed).ForEach(static turn => turn.IsDone = false);
 
         // A power failure may have taken all marks of an earlier success. Those of the failure do not replace them.
-        bool hasSucceeded = item.Turns.Exists(static turn => turn.IsDone);
+        bool hasSucceeded = job.Turns.Exists(static turn => turn.IsDone);
         foreach (JobMachine machine in machines.Where(
-            one => !hasSucceeded || (one.Agent is { } agent && item.Ids.All(id => agent.Host.Serf.Jobs.FindEnd(id) is null))))
+            one => !hasSucceeded || (one.Agent is { } agent && job.Ids.All(id => agent.Host.Serf.Jobs.FindEnd(id) is null))))
         {
-            machine.Marks.Remove(item);
+            machine.Marks.Remove(job);
         }
     }
 
     /// <summary>A machine is gone for good, and could not be expected to hand over its jobs.</summary>
-    public void NoteLoss() => _items.ForEach(
-        item => item.IsOrphaned |= !machines.Any(machine => !machine.IsRetired && machine.Kept.Contains(item))
-            || (item.Ids.Count > 1 && !item.Ids.All(IsKept)));
+    public void NoteLoss() => _jobs.ForEach(
+        job => job.IsOrphaned |= !machines.Any(machine => !machine.IsRetired && machine.Kept.Contains(job))
+            || (job.Ids.Count > 1 && !job.Ids.All(IsKept)));
 
-    /// <summary>An agent has waited for its items, and now leaves or stops.</summary>
+    /// <summary>An agent has waited for its jobs, and now leaves or stops.</summary>
     /// <param name="since">When it began to wait.</param>
     public string? End(JobAgent agent, IEnumerable<JobTurn> turns, Instant since)
     {
@@ -144,14 +144,14 @@ internal sealed class JobChecker(SimWorld world, JobWorldOptions options, JobMac
             && !links.WereTroubled(slot, other.Slot, since + -_syncTime));
         foreach (JobTurn turn in turns)
         {
-            if (turn is { IsRunning: true, Item.IsPoison: false } && !agent.WasFrozenSince(since))
+            if (turn is { IsRunning: true, Job.IsPoison: false } && !agent.WasFrozenSince(since))
             {
-                return $"it ends while it runs {turn.Item}";
+                return $"it ends while it runs {turn.Job}";
             }
 
-            if (turn.IsDone && hasPeer && !agent.WasFrozenSince(since) && !agent.HasTold(turn.Item))
+            if (turn.IsDone && hasPeer && !agent.WasFrozenSince(since) && !agent.HasTold(turn.Job))
             {
-                return $"it ends, and no other node knows that {turn.Item} is done";
+                return $"it ends, and no other node knows that {turn.Job} is done";
             }
         }
 
@@ -160,45 +160,45 @@ internal sealed class JobChecker(SimWorld world, JobWorldOptions options, JobMac
 
     /// <summary>The cluster is calm, and no handler has work.</summary>
     /// <param name="counts">The excuses go into the report.</param>
-    /// <returns>An item that should have run, or null.</returns>
+    /// <returns>A job that should have run, or null.</returns>
     public string? Unrun(bool counts)
     {
         ILookup<SimJob, EventId>? stored = null;
-        foreach (SimJob item in _items)
+        foreach (SimJob job in _jobs)
         {
             List<List<JobInfo>> views = [.. machines.Where(static one => one is { SharesWork: true, Agent: not null })
-                .Select(one => one.Agent!.JobsOf(item))];
+                .Select(one => one.Agent!.EntriesOf(job))];
             if (views.Exists(view => view.Count != views[0].Count))
             {
-                return $"the nodes disagree on whether {item} has failed";
+                return $"the nodes disagree on whether {job} has failed";
             }
 
             List<JobInfo> failed = views[0];
-            bool hasCrashed = failed.Exists(static job => job.State.CrashCount >= 3);
-            if (hasCrashed && (options.IsGentle || Math.Max(item.TakeCount, item.DeathCount) < 3))
+            bool hasCrashed = failed.Exists(static info => info.State.CrashCount >= 3);
+            if (hasCrashed && (options.IsGentle || Math.Max(job.TakeCount, job.DeathCount) < 3))
             {
-                return $"{item} is given up after {item.TakeCount} turns";
+                return $"{job} is given up after {job.TakeCount} turns";
             }
 
-            int doneCount = item.Turns.Count(static turn => turn is { IsDone: true, HasFailed: false }) + failed.Count;
-            if (doneCount >= item.ConfirmedCount && !hasCrashed)
+            int doneCount = job.Turns.Count(static turn => turn is { IsDone: true, HasFailed: false }) + failed.Count;
+            if (doneCount >= job.ConfirmedCount && !hasCrashed)
             {
                 continue;
             }
 
             stored ??= machines.Where(static machine => machine.SharesWork)
                 .SelectMany(machine => machine.Agent?.StoredEvents() ?? []).Select(one => one.Id).Distinct().ToLookup(Find);
-            JobCoveragePoint? excuse = doneCount >= item.ConfirmedCount ? JobCoveragePoint.GivenUpAfterCrashes
-                : item.IsOrphaned ? JobCoveragePoint.UnrunWithItsMachines
-                : doneCount > 0 ? (item.Ids.Count == 1 && (item.MayMissTwin || !IsUndisturbed(item)) ? JobCoveragePoint.UnrunTwin : null)
-                : stored.Contains(item) || machines.Any(machine => machine.Kept.Contains(item) && (machine.Agent is not null || machine.IsRetired)) ? null
-                : item.Senders.All(static sender => sender.Machine.Disk is null) ? JobCoveragePoint.UnrunWithoutStore
-                : item.Senders.Any(static sender => !sender.Machine.SharesWork) ? JobCoveragePoint.UnrunOutsideTheQueue
-                : item.Senders.Any(static sender => sender.Machine is { Agent: null, IsRetired: false }) ? JobCoveragePoint.UnrunWithItsSender
+            JobCoveragePoint? excuse = doneCount >= job.ConfirmedCount ? JobCoveragePoint.GivenUpAfterCrashes
+                : job.IsOrphaned ? JobCoveragePoint.UnrunWithItsMachines
+                : doneCount > 0 ? (job.Ids.Count == 1 && (job.MayMissTwin || !IsUndisturbed(job)) ? JobCoveragePoint.UnrunTwin : null)
+                : stored.Contains(job) || machines.Any(machine => machine.Kept.Contains(job) && (machine.Agent is not null || machine.IsRetired)) ? null
+                : job.Senders.All(static sender => sender.Machine.Disk is null) ? JobCoveragePoint.UnrunWithoutStore
+                : job.Senders.Any(static sender => !sender.Machine.SharesWork) ? JobCoveragePoint.UnrunOutsideTheQueue
+                : job.Senders.Any(static sender => sender.Machine is { Agent: null, IsRetired: false }) ? JobCoveragePoint.UnrunWithItsSender
                 : null;
-            if (excuse is null || (options.IsGentle && doneCount == 0 && IsUndisturbed(item)))
+            if (excuse is null || (options.IsGentle && doneCount == 0 && IsUndisturbed(job)))
             {
-                return $"{item} of {string.Join<JobAgent>(" and ", item.Senders)} has run {doneCount} times";
+                return $"{job} of {string.Join<JobAgent>(" and ", job.Senders)} has run {doneCount} times";
             }
 
             if (counts)
@@ -210,21 +210,21 @@ internal sealed class JobChecker(SimWorld world, JobWorldOptions options, JobMac
         return null;
     }
 
-    // Equal items with several IDs are several jobs, and each may be lost on its own.
+    // Equal jobs with several IDs are separate, and each may be lost on its own.
     private bool IsKept(EventId id) => machines.Any(machine => machine is { IsRetired: false, Agent.Host.Serf.Jobs: { } jobs }
         && (jobs.Find(id) is not null || jobs.FindEnd(id) is not null));
 
-    private static bool IsUndisturbed(SimJob item) =>
-        item.Senders.All(sender => sender.Host.HasJoined && sender.EndedAt > item.ConfirmedAt + _syncTime);
+    private static bool IsUndisturbed(SimJob job) =>
+        job.Senders.All(sender => sender.Host.HasJoined && sender.EndedAt > job.ConfirmedAt + _syncTime);
 
-    private bool WereSendersTroubled(SimJob item, JobAgent other) =>
-        item.Senders.Any(sender => links.WereTroubled(sender.Machine.Slot, other.Machine.Slot, item.SentAt));
+    private bool WereSendersTroubled(SimJob job, JobAgent other) =>
+        job.Senders.Any(sender => links.WereTroubled(sender.Machine.Slot, other.Machine.Slot, job.SentAt));
 
     private JobCoveragePoint? Excuse(JobTurn earlier, JobTurn later)
     {
-        // If both senders of equal items run the first ID, a failure there does not count for the second ID.
+        // If both senders of equal jobs run the first ID, a failure there does not count for the second ID.
         if ((earlier.ReturnedAt <= later.GivenAt && !earlier.IsDone && !earlier.IsRunning)
-            || earlier is { HasFailed: true, Item.Senders.Length: > 1 })
+            || earlier is { HasFailed: true, Job.Senders.Length: > 1 })
         {
             return JobCoveragePoint.AgainAfterFailedRun;
         }
@@ -240,8 +240,8 @@ internal sealed class JobChecker(SimWorld world, JobWorldOptions options, JobMac
             return earlier.Agent.IsKilled || earlier.Agent.WasFrozenSince(earlier.GivenAt) ? JobCoveragePoint.AgainAfterDeath : null;
         }
 
-        // The witnesses of equal items may know only the other ID.
-        if (earlier.Item.Senders.Length > 1 && later.Rifts[earlier.Agent.Machine.Slot] is { } apart)
+        // The witnesses of equal jobs may know only the other ID.
+        if (earlier.Job.Senders.Length > 1 && later.Rifts[earlier.Agent.Machine.Slot] is { } apart)
         {
             return apart;
         }
@@ -256,7 +256,7 @@ internal sealed class JobChecker(SimWorld world, JobWorldOptions options, JobMac
             return JobCoveragePoint.AgainAsNobodyKnew;
         }
 
-        // A sender gives an item out without asking anybody. It must have missed the other claim.
+        // A sender gives a job out without asking anybody. It must have missed the other claim.
         JobCoveragePoint? rift = witnesses.TrueForAll(witness => later.Rifts[witness.Machine.Slot] is not null)
             ? later.Rifts[witnesses[0].Machine.Slot]
             : RiftToSender(earlier);
@@ -268,5 +268,5 @@ internal sealed class JobChecker(SimWorld world, JobWorldOptions options, JobMac
     }
 
     private static JobCoveragePoint? RiftToSender(JobTurn turn) =>
-        turn.Item.Senders.Select(sender => turn.Rifts[sender.Machine.Slot]).FirstOrDefault(static rift => rift is not null);
+        turn.Job.Senders.Select(sender => turn.Rifts[sender.Machine.Slot]).FirstOrDefault(static rift => rift is not null);
 }

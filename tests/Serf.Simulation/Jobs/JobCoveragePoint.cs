@@ -4,14 +4,14 @@ namespace Serf.Simulation.Jobs;
 internal enum JobCoveragePoint
 {
     GentleWorld,
-    ItemSent,
-    ItemSentInGentleWorld,
-    ItemSentWithoutStore,
-    ItemSentBeforeContact,
-    ItemSentByTwo,
-    ItemBacklog,
-    ItemRun,
-    ItemRetry,
+    JobSent,
+    JobSentInGentleWorld,
+    JobSentWithoutStore,
+    JobSentBeforeContact,
+    JobSentByTwo,
+    JobBacklog,
+    JobRun,
+    JobRetry,
     NodeKilled,
     NodePowerLost,
     NodeLeft,
@@ -61,7 +61,7 @@ internal enum JobCoveragePoint
     /// <summary>No store has it: its sender had none, and was cut off or has ended.</summary>
     UnrunWithoutStore,
 
-    /// <summary>Two equal items have stayed one event: a sender did not hear the other, or ended first.</summary>
+    /// <summary>Two equal jobs have stayed one event: a sender did not hear the other, or ended first.</summary>
     UnrunTwin,
 
     OnceStarted,

@@ -15,7 +15,7 @@ namespace Serf.Simulation.Jobs;
 
 /// <summary>
 /// The thread of the <c>one:</c> handlers in one life of an agent. It sits between them and the node's work queue, and
-/// reports to the checker which items they get and give back.
+/// reports to the checker which jobs they get and give back.
 /// </summary>
 internal sealed class JobHandlers : IHandlerHost, IHandlerObserver, IWorkQueue
 {
@@ -25,7 +25,7 @@ internal sealed class JobHandlers : IHandlerHost, IHandlerObserver, IWorkQueue
     private static readonly TimeSpan _saveInterval = TimeSpan.FromSeconds(3);
 
     private readonly SimWorld _world;
-    private readonly JobWorld _items;
+    private readonly JobWorld _jobWorld;
     private readonly JobAgent _agent;
     private readonly JobLane _inbox;
     private readonly JobLane _desk;
@@ -35,9 +35,9 @@ internal sealed class JobHandlers : IHandlerHost, IHandlerObserver, IWorkQueue
     private Instant _wakeAt = Instant.Never;
     private ulong _end;
 
-    public JobHandlers(SimWorld world, JobWorld items, JobAgent agent, EventStore store)
+    public JobHandlers(SimWorld world, JobWorld jobWorld, JobAgent agent, EventStore store)
     {
-        (_world, _items, _agent, _end) = (world, items, agent, store.End);
+        (_world, _jobWorld, _agent, _end) = (world, jobWorld, agent, store.End);
         _inbox = new JobLane(world, agent.Host, _messageTime, _messageStall);
         _desk = new JobLane(world, agent.Host, _messageTime, _messageStall);
         _runs = new HandlerScheduler(this, this, queueDepthMax: 64) { ProcessCountMax = 2, StoredEnd = _end, Retries = Machine.Retries };
@@ -101,22 +101,22 @@ internal sealed class JobHandlers : IHandlerHost, IHandlerObserver, IWorkQueue
     void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation)
     {
         SimRandom random = _world.Random;
-        if (_world.Chaos.IsOn && random.Happens(_items.Options.FailingRuns / 10))
+        if (_world.Chaos.IsOn && random.Happens(_jobWorld.Options.FailingRuns / 10))
         {
             _runs.Complete(queue, invocation, new RunOutcome("fork/exec: no memory", IsAttempt: false));
             return;
         }
 
         JobTurn turn = _turns[invocation.Lease!];
-        _agent.Note($"begins {turn.Item}");
-        _agent.Host.Require(_items.Checker.Begin(turn));
-        bool isLong = _world.Chaos.IsOn && random.Happens(_items.Options.LongRuns);
-        TimeSpan time = random.Between(TimeSpan.Zero, isLong ? _longRun : _items.Options.RunTime);
-        bool fails = (Machine.IsBroken && _world.Chaos.IsOn) || random.Happens(_items.Options.FailingRuns);
+        _agent.Note($"begins {turn.Job}");
+        _agent.Host.Require(_jobWorld.Checker.Begin(turn));
+        bool isLong = _world.Chaos.IsOn && random.Happens(_jobWorld.Options.LongRuns);
+        TimeSpan time = random.Between(TimeSpan.Zero, isLong ? _longRun : _jobWorld.Options.RunTime);
+        bool fails = (Machine.IsBroken && _world.Chaos.IsOn) || random.Happens(_jobWorld.Options.FailingRuns);
         RunOutcome outcome = new(fails ? "exit status 1" : null) { Duration = time };
-        if (turn.Item.IsPoison)
+        if (turn.Job.IsPoison)
         {
-            _world.Schedule(time / 2, () => _items.Poison(_agent));
+            _world.Schedule(time / 2, () => _jobWorld.Poison(_agent));
             time = _longRun;
         }
 
@@ -134,9 +134,9 @@ internal sealed class JobHandlers : IHandlerHost, IHandlerObserver, IWorkQueue
         if (outcome.IsAttempt)
         {
             JobTurn turn = _turns[invocation.Lease!];
-            _agent.Note($"ends {turn.Item}: {outcome.Failure ?? "ok"}{(isOver ? "" : ", to be tried again")}");
+            _agent.Note($"ends {turn.Job}: {outcome.Failure ?? "ok"}{(isOver ? "" : ", to be tried again")}");
             (turn.IsRunning, turn.IsDone, turn.HasFailed) = (false, isOver, !outcome.IsSuccess);
-            _agent.Host.Require(_items.Checker.EndRun(turn));
+            _agent.Host.Require(_jobWorld.Checker.EndRun(turn));
         }
     }
 
@@ -236,9 +236,9 @@ internal sealed class JobHandlers : IHandlerHost, IHandlerObserver, IWorkQueue
         {
             foreach (HandlerInvocation run in runs)
             {
-                SimJob item = owner._items.Checker.Find(((UserEvent)run.Event).Id);
-                owner._agent.Note($"takes {item}, attempt {run.Attempt}");
-                owner.Turns.Add(owner._turns[run.Lease!] = owner._items.Checker.Give(item, owner._agent));
+                SimJob job = owner._jobWorld.Checker.Find(((UserEvent)run.Event).Id);
+                owner._agent.Note($"takes {job}, attempt {run.Attempt}");
+                owner.Turns.Add(owner._turns[run.Lease!] = owner._jobWorld.Checker.Give(job, owner._agent));
             }
 
             handler.Give(runs);

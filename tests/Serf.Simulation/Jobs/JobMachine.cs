@@ -81,7 +81,7 @@ internal sealed class JobMachine
     /// <summary>From here on the node is a member, and its files show that after any failure.</summary>
     public Instant SettledAt { get; set; } = Instant.Never;
 
-    /// <summary>Since when the node has a done mark of an item.</summary>
+    /// <summary>Since when the node has a done mark of a job.</summary>
     public Dictionary<SimJob, Instant> Marks { get; } = [];
 
     public void EditHandler() => _versions[^1]++;

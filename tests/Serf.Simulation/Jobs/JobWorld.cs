@@ -9,7 +9,7 @@ using Serf.Primitives;
 namespace Serf.Simulation.Jobs;
 
 /// <summary>
-/// A small cluster whose <c>one:</c> handlers work while nodes come, go and fail. Calm follows, in which all items must
+/// A small cluster whose <c>one:</c> handlers work while nodes come, go and fail. Calm follows, in which all jobs must
 /// end, and then rest.
 /// </summary>
 internal sealed class JobWorld
@@ -66,13 +66,13 @@ internal sealed class JobWorld
 
     private IEnumerable<JobAgent> Agents => _machines.Select(machine => machine.Agent).OfType<JobAgent>();
 
-    /// <summary>The nodes that have ever had a done mark of an item.</summary>
-    public List<JobMachine> Knowers(SimJob item) => _knowers.GetValueOrDefault(item) ?? (_knowers[item] = []);
+    /// <summary>The nodes that have ever had a done mark of a job.</summary>
+    public List<JobMachine> Knowers(SimJob job) => _knowers.GetValueOrDefault(job) ?? (_knowers[job] = []);
 
-    /// <summary>The cluster is not at rest. A node may fetch a missed item long after all others have finished.</summary>
+    /// <summary>The cluster is not at rest. A node may fetch a missed job long after all others have finished.</summary>
     public void NoteWork() => _busyAt = _world.Now;
 
-    public void NoteKnower(SimJob item, JobMachine machine) => Knowers(item).Add(machine);
+    public void NoteKnower(SimJob job, JobMachine machine) => Knowers(job).Add(machine);
 
     /// <returns>Null, or what went wrong.</returns>
     public string? Run()
@@ -92,7 +92,7 @@ internal sealed class JobWorld
         Watch();
         WatchTables();
         _world.RunUntil(_world.Now + _settling);
-        Repeat(Options.Items, () => Send(Draw(), 1));
+        Repeat(Options.Jobs, () => Send(Draw(), 1));
         Repeat(Options.Twins, SendTwins);
         Repeat(rate: 1, () => _once.Call(Draw()));
         Repeat(Options.Reloads, Reload);
@@ -374,18 +374,18 @@ internal sealed class JobWorld
 
         if (count > Limits.StoredQueueCountMax)
         {
-            See(JobCoveragePoint.ItemBacklog);
+            See(JobCoveragePoint.JobBacklog);
         }
 
         for (int index = 0; index < count; index++)
         {
-            SimJob item = Checker.Add(agent);
-            item.IsPoison = _random.Happens(Options.Poison);
-            agent.Send(item);
-            See(JobCoveragePoint.ItemSent);
-            See(JobCoveragePoint.ItemSentInGentleWorld, Options.IsGentle);
-            See(JobCoveragePoint.ItemSentWithoutStore, agent.Machine.Disk is null);
-            See(JobCoveragePoint.ItemSentBeforeContact, _loners.Contains(agent));
+            SimJob job = Checker.Add(agent);
+            job.IsPoison = _random.Happens(Options.Poison);
+            agent.Send(job);
+            See(JobCoveragePoint.JobSent);
+            See(JobCoveragePoint.JobSentInGentleWorld, Options.IsGentle);
+            See(JobCoveragePoint.JobSentWithoutStore, agent.Machine.Disk is null);
+            See(JobCoveragePoint.JobSentBeforeContact, _loners.Contains(agent));
         }
     }
 
@@ -395,10 +395,10 @@ internal sealed class JobWorld
         if (_random.Shuffled([.. Agents.Where(agent => IsSteady(agent) && agent.Machine is { Disk: not null, SharesWork: true })])
             is [{ } first, { } second, ..])
         {
-            See(JobCoveragePoint.ItemSentByTwo);
-            SimJob item = Checker.Add(first, second);
-            first.Send(item);
-            second.Send(item);
+            See(JobCoveragePoint.JobSentByTwo);
+            SimJob job = Checker.Add(first, second);
+            first.Send(job);
+            second.Send(job);
         }
     }
 

@@ -15,7 +15,7 @@ internal sealed record JobWorldOptions
     /// <summary>The most packets that a gentle world loses.</summary>
     public const double GentleLossMax = 0.15;
 
-    /// <summary>Nodes only join, leave and restart in order, and packets get lost. No item may run twice.</summary>
+    /// <summary>Nodes only join, leave and restart in order, and packets get lost. No job may run twice.</summary>
     public required bool IsGentle { get; init; }
 
     /// <summary>The first nodes. They have stores, and the others join later.</summary>
@@ -38,9 +38,9 @@ internal sealed record JobWorldOptions
     /// <summary>An operator retries a failed job.</summary>
     public required double Retries { get; init; }
 
-    public required double Items { get; init; }
+    public required double Jobs { get; init; }
 
-    /// <summary>The number of items that are sent at once, one time.</summary>
+    /// <summary>The number of jobs that are sent at once, one time.</summary>
     public required int Backlog { get; init; }
 
     /// <summary>Most runs take up to this time.</summary>
@@ -52,7 +52,7 @@ internal sealed record JobWorldOptions
     /// <summary>Probability that a run fails.</summary>
     public required double FailingRuns { get; init; }
 
-    /// <summary>Two nodes send equal items at the same time.</summary>
+    /// <summary>Two nodes send equal jobs at the same time.</summary>
     public required double Twins { get; init; }
 
     public required double Reloads { get; init; }
@@ -98,7 +98,7 @@ internal sealed record JobWorldOptions
             Pauses = rough * random.Swarm(0.05, 0.2),
             Crashes = rough * random.Swarm(0.1, 0.4),
             PowerFailures = random.Between(0, 1),
-            Items = new JobWorldOptions
+            Jobs = new JobWorldOptions
             {
                 IsGentle = isGentle,
                 FounderCount = founderCount,
@@ -108,7 +108,7 @@ internal sealed record JobWorldOptions
                 Poison = rough * random.Swarm(0.002, 0.01) / (backlog > 1000 ? 10 : 1),
                 FullDisks = rough * random.Swarm(0.02, 0.1),
                 Retries = random.Swarm(0.1, 1),
-                Items = random.Between(0.5, 8),
+                Jobs = random.Between(0.5, 8),
                 Backlog = backlog,
                 RunTime = TimeSpan.FromMilliseconds(backlog > 1000 ? 2 << (2 * random.Below(3)) : 2 << (3 * random.Below(4))),
                 LongRuns = backlog > 1000 ? 0.001 : random.Swarm(0.01, 0.05),
@@ -123,7 +123,7 @@ internal sealed record JobWorldOptions
 
     public string Describe(SimOptions world) => string.Create(
         CultureInfo.InvariantCulture,
-        $"nodes={FounderCount}/{OriginalCount}/{world.NodeCount} gentle={IsGentle} chaos={world.Chaos.TotalSeconds:F1}s items={Items:F1} "
+        $"nodes={FounderCount}/{OriginalCount}/{world.NodeCount} gentle={IsGentle} chaos={world.Chaos.TotalSeconds:F1}s items={Jobs:F1} "
         + $"backlog={Backlog} run={RunTime.TotalMilliseconds}ms long={LongRuns:F3} failing={FailingRuns:F3} "
         + $"late-workers={HasLateWorkers} broken={BrokenSlot} poison={Poison:F4} full-disks={FullDisks:F3} retries={Retries:F2} "
         + $"twins={Twins:F3} reloads={Reloads:F3} restart-all={RestartsAll} loss={world.Loss:F3} "

@@ -4,8 +4,8 @@ using Serf.Primitives;
 
 namespace Serf.Simulation.Jobs;
 
-/// <summary>An item as the checker knows it. Its payload is its number.</summary>
-/// <param name="senders">Two for equal items, which are to run twice.</param>
+/// <summary>A job as the checker knows it. Its payload is its number.</summary>
+/// <param name="senders">Two for equal jobs, which are to run twice.</param>
 internal sealed class SimJob(int number, JobAgent[] senders, Instant sentAt)
 {
     public const string Name = "queue";
@@ -49,8 +49,8 @@ internal sealed class SimJob(int number, JobAgent[] senders, Instant sentAt)
     public override string ToString() => $"item {Number}";
 }
 
-/// <summary>One node has an item: from the moment it gets it until the item ends or goes back.</summary>
-internal sealed record JobTurn(SimJob Item, JobAgent Agent, Instant GivenAt)
+/// <summary>One node has a job: from the moment it gets it until the job ends or goes back.</summary>
+internal sealed record JobTurn(SimJob Job, JobAgent Agent, Instant GivenAt)
 {
     /// <summary>By slot, why the node did not count on another one then; null where it did.</summary>
     public required JobCoveragePoint?[] Rifts { get; init; }
