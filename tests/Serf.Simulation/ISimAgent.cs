@@ -7,11 +7,14 @@ using Serf.Cluster.Store.Pipeline;
 
 namespace Serf.Simulation;
 
-/// <summary>The program around a <see cref="SimHost"/> in a world that has its own stores and handlers.</summary>
+/// <summary>The program around a <see cref="SimHost"/> in a world that has its own stores or handlers.</summary>
 internal interface ISimAgent
 {
     /// <inheritdoc cref="ISerfEffects.Votes"/>
     VoteStore? Votes { get; }
+
+    /// <inheritdoc cref="ISerfEffects.WallTime"/>
+    long WallTime { get; }
 
     SerfOptions Adjust(SerfOptions options);
 

@@ -51,8 +51,11 @@ internal sealed partial class SimChaos(SimWorld world)
         world.Schedule(options.Chaos, End);
     }
 
-    /// <summary>There is none in this world.</summary>
+    /// <summary>There is none in this world, or none until <see cref="Resume"/>.</summary>
     public void Skip() => IsOn = false;
+
+    /// <summary>Packets and streams meet the faults of the world's options again.</summary>
+    public void Resume() => IsOn = true;
 
     /// <summary>The agent's way: a few known addresses, again and again until one answers.</summary>
     public void Join(SimHost host)

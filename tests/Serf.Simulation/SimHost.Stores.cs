@@ -16,7 +16,7 @@ internal sealed partial class SimHost
     /// <summary>Null for a node without one.</summary>
     public SimStore? Store { get; }
 
-    long ISerfEffects.WallTime => Store?.WallTime ?? SimStore.TimeOf(_world.Now);
+    long ISerfEffects.WallTime => _agent?.WallTime ?? Store?.WallTime ?? SimStore.TimeOf(_world.Now);
 
     VoteStore? ISerfEffects.Votes => _agent?.Votes;
 

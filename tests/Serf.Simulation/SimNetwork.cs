@@ -9,11 +9,11 @@ internal sealed class SimNetwork(SimWorld world)
 {
     public static readonly TimeSpan DelayMin = TimeSpan.FromMilliseconds(20);
     public static readonly TimeSpan DelayMax = TimeSpan.FromSeconds(3);
+    public static readonly TimeSpan ReorderMax = TimeSpan.FromMilliseconds(40);
 
     private const byte LabelMark = (byte)MessageType.HasLabel;
     // Linux waits so long for the answer to the first packet of a connection.
     private static readonly TimeSpan _firstRepetition = TimeSpan.FromSeconds(1);
-    private static readonly TimeSpan _reorderMax = TimeSpan.FromMilliseconds(40);
 
     // From, to: nothing passes before this instant.
     private readonly Instant[,] _cutUntil = new Instant[world.Options.NodeCount, world.Options.NodeCount];
@@ -144,13 +144,13 @@ internal sealed class SimNetwork(SimWorld world)
         }
         else if (Happens(options.Reordering, CoveragePoint.PacketReordered))
         {
-            time += world.Random.Between(TimeSpan.Zero, _reorderMax);
+            time += world.Random.Between(TimeSpan.Zero, ReorderMax);
         }
 
         Deliver(from, target, copy, time);
         if (Happens(options.Duplication, CoveragePoint.PacketDuplicated))
         {
-            Deliver(from, target, copy, time + world.Random.Between(TimeSpan.Zero, _reorderMax));
+            Deliver(from, target, copy, time + world.Random.Between(TimeSpan.Zero, options.DuplicateDelayMax));
         }
     }
 

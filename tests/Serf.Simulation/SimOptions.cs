@@ -62,6 +62,9 @@ internal sealed class SimOptions
 
     public required TimeSpan LatencyMax { get; init; }
 
+    /// <summary>The second copy of a duplicated packet comes up to this much later.</summary>
+    public TimeSpan DuplicateDelayMax { get; init; } = SimNetwork.ReorderMax;
+
     // Probabilities, per packet.
     public double Loss { get; init; }
 

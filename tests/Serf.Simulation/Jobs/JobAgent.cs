@@ -54,6 +54,8 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
 
     public VoteStore? Votes { get; private set; }
 
+    public long WallTime => SimStore.TimeOf(_world.Now);
+
     public Instant StartedAt { get; }
 
     public Instant EndedAt { get; private set; } = Instant.Never;
@@ -168,7 +170,7 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
 
     public void Run(StoreWork work) => _disk.Post(() =>
     {
-        if (work(_store!, SimStore.TimeOf(_world.Now)) is { } reply)
+        if (work(_store!, WallTime) is { } reply)
         {
             _replies.Post(() => reply(_world.Now));
         }
@@ -188,7 +190,7 @@ internal sealed class JobAgent : ISimAgent, IStoreRunner, IPacketSink
         }
 
         _store = StoreLoader.Open(Machine.Disk, new StoreOptions { Node = host.Name }, host);
-        Votes = new VoteStore(Machine.VoteFile, WriteVotes, () => SimStore.TimeOf(_world.Now), () => _world.Now.Nanoseconds / 1_000_000, host);
+        Votes = new VoteStore(Machine.VoteFile, WriteVotes, () => WallTime, () => _world.Now.Nanoseconds / 1_000_000, host);
         return (_store, this);
     }
 

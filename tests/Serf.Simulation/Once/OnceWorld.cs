@@ -20,7 +20,8 @@ internal sealed class OnceWorld
     private const double PeriodSeconds = 40;
     private const int KeyCount = 12;
 
-    private readonly OnceNetwork _network;
+    private readonly OnceCluster _cluster;
+    private readonly SimWorld _world;
     private readonly SimRandom _random;
 
     // The node of each start, by key and lineage. The lineage of the earlier release is 0, and so is its successor.
@@ -32,8 +33,9 @@ internal sealed class OnceWorld
     /// <param name="disksLie">Breaks the rule that a vote is on disk before it is given.</param>
     public OnceWorld(ulong seed, bool disksLie = false)
     {
-        _network = new OnceNetwork(seed);
-        _random = _network.Random;
+        _cluster = new OnceCluster(seed, drawsFaults: true);
+        _world = _cluster.World;
+        _random = _world.Random;
         int voterCount = 3 + _random.Below(5);
         _isUpgrade = _random.Happens(0.25);
         _of = _isUpgrade || _random.Happens(0.25) ? voterCount : 0;
@@ -42,10 +44,11 @@ internal sealed class OnceWorld
         double diskSecondsMax = _random.Happens(0.5) ? 0.005 : 0.2;
         for (int index = voterCount + _random.Below(3); index > 0; index--)
         {
-            OnceMachine machine = _network.Add(
+            OnceMachine machine = _cluster.Add(
                 _members.Count < voterCount ? voter : (OnceMachineKind)(1 + _random.Below(2)));
             machine.ClockOffsetSeconds = _random.Between(-30, 30);
             (machine.DiskSecondsMax, machine.DiskLies) = (diskSecondsMax, disksLie);
+            machine.RefusesWhenDown = _random.Happens(0.5);
             machine.ReapTime = reapsSoon ? TimeSpan.FromSeconds(5) : machine.ReapTime;
             _members.Add(machine);
         }
@@ -64,7 +67,7 @@ internal sealed class OnceWorld
 
     private bool IsLegacy => _members.Exists(machine => machine.Kind == OnceMachineKind.LegacyVoter);
 
-    private double Seconds => (_network.Now - SimWorld.Origin).TotalSeconds;
+    private double Seconds => (_world.Now - SimWorld.Origin).TotalSeconds;
 
     /// <returns>The exit code.</returns>
     public static int RunMany(ulong first, ulong last)
@@ -74,7 +77,7 @@ internal sealed class OnceWorld
         for (ulong seed = first; seed <= last; seed++)
         {
             OnceWorld world = new(seed);
-            world._network.Log = first < last ? null : text => Console.WriteLine($"{world.Seconds,9:F3} {text}");
+            world._cluster.Log = first < last ? null : text => Console.WriteLine($"{world.Seconds,9:F3} {text}");
             if (world.Run() is { } failure)
             {
                 failureCount++;
@@ -138,24 +141,26 @@ internal sealed class OnceWorld
         machine.Kill();
         machine.Kind = OnceMachineKind.Voter;
         Restart(machine);
-        _network.Run(_random.Between(0, 5));
+        _cluster.Run(_random.Between(0, 5));
     }
 
     private void Calm()
     {
-        (_network.Loss, _network.Echo) = (0, 0);
-        _network.Machines.ForEach(machine => (machine.Side, machine.DiskFault) = (0, null));
+        _world.Chaos.Skip();
+        _world.Network.CalmLoss = 0;
+        _world.Network.Heal();
+        _cluster.Machines.ForEach(machine => machine.DiskFault = null);
         for (int round = 0; round < 2; round++)
         {
             _members.ForEach(machine => machine.Start());
             _members.ForEach(machine => machine.Join(_members));
-            _network.Run(20);
+            _cluster.Run(20);
         }
     }
 
     private void Disturb(int period)
     {
-        (_network.Loss, _network.Echo) = (_random.Swarm(0.05, 0.4), _random.Swarm(0.02, 0.2));
+        _world.Chaos.Resume();
         for (int index = 0; index < KeyCount; index++)
         {
             // Most calls of a key come together, and faults come in the middle of them.
@@ -165,19 +170,19 @@ internal sealed class OnceWorld
             for (int count = 1 + _random.Below(8); count > 0; count--)
             {
                 double delay = _random.Between(0, _random.Happens(0.7) ? spread : 10);
-                _network.After(time + delay, () => Call(Draw(_network.Machines), key));
+                _cluster.After(time + delay, () => Call(Draw(_cluster.Machines), key));
             }
 
-            _network.After(time + _random.Between(0, _random.Happens(0.5) ? 0.02 : 1), Fault);
-            _network.After(_random.Between(0, PeriodSeconds - 10), Fault);
+            _cluster.After(time + _random.Between(0, _random.Happens(0.5) ? 0.02 : 1), Fault);
+            _cluster.After(_random.Between(0, PeriodSeconds - 10), Fault);
         }
 
         for (int count = IsLegacy ? 0 : _random.Below(4); count > 0; count--)
         {
-            _network.After(_random.Between(0, PeriodSeconds - 10), ChangeMembers);
+            _cluster.After(_random.Between(0, PeriodSeconds - 10), ChangeMembers);
         }
 
-        _network.Run(PeriodSeconds + 15);
+        _cluster.Run(PeriodSeconds + 15);
         if (!IsLegacy && _random.Happens(0.3))
         {
             ReplaceAll(period);
@@ -193,18 +198,18 @@ internal sealed class OnceWorld
         foreach (OnceMachine old in Voters)
         {
             Add(old, 0);
-            _network.Run(pause);
+            _cluster.Run(pause);
             _members.Remove(old);
             old.Leave();
             Call(Draw(Voters), $"key{period}.{_random.Below(KeyCount)}");
-            _network.Run(pause);
-            while (old.Process is not null)
+            _cluster.Run(pause);
+            while (old.Agent is not null)
             {
-                _network.Run(0.1);
+                _cluster.Run(0.1);
             }
         }
 
-        _network.Run(5);
+        _cluster.Run(5);
         if (EnsureMajority())
         {
             throw new SimFailureException("the majority was lost in a replacement without faults");
@@ -214,24 +219,24 @@ internal sealed class OnceWorld
     /// <returns>Whether a reset was needed.</returns>
     private bool EnsureMajority()
     {
-        if (IsLegacy || VoterMajority.Exists(Voters.ConvertAll(machine => machine.Process!.Votes!)))
+        if (IsLegacy || VoterMajority.Exists(Voters.ConvertAll(machine => machine.Agent!.Votes!)))
         {
             return false;
         }
 
         ResetCount++;
         List<string?> errors = Draw(Voters).ResetVoters();
-        _network.Run(15);
+        _cluster.Run(15);
         return errors is [null] ? true : throw new SimFailureException($"a reset has ended with [{string.Join(", ", errors)}]");
     }
 
     private void Add(OnceMachine seed, double delay)
     {
-        OnceMachine joiner = _network.Add();
-        joiner.Side = seed.Side;
+        OnceMachine joiner = _cluster.Add();
+        joiner.RefusesWhenDown = _random.Happens(0.5);
         _members.Add(joiner);
         joiner.Start();
-        _network.After(delay, () => joiner.Join([seed]));
+        _cluster.After(delay, () => joiner.Join([seed]));
     }
 
     private void ChangeMembers()
@@ -241,14 +246,14 @@ internal sealed class OnceWorld
             OnceMachine leaver = Draw(Voters);
             _members.Remove(leaver);
             (_random.Happens(0.5) ? leaver.Leave : (Action)leaver.Kill)();
-            _network.After(10, leaver.Kill);
+            _cluster.After(10, leaver.Kill);
         }
         else if (_random.Happens(0.3))
         {
             OnceMachine wiped = Draw(Voters);
             wiped.Kill();
             wiped.File = [];
-            _network.After(_random.Between(0, 5), () => Restart(wiped));
+            _cluster.After(_random.Between(0, 5), () => Restart(wiped));
         }
         else
         {
@@ -259,31 +264,35 @@ internal sealed class OnceWorld
     private void Fault()
     {
         OnceMachine machine = Draw(_members);
-        switch (_random.Below(8))
+        switch (_random.Below(9))
         {
             case 0 or 1:
-                _network.Machines.ForEach(one => one.Side = _random.Below(2));
+                _world.Network.Heal();
+                _cluster.Isolate([.. _cluster.Machines.Where(_ => _random.Happens(0.5))]);
                 break;
             case 2:
-                _network.Machines.ForEach(one => one.Side = 0);
+                _world.Network.Heal();
                 break;
             case 3:
-                machine.Process?.Freeze(_random.Between(0, 20));
+                machine.Agent?.Freeze(_random.Between(0, 20));
                 break;
             case 4:
                 machine.DiskFault = machine.DiskFault is null ? "no space left on device" : null;
                 break;
             case 5:
                 machine.Leave();
-                _network.After(_random.Between(2, 15), () => Restart(machine));
+                _cluster.After(_random.Between(2, 15), () => Restart(machine));
                 break;
             case 6:
                 _members.ForEach(one => one.Kill());
                 _members.ForEach(Restart);
                 break;
+            case 7:
+                _world.Network.Cut(machine.Slot, Draw(_members).Slot, Instant.Never);
+                break;
             default:
                 machine.Kill();
-                _network.After(_random.Between(0, _random.Happens(0.5) ? 0.1 : 15), () => Restart(machine));
+                _cluster.After(_random.Between(0, _random.Happens(0.5) ? 0.1 : 15), () => Restart(machine));
                 break;
         }
     }
@@ -292,16 +301,16 @@ internal sealed class OnceWorld
     {
         if (_members.Contains(machine))
         {
-            bool upgrades = machine is { Kind: OnceMachineKind.LegacyVoter, Process: null } && _random.Happens(0.2);
+            bool upgrades = machine is { Kind: OnceMachineKind.LegacyVoter, Agent: null } && _random.Happens(0.2);
             machine.Kind = upgrades ? OnceMachineKind.Voter : machine.Kind;
             machine.Start();
-            _network.After(_random.Between(0, _random.Happens(0.7) ? 0.05 : 5), () => machine.Join(_members));
+            _cluster.After(_random.Between(0, _random.Happens(0.7) ? 0.05 : 5), () => machine.Join(_members));
         }
     }
 
     private void Examine(string key)
     {
-        _network.Run(15);
+        _cluster.Run(15);
         EnsureMajority();
         OnceMachine[] voters = _random.Shuffled([.. Voters]);
         OnceMachine[] agreed = [.. voters.Where(machine => IsLegacy || machine.Set?.Has(ByteString.FromText(machine.Name)) == true)];
@@ -310,16 +319,23 @@ internal sealed class OnceWorld
             throw new SimFailureException($"the voters are {voters[0].Set} among {string.Join(", ", voters.Select(one => one.Name))}");
         }
 
-        _network.Loss = _random.Swarm(0.05, 0.2);
+        _world.Network.CalmLoss = _random.Swarm(0.05, 0.2);
         OnceMachine[] minority = agreed[..((agreed.Length - 1) / 2)];
-        bool isCut = _random.Happens(0.5);
-        Array.ForEach(minority, machine => (isCut ? () => machine.Side = 1 : (Action)machine.Kill)());
-        _network.Run(_random.Happens(0.5) ? 0 : 20);
+        if (_random.Happens(0.5))
+        {
+            _cluster.Isolate(minority);
+        }
+        else
+        {
+            Array.ForEach(minority, machine => machine.Kill());
+        }
+
+        _cluster.Run(_random.Happens(0.5) ? 0 : 20);
 
         // Some nodes call twice.
         List<(OnceMachine Machine, List<OnceResult> Results)> calls =
             [.. voters.Concat(voters[^_random.Below(3)..]).Select(machine => (machine, Call(machine, key)))];
-        _network.Run(16);
+        _cluster.Run(16);
         foreach ((OnceMachine machine, List<OnceResult> results) in calls)
         {
             bool isDecided = results is [{ Outcome: OnceOutcome.Won or OnceOutcome.Taken }];

@@ -10,14 +10,34 @@ namespace Serf.Core.Tests.Cluster.Once;
 
 public sealed class OnceTests
 {
-    private readonly OnceNetwork _network = new(1);
+    private readonly OnceCluster _cluster = new(1);
 
     [Fact]
     public void No_key_starts_twice_in_random_worlds_and_a_majority_starts_it() =>
         Assert.All(Enumerable.Range(1, 20), seed => Assert.Null(new OnceWorld((ulong)seed).Run()));
 
     [Fact]
-    public void A_voter_fetches_again_from_a_source_that_has_become_ready() => Assert.Null(new OnceWorld(480).Run());
+    public void A_voter_fetches_again_from_a_source_that_has_become_ready()
+    {
+        OnceMachine[] old = Form(3);
+        (OnceMachine source, OnceMachine added) = (old[0], _cluster.Add());
+        Array.ForEach(old[1..], machine => _cluster.Cut(added.Slot, machine.Slot));
+        added.Start();
+        added.Join([source]);
+        for (int step = 0; step < 50_000 && source.Set!.Voters.Length == 3; step++)
+        {
+            _cluster.Run(0.0001);
+        }
+
+        // The new voter fetches from the only node that it reaches, while that one still waits for the others.
+        Array.ForEach(old[1..], machine => machine.Agent!.Freeze(0.6));
+        _cluster.Run(0.5);
+        Assert.Equal(4, added.Set!.Voters.Length);
+        Assert.All([source, added], machine => Assert.NotEqual(added.Set.Epoch, machine.Agent!.Votes!.ReadyEpoch));
+
+        _cluster.Run(1);
+        Assert.Equal(added.Set.Epoch, added.Agent!.Votes!.ReadyEpoch);
+    }
 
     [Fact]
     public void The_checker_notices_votes_that_are_given_before_they_are_on_disk() => Assert.Contains(
@@ -45,7 +65,7 @@ public sealed class OnceTests
         foreach (OnceMachine machine in old)
         {
             machine.Leave();
-            _network.Run(3);
+            _cluster.Run(3);
         }
 
         Assert.Equal("n6", $"{last.Set}");
@@ -60,7 +80,7 @@ public sealed class OnceTests
         ILookup<bool, OnceMachine> byVote = all.ToLookup(one => all[0].Set!.Has(ByteString.FromText(one.Name)));
 
         byVote[true].ToList().ForEach(voter => voter.Leave());
-        _network.Run(20);
+        _cluster.Run(20);
 
         Assert.Equal(OnceOutcome.Taken, Call(byVote[false].First(), "key").Outcome);
         Assert.Equal(OnceOutcome.Won, Call(byVote[false].First(), "other").Outcome);
@@ -74,7 +94,7 @@ public sealed class OnceTests
         {
             voter.DiskFault = "no space left on device";
             Assert.Equal(OnceOutcome.Won, Call(all[^1], voter.Name).Outcome);
-            _network.Run(20);
+            _cluster.Run(20);
         }
 
         Assert.Equal(OnceOutcome.Won, Call(all[^1], "key").Outcome);
@@ -83,7 +103,7 @@ public sealed class OnceTests
     [Fact]
     public void A_member_with_a_full_disk_does_not_become_a_voter()
     {
-        OnceMachine full = _network.Add();
+        OnceMachine full = _cluster.Add();
         full.DiskFault = "no space left on device";
         full.Start();
 
@@ -97,15 +117,15 @@ public sealed class OnceTests
     public void A_call_needs_no_more_packets_in_a_large_cluster()
     {
         OnceMachine caller = Form(80)[^1];
-        _network.Run(60);
-        long before = _network.PacketCount;
+        _cluster.Run(60);
+        long before = _cluster.PacketCount;
 
         List<OnceResult> results = caller.Call("key");
-        _network.Run(0.05);
+        _cluster.Run(0.05);
 
         // Three requests and a note to each voter, two answers from each, and the cluster's probes in that time.
         Assert.Equal(OnceOutcome.Won, Assert.Single(results).Outcome);
-        Assert.InRange(_network.PacketCount - before, 30, 79);
+        Assert.InRange(_cluster.PacketCount - before, 30, 79);
     }
 
     [Fact]
@@ -125,15 +145,15 @@ public sealed class OnceTests
     [Fact]
     public void The_keys_of_two_clusters_stay_taken_when_they_are_joined()
     {
-        OnceMachine[] all = [.. Enumerable.Range(0, 12).Select(_ => _network.Add())];
+        OnceMachine[] all = [.. Enumerable.Range(0, 12).Select(_ => _cluster.Add())];
         Array.ForEach(all, machine => machine.Start());
         Array.ForEach(all[1..6], machine => machine.Join(all[..1]));
-        _network.Run(5);
+        _cluster.Run(5);
         Array.ForEach(all[7..], machine => machine.Join(all[6..7]));
         Assert.Equal((OnceOutcome.Won, OnceOutcome.Won), (Call(all[0], "a").Outcome, Call(all[6], "b").Outcome));
 
         all[5].Join(all[^1..]);
-        _network.Run(5);
+        _cluster.Run(5);
 
         Assert.All(all, machine => Assert.Equal(all[0].Set!.Stamp, machine.Set!.Stamp));
         Assert.Equal((OnceOutcome.Taken, OnceOutcome.Taken), (Call(all[11], "a").Outcome, Call(all[5], "b").Outcome));
@@ -145,10 +165,10 @@ public sealed class OnceTests
         OnceMachine[] gone = Form(3);
         Assert.Equal(OnceOutcome.Won, Call(gone[0], "old").Outcome);
         Array.ForEach(gone, machine => machine.Kill());
-        OnceMachine[] working = [_network.Add(), _network.Add(), _network.Add()];
+        OnceMachine[] working = [_cluster.Add(), _cluster.Add(), _cluster.Add()];
         Array.ForEach(working, machine => machine.Start());
         working[0].Join(working);
-        _network.Run(70);
+        _cluster.Run(70);
 
         gone[0].Start();
         gone[0].Join(working);
@@ -162,7 +182,8 @@ public sealed class OnceTests
     {
         OnceMachine wiped = Form(3)[2];
         wiped.Kill();
-        (wiped.File, wiped.Side) = ([], 1);
+        wiped.File = [];
+        _cluster.Isolate(wiped);
         wiped.Start();
 
         Assert.Contains("has not met its cluster", Call(wiped, "key").Detail, StringComparison.Ordinal);
@@ -173,12 +194,12 @@ public sealed class OnceTests
     {
         OnceMachine[] agreed = Form(2);
         OnceMachine[] earlier = Form(3, kind: OnceMachineKind.LegacyVoter)[2..];
-        Array.ForEach(agreed, machine => machine.Side = 1);
+        _cluster.Isolate(agreed);
         Restart(agreed[0], OnceMachineKind.Voter);
 
         Assert.Equal((OnceOutcome.Won, OnceOutcome.NoMajority), (Call(earlier[0], "key").Outcome, Call(agreed[0], "key").Outcome));
 
-        Array.ForEach(agreed, machine => machine.Side = 0);
+        _cluster.World.Network.Heal();
         Array.ForEach(earlier, machine => Restart(machine, OnceMachineKind.Voter));
         Assert.Equal(OnceOutcome.Taken, Call(agreed[0], "key").Outcome);
     }
@@ -188,10 +209,10 @@ public sealed class OnceTests
     {
         OnceMachine[] machines = Form(6);
         OnceResult first = Call(machines[5], "job@1");
-        _network.Run(2 * 3600);
+        _cluster.Run(2 * 3600);
 
         Assert.Equal(new OnceResult(OnceOutcome.Busy, "job@1 is still running on n5"), Call(machines[0], "job@2"));
-        Assert.Equal(default, machines[0].Process!.Votes!.Find(ByteString.FromText("job@2")).Winner);
+        Assert.Equal(default, machines[0].Agent!.Votes!.Find(ByteString.FromText("job@2")).Winner);
         machines[5].Report("job@1", first, OnceRunState.Ended);
         Assert.Equal(OnceOutcome.Won, Call(machines[1], "job@2").Outcome);
         machines[1].Kill();
@@ -232,7 +253,7 @@ public sealed class OnceTests
         Array.ForEach(machines, machine => machine.Kill());
         Array.ForEach(machines[..2], machine => machine.Start());
         machines[0].Join(machines[..2]);
-        OnceMachine fresh = _network.Add(OnceMachineKind.LegacyVoter);
+        OnceMachine fresh = _cluster.Add(OnceMachineKind.LegacyVoter);
         fresh.Start();
         fresh.Join(machines[..1]);
 
@@ -242,7 +263,7 @@ public sealed class OnceTests
         foreach (OnceMachine gone in machines[2..5])
         {
             byte[] name = System.Text.Encoding.UTF8.GetBytes(gone.Name);
-            fresh.Process!.Enter(node => node.BeginForceLeave(name, prune: false, (_, _, _) => { }, _network.Now));
+            fresh.Agent!.Enter(node => node.BeginForceLeave(name, prune: false, (_, _, _) => { }, _cluster.World.Now));
         }
 
         Assert.Equal(OnceOutcome.Won, Call(machines[0], "a").Outcome);
@@ -252,9 +273,9 @@ public sealed class OnceTests
     public void Only_the_larger_side_of_a_long_cut_forgets_the_other()
     {
         OnceMachine[] machines = Form(5, reapSeconds: 30);
-        (machines[3].Side, machines[4].Side) = (1, 1);
-        _network.Run(180);
-        Assert.Equal(2, machines[4].Process!.Node.Members().Count);
+        _cluster.Isolate(machines[3..]);
+        _cluster.Run(180);
+        Assert.Equal(2, machines[4].Agent!.Host.Serf.Members().Count);
 
         Assert.Equal(OnceOutcome.NoMajority, Call(machines[4], "key").Outcome);
         machines[2].Kill();
@@ -268,11 +289,11 @@ public sealed class OnceTests
         first.DiskFault = "no space left on device";
         _ = Form(1);
         first.DiskFault = null;
-        _network.Run(10);
+        _cluster.Run(10);
         first.Kill();
         first.Start();
 
-        Assert.Equal(2, first.Process!.Votes!.Voters.Count);
+        Assert.Equal(2, first.Agent!.Votes!.Voters.Count);
     }
 
     [Theory]
@@ -280,7 +301,7 @@ public sealed class OnceTests
     [InlineData(OnceMachineKind.EarlierRelease)]
     internal void Members_that_cannot_vote_do_not_count(OnceMachineKind kind)
     {
-        _ = Enumerable.Range(0, 6).Select(_ => _network.Add(kind)).ToList();
+        _ = Enumerable.Range(0, 6).Select(_ => _cluster.Add(kind)).ToList();
         OnceMachine[] voters = Form(3)[6..];
         voters[2].Kill();
 
@@ -295,7 +316,7 @@ public sealed class OnceTests
         OnceMachine[] old = Form(2);
         Assert.Equal(OnceOutcome.Won, Call(old[0], "key").Outcome);
         OnceMachine[] all = Form(5);
-        Array.ForEach(old, machine => machine.Process!.Freeze(0.5));
+        Array.ForEach(old, machine => machine.Agent!.Freeze(0.5));
 
         Assert.Equal(new OnceResult(OnceOutcome.Taken, "n0"), Call(all[^1], "key"));
     }
@@ -304,12 +325,13 @@ public sealed class OnceTests
     public void A_call_whose_client_is_gone_leaves_the_key_to_others()
     {
         OnceMachine[] machines = Form(3);
-        machines[0].Side = 1;
+        _cluster.Isolate(machines[0]);
         bool waits = true;
         List<OnceResult> results = machines[0].Call("key", waits: () => waits);
-        _network.Run(1);
-        (waits, machines[0].Side) = (false, 0);
-        _network.Run(5);
+        _cluster.Run(1);
+        waits = false;
+        _cluster.World.Network.Heal();
+        _cluster.Run(5);
 
         Assert.Empty(results);
         Assert.Equal(OnceOutcome.Won, Call(machines[1], "key").Outcome);
@@ -319,7 +341,7 @@ public sealed class OnceTests
     public void One_of_fifty_calls_at_the_same_time_wins_without_a_second_round()
     {
         List<OnceResult>[] calls = [.. Form(50).Select(machine => machine.Call("key"))];
-        _network.Run(0.5);
+        _cluster.Run(0.5);
 
         Assert.Single(calls.Select(Assert.Single), result => result.Outcome == OnceOutcome.Won);
     }
@@ -329,13 +351,13 @@ public sealed class OnceTests
     {
         for (int index = 0; index < count; index++)
         {
-            _network.Add(kind).ReapTime = TimeSpan.FromSeconds(reapSeconds);
+            _cluster.Add(kind).ReapTime = TimeSpan.FromSeconds(reapSeconds);
         }
 
-        _network.Machines.ForEach(machine => machine.Start());
-        _network.Machines.ForEach(machine => machine.Join(_network.Machines[..1]));
-        _network.Run(10);
-        return [.. _network.Machines];
+        _cluster.Machines.ForEach(machine => machine.Start());
+        _cluster.Machines.ForEach(machine => machine.Join(_cluster.Machines[..1]));
+        _cluster.Run(10);
+        return [.. _cluster.Machines];
     }
 
     private void Restart(OnceMachine machine, OnceMachineKind kind)
@@ -343,22 +365,22 @@ public sealed class OnceTests
         machine.Kill();
         machine.Kind = kind;
         machine.Start();
-        machine.Join(_network.Machines);
-        _network.Run(10);
+        machine.Join(_cluster.Machines);
+        _cluster.Run(10);
     }
 
     private string? Reset(OnceMachine machine)
     {
         List<string?> errors = machine.ResetVoters();
-        _network.Run(15);
+        _cluster.Run(15);
         return Assert.Single(errors);
     }
 
     private OnceResult Call(OnceMachine machine, string key, int of = 0)
     {
-        _network.Run(2);
+        _cluster.Run(2);
         List<OnceResult> results = machine.Call(key, of);
-        _network.Run(16);
+        _cluster.Run(16);
         return Assert.Single(results);
     }
 }
