@@ -483,7 +483,7 @@ internal sealed partial class SerfNode
     public Coordinate? GetCachedCoordinate(ReadOnlySpan<byte> name) => _coordinates?.Find(name);
 
     /// <summary>
-    /// The statistics of <c>serf info</c>, ordered by key (<c>docs/monitoring.md#statistics</c>).
+    /// The statistics of <c>serf info</c>, ordered by key (<c>docs/protocol/agent.md#statistics</c>).
     /// </summary>
     /// <param name="now">Without it, members that failed before the start are not counted.</param>
     public IReadOnlyList<KeyValuePair<string, string>> Stats(Instant now = default)

@@ -12,7 +12,7 @@ namespace Serf.Cli;
 internal sealed record CommandEntry(string Name, string Synopsis, Func<FlagSet, Command> Create);
 
 /// <summary>
-/// Finds and runs the command named on the command line; see docs/commands.md#program-calls.
+/// Finds and runs the command named on the command line; see docs/protocol/commands.md#program-calls.
 /// </summary>
 internal static class CommandTable
 {

@@ -75,7 +75,8 @@ public sealed partial class HandlerPageTests : BlackboxTest
     {
         foreach (string name in new[] { $"members.{extension}", $"work.{extension}" })
         {
-            File.SetUnixFileMode(Write(name, _page[name]), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+            string script = extension == "sh" ? _page[name] : File.ReadAllText(Path.Combine(Examples.Folder, name));
+            File.SetUnixFileMode(Write(name, script), UnixFileMode.UserRead | UnixFileMode.UserExecute);
         }
 
         Agent agent = Keep(new Agent(

@@ -16,15 +16,18 @@ public sealed partial class PageTests : BlackboxTest
 
     [IsolatedTheory]
     [InlineData("docs/tutorial.md", 20)]
-    [InlineData("docs/commands.md", 12)]
-    [InlineData("docs/signing.md", 3)]
+    [InlineData("docs/protocol/commands.md", 12)]
+    [InlineData("docs/security.md", 3)]
     public void The_examples_of_a_page_print_what_it_says(string page, int stepCountMin) =>
         Follow(page, stepCountMin);
 
     [IsolatedTheory("curl", "python3")]
-    [InlineData("docs/http.md", 4)]
-    public void The_examples_with_curl_and_Python_print_what_the_page_says(string page, int stepCountMin) =>
+    [InlineData("docs/http.md", 8)]
+    public void The_examples_with_curl_and_Python_print_what_the_page_says(string page, int stepCountMin)
+    {
+        Examples.CopyTo(Folder);
         Follow(page, stepCountMin);
+    }
 
     [IsolatedTheory]
     [InlineData("README.md")]
@@ -46,12 +49,12 @@ public sealed partial class PageTests : BlackboxTest
     }
 
     [IsolatedTheory("ip")]
-    [InlineData("docs/without-systemd.md")]
+    [InlineData("docs/setup.md")]
     public void Three_servers_without_systemd_print_what_the_page_shows(string path)
     {
         Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), path));
         using PageShell shell = new(Folder);
-        Assert.Equal("", shell.Run($"export HOME='{Folder}/web1'\n{page["key"]}{page["script"]}{page["configuration"]}"));
+        Assert.Equal("", shell.Run($"mkdir out; ln -s '{Binaries.Ours}' out/serf\n{page["key"]}"));
         foreach (int number in new[] { 1, 2, 3 })
         {
             // The three servers share one host here, so each agent needs its own name and addresses.
@@ -59,19 +62,17 @@ public sealed partial class PageTests : BlackboxTest
             Assert.Equal("", shell.Run($"""
                 ip address add 10.0.0.{number}/32 dev lo
                 export HOME='{Folder}/web{number}'
-                [ -d ~/serf ] || install -D -t ~/serf '{Folder}'/web1/serf/keyring.json deploy.sh serf.json
+                mkdir -p ~/serf && cp -p '{Folder}/keyring.json' ~/serf && cd ~/serf
+                {page["files"]}
                 {page["start"].Replace("serf.json", own, StringComparison.Ordinal)}
                 """));
         }
 
-        foreach (string session in new[] { page["joined"], page["deployed"] })
-        {
-            ILookup<bool, string> lines = session.Split('\n').ToLookup(line => line.StartsWith('$'));
-            string printed = shell.Run(string.Join('\n', lines[true].Select(line => line[2..])));
-            Assert.Equal(
-                lines[false].Select(line => TimeOrId().Replace(line, "*")).Order(),
-                TimeOrId().Replace(printed, "*").Split('\n').Select(line => line.TrimEnd()).Order());
-        }
+        ILookup<bool, string> lines = page["deployed"].Split('\n').ToLookup(line => line.StartsWith('$'));
+        string printed = shell.Run(string.Join('\n', lines[true].Select(line => line[2..])));
+        Assert.Equal(
+            lines[false].Select(line => TimeOrId().Replace(line, "*")).Order(),
+            TimeOrId().Replace(printed, "*").Split('\n').Select(line => line.TrimEnd()).Order());
     }
 
     private void Follow(string page, int stepCountMin)

@@ -74,14 +74,13 @@ public sealed partial class RecipeTests : BlackboxTest
         Install(Handler, _page[Handler].Replace("sleep 5", "sleep 2", StringComparison.Ordinal));
         Run($"export SERVER='{_server}'");
         StartBalancer();
-        string configuration = Install("/etc/serf/deploy.json");
         int[] nodes = [2, 3, 4, 5, 6, 7];
-        Array.ForEach(nodes, node => StartWebServer(node, $"-config-file={configuration}"));
+        Array.ForEach(nodes, node => StartWebServer(node, $"-event-handler=user:deploy={Relocated(Handler)}"));
         AwaitServers([.. nodes.Select(node => $"web{node} v1")]);
         Run("touch web5.broken");
         Run("until [ -e stop ]; do curl -s -o /dev/null -w '%{http_code}\\n' 127.0.0.1; sleep 0.02; done > codes & load=$!");
 
-        string output = _shell.Run(_page["deploy"]);
+        string output = _shell.Run(_page["deploy"].Replace("-batch=1", "-batch=2", StringComparison.Ordinal));
 
         Assert.EndsWith("status 1\n", output, StringComparison.Ordinal);
         AwaitServers("web2 v2", "web3 v2", "web4 v2", "web6 v1", "web7 v1");

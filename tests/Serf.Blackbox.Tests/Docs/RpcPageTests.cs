@@ -6,19 +6,15 @@ using Xunit;
 
 namespace Serf.Blackbox.Docs;
 
-/// <summary>The client in docs/rpc.md and its examples work, and so do those of docs/clients.md.</summary>
+/// <summary>The RPC client of docs/protocol/rpc.md#writing-a-client and its examples work.</summary>
 public sealed class RpcPageTests : BlackboxTest
 {
-    private readonly Runbook _page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "rpc.md"));
+    private readonly Runbook _page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "protocol", "rpc.md"));
 
     [ToolFact("python3")]
     public void The_client_lists_members_asks_follows_and_answers()
     {
-        foreach (string name in new[] { "serf.py", "example.py", "answer.py" })
-        {
-            Write(name, _page[name]);
-        }
-
+        Examples.CopyTo(Folder);
         string token = Write("token", "secret");
         Agent agent = Start(
             "web1", "-tag", "role=web", "-event-handler=query:load=echo 0.5", $"-rpc-auth-file={token}");
@@ -46,32 +42,14 @@ public sealed class RpcPageTests : BlackboxTest
     [ToolFact("python3")]
     public void The_client_uses_a_Unix_socket_and_a_token_file()
     {
-        Write("serf.py", _page["serf.py"]);
+        Examples.CopyTo(Folder);
         string token = Write("token", "secret\n");
         string address = $"unix://{PathOf("rpc")}";
         Start("web1", "-tag", "role=web", "-event-handler=query:load=echo 0.5", $"-rpc-auth-file={token}", $"-rpc-addr={address}");
         Dictionary<string, string> variables = new() { ["SERF_RPC_ADDR"] = address, ["SERF_RPC_AUTH_FILE"] = token };
 
-        CliResult example = CliResult.Of("python3", variables, [Write("example.py", _page["example.py"])]);
+        CliResult example = CliResult.Of("python3", variables, [PathOf("example.py")]);
 
         Assert.Equal((_page["example.txt"], string.Empty), (example.Output, example.Error));
-    }
-
-    [IsolatedTheory("curl", "python3")]
-    [InlineData("docs/clients.md", 9)]
-    public void The_example_of_each_interface_prints_what_the_page_says(string page, int stepCount)
-    {
-        string path = Path.Combine(Binaries.RepositoryRoot(), page);
-        Runbook programs = new(path);
-        Write("serf.py", _page["serf.py"]);
-        foreach (string name in programs.Names)
-        {
-            Write(name, programs[name]);
-        }
-
-        Walkthrough walkthrough = new(path);
-
-        Assert.Equal(stepCount, walkthrough.StepCount);
-        walkthrough.Run(Folder);
     }
 }

@@ -9,11 +9,12 @@ using Xunit;
 namespace Serf.Blackbox.Docs;
 
 /// <summary>
-/// Follows the procedures of docs/encryption.md and docs/operations.md that change the key of a cluster.
+/// Follows the procedures of docs/security.md and docs/setup.md that change the key of a cluster.
 /// </summary>
 public sealed class SecurityPageTests : BlackboxTest
 {
-    private readonly Runbook _page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "encryption.md"));
+    private readonly Runbook _page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "security.md"));
+    private readonly Runbook _setup = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "setup.md"));
 
     // The gossip address that all nodes join.
     private string? _contact;
@@ -53,14 +54,13 @@ public sealed class SecurityPageTests : BlackboxTest
     [Fact]
     public void A_removed_machine_is_switched_on_again_and_stays_out()
     {
-        Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), "docs", "operations.md"));
         (Node web1, Node web2, Node web3) = StartThree();
         string old = File.ReadAllText(web3.Keyring);
 
-        Succeed(web3, page["retire"]);
+        Succeed(web3, _setup["retire"]);
         AwaitStatuses(web1, "alive alive left");
         AwaitStatuses(web2, "alive alive left");
-        Succeed(web1, page["remove"]);
+        Succeed(web1, _setup["remove"]);
         web3.Service.Start();
 
         web3.Service.Process.WaitForOutput("no installed keys could decrypt the message");
@@ -112,7 +112,7 @@ public sealed class SecurityPageTests : BlackboxTest
     {
         WriteTools();
         Node[] nodes = [Create("web1"), Create("web2"), Create("web3")];
-        Shell(nodes[0], _page["keyring"]);
+        Shell(nodes[0], _setup["key"]);
         foreach (Node node in nodes)
         {
             File.Copy(PathOf("keyring.json"), node.Keyring);
@@ -134,6 +134,8 @@ public sealed class SecurityPageTests : BlackboxTest
     {
         Directory.CreateDirectory(PathOf("bin"));
         File.CreateSymbolicLink(PathOf("bin/serf"), Binaries.Ours);
+        Directory.CreateSymbolicLink(PathOf("out"), PathOf("bin"));
+        WriteTool("sudo", "exec \"$@\"");
         WriteTool("systemctl", "[ \"$1 $2\" != 'disable --now' ] || set -- stop\nexec sh \"$FILES/service/$1\"");
         WriteTool("scp", $"cp '{Folder}'/\"${{1%%:*}}/${{1##*/}}\" \"$FILES/${{2##*/}}\"");
     }

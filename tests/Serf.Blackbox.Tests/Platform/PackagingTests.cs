@@ -34,7 +34,7 @@ public sealed partial class PackagingTests : BlackboxTest
 
     [Theory]
     [InlineData("dist/serf.service")]
-    [InlineData("docs/operations.md")]
+    [InlineData("docs/install.md")]
     public void A_handler_that_runs_out_of_memory_does_not_stop_the_service(string unit) =>
         Assert.Contains("OOMPolicy=continue", File.ReadAllLines(Path.Combine(_repository, unit)));
 

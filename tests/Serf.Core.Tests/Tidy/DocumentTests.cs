@@ -42,7 +42,8 @@ public sealed class DocumentTests
     [Fact]
     public void Every_log_line_that_the_manual_explains_is_in_the_source()
     {
-        string page = File.ReadAllText(Path.Combine(SourceFile.RepositoryRoot, "docs", "log-messages.md"));
+        string page = File.ReadAllText(Path.Combine(SourceFile.RepositoryRoot, "docs", "troubleshooting.md"));
+        page = page[page.IndexOf("\n## Log messages\n", StringComparison.Ordinal)..];
         string source = string.Concat(SourceFile.Under("src").Select(file => _joint.Replace(file.Text, string.Empty)));
         string[] lines = [.. _explained.Matches(page).Select(match => match.Groups["text"].Value)];
 

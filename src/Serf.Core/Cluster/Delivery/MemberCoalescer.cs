@@ -6,7 +6,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Delivery;
 
 /// <summary>
-/// Merges member events (<c>docs/event-handlers.md#coalescing</c>). From the delivered events, the
+/// Merges member events (<c>docs/protocol/agent.md#coalescing-of-member-events</c>). From the delivered events, the
 /// application can reconstruct the members, addresses, tags and statuses that this node lists. <c>leaving</c>
 /// is treated as alive.
 /// </summary>

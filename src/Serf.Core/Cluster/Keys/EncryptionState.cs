@@ -3,7 +3,7 @@ using Serf.Wire.Crypto;
 
 namespace Serf.Cluster.Keys;
 
-/// <summary>How far a node encrypts its gossip (<c>docs/monitoring.md#statistics</c>).</summary>
+/// <summary>How far a node encrypts its gossip (<c>docs/protocol/agent.md#statistics</c>).</summary>
 internal static class EncryptionState
 {
     /// <returns>Statistics ordered by key. Only a partial state differs from the original's.</returns>

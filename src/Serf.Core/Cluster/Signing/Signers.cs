@@ -67,7 +67,7 @@ internal sealed record Signer(string Name, ByteString Key)
 }
 
 /// <summary>
-/// The setting <c>signers</c>: who may run the handlers of each name (<c>docs/signing.md</c>). It never
+/// The setting <c>signers</c>: who may run the handlers of each name (<c>docs/security.md#signed-events</c>). It never
 /// changes, so any thread may use it.
 /// </summary>
 internal sealed class Signers

@@ -14,7 +14,7 @@ internal sealed record RpcResponse(ulong Sequence, string Error, bool IsRecord, 
 
 /// <summary>
 /// The client's side of one connection. It numbers requests from 1, writes them, and matches each answer to
-/// its request (<c>docs/rpc.md#common-mistakes</c>). The caller sends and receives the bytes.
+/// its request (<c>docs/protocol/rpc.md#common-mistakes</c>). The caller sends and receives the bytes.
 /// </summary>
 internal sealed class RpcClientProtocol : IDisposable
 {

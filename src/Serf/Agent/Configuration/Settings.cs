@@ -128,10 +128,8 @@ internal static class Settings
     {
         Default = true,
         Flag = "encrypt-verify-incoming=true|false",
-        Help = "Reject unencrypted gossip. Requires a key. To turn on encryption in a running cluster, do "
-            + "three rolling restarts. First, add the key, and set both this setting and "
-            + "`encrypt_verify_outgoing` to false. Second, set `encrypt_verify_outgoing` to true. Third, "
-            + "set this setting to true. Finish each step on all nodes before you start the next.",
+        Help = "Reject unencrypted gossip. Requires a key. Turn it off only to [encrypt a running "
+            + "cluster](security.md#encrypt-a-running-cluster).",
     };
 
     public static readonly BoolSetting EncryptVerifyOutgoing = new("encrypt_verify_outgoing", Security)
@@ -272,7 +270,7 @@ internal static class Settings
     public static readonly NumberSetting UserEventSizeMax = new("user_event_size_limit", Events)
     {
         Default = 512,
-        Help = "Maximum size of a user event (name plus payload), in bytes. At most 9216.",
+        Help = "Maximum size of an encoded user event, in bytes. At most 9216.",
     };
 
     public static readonly ListSetting StartJoin = new("start_join", Joining)
@@ -295,7 +293,7 @@ internal static class Settings
     {
         Help = "Who may trigger the handlers for an event or query. Maps each event or query name to a "
             + "list of `PERSON:PUBLIC_KEY` strings. A name can end with the wildcard `*`. See [Signed "
-            + "events](signing.md).",
+            + "events](security.md#signed-events).",
         IsReloaded = true,
         WrongNames = ["signer", "signing_keys", "allowed_signers"],
     };
@@ -313,8 +311,8 @@ internal static class Settings
     {
         Default = Limits.HandlerCountMax,
         Flag = "handler-concurrency=N",
-        Help = "Maximum handlers running at once. The upper limit is 64. A handler never runs in parallel "
-            + "with itself.",
+        Help = "Maximum handlers running at once. The upper limit is 64. A handler runs in parallel with "
+            + "itself only with the `concurrency:` option.",
         IsReloaded = true,
     };
 

@@ -10,7 +10,7 @@ namespace Serf.Agent.Results;
 
 /// <summary>
 /// Writes queries, and the runs of their handlers, to the history and the log
-/// (<c>docs/commands.md#history</c>). A frequent name is limited to one entry per minute. Node thread only.
+/// (<c>docs/protocol/commands.md#history</c>). A frequent name is limited to one entry per minute. Node thread only.
 /// </summary>
 /// <param name="note">Adds an entry to the history.</param>
 internal sealed class QueryHistory(ILog log, Action<HistoryEntry> note)

@@ -75,7 +75,7 @@ internal sealed class AgentMetrics : IMetrics
         }
     }
 
-    /// <summary>Returns the finished intervals as text (docs/monitoring.md#statsd).</summary>
+    /// <summary>Returns the finished intervals as text (docs/protocol/agent.md#statsd).</summary>
     public string Dump()
     {
         // Formats the text without the lock, for which the node thread may wait.

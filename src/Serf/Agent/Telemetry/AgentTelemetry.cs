@@ -11,7 +11,7 @@ using Serf.Primitives.Diagnostics;
 namespace Serf.Agent.Telemetry;
 
 /// <summary>
-/// The metrics of an agent, their sinks, and the dump on SIGUSR1 (docs/monitoring.md#statsd). Without
+/// The metrics of an agent, their sinks, and the dump on SIGUSR1 (docs/protocol/agent.md#statsd). Without
 /// sinks it has no thread.
 /// </summary>
 internal sealed class AgentTelemetry : IDisposable

@@ -5,7 +5,7 @@ using Serf.Primitives.Text;
 
 namespace Serf.Cli.Formatting;
 
-/// <summary>Formats results; see docs/commands.md#output-formats.</summary>
+/// <summary>Formats results; see docs/protocol/commands.md#output-formats.</summary>
 internal static class OutputFormat
 {
     /// <summary>

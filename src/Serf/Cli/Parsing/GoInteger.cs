@@ -2,7 +2,7 @@ using System;
 
 namespace Serf.Cli.Parsing;
 
-/// <summary>Parses integer flag values; see docs/commands.md#flag-values.</summary>
+/// <summary>Parses integer flag values; see docs/protocol/commands.md#flag-values.</summary>
 internal static class GoInteger
 {
     private const string ParseError = "parse error";

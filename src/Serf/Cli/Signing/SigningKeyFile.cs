@@ -6,7 +6,7 @@ using Serf.Primitives;
 
 namespace Serf.Cli.Signing;
 
-/// <summary>The text of a private key file. See docs/commands.md#keygen.</summary>
+/// <summary>The text of a private key file. See docs/protocol/signatures.md#key-files.</summary>
 internal static class SigningKeyFile
 {
     private const string Mark = "serf-signing-key";

@@ -6,7 +6,7 @@ using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Watch;
 
-/// <summary>Describes changes to the list of <c>serf watch</c>; see docs/commands.md#watch.</summary>
+/// <summary>Describes changes to the list of <c>serf watch</c>; see docs/protocol/commands.md#watch.</summary>
 internal sealed class MemberChanges
 {
     private const string Alive = "alive";

@@ -7,7 +7,7 @@ using Serf.Rpc.Protocol;
 namespace Serf.Cli.Watch;
 
 /// <summary>
-/// Decides when <c>serf watch</c> drops a member that the agent no longer lists; see docs/commands.md#watch.
+/// Decides when <c>serf watch</c> drops a member that the agent no longer lists; see docs/protocol/commands.md#watch.
 /// All times are in milliseconds.
 /// </summary>
 /// <param name="settle">How long a member must be gone.</param>

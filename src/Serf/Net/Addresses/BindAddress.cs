@@ -6,7 +6,7 @@ namespace Serf.Net.Addresses;
 
 /// <summary>
 /// Reads the configured bind, advertise and RPC addresses; see
-/// docs/addresses.md#bind-and-advertise.
+/// docs/operations.md#addresses.
 /// </summary>
 internal static class BindAddress
 {

@@ -7,7 +7,7 @@ using Serf.Primitives;
 namespace Serf.Net.Addresses;
 
 /// <summary>
-/// Chooses among the addresses of this host; see docs/addresses.md#default-address.
+/// Chooses among the addresses of this host; see docs/operations.md#default-address.
 /// </summary>
 internal static class Interfaces
 {

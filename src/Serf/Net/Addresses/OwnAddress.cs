@@ -23,7 +23,7 @@ internal enum OwnAddressKind : byte
 }
 
 /// <summary>
-/// The address that a node announces if none is configured; see docs/addresses.md#default-address.
+/// The address that a node announces if none is configured; see docs/operations.md#default-address.
 /// </summary>
 /// <param name="Interface">The address, with port 0, and the interface that has it.</param>
 internal readonly record struct OwnAddress(OwnAddressKind Kind, InterfaceAddress Interface)

@@ -17,7 +17,7 @@ namespace Serf.Net.Dns;
 /// </summary>
 /// <remarks>
 /// A name is looked up in the hosts file and then by <see cref="NameServers"/>. If neither has an answer, the
-/// C library is asked (docs/addresses.md#hostnames).
+/// C library is asked (docs/protocol/agent.md#hostnames).
 /// </remarks>
 /// <param name="report">Receives, on a worker thread, why no name server knew an address.</param>
 /// <param name="stepLimit">The timeout for each of dialing, asking and reading.</param>

@@ -1,0 +1,128 @@
+using System;
+using System.IO;
+using System.Linq;
+using System.Text.RegularExpressions;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Docs;
+
+/// <summary>
+/// Follows docs/setup.md and the recipes that change its configuration, one after the other. Server N has the address
+/// 10.0.0.N and the directory webN as its root. Scripts replace sudo, apt, ssh, scp and systemctl, so the sandbox and
+/// the polkit rule are not tested.
+/// </summary>
+public sealed partial class SetupPageTests : BlackboxTest
+{
+    private const string Systemctl = """
+        stop() { [ ! -e pid ] || { kill -INT "$(cat pid)"; flock running true; rm pid; }; }
+        case $* in
+        'disable --now serf') stop ;;
+        'restart serf')
+            stop
+            exec 9>running && flock 9
+            serf agent -config-dir=etc/serf -event-store=var/lib/serf/events -node=web$N -bind=10.0.0.$N \
+                -rpc-addr=$SERF_RPC_ADDR -retry-interval=1s >> serf.log 2>&1 &
+            echo $! > pid
+            serf wait -alive=0 > /dev/null ;;
+        esac
+        """;
+
+    private readonly Runbook _setup = Page("setup.md");
+    private readonly Runbook _recipes = Page("recipes.md");
+    private readonly PageShell _shell;
+
+    public SetupPageTests() => _shell = Keep(new PageShell(Folder));
+
+    [IsolatedFact("ip", "flock", "gzip")]
+    public void The_setup_the_recipes_and_changes_of_machines_work_in_sequence()
+    {
+        WriteTools();
+        Run($"{_setup["key"]}{_setup["copy"]}");
+        int[] first = [1, 2, 3];
+        Array.ForEach(first, SetUp);
+        Assert.Contains("encrypted = true", On(1, "serf wait -alive=3; serf info"), StringComparison.Ordinal);
+        On(1, "serf event -wait -expect=3 deploy v1");
+        Assert.Equal("v1\nv1\nv1\n", Run("cat web?/srv/myapp/version"));
+
+        Array.ForEach(first, FollowRecipes);
+        On(1, $"serf wait -alive=3\n{_recipes["deploy"]}");
+        Assert.Equal("v2\nv2\nv2\n", Run("cat web?/srv/myapp/version"));
+        Assert.Equal("1\n", On(1, "serf handlers | grep -c user:deploy"));
+
+        On(2, Page("security.md")["change"]);
+        Run(_setup["fetch"]);
+        SetUp(4);
+        FollowRecipes(4);
+        On(1, _setup["catch-up"]);
+        Assert.Equal("v2\nv2\nv2\nv1.2.3\n", Run("cat web?/srv/myapp/version"));
+
+        On(3, _setup["retire"]);
+        On(1, $"until serf members -status=left | grep -q web3; do sleep 0.1; done\n{_setup["remove"]}");
+        On(3, "systemctl restart serf; until grep -q 'no installed keys' serf.log; do sleep 0.1; done");
+        Assert.Equal("web1\nweb2\nweb4\n", On(1, "serf members -status=alive | cut -d' ' -f1"));
+
+        // The queue's own timeout applies, not that of serf.json.
+        int[] remaining = [1, 2, 4];
+        Array.ForEach(remaining, server => On(server, """sed -i 's/"4m"/"1ms"/' /etc/serf/serf.json; serf reload"""));
+        WriteTool("gzip", "sleep 0.5; PATH=${PATH#*:}; exec gzip \"$@\"");
+        On(4, $"echo text > /srv/jobs/a.log\n{_recipes["submit"]}until [ -e /srv/jobs/a.log.gz ]; do sleep 0.1; done");
+        Assert.Equal("text\n", Run("gzip -d < jobs/a.log.gz"));
+    }
+
+    private static Runbook Page(string name) => new(Path.Combine(Binaries.RepositoryRoot(), "docs", name));
+
+    [GeneratedRegex(@"(?<![\w/])/(etc|srv|var)/")]
+    private static partial Regex SystemPath();
+
+    private void WriteTools()
+    {
+        Run($"mkdir bin out jobs; touch out/serf-native_1.deb; ln -s '{Binaries.Ours}' out/serf");
+        WriteTool("sudo", """[ "$1" != -u ] || shift 2; exec "$@" """);
+        WriteTool("apt", "mkdir -p etc/serf var/lib/serf");
+        WriteTool("ssh", """cat "web${1##*.}$4" """);
+        WriteTool("scp", """to=web${3##*.}; mkdir -p "${to%:}"; cp "$1" "$2" "${to%:}" """);
+        WriteTool("install-app", """echo "$1" > srv/myapp/version""");
+        WriteTool("systemctl", Systemctl);
+    }
+
+    private void WriteTool(string name, string command) => File.SetUnixFileMode(
+        Write($"bin/{name}", $"#!/bin/sh\n{command}\n"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+
+    private void SetUp(int server)
+    {
+        string[] steps = ["install", "handler", "sandbox", "configure"];
+        Run($"ip address add 10.0.0.{server}/32 dev lo");
+        On(server, string.Concat(steps.Select(step => _setup[step])).Replace("-o serf -g serf", "", StringComparison.Ordinal));
+    }
+
+    private void FollowRecipes(int server)
+    {
+        foreach (string path in _recipes.Names.Where(name => name.StartsWith("/etc/serf/", StringComparison.Ordinal)))
+        {
+            // The servers share a host, and no load balancer needs time here.
+            string text = _recipes[path]
+                .Replace("127.0.0.1", $"127.0.0.{server}", StringComparison.Ordinal)
+                .Replace("sleep 5", "sleep 0", StringComparison.Ordinal);
+            On(server, $"cat > {path} <<'FILE'\n{text}FILE\nchmod +x {path}");
+        }
+
+        On(server, $"ln -s '{PathOf("jobs")}' /srv/jobs; systemctl restart serf");
+    }
+
+    private string On(int server, string commands) => Run($"""
+        cd web{server}
+        export N={server} SERF_RPC_ADDR=127.0.0.{server}:7373
+        {SystemPath().Replace(commands, path => PathOf($"web{server}") + path.Value)}
+        """, $"web{server}");
+
+    /// <summary>Runs commands that must succeed, and returns their output.</summary>
+    private string Run(string commands, string where = "the workstation")
+    {
+        const string Success = "succeeded\n";
+        string output = _shell.Run($"(set -e; PATH='{PathOf("bin")}':$PATH\n{commands}\necho succeeded)");
+        return output.EndsWith(Success, StringComparison.Ordinal)
+            ? output[..^Success.Length]
+            : throw new InvalidOperationException($"On {where}: {commands}\n{output}\n{_shell.Run("tail */serf.log")}");
+    }
+}
