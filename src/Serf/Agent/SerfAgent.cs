@@ -1,6 +1,5 @@
 using System;
 using System.Buffers.Binary;
-using System.Collections.Generic;
 using System.Threading;
 using Serf.Agent.Addressing;
 using Serf.Agent.Api;
@@ -12,13 +11,11 @@ using Serf.Agent.Handlers;
 using Serf.Agent.Keys;
 using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
-using Serf.Agent.Results;
 using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Agent.Store;
 using Serf.Agent.Telemetry;
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Signing;
 using Serf.Host;
 using Serf.Linux.Processes;
@@ -27,20 +24,22 @@ using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
-using Serf.Rpc.Server;
+using Serf.Rpc.Protocol;
 using Serf.Wire.Crypto;
 using Serf.Wire.Framing;
-using Serf.Wire.Messages;
 
 namespace Serf.Agent;
 
 /// <summary>
-/// A running agent: one node with its sockets, event handlers and RPC sessions. Methods run on the node
-/// thread, unless their comment names another thread. Methods of <see cref="IHandlerObserver"/> run on the
-/// handler thread.
+/// Builds, starts, reloads and stops an agent: one node with its sockets, handlers and clients. On the main
+/// thread. <see cref="EventRouter"/> and <see cref="ClientApi"/> do the work of the node thread, and
+/// <see cref="HandlerCallbacks"/> that of the handler thread.
 /// </summary>
-internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
+internal sealed class SerfAgent
 {
+    /// <summary>The environment variable with the path for <see cref="StartReloadSocket"/>.</summary>
+    public const string ReloadSocketVariable = "SERF_RELOAD_SOCKET";
+
     private const int DiskStackSize = 256 * 1024;
 
     private static readonly StartStep _listen = new("Failed to create memberlist: ");
@@ -50,44 +49,27 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
 
     private readonly AgentOptions _options;
     private readonly AgentLog _log;
-    private readonly IMetrics _metrics;
     private readonly AgentNotices _notices;
     private readonly NodeMailbox _mailbox = new();
     private readonly NodeEffects _effects;
+    private readonly EventRouter _router;
     private readonly SerfNode _node;
     private readonly NodeLoop _loop;
-    private readonly HandlerRunner _handlers;
     private readonly AgentJoins _joins;
     private readonly AgentTags _tags;
     private readonly AgentAddress _address;
     private readonly AgentSnapshot? _snapshot;
     private readonly AgentStore? _store;
-    private readonly IPastEvents _past;
     private readonly NodeAddress _advertise;
     private readonly int _grantedBufferSize;
-    private readonly SystemEntropy _entropy = new();
-    private readonly List<RpcSession> _eventSessions = [];
-    private readonly QueryHandlerResponder _queryResponder;
-    private readonly Keyring? _keyring;
-    private readonly QueryHistory _queryHistory;
-    private readonly SignatureGate _gate;
-    private readonly HandlerResultStore _results;
-    private readonly HistorySubscriptions _history;
+    private readonly GracefulLeave _leave;
+    private readonly ClientApi _api;
     private readonly RpcPort _rpcPort;
     private RpcServer? _rpc;
     private RpcServer? _reloadServer;
-    private Protection _protection;
-    private Tags? _lastReload;
-    private volatile HttpServer? _http;
-
-    // How long the settings let a stopping agent wait for running jobs.
-    private TimeSpan _jobEndTime;
-    private int _leavingCount;
     private bool _isStopped;
 
-    /// <summary>
-    /// Main thread: opens the gossip sockets and creates the node. <see cref="Start"/> starts it.
-    /// </summary>
+    /// <summary>Opens the gossip sockets and creates the node. <see cref="Start"/> starts it.</summary>
     /// <exception cref="SerfException">See <see cref="StartStep.Node"/>.</exception>
     public SerfAgent(
         AgentOptions options, AgentNetwork network, GossipKeys keys, AgentLog log, IMetrics metrics,
@@ -95,21 +77,19 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     {
         _options = options;
         _log = log;
-        _metrics = metrics;
         _notices = notices;
         _log.Write(LogLevel.Info, "agent: Serf agent starting");
 
         // The first join addresses may come with a reload.
         SerfOptions serfOptions = options.ToSerfOptions() with { HasSeeds = true };
         Keyring? keyring = Validate(options, serfOptions, keys);
-        _keyring = keyring;
         _snapshot = AgentSnapshot.Open(options, log, metrics);
         _store = AgentStore.Open(options, log);
-        _past = _store is null ? new RecentEvents() : _store;
+        SignatureGate gate;
         GossipSockets? sockets = null;
         try
         {
-            _gate = SignatureFile.OpenGate(options, ((IHandlerObserver)this).RunOnDisk, log);
+            gate = SignatureFile.OpenGate(options, RunOnDisk, log);
             sockets = _listen.Run(() => GossipSockets.Open(network.Bind));
             Bound = sockets.Address;
             _advertise = _listen.Run(() => network.Advertised(Bound));
@@ -122,46 +102,38 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
             throw;
         }
 
-        Span<byte> seed = stackalloc byte[8];
-        _entropy.Fill(seed);
         _grantedBufferSize = sockets.GrantedBufferSize;
         _effects = new NodeEffects(sockets, _mailbox, log, metrics);
-        _node = new SerfNode(
-            serfOptions,
-            options.ToSwimOptions(_advertise, Bound.Port, keyring, _entropy),
-            this,
-            _effects,
-            BinaryPrimitives.ReadUInt64LittleEndian(seed),
-            _snapshot?.Log,
-            _store is null ? null : (_store.Events, _store));
-        _loop = new NodeLoop(_node, _mailbox);
-        _queryResponder = new QueryHandlerResponder(_node, log);
-        _joins = new AgentJoins(options, _node, _loop, log, notices, Bound.Port);
+        _rpcPort = new RpcPort(options.Get(Settings.RpcAddress));
+        _router = new EventRouter(
+            options, log, notices, _mailbox, _store, gate, Bound.Port,
+            effects => NewNode(effects, serfOptions, keyring),
+            router => NewHandlers(new HandlerCallbacks(router, _store, RunOnDisk, notices, log, metrics), gate));
+        (_node, _loop, _joins) = (_router.Node, _router.Loop, _router.Joins);
+        _store?.Start(_loop, Handlers);
         _tags = new AgentTags(options, _node, _loop, log);
         _address = new AgentAddress(
             network, _effects, _node, log, keys.Exist, address => _joins.ChangeAddress(address));
-        _queryHistory = new QueryHistory(log, RecordEntry);
-        _rpcPort = new RpcPort(options.Get(Settings.RpcAddress));
-        _handlers =
-            new HandlerRunner(this) { Loop = { RpcAddress = _rpcPort.Address, Scheduler = { Gate = _gate } } };
-        _results = new(_handlers, _past, StoredInvocationOf, work => _loop.Post(_ => work()), _gate, new(_node));
-        _history = new HistorySubscriptions(_past, _gate);
-        _loop.Add(_history);
-        if (_store is not null)
-        {
-            _handlers.UseStore(_store.Checkpoints);
-            _store.Start(_loop, _handlers);
-        }
-
-        ConfigureHandlers(options);
-        _protection = new Protection(options);
+        _leave = new GracefulLeave(_node, _joins, Handlers, notices, log);
+        LiveSettings = new LiveSettings(options, _node, Handlers, gate, _leave, keyring, log);
+        LiveSettings.Apply(options, LiveSettings.Protection);
         ReloadRequests = new ReloadRequests(notices, work => _loop.Post(work));
-        AuthKey = ByteString.FromText(options.Get(Settings.RpcAuth));
-        ReadAuthKey = ByteString.FromText(options.Get(Settings.RpcReadAuth));
+        AgentStats stats = new(options, _node, _effects, Handlers, LiveSettings, HasStore);
+        _api = new ClientApi(options, _router, _tags, _leave, LiveSettings, ReloadRequests, stats, log, metrics);
     }
 
     /// <summary>The bind address with the port that is actually bound.</summary>
     public NodeAddress Bound { get; }
+
+    public ReloadRequests ReloadRequests { get; }
+
+    /// <summary>Whether an event store keeps user events, including those that wait for a handler.</summary>
+    public bool HasStore => _store is not null;
+
+    public HandlerRunner Handlers => _router.Handlers;
+
+    /// <summary>For the callbacks of <see cref="Reload"/>, which run on the node thread.</summary>
+    public LiveSettings LiveSettings { get; }
 
     /// <summary>Checks the settings of the node.</summary>
     /// <returns>The keys, or null for none.</returns>
@@ -190,7 +162,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _listen.Run(() => network?.Advertised(network.Bind));
     }
 
-    /// <summary>Main thread, once: starts the node and its sockets.</summary>
+    /// <summary>Starts the node and its sockets.</summary>
     public void Start()
     {
         _address.Warn(_advertise);
@@ -205,7 +177,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         }
 
         _snapshot?.Start(_loop);
-        MemberFile.Open(_options.Config, _node, _loop, ((IHandlerObserver)this).RunOnDisk, _log);
+        MemberFile.Open(_options.Config, _node, _loop, RunOnDisk, _log);
 
         // A node whose snapshot has peers connects to them immediately. Their answers wait for the loop.
         _effects.Start(_node.Swim);
@@ -216,7 +188,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _loop.Start();
     }
 
-    /// <summary>Main thread, once: serves the clients of the RPC port.</summary>
+    /// <summary>Serves the clients of the RPC port.</summary>
     /// <exception cref="SerfException">
     /// <c>listen tcp 127.0.0.1:7373: bind: address already in use</c>
     /// </exception>
@@ -239,17 +211,11 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
                 + $"but this agent listens on {_rpcPort.Address}");
         }
 
-        RpcServer server = new(listener, this, _mailbox);
-        _rpc = server;
-        _loop.Post(_ =>
-        {
-            _loop.Add(server);
-            server.Start();
-        });
+        _rpc = new RpcServer(listener, _api, _mailbox);
+        Serve(_rpc);
     }
 
-    /// <summary>Main thread, once, after <see cref="StartRpc"/>: opens the HTTP port, if there is
-    /// one.</summary>
+    /// <summary>Opens the HTTP port, if there is one. Once, after <see cref="StartRpc"/>.</summary>
     /// <exception cref="SerfException">As for <see cref="StartRpc"/>.</exception>
     public void StartHttp(AgentMetrics metrics)
     {
@@ -258,18 +224,16 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
             return;
         }
 
-        HttpServer server = HttpServer.Open(_options, this, _rpc!.Guard, _past, metrics, _mailbox);
+        HttpServer server = HttpServer.Open(_options, _api, _rpc!.Guard, _router.Past, metrics, _mailbox);
         _loop.Post(_ =>
         {
             _loop.Add(server);
-            server.Feeds.Gate = _gate;
-            server.Feeds.Begin();
+            _router.Attach(server);
             server.Start();
-            _http = server;
         });
     }
 
-    /// <summary>Main thread: joins the configured addresses and waits for the result.</summary>
+    /// <summary>Joins the configured addresses and waits for the result.</summary>
     /// <param name="manager">The service manager, which is asked for more time; null for none.</param>
     /// <param name="joined">Number of addresses that answered.</param>
     /// <returns>Null, or the original's error text.</returns>
@@ -297,21 +261,65 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     public void StartRetryJoin() => _joins.StartRetry();
 
     /// <inheritdoc cref="AgentJoins.StartDiscovery"/>
-    public void StartDiscovery() => _joins.StartDiscovery(_advertise, _entropy);
+    public void StartDiscovery() => _joins.StartDiscovery(_advertise, _router.Entropy);
 
-    /// <summary>Main thread: begins to leave. A notice reports the end.</summary>
-    public void BeginLeave() => _loop.Post(now => Leave(now, (error, _, _) => _notices.Post(error is null
+    /// <summary>Begins to leave. A notice reports the end.</summary>
+    public void BeginLeave() => _loop.Post(now => _leave.Leave(now, (error, _, _) => _notices.Post(error is null
         ? new AgentNotice(AgentNoticeKind.LeaveFinished)
         : new AgentNotice(AgentNoticeKind.LeaveFailed, error))));
 
-    public ReloadRequests ReloadRequests { get; }
+    /// <summary>Lets the handlers finish their jobs. A notice reports the end.</summary>
+    /// <param name="limit">How long to wait, unless the settings allow more.</param>
+    public void FinishJobs(TimeSpan limit) => _loop.Post(now =>
+        _leave.FinishJobs(limit, _ => _notices.Post(new AgentNotice(AgentNoticeKind.JobsFinished)), now));
 
-    /// <summary>Whether an event store keeps user events, including those that wait for a handler.</summary>
-    public bool HasStore => _store is not null;
+    /// <summary>
+    /// Opens a Unix socket on which the agent's own user can reload it, and nothing else.
+    /// A service manager knows neither the address of the RPC port nor its token.
+    /// </summary>
+    /// <param name="path">Null or empty for none.</param>
+    public void StartReloadSocket(string? path)
+    {
+        if (string.IsNullOrEmpty(path))
+        {
+            return;
+        }
 
-    public HandlerRunner Handlers => _handlers;
+        try
+        {
+            ClientListener listener = ClientListener.Open("unix://" + path);
+            _reloadServer = new RpcServer(listener, _api, _mailbox) { IsForReload = true };
+            Serve(_reloadServer);
+        }
+        catch (SerfException exception)
+        {
+            _log.Write(LogLevel.Warn, $"agent: Cannot open {ReloadSocketVariable}: {exception.Message}");
+        }
+    }
 
-    /// <summary>Main thread: lets the node thread ping the service manager, if it expects pings.</summary>
+    /// <summary>Applies the signers, handlers, tags and retry join of a new configuration.</summary>
+    /// <inheritdoc cref="AgentTags.Reload" path="/param"/>
+    public void Reload(AgentOptions options, Action<string> failed, Action<string?> applied)
+    {
+        new ProtectedNamesFile(_options.Config, _log).Save(options);
+        Protection protection = new(options);
+        using ManualResetEventSlim done = new(false);
+        _loop.Post(now =>
+        {
+            LiveSettings.Apply(options, protection);
+            protection.WriteTo(_log);
+            _joins.Reload(options);
+            _tags.Reload(options.Tags, now, failed, applied);
+            done.Set();
+        });
+        done.Wait();
+    }
+
+    /// <summary>Ends a reload that changes nothing.</summary>
+    public void RejectReload(ReloadReply reply, Action<ReloadReply, Instant> response) =>
+        _loop.Post(_ => LiveSettings.EndReload(reply, response));
+
+    /// <summary>Lets the node thread ping the service manager, if it expects pings.</summary>
     public void StartWatchdog(ServiceNotifier? manager)
     {
         if (manager is not null && manager.WatchdogPeriod > TimeSpan.Zero)
@@ -321,7 +329,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
     }
 
     /// <summary>
-    /// Main thread: closes RPC and stops the node. Events that it has received are written to the snapshot
+    /// Closes RPC and stops the node. Events that it has received are written to the snapshot
     /// and passed to the handlers, which keep running. A second call does nothing.
     /// </summary>
     public void StopNode()
@@ -335,7 +343,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         ReloadRequests.Close();
         _rpcPort.CloseUnused();
         _joins.StopResolving();
-        foreach (ClientServer? server in (ClientServer?[])[_http, _rpc, _reloadServer])
+        foreach (ClientServer? server in (ClientServer?[])[_router.Http, _rpc, _reloadServer])
         {
             if (server is not null)
             {
@@ -359,7 +367,7 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         }
     }
 
-    /// <summary>Main thread: stops the node and everything else. Once.</summary>
+    /// <summary>Stops the node and everything else. Once.</summary>
     /// <param name="reaper">Null if the process does not adopt any.</param>
     public void Shutdown(ZombieReaper? reaper)
     {
@@ -367,49 +375,59 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
         _loop.Stop();
         _joins.Dispose();
         _effects.Dispose();
-        _handlers.Close();
+        Handlers.Close();
 
         // The output of handlers is still read: otherwise one that prints while it cleans up dies of SIGPIPE.
-        reaper?.EndOthers(() => _handlers.IsRunning);
-        _handlers.Dispose();
+        reaper?.EndOthers(() => Handlers.IsRunning);
+        Handlers.Dispose();
 
         // Closed after the handlers, because their last results are written to it.
         _store?.Close();
         _log.Write(LogLevel.Info, "agent: shutdown complete");
     }
 
-    long ISerfEffects.WallTime => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
-
-    IEntropy ISerfEffects.Entropy => _entropy;
-
-    bool ISerfEffects.HasKeyringFile => _options.Get(Settings.KeyringFile).Length > 0;
-
-    string? ISerfEffects.SaveKeyring(Keyring keyring) =>
-        _options.Get(Settings.KeyringFile) is { Length: > 0 } path
-            ? GossipKeys.Save(path, keyring)
-            : null;
-
-    void ISerfEffects.NameLost()
+    private SerfNode NewNode(ISerfEffects effects, SerfOptions serfOptions, Keyring? keyring)
     {
-        _log.Write(LogLevel.Warn, "agent: Serf shutdown detected, quitting");
-        _notices.Post(new AgentNotice(AgentNoticeKind.Shutdown));
+        Span<byte> seed = stackalloc byte[8];
+        effects.Entropy.Fill(seed);
+        return new SerfNode(
+            serfOptions,
+            _options.ToSwimOptions(_advertise, Bound.Port, keyring, effects.Entropy),
+            effects,
+            _effects,
+            BinaryPrimitives.ReadUInt64LittleEndian(seed),
+            _snapshot?.Log,
+            _store is null ? null : (_store.Events, _store));
     }
 
-    void ISerfEffects.SeedsWanted() => _joins.JoinSeeds();
+    private HandlerRunner NewHandlers(HandlerCallbacks callbacks, SignatureGate gate)
+    {
+        HandlerRunner handlers =
+            new(callbacks) { Loop = { RpcAddress = _rpcPort.Address, Scheduler = { Gate = gate } } };
+        if (_store is not null)
+        {
+            handlers.UseStore(_store.Checkpoints);
+        }
 
-    void ISerfEffects.JoinUnanswered(string error) => _joins.RecordUnanswered(error);
+        return handlers;
+    }
 
-    void IHandlerObserver.Ran(byte[] command, TimeSpan time) => _metrics.Add(
-        Metric.HandlerTimes, command.AsSpan(0, command.Length - 1), time.TotalMilliseconds);
+    private void Serve(RpcServer server) => _loop.Post(_ =>
+    {
+        _loop.Add(server);
+        server.Start();
+    });
 
-    void IHandlerObserver.Report(LogLevel level, string text) => _log.Write(level, text);
+    private void ReviewProtection()
+    {
+        LiveSettings.Protection.WriteTo(_log);
+        ProtectedNamesFile file = new(_options.Config, _log);
+        SignerReview.OfStart(_options, file.Load())
+            .ForEach(warning => _log.Write(LogLevel.Warn, "agent: " + warning));
+        file.Save(_options);
+    }
 
-    void IHandlerObserver.ReadStored(StoredEventQueue queue, ulong position) =>
-        _store!.Read(position, (events, next, lostCount) =>
-            _handlers.Fill(
-                queue, new List<UserEvent>(events).ConvertAll(StoredInvocationOf), next, lostCount));
-
-    void IHandlerObserver.RunOnDisk(Action work)
+    private void RunOnDisk(Action work)
     {
         if (_store is not null)
         {
@@ -427,33 +445,5 @@ internal sealed partial class SerfAgent : ISerfEffects, IHandlerObserver
             // The process limit is reached. Waiting for the disk is better than exiting.
             work();
         }
-    }
-
-    void IHandlerObserver.Drained() => _notices.Post(new AgentNotice(AgentNoticeKind.HandlersDrained));
-
-    void IHandlerObserver.Respond(QueryEvent query, byte[] output) =>
-        _loop.Post(_ => _queryResponder.Respond(query, output));
-
-    private void ConfigureHandlers(AgentOptions options)
-    {
-        _gate.Signers = options.Signers;
-        ConfigureJobs(options);
-        _handlers.SetRetries(options.HandlerRetries);
-        _handlers.SetLimits(options.Get(Settings.HandlerTimeout), options.Get(Settings.HandlerConcurrency));
-        _handlers.Configure(options.EventHandlers);
-    }
-
-    private void Leave(Instant now, CallCompleted onCompleted)
-    {
-        _log.Write(LogLevel.Info, "agent: requesting graceful leave from Serf");
-        _leavingCount++;
-        _joins.Leave();
-        _node.BeginLeave(
-            (error, count, end) =>
-            {
-                _leavingCount--;
-                onCompleted(error, count, end);
-            },
-            now);
     }
 }

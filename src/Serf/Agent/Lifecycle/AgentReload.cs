@@ -64,14 +64,14 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
             error => log.Console.Error(TagsFailure + error),
             rejection =>
             {
-                if (started.Has(Settings.KeyringFile) && !agent.Uses(keys))
+                if (started.Has(Settings.KeyringFile) && !agent.LiveSettings.Uses(keys))
                 {
                     Warn(_errors, KeysDiffer);
                 }
 
                 List<string> errors = rejection is null ? _errors : [.. _errors, TagsFailure + rejection];
                 string result = errors.Count == 0 ? ReloadReply.Ok : ReloadReply.Partial;
-                agent.EndReload(ReloadReply.Of(result, errors, _warnings), response);
+                agent.LiveSettings.EndReload(ReloadReply.Of(result, errors, _warnings), response);
             });
         return options;
     }

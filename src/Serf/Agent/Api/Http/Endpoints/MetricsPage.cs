@@ -133,7 +133,7 @@ internal sealed class MetricsPage(
         }
 
         Begin("serf_lost_total", Counter, "Lost or dropped items, by kind.");
-        foreach (string kind in SerfAgent.LossKinds)
+        foreach (string kind in AgentStats.LossKinds)
         {
             Add("serf_lost_total", Number(stats, "loss." + kind), ("kind", kind));
         }

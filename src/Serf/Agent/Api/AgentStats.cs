@@ -1,0 +1,114 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.Runtime.InteropServices;
+using System.Threading;
+using Serf.Agent.Configuration;
+using Serf.Agent.Handlers;
+using Serf.Agent.Lifecycle;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Host;
+using Serf.Linux.Interop;
+using Serf.Wire.Messages;
+using Section = System.Collections.Generic.KeyValuePair<string, Serf.Wire.Messages.Tags>;
+
+namespace Serf.Agent.Api;
+
+/// <summary>The statistics that <c>serf info</c> shows. On the node thread.</summary>
+internal sealed class AgentStats(
+    AgentOptions options, SerfNode node, NodeEffects effects, HandlerRunner handlers, LiveSettings settings,
+    bool hasStore)
+{
+    private ulong _droppedRecordCount;
+    private ulong _rejectedEventCount;
+
+    /// <summary>All keys that the section <c>loss</c> can have. It shows only those with a loss.</summary>
+    public static string[] LossKinds { get; } =
+    [
+        "broadcasts", "handler_events", "jobs", "late_events", "missed_events", "packets",
+        "refused_events", "refused_requests", "rpc_records",
+    ];
+
+    /// <summary>Counts a record that a slow client did not get.</summary>
+    public void CountDroppedRecord() => _droppedRecordCount++;
+
+    /// <summary>Counts an event that was rejected because of overload.</summary>
+    public void CountRejectedEvent() => _rejectedEventCount++;
+
+    public IReadOnlyList<Section> Sections() =>
+    [
+        new("agent", AgentOptions.ToTags(options.Label.IsEmpty
+            ? [new("name", node.Name.ToString())]
+            : [new("label", options.Label.ToString()), new("name", node.Name.ToString())])),
+        new("event_handlers", HandlerStats()),
+        .. hasStore ? [new("event_store", AgentOptions.ToTags(node.StoreStats()))] : (Section[])[],
+        .. LossStats(),
+        .. node.OnceStats() is { Count: > 0 } once
+            ? [new("once", AgentOptions.ToTags(once))]
+            : (Section[])[],
+        .. ReloadStats(),
+        new("runtime", RuntimeStats()),
+        new("serf", AgentOptions.ToTags(node.Stats(MonotonicClock.Now))),
+        .. SignerStats(),
+        new("tags", node.LocalMember.Tags),
+    ];
+
+    private static Tags RuntimeStats()
+    {
+        string processors = Environment.ProcessorCount.ToString(CultureInfo.InvariantCulture);
+        return AgentOptions.ToTags(
+        [
+            new("arch", RuntimeInformation.ProcessArchitecture == Architecture.X64 ? "amd64" : "arm64"),
+            new("cpu_count", processors),
+            new("goroutines", ThreadCount().ToString(CultureInfo.InvariantCulture)),
+            new("max_procs", processors),
+            new("os", "linux"),
+            new("version", "dotnet" + Environment.Version),
+        ]);
+    }
+
+    // The threads of this process. Without /proc, those of the thread pool.
+    private static int ThreadCount() =>
+        Libc.TryStat("/proc/self/task", out FileStat stat)
+            ? (int)stat.LinkCount - 2
+            : ThreadPool.ThreadCount;
+
+    private Tags HandlerStats()
+    {
+        // The map has one command for each filter, as in the original.
+        List<KeyValuePair<string, string>> entries = [];
+        foreach (HandlerRule handler in settings.HandlerRules)
+        {
+            entries.Add(new(handler.Filter.Type + ":" + handler.Filter.Name, handler.Command));
+        }
+
+        return AgentOptions.ToTags(entries);
+    }
+
+    // The original does not have this section. It appears only after a loss, so the usual output stays the
+    // same.
+    private Section[] LossStats()
+    {
+        List<KeyValuePair<string, string>> losses = [.. node.Losses()];
+        foreach ((string kind, ulong count) in (ReadOnlySpan<(string, ulong)>)
+        [
+            ("handler_events", (ulong)handlers.DroppedCount), ("packets", effects.DroppedPacketCount),
+            ("refused_requests", _rejectedEventCount), ("rpc_records", _droppedRecordCount),
+        ])
+        {
+            if (count > 0)
+            {
+                losses.Add(new(kind, count.ToString(CultureInfo.InvariantCulture)));
+            }
+        }
+
+        return losses.Count == 0 ? [] : [new("loss", AgentOptions.ToTags(losses))];
+    }
+
+    // The original has neither of these sections, so they appear only if they have content.
+    private Section[] ReloadStats() => settings.LastReload is { } last ? [new("reload", last)] : [];
+
+    private Section[] SignerStats() =>
+        settings.Protection.Names.Count > 0 ? [new("signers", settings.Protection.Section)] : [];
+}

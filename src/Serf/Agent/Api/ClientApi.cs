@@ -1,0 +1,342 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using Serf.Agent.Api.Rpc;
+using Serf.Agent.Configuration;
+using Serf.Agent.Keys;
+using Serf.Agent.Lifecycle;
+using Serf.Agent.Logging;
+using Serf.Agent.State;
+using Serf.Cluster;
+using Serf.Cluster.History;
+using Serf.Cluster.Keys;
+using Serf.Cluster.Members;
+using Serf.Cluster.Once;
+using Serf.Cluster.Queries;
+using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
+using Serf.Cluster.WorkQueue;
+using Serf.Coordinates;
+using Serf.Host;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Rpc.Server;
+using Serf.Wire.Messages;
+using Section = System.Collections.Generic.KeyValuePair<string, Serf.Wire.Messages.Tags>;
+
+namespace Serf.Agent.Api;
+
+/// <summary>Carries out the requests of RPC and HTTP clients. On the node thread.</summary>
+internal sealed class ClientApi(
+    AgentOptions options, EventRouter router, AgentTags tags, GracefulLeave leave, LiveSettings settings,
+    ReloadRequests reloads, AgentStats stats, AgentLog log, IMetrics metrics)
+    : IClientAgent
+{
+    private readonly SerfNode _node = router.Node;
+    private readonly Dictionary<RpcSession, LogFollower> _logFollowers = [];
+
+    private long Now => router.WallTime;
+
+    ILog IClientAgent.Log => log;
+
+    IMetrics IClientAgent.Metrics => metrics;
+
+    Instant IClientAgent.Clock => MonotonicClock.Now;
+
+    long IClientAgent.WallTime => Now;
+
+    string? IClientAgent.NotReadyReason => router.Joins.NotReadyReason;
+
+    IJobQueues IClientAgent.Jobs => _node.Jobs;
+
+    IReadOnlyList<KeyValuePair<string, List<string>>> IClientAgent.ProtectedNames => settings.Protection.Names;
+
+    ByteString IClientAgent.AuthKey { get; } = ByteString.FromText(options.Get(Settings.RpcAuth));
+
+    ByteString IClientAgent.ReadAuthKey { get; } = ByteString.FromText(options.Get(Settings.RpcReadAuth));
+
+    IReadOnlyList<Section> IClientAgent.Stats() => stats.Sections();
+
+    void IClientAgent.Reload(Action<ReloadReply, Instant> onCompleted) =>
+        reloads.Add(onCompleted, MonotonicClock.Now);
+
+    IReadOnlyList<MemberInfo> IClientAgent.Members()
+    {
+        _node.OnMembersListed();
+        return [.. _node.Members(), .. _node.FailedBefore(MonotonicClock.Now)];
+    }
+
+    void IClientAgent.UserEvent(EventRequest request, Action<string?> onCompleted)
+    {
+        log.Write(LogLevel.Debug, () => Describe(request));
+        Send(request, (_, rejection) =>
+        {
+            RecordRejection(rejection);
+            onCompleted(rejection?.Text);
+        });
+    }
+
+    void IClientAgent.Join(CallCompleted onCompleted, IReadOnlyList<ByteString> addresses, bool replay)
+    {
+        List<string> texts = new List<ByteString>(addresses).ConvertAll(static address => address.ToString());
+        router.Joins.Begin(texts, replay, onCompleted);
+    }
+
+    void IClientAgent.Leave(CallCompleted onCompleted) => leave.LeaveAndEnd(onCompleted, MonotonicClock.Now);
+
+    void IClientAgent.ForceLeave(CallCompleted onCompleted, ReadOnlySpan<byte> node, bool prune)
+    {
+        string mark = prune ? " (prune)" : "";
+        log.Write(LogLevel.Info, $"agent: Force leaving node{mark}: {ByteString.Copy(node)}");
+        _node.BeginForceLeave(
+            node,
+            prune,
+            (error, count, now) =>
+            {
+                if (error is not null)
+                {
+                    log.Write(LogLevel.Warn, $"agent: failed to remove node{mark}: {error}");
+                }
+
+                onCompleted(error, count, now);
+            },
+            MonotonicClock.Now);
+    }
+
+    void IClientAgent.SetTags(CallCompleted onCompleted, Tags set, IReadOnlyList<ByteString> delete) =>
+        tags.Set(() => Changed(set, delete), MonotonicClock.Now, onCompleted);
+
+    string? IClientAgent.Respond(QueryEvent query, ReadOnlySpan<byte> payload) =>
+        _node.Respond(query, payload, MonotonicClock.Now);
+
+    Coordinate? IClientAgent.GetCoordinate(ReadOnlySpan<byte> node) => _node.GetCachedCoordinate(node);
+
+    void IClientAgent.ChangeKeys(CallCompleted onCompleted, KeyOperation operation, ByteString key, KeyReport report)
+    {
+        log.Write(LogLevel.Info, "agent: Initiating " + operation switch
+        {
+            KeyOperation.Install => "key installation",
+            KeyOperation.Use => "primary key change",
+            KeyOperation.Remove => "key removal",
+            _ => "key listing",
+        });
+        byte[] bytes = [];
+        if (operation != KeyOperation.List && Base64Text.Decode(key.ToString(), out bytes) is { } error)
+        {
+            onCompleted(error, 0, MonotonicClock.Now);
+            return;
+        }
+
+        _node.BeginKeyOperation(operation, bytes, report, onCompleted, MonotonicClock.Now);
+    }
+
+    void IClientAgent.RotateKeys(RotateKeysRequest request, Action<string?, List<string>> onCompleted)
+    {
+        log.Write(LogLevel.Info, "agent: Initiating key rotation");
+        new KeyRotation(_node, router.Entropy, request, onCompleted).Begin();
+    }
+
+    void IClientAgent.Audit(string kind, string name, string detail) =>
+        router.Audit(new HistoryEntry(Now, kind, name.Length > 0 ? name : _node.Name.ToString(), Detail: detail));
+
+    EventRejection? IClientAgent.Query(QueryParameters parameters, IQuerySink sink)
+    {
+        log.Write(LogLevel.Debug, () =>
+            $"agent: Requesting query send: {parameters.Name}. Payload: {GoText.Quote(parameters.Payload)}");
+        EventRejection? rejection = _node.BeginQuery(parameters, sink, MonotonicClock.Now);
+        if (rejection is not null)
+        {
+            log.Write(LogLevel.Warn, "agent: failed to start user query: " + rejection.Text);
+        }
+
+        return rejection;
+    }
+
+    void IClientAgent.AbandonQuery(IQuerySink sink) => _node.AbandonQuery(sink);
+
+    void IClientAgent.RecordDropped() => stats.CountDroppedRecord();
+
+    void IClientAgent.AttachEvents(RpcSession session) => router.Attach(session);
+
+    void IClientAgent.DetachEvents(RpcSession session) => router.Detach(session);
+
+    void IClientAgent.AttachLog(RpcSession session)
+    {
+        LogFollower follower = new(session, router.Loop.Mailbox);
+        _logFollowers.Add(session, follower);
+        log.History.Subscribe(follower.Accept);
+    }
+
+    void IClientAgent.DetachLog(RpcSession session)
+    {
+        if (_logFollowers.Remove(session, out LogFollower? follower))
+        {
+            follower.Stop();
+            log.History.Unsubscribe(follower.Accept);
+        }
+    }
+
+    IReadOnlyList<MemberInfo> IClientAgent.MembersOfCluster() => _node.MembersOfCluster(MonotonicClock.Now);
+
+    void IClientAgent.Publish(EventRequest request, Action<EventId, EventRejection?> sent)
+    {
+        if (request.Target is { } target)
+        {
+            EventRejection? unfit = router.Joins.NotReadyReason is { } notReadyReason
+                ? new EventRejection(EventRejectionKind.Overload, RpcNames.NotJoined + notReadyReason)
+                : EventRejection.Invalid(target.Check(_node.MembersOfCluster(MonotonicClock.Now)));
+            if (unfit is not null)
+            {
+                sent(default, unfit);
+                return;
+            }
+
+            request.Name = target.AddTo(request.Name);
+        }
+
+        Send(request, (time, rejection) =>
+        {
+            RecordRejection(rejection);
+            sent(EventId.Of(time, request.Name.Span, request.Payload), rejection);
+        });
+    }
+
+    string? IClientAgent.FollowRuns(EventId id, FollowRunsRequest request, TimeSpan limit, IResultSink sink)
+    {
+        // The node would count nobody but itself.
+        if (request.Follow && router.Joins.NotReadyReason is { } notReadyReason)
+        {
+            return RpcNames.NotJoined + notReadyReason;
+        }
+
+        if (request.IsReadOnly && !_node.HasRoomForRunReader)
+        {
+            return "too many events are waited for";
+        }
+
+        RetryRequest retry =
+            request.Retry ? new(Math.Max((ulong)Now, 1), Signature.Read(request.Signature)) : default;
+        return _node.BeginRunWatch(
+            id, request.Follow, retry, request.OutputSize, limit, sink, MonotonicClock.Now);
+    }
+
+    void IClientAgent.ReadHistory(HistoryRequest request, IHistorySink sink)
+    {
+        if (request.Node.Length > 0 && request.Node != _node.Name.ToString())
+        {
+            router.History.ReadOf(_node, request, sink);
+        }
+        else
+        {
+            router.History.Read(request, sink);
+        }
+    }
+
+    void IClientAgent.AbandonRecords(object sink)
+    {
+        if (sink is IResultSink runs)
+        {
+            _node.AbandonRunWatch(runs);
+        }
+
+        router.History.Abandon(sink);
+    }
+
+    void IClientAgent.EndRollout(QueryRollout rollout) => _node.EndRollout(rollout);
+
+    HandlerList IClientAgent.Handlers()
+    {
+        List<HandlerState> all = [.. router.Handlers.List()];
+        return new(
+            all.ConvertAll(
+                one => one.Queues is null ? one : one with { Waiting = one.Waiting + CountJobs(one, all) }),
+            router.EventCount);
+    }
+
+    void IClientAgent.SkipHandler(CallCompleted onCompleted, string command) => router.Handlers.Do(handlers =>
+    {
+        List<ByteString> queues = [];
+        long? count = handlers.Skip(command, queues);
+        router.Loop.Post(now =>
+        {
+            queues.ForEach(name => count += CancelWaiting(name, now));
+            if (count is not null)
+            {
+                log.Write(
+                    LogLevel.Warn,
+                    $"agent: Script '{command}' skipped events on request: "
+                    + count.Value.ToString(CultureInfo.InvariantCulture));
+            }
+
+            onCompleted(
+                count is null ? RpcNames.NoSuchHandler : null, (int)Math.Min(count ?? 0, int.MaxValue), now);
+        });
+    });
+
+    string? IClientAgent.Once(in OnceParameters parameters, OnceClient client) =>
+        _node.BeginOnce(parameters, client, MonotonicClock.Now);
+
+    string? IClientAgent.ReportOnceRun(
+        in OnceParameters parameters, OnceTicket ticket, OnceRunState state, string detail, Func<bool> isThere) =>
+        _node.ReportOnceRun(parameters, ticket, state, detail, isThere, MonotonicClock.Now);
+
+    void IClientAgent.ResetVoters(Action<string?, string> onCompleted) => _node.BeginVoterReset(
+        (error, voters) =>
+        {
+            if (error is null)
+            {
+                router.Audit(new HistoryEntry(Now, "reset-voters", _node.Name.ToString(), Detail: "now " + voters));
+            }
+
+            onCompleted(error, voters);
+        },
+        MonotonicClock.Now);
+
+    private static string Describe(EventRequest request)
+    {
+        string coalesced = request.Coalesce ? "true" : "false";
+        return $"agent: Requesting user event send: {request.Name}. Coalesced: {coalesced}. "
+            + $"Payload: {GoText.Quote(request.Payload)}";
+    }
+
+    private Tags Changed(Tags set, IReadOnlyList<ByteString> delete)
+    {
+        HashSet<ByteString> gone = new(delete, ByteString.Comparer);
+        List<KeyValuePair<ByteString, ByteString>> entries = [.. _node.Tags.Entries];
+        entries.RemoveAll(tag => gone.Contains(tag.Key));
+        entries.AddRange(set.Entries);
+        return Tags.From(entries);
+    }
+
+    // The open jobs of a handler's queues, except those that its entries show as running.
+    private long CountJobs(HandlerState handler, List<HandlerState> all)
+    {
+        long count = -all.FindAll(other => other.Command == handler.Command && other.Job.Length > 0).Count;
+        new List<ByteString>(new HashSet<ByteString>(handler.Queues!, ByteString.Comparer))
+            .ForEach(name => count += _node.Jobs.CountOpen(name));
+        return Math.Max(count, 0);
+    }
+
+    private int CancelWaiting(ByteString name, Instant now) => _node.Jobs
+        .List(name, JobPhase.Waiting, int.MaxValue)
+        .FindAll(job => _node.Jobs.Cancel(job.Id, now) is null)
+        .Count;
+
+    private void Send(EventRequest request, Action<ulong, EventRejection?> onCompleted) => _node.SendUserEvent(
+        request.Name.Span, request.Payload, request.Coalesce, request.Lifetime, onCompleted, MonotonicClock.Now);
+
+    private void RecordRejection(EventRejection? rejection)
+    {
+        if (rejection is not null)
+        {
+            if (rejection.Kind == EventRejectionKind.Overload)
+            {
+                stats.CountRejectedEvent();
+            }
+
+            log.Write(LogLevel.Warn, "agent: failed to send user event: " + rejection.Text);
+        }
+    }
+}

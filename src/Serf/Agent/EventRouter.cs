@@ -1,0 +1,283 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Api.Http;
+using Serf.Agent.Configuration;
+using Serf.Agent.Discovery;
+using Serf.Agent.Handlers;
+using Serf.Agent.Keys;
+using Serf.Agent.Lifecycle;
+using Serf.Agent.Logging;
+using Serf.Agent.Results;
+using Serf.Agent.Store;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.Members;
+using Serf.Cluster.Once;
+using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
+using Serf.Cluster.Store;
+using Serf.Cluster.WorkQueue;
+using Serf.Host;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Server;
+using Serf.Wire.Crypto;
+
+namespace Serf.Agent;
+
+/// <summary>
+/// Passes the node's events to handlers, clients and the history, and the results of handlers back to those
+/// who wait for them. On the node thread.
+/// </summary>
+internal sealed class EventRouter : ISerfEffects
+{
+    private readonly AgentOptions _options;
+    private readonly AgentLog _log;
+    private readonly AgentNotices _notices;
+    private readonly AgentStore? _store;
+    private readonly SignatureGate _gate;
+    private readonly HandlerResultStore _results;
+    private readonly QueryHandlerResponder _queryResponder;
+    private readonly QueryHistory _queryHistory;
+    private readonly List<RpcSession> _eventSessions = [];
+    private volatile HttpServer? _http;
+    private ByteString _describedName;
+    private string _description = "";
+
+    /// <summary>The node and the handlers both call the router and are called by it, so it creates them.</summary>
+    /// <param name="port">The gossip port that is bound.</param>
+    public EventRouter(
+        AgentOptions options, AgentLog log, AgentNotices notices, NodeMailbox mailbox, AgentStore? store,
+        SignatureGate gate, ushort port, Func<ISerfEffects, SerfNode> newNode,
+        Func<EventRouter, HandlerRunner> newHandlers)
+    {
+        _options = options;
+        _log = log;
+        _notices = notices;
+        _store = store;
+        _gate = gate;
+        Past = store is null ? new RecentEvents() : store;
+        Node = newNode(this);
+        Loop = new NodeLoop(Node, mailbox);
+        Joins = new AgentJoins(options, Node, Loop, log, notices, port);
+        Handlers = newHandlers(this);
+        History = new HistorySubscriptions(Past, gate);
+        Loop.Add(History);
+        _queryResponder = new QueryHandlerResponder(Node, log);
+        _queryHistory = new QueryHistory(log, RecordEntry);
+        _results = new(Handlers, Past, StoredInvocationOf, work => Loop.Post(_ => work()), gate, new(Node));
+    }
+
+    public SerfNode Node { get; }
+
+    public NodeLoop Loop { get; }
+
+    public AgentJoins Joins { get; }
+
+    public HandlerRunner Handlers { get; }
+
+    public IPastEvents Past { get; }
+
+    public HistorySubscriptions History { get; }
+
+    public IEntropy Entropy { get; } = new SystemEntropy();
+
+    /// <summary>User events since the start.</summary>
+    public long EventCount { get; private set; }
+
+    /// <summary>Null until the HTTP port is open. Any thread may read it.</summary>
+    public HttpServer? Http => _http;
+
+    /// <summary>Whether somebody may be waiting for the end of a run. Any thread may read it.</summary>
+    public bool AreResultsAwaited => History.IsFollowed || _http is not null || _results.IsAsked;
+
+    /// <inheritdoc/>
+    public long WallTime => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
+    IHandlerResultStore? ISerfEffects.Runs => _results;
+
+    SignatureGate? ISerfEffects.Gate => _gate;
+
+    VoteStore? ISerfEffects.Votes => _store?.Votes;
+
+    public void Attach(RpcSession session) => _eventSessions.Add(session);
+
+    public void Detach(RpcSession session) => _eventSessions.Remove(session);
+
+    /// <summary>Publishes all later events to the feeds of the server.</summary>
+    public void Attach(HttpServer server)
+    {
+        server.Feeds.Gate = _gate;
+        server.Feeds.Begin();
+        _http = server;
+    }
+
+    void ISerfEffects.Deliver(SerfEvent serfEvent)
+    {
+        _log.Write(LogLevel.Info, Describe(serfEvent));
+        int runCount = Handlers.IsEmpty && _store is null
+            ? 0
+            : Handlers.Invoke(InvocationOf(serfEvent));
+        bool isStreamed = false;
+
+        // By index, because a session may remove itself during the call.
+        for (int index = _eventSessions.Count - 1; index >= 0; index--)
+        {
+            isStreamed |= _eventSessions[index].Deliver(serfEvent, MonotonicClock.Now);
+        }
+
+        RecordDelivery(serfEvent, runCount, isStreamed);
+    }
+
+    void ISerfEffects.Merging(UserEvent userEvent)
+    {
+        if (userEvent.Position != EventStore.NoPosition)
+        {
+            Handlers.Merging(InvocationOf(userEvent));
+        }
+
+        _results.Merging(userEvent);
+        RecordEvent(userEvent);
+    }
+
+    void ISerfEffects.JobEnded(HistoryEntry done)
+    {
+        RecordEntry(done);
+        _http?.Feeds.Publish(done);
+        Node.OnResultsChanged(done.Id, MonotonicClock.Now);
+    }
+
+    void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member) => _http?.Feeds.Publish(kind, member);
+
+    bool ISerfEffects.HasKeyringFile => _options.Get(Settings.KeyringFile).Length > 0;
+
+    string? ISerfEffects.SaveKeyring(Keyring keyring) =>
+        _options.Get(Settings.KeyringFile) is { Length: > 0 } path
+            ? GossipKeys.Save(path, keyring)
+            : null;
+
+    void ISerfEffects.NameLost()
+    {
+        _log.Write(LogLevel.Warn, "agent: Serf shutdown detected, quitting");
+        _notices.Post(new AgentNotice(AgentNoticeKind.Shutdown));
+    }
+
+    void ISerfEffects.SeedsWanted() => Joins.JoinSeeds();
+
+    void ISerfEffects.JoinUnanswered(string error) => Joins.RecordUnanswered(error);
+
+    public void Audit(HistoryEntry entry)
+    {
+        _log.Write(LogLevel.Info, $"agent: Audit: {entry.Kind} {entry.Name}: {entry.Detail}");
+        RecordEntry(entry);
+    }
+
+    /// <summary>Passes events that were read from the store to the handler that asked for them.</summary>
+    public void OnStoredRead(StoredEventQueue queue, IReadOnlyList<UserEvent> events, ulong next, ulong lostCount) =>
+        Handlers.Fill(queue, new List<UserEvent>(events).ConvertAll(StoredInvocationOf), next, lostCount);
+
+    public void OnQueryOutput(QueryEvent query, byte[] output) => _queryResponder.Respond(query, output);
+
+    public void OnQueryRunEnded(QueryEvent query, HandlerResult result, in RunOutcome outcome)
+    {
+        _queryHistory.Ended(query, result);
+        _queryResponder.Ended(query, outcome);
+    }
+
+    public void OnEventRunEnded(HandlerInvocation invocation, HandlerResult result, HistoryEntry run)
+    {
+        _results.Ended(invocation, result);
+        Node.OnResultsChanged(run.Id, MonotonicClock.Now);
+        RecordEntry(run);
+        _http?.Feeds.Publish(run);
+    }
+
+    private HandlerInvocation InvocationOf(SerfEvent serfEvent) =>
+        new(serfEvent, Node.Name, Node.LocalMember.Tags);
+
+    // The node has checked the targets and signatures of live events only.
+    private HandlerInvocation StoredInvocationOf(UserEvent userEvent)
+    {
+        userEvent.CheckTarget(Node.Name, Node.Tags);
+        if (userEvent is { Admission: null, Position: not EventStore.NoPosition })
+        {
+            userEvent.Admission = _gate.Admit(userEvent, WallTime);
+        }
+
+        return InvocationOf(userEvent);
+    }
+
+    private void RecordEvent(UserEvent userEvent)
+    {
+        if (userEvent.Admission is { Signer: { } signer, Rejection: null })
+        {
+            _log.Write(
+                LogLevel.Info, $"agent: Event {userEvent.Name} {userEvent.Id} is signed by {signer.Name}");
+        }
+
+        EventCount++;
+        long now = WallTime;
+        ulong position = Past.Add(userEvent, now);
+        if (History.IsFollowed)
+        {
+            History.Follow(HistoryEntry.Of(userEvent, now));
+        }
+
+        _http?.Feeds.Publish(userEvent, position);
+        if (Node.AreRunsAwaited)
+        {
+            Node.OnResultsChanged(userEvent.Id, MonotonicClock.Now);
+        }
+    }
+
+    private void RecordEntry(HistoryEntry entry)
+    {
+        Past.Add(entry);
+        History.Follow(entry);
+    }
+
+    // Events in a burst usually share a name. The text is then built once.
+    private string Describe(SerfEvent serfEvent)
+    {
+        const string Text = "agent: Received event: ";
+        if (serfEvent is not UserEvent user)
+        {
+            return Text + serfEvent;
+        }
+
+        if (_describedName != user.Name || _description.Length == 0)
+        {
+            _describedName = user.Name;
+            _description = Text + serfEvent;
+        }
+
+        return _description;
+    }
+
+    private void RecordDelivery(SerfEvent serfEvent, int runCount, bool isStreamed)
+    {
+        switch (serfEvent)
+        {
+            case QueryEvent query:
+                _queryHistory.Begin(query, runCount, WallTime, MonotonicClock.Now);
+                _queryResponder.Begin(query, runCount, isStreamed);
+                break;
+            case UserEvent user:
+                if (_results.Delivered(user, runCount))
+                {
+                    RecordEvent(user);
+                }
+
+                break;
+            case MemberEvent changed:
+                foreach (MemberInfo member in changed.Members)
+                {
+                    RecordEntry(new HistoryEntry(
+                        WallTime, changed.Kind.Label(), member.Name.ToString(), Detail: member.Reason));
+                }
+
+                break;
+        }
+    }
+}

@@ -1,0 +1,72 @@
+using System;
+using Serf.Agent.Lifecycle;
+using Serf.Agent.Results;
+using Serf.Agent.Store;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.History;
+using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Agent;
+
+/// <summary>
+/// Receives what handlers report and ask for, and passes it to the log, the disk or the node thread. On the
+/// handler thread.
+/// </summary>
+/// <param name="runOnDisk">See <see cref="IHandlerObserver.RunOnDisk"/>.</param>
+internal sealed class HandlerCallbacks(
+    EventRouter router, AgentStore? store, Action<Action> runOnDisk, AgentNotices notices, ILog log, IMetrics metrics)
+    : IHandlerObserver
+{
+    public void Ran(byte[] command, TimeSpan time) =>
+        metrics.Add(Metric.HandlerTimes, command.AsSpan(0, command.Length - 1), time.TotalMilliseconds);
+
+    public void Report(LogLevel level, string text) => log.Write(level, text);
+
+    public void ReadStored(StoredEventQueue queue, ulong position) =>
+        store!.Read(position, (events, next, lostCount) => router.OnStoredRead(queue, events, next, lostCount));
+
+    public void RunOnDisk(Action work) => runOnDisk(work);
+
+    public void RunOnWorkQueue(Action<IWorkQueue, Instant> work) =>
+        router.Loop.Post(now => work(router.Node.WorkQueue, now));
+
+    public void Respond(QueryEvent query, byte[] output) => router.Loop.Post(_ => router.OnQueryOutput(query, output));
+
+    public void Drained() => notices.Post(new AgentNotice(AgentNoticeKind.HandlersDrained));
+
+    public void Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
+    {
+        router.Http?.Runs.Add(command, outcome);
+        OnEnded(invocation, command, outcome, isOver);
+    }
+
+    public void Dropped(HandlerInvocation invocation, string command, string reason) =>
+        OnEnded(invocation, command, new RunOutcome(reason), isOver: true);
+
+    private void OnEnded(HandlerInvocation invocation, string command, RunOutcome outcome, bool isOver)
+    {
+        switch (invocation.Event)
+        {
+            case QueryEvent query:
+                router.Loop.Post(_ => router.OnQueryRunEnded(
+                    query, HandlerResultStore.ResultOf(invocation, command, outcome, isOver), outcome));
+                break;
+            case UserEvent user:
+                HandlerResult result = HandlerResultStore.ResultOf(invocation, command, outcome, isOver);
+                HistoryEntry run = HistoryEntry.Of(user.Id, result, user.Name.ToString());
+                router.Loop.Post(
+                    _ => router.OnEventRunEnded(invocation, result, run), isPatient: !router.AreResultsAwaited);
+                if (invocation.IsStored || invocation.Lease is not null)
+                {
+                    // On this thread, because runs also end after the node's. The store comes last: HandlerResultStore
+                    // leaves out a stored result only if it has the same one already.
+                    store!.Add(run.Id, result);
+                }
+
+                break;
+        }
+    }
+}

@@ -1,0 +1,90 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Configuration;
+using Serf.Agent.Discovery;
+using Serf.Agent.Handlers;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
+
+namespace Serf.Agent.Lifecycle;
+
+/// <summary>Lets running jobs finish, and leaves the cluster. On the node thread.</summary>
+internal sealed class GracefulLeave(
+    SerfNode node, AgentJoins joins, HandlerRunner handlers, AgentNotices notices, ILog log)
+{
+    private static readonly TimeSpan _storedEndTime =
+        TimeSpan.FromMilliseconds(Limits.StoredHandlerEndMillisecondsMax);
+
+    // Timeout for the runs of jobs to end after their signal. SIGKILL follows after two seconds.
+    private static readonly TimeSpan _jobEndTimeout = TimeSpan.FromSeconds(3);
+
+    // How long the settings let a stopping agent wait for running jobs.
+    private TimeSpan _jobEndTime;
+    private int _leavingCount;
+
+    /// <summary>Takes the time that jobs get from new settings.</summary>
+    public void Configure(AgentOptions options)
+    {
+        // A job that is running may have begun under the previous settings.
+        List<TimeSpan> times = new List<HandlerRule>(options.EventHandlers)
+            .FindAll(static rule => rule.Filter.IsForJobs)
+            .ConvertAll(rule => rule.Options.Timeout ?? options.Get(Settings.HandlerTimeout));
+        times.Add(options.Config.Has(Settings.LeaveTimeout) ? options.Get(Settings.LeaveTimeout) : default);
+        times.Add(node.Jobs.HeldCount > 0 ? _jobEndTime : default);
+        times.Sort();
+        _jobEndTime = times[^1];
+    }
+
+    /// <summary>Finishes the jobs, leaves, and then ends the agent.</summary>
+    public void LeaveAndEnd(CallCompleted onCompleted, Instant now) =>
+        FinishJobs(_storedEndTime, finished => EndAfterLeave(onCompleted, finished), now);
+
+    /// <param name="limit">How long to wait, unless the settings allow more.</param>
+    public void FinishJobs(TimeSpan limit, Action<Instant> onCompleted, Instant start)
+    {
+        limit = limit > _jobEndTime ? limit : _jobEndTime;
+        if (node.Jobs.HeldCount > 0)
+        {
+            log.Write(
+                LogLevel.Info,
+                $"agent: Waiting up to {GoDuration.ToText(limit)} for running jobs: {node.Jobs.HeldCount}");
+        }
+
+        node.FinishJobs(
+            limit,
+            now =>
+            {
+                handlers.EndJobs();
+                node.FinishJobs(_jobEndTimeout, onCompleted, now);
+            },
+            start);
+    }
+
+    public void Leave(Instant now, CallCompleted onCompleted)
+    {
+        log.Write(LogLevel.Info, "agent: requesting graceful leave from Serf");
+        _leavingCount++;
+        joins.Leave();
+        node.BeginLeave(
+            (error, count, end) =>
+            {
+                _leavingCount--;
+                onCompleted(error, count, end);
+            },
+            now);
+    }
+
+    private void EndAfterLeave(CallCompleted onCompleted, Instant start) => Leave(start, (error, count, now) =>
+    {
+        onCompleted(error, count, now);
+
+        // A second leave fails immediately. Only the end of the first one ends the agent.
+        if (_leavingCount == 0)
+        {
+            notices.Post(new AgentNotice(AgentNoticeKind.Shutdown));
+        }
+    });
+}

@@ -1,0 +1,83 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Configuration;
+using Serf.Agent.Handlers;
+using Serf.Agent.Json;
+using Serf.Agent.Signing;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Signing;
+using Serf.Host;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Crypto;
+using Serf.Wire.Messages;
+
+namespace Serf.Agent.Lifecycle;
+
+/// <summary>
+/// The settings that a reload can change, and the result of the last reload. On the node thread, or before it
+/// starts.
+/// </summary>
+/// <param name="keyring">The node's keys; null for none.</param>
+internal sealed class LiveSettings(
+    AgentOptions started, SerfNode node, HandlerRunner handlers, SignatureGate gate, GracefulLeave leave,
+    Keyring? keyring, ILog log)
+{
+    public IReadOnlyList<HandlerRule> HandlerRules { get; private set; } = started.EventHandlers;
+
+    public Protection Protection { get; private set; } = new(started);
+
+    /// <summary>The section <c>reload</c> of the statistics; null before the first reload.</summary>
+    public Tags? LastReload { get; private set; }
+
+    /// <summary>Applies the signers and the handlers.</summary>
+    public void Apply(AgentOptions options, Protection protection)
+    {
+        int concurrency = options.Get(Settings.HandlerConcurrency);
+        gate.Signers = options.Signers;
+        node.ConfigureJobs(options.EventHandlers, concurrency, MonotonicClock.Now);
+        leave.Configure(options);
+        handlers.SetRetries(options.HandlerRetries);
+        handlers.SetLimits(options.Get(Settings.HandlerTimeout), concurrency);
+        handlers.Configure(options.EventHandlers);
+        HandlerRules = options.EventHandlers;
+        Protection = protection;
+    }
+
+    /// <summary>Whether the node has exactly these keys, and the same primary one.</summary>
+    public bool Uses(Keyring? keys)
+    {
+        bool isSame = keys is not null && keyring?.Count == keys.Count
+            && keys.KeyAt(0).SequenceEqual(keyring.KeyAt(0));
+        for (int index = 1; isSame && index < keys!.Count; index++)
+        {
+            isSame = keyring!.Has(keys.KeyAt(index));
+        }
+
+        return isSame;
+    }
+
+    /// <summary>Logs and records the result of a reload, then passes it on.</summary>
+    public void EndReload(ReloadReply reply, Action<ReloadReply, Instant> response)
+    {
+        string errors = string.Join("; ", reply.Errors).Replace("\n\n", " ", StringComparison.Ordinal);
+        (LogLevel level, string text) = reply.Result switch
+        {
+            ReloadReply.Ok => (LogLevel.Info, "Reload complete"),
+            ReloadReply.Partial => (LogLevel.Warn, "Reload incomplete: " + errors),
+            _ => (LogLevel.Err, "Reload failed, the previous configuration stays in effect: " + errors),
+        };
+        log.Write(level, "agent: " + text);
+
+        // No messages: they may quote configuration files, and the read-only token sees the statistics.
+        LastReload = AgentOptions.ToTags(
+        [
+            new("result", reply.Result),
+            new("time", WorkerLine.TimeText(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())),
+            new("warnings", $"{reply.Warnings.Count}"),
+        ]);
+        response(reply, MonotonicClock.Now);
+    }
+}
