@@ -7,7 +7,6 @@ using Serf.Simulation.Checkers;
 using Serf.Swim;
 using Serf.Swim.Membership;
 using Serf.Swim.PushPull;
-using Serf.Wire.Crypto;
 using Serf.Wire.Messages;
 
 namespace Serf.Simulation;
@@ -323,8 +322,6 @@ internal sealed partial class SimHost : ISwimEffects, ISerfEffects, ILog
 
         Hear((MemberEvent)serfEvent);
     }
-
-    string? ISerfEffects.SaveKeyring(Keyring keyring) => null;
 
     // A join or a change of tags has ended.
     private void NoteEnd(string? error, int count)

@@ -9,7 +9,6 @@ using Serf.Primitives.Diagnostics;
 using Serf.Swim;
 using Serf.Swim.PushPull;
 using Serf.Wire.Codec;
-using Serf.Wire.Crypto;
 using Serf.Wire.Framing;
 using Serf.Wire.Messages;
 
@@ -152,8 +151,6 @@ internal sealed class LinkedSerf : ISerfEffects, ISwimEffects, IEntropy, ILog
     public void NameLost()
     {
     }
-
-    public string? SaveKeyring(Keyring keyring) => null;
 
     public bool SendPacket(in NodeAddress target, ReadOnlySpan<byte> packet) => true;
 

@@ -9,7 +9,6 @@ using Serf.Primitives.Diagnostics;
 using Serf.Swim;
 using Serf.Swim.Membership;
 using Serf.Swim.PushPull;
-using Serf.Wire.Crypto;
 using Serf.Wire.Framing;
 using Serf.Wire.Messages;
 
@@ -108,8 +107,6 @@ internal sealed class SilentSerf : ISerfEffects, ISwimEffects, IEntropy, ILog
     public void NameLost()
     {
     }
-
-    public string? SaveKeyring(Keyring keyring) => null;
 
     public bool SendPacket(in NodeAddress target, ReadOnlySpan<byte> packet)
     {

@@ -223,8 +223,6 @@ internal sealed class NodeFixture : ISwimEffects, ISerfEffects, IEntropy, IQuery
         }
     }
 
-    public string? SaveKeyring(Keyring keyring) => null;
-
     public void NameLost()
     {
         FuzzException.Check(!_hasLostName, "the name is lost twice");

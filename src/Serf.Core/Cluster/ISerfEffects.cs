@@ -1,3 +1,4 @@
+using System;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
@@ -43,10 +44,12 @@ internal interface ISerfEffects
     void Deliver(SerfEvent serfEvent);
 
     /// <summary>
-    /// Stores the keys after a peer has changed them, if the host keeps a keyring file.
+    /// Stores the keys after a peer has changed them, if the host keeps a keyring file. The node does not wait.
     /// </summary>
-    /// <returns>Null, or the error. The change stays in force either way.</returns>
-    string? SaveKeyring(Keyring keyring);
+    /// <param name="keyring">Valid during the call only.</param>
+    /// <param name="onSaved">Receives null or the error on the node's thread, during the call or later. The change
+    /// stays in force either way.</param>
+    void SaveKeyring(Keyring keyring, Action<string?, Instant> onSaved, Instant now) => onSaved(null, now);
 
     /// <summary>
     /// Whether the host has a keyring file. Without one, a restart reverts to the keys that the agent started

@@ -32,7 +32,6 @@ namespace Serf.Agent;
 /// </summary>
 internal sealed class EventRouter : ISerfEffects
 {
-    private readonly AgentOptions _options;
     private readonly AgentLog _log;
     private readonly AgentNotices _notices;
     private readonly AgentStore? _store;
@@ -52,12 +51,14 @@ internal sealed class EventRouter : ISerfEffects
         SignatureGate gate, ushort port, Func<ISerfEffects, SerfNode> newNode,
         Func<EventRouter, HandlerRunner> newHandlers)
     {
-        _options = options;
         _log = log;
         _notices = notices;
         _store = store;
         _gate = gate;
         Past = store is null ? new RecentEvents() : store;
+        KeyringWriter = options.Get(Settings.KeyringFile) is { Length: > 0 } path
+            ? new KeyringWriter(text => GossipKeys.Save(path, text), saved => mailbox.PostAtOnce(saved))
+            : null;
         Node = newNode(this);
         Loop = new NodeLoop(Node, mailbox);
         Joins = new AgentJoins(options, Node, Loop, log, notices, port);
@@ -81,6 +82,9 @@ internal sealed class EventRouter : ISerfEffects
 
     public HistorySubscriptions History { get; }
 
+    /// <summary>Null without a keyring file.</summary>
+    public KeyringWriter? KeyringWriter { get; }
+
     public IEntropy Entropy { get; } = new SystemEntropy();
 
     /// <summary>User events since the start.</summary>
@@ -94,6 +98,8 @@ internal sealed class EventRouter : ISerfEffects
 
     /// <inheritdoc/>
     public long WallTime => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
+
+    bool ISerfEffects.HasKeyringFile => KeyringWriter is not null;
 
     IHandlerResultStore? ISerfEffects.Runs => _results;
 
@@ -150,12 +156,17 @@ internal sealed class EventRouter : ISerfEffects
 
     void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member) => _http?.Feeds.Publish(kind, member);
 
-    bool ISerfEffects.HasKeyringFile => _options.Get(Settings.KeyringFile).Length > 0;
-
-    string? ISerfEffects.SaveKeyring(Keyring keyring) =>
-        _options.Get(Settings.KeyringFile) is { Length: > 0 } path
-            ? GossipKeys.Save(path, keyring)
-            : null;
+    void ISerfEffects.SaveKeyring(Keyring keyring, Action<string?, Instant> onSaved, Instant now)
+    {
+        if (KeyringWriter is null)
+        {
+            onSaved(null, now);
+        }
+        else
+        {
+            KeyringWriter.Save(keyring, onSaved, now);
+        }
+    }
 
     void ISerfEffects.NameLost()
     {

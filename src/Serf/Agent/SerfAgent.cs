@@ -7,6 +7,7 @@ using Serf.Agent.Api.Http;
 using Serf.Agent.Api.Rpc;
 using Serf.Agent.Configuration;
 using Serf.Agent.Discovery;
+using Serf.Agent.Files;
 using Serf.Agent.Handlers;
 using Serf.Agent.Keys;
 using Serf.Agent.Lifecycle;
@@ -39,8 +40,6 @@ internal sealed class SerfAgent
 {
     /// <summary>The environment variable with the path for <see cref="StartReloadSocket"/>.</summary>
     public const string ReloadSocketVariable = "SERF_RELOAD_SOCKET";
-
-    private const int DiskStackSize = 256 * 1024;
 
     private static readonly StartStep _listen = new("Failed to create memberlist: ");
 
@@ -85,11 +84,14 @@ internal sealed class SerfAgent
         Keyring? keyring = Validate(options, serfOptions, keys);
         _snapshot = AgentSnapshot.Open(options, log, metrics);
         _store = AgentStore.Open(options, log);
+
+        // Without a store, handlers wait for no file but the signatures.
+        Action<Action> runOnDisk = NewDiskQueue("signatures");
         SignatureGate gate;
         GossipSockets? sockets = null;
         try
         {
-            gate = SignatureFile.OpenGate(options, RunOnDisk, log);
+            gate = SignatureFile.OpenGate(options, runOnDisk, log);
             sockets = _listen.Run(() => GossipSockets.Open(network.Bind));
             Bound = sockets.Address;
             _advertise = _listen.Run(() => network.Advertised(Bound));
@@ -108,7 +110,7 @@ internal sealed class SerfAgent
         _router = new EventRouter(
             options, log, notices, _mailbox, _store, gate, Bound.Port,
             effects => NewNode(effects, serfOptions, keyring),
-            router => NewHandlers(new HandlerCallbacks(router, _store, RunOnDisk, notices, log, metrics), gate));
+            router => NewHandlers(new HandlerCallbacks(router, _store, runOnDisk, notices, log, metrics), gate));
         (_node, _loop, _joins) = (_router.Node, _router.Loop, _router.Joins);
         _store?.Start(_loop, Handlers);
         _tags = new AgentTags(options, _node, _loop, log);
@@ -177,7 +179,7 @@ internal sealed class SerfAgent
         }
 
         _snapshot?.Start(_loop);
-        MemberFile.Open(_options.Config, _node, _loop, RunOnDisk, _log);
+        MemberFile.Open(_options.Config, _node, _loop, NewDiskQueue("members"), _log);
 
         // A node whose snapshot has peers connects to them immediately. Their answers wait for the loop.
         _effects.Start(_node.Swim);
@@ -360,6 +362,7 @@ internal sealed class SerfAgent
             done.Set();
         });
         done.Wait();
+        _router.KeyringWriter?.Finish();
         _snapshot?.Close(_loop, _log);
         if (_store is not null && !_store.Finish())
         {
@@ -427,23 +430,6 @@ internal sealed class SerfAgent
         file.Save(_options);
     }
 
-    private void RunOnDisk(Action work)
-    {
-        if (_store is not null)
-        {
-            _store.Run(work);
-            return;
-        }
-
-        try
-        {
-            // One write at a time for signatures, one for the members, and one for each handler.
-            new Thread(() => work(), DiskStackSize) { IsBackground = true, Name = "disk" }.Start();
-        }
-        catch (OutOfMemoryException)
-        {
-            // The process limit is reached. Waiting for the disk is better than exiting.
-            work();
-        }
-    }
+    // Files in the event store are written by its thread, after the events that they are about.
+    private Action<Action> NewDiskQueue(string name) => _store is null ? new DiskWorker(name).Run : _store.Run;
 }

@@ -207,12 +207,22 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
 
     public bool HasKeyringFile { get; set; } = true;
 
-    public string? SaveKeyring(Keyring keyring)
+    /// <summary>If set, the disk is slow: each write of the keys ends when the test calls its entry.</summary>
+    public List<Action<string?, Instant>>? KeyringWrites { get; set; }
+
+    public void SaveKeyring(Keyring keyring, Action<string?, Instant> onSaved, Instant now)
     {
         SavedKeys.Add(string.Join(
             ' ', Enumerable.Range(0, keyring.Count).Select(index => Convert.ToHexString(keyring.KeyAt(index))[..2])));
         WhenKeysSaved();
-        return KeyringFault;
+        if (KeyringWrites is null)
+        {
+            onSaved(KeyringFault, now);
+        }
+        else
+        {
+            KeyringWrites.Add(onSaved);
+        }
     }
 
     public int NameLostCount { get; private set; }

@@ -7,7 +7,6 @@ using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim;
 using Serf.Swim.PushPull;
-using Serf.Wire.Crypto;
 
 namespace Serf.Core.Tests.Cluster;
 
@@ -31,8 +30,6 @@ internal sealed class RecordingEffects : ISerfEffects, ISwimEffects, ILog
     public IEntropy Entropy { get; } = new CountingEntropy();
 
     public void Deliver(SerfEvent serfEvent) => Events.Add(serfEvent);
-
-    public string? SaveKeyring(Keyring keyring) => null;
 
     public int NameLostCount { get; private set; }
 

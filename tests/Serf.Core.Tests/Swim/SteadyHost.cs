@@ -8,7 +8,6 @@ using Serf.Swim;
 using Serf.Swim.Gossip;
 using Serf.Swim.Membership;
 using Serf.Swim.PushPull;
-using Serf.Wire.Crypto;
 
 namespace Serf.Core.Tests.Swim;
 
@@ -129,8 +128,6 @@ internal sealed class SteadyHost : ISwimEffects, ISwimObserver, ISerfEffects, IL
     public void Deliver(SerfEvent serfEvent) => DeliveredCount++;
 
     public IEntropy Entropy { get; } = new CountingEntropy();
-
-    public string? SaveKeyring(Keyring keyring) => null;
 
     public void NameLost() => throw new InvalidOperationException("nobody else has the name");
 

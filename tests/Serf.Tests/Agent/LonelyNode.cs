@@ -5,7 +5,6 @@ using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim;
 using Serf.Swim.PushPull;
-using Serf.Wire.Crypto;
 
 namespace Serf.Tests.Agent;
 
@@ -32,8 +31,6 @@ internal sealed class LonelyNode : ISerfEffects, ISwimEffects, ILog
     public void Deliver(SerfEvent serfEvent)
     {
     }
-
-    public string? SaveKeyring(Keyring keyring) => null;
 
     public void NameLost()
     {

@@ -123,12 +123,11 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Que
 
         // No node checks the type byte. A request that cannot be decoded fails with an empty message.
         ReadOnlySpan<byte> payload = query.Payload;
+        Keyring? keyring = node.Swim.Options.Encryption?.Keyring;
         string? rejection = "";
         if (!payload.IsEmpty && WireCodec.Read(payload[1..], out KeyRequest request) == ReadStatus.Ok)
         {
-            rejection = node.Swim.Options.Encryption is { Keyring: Keyring keyring }
-                ? ChangeKeyring(keyring, query, request.Key)
-                : NoKeyring;
+            rejection = keyring is null ? NoKeyring : ChangeKeyring(keyring, query, request.Key);
         }
 
         if (rejection == NoKeyring)
@@ -136,11 +135,40 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Que
             node.Log.Write(LogLevel.Err, $"serf: {rejection}");
         }
 
+        if (rejection is null)
+        {
+            node.Effects.SaveKeyring(keyring!, (error, end) => OnKeyringSaved(query, error, end), now);
+        }
+        else
+        {
+            RespondKeyChange(query, rejection, now);
+        }
+    }
+
+    private void OnKeyringSaved(QueryEvent query, string? error, Instant now)
+    {
+        if (error is not null)
+        {
+            node.Log.Write(LogLevel.Err, $"serf: {error}");
+        }
+        else if (!node.Effects.HasKeyringFile)
+        {
+            node.Log.Write(LogLevel.Warn, $"serf: {NoKeyringFile}");
+        }
+
+        if (node.State != LifecycleState.Shutdown)
+        {
+            RespondKeyChange(query, error, now);
+        }
+    }
+
+    private void RespondKeyChange(QueryEvent query, string? error, Instant now)
+    {
         // A success with a message is a warning, as in a list that was truncated.
-        string? message = rejection ?? (node.Effects.HasKeyringFile ? null : NoKeyringFile);
+        string? message = error ?? (node.Effects.HasKeyringFile ? null : NoKeyringFile);
         KeyResponse response = new()
         {
-            Result = rejection is null,
+            Result = error is null,
             Message = message is null ? default : ByteText.ToBytes(message),
         };
         Respond(query, node.Encode(response).ToArray(), now);
@@ -172,17 +200,7 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Que
             change,
             ByteText.FromBytes(ForcedLeaves.Shortened(query.SourceNode.Span)),
             Detail: $"requested from {query.Source}"));
-        string? error = node.Effects.SaveKeyring(keyring);
-        if (error is not null)
-        {
-            node.Log.Write(LogLevel.Err, $"serf: {error}");
-        }
-        else if (!node.Effects.HasKeyringFile)
-        {
-            node.Log.Write(LogLevel.Warn, $"serf: {NoKeyringFile}");
-        }
-
-        return error;
+        return null;
     }
 
     private void ListKeys(QueryEvent query, Instant now)

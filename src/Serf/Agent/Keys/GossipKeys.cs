@@ -126,11 +126,12 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
         _file.Decode(json, JsonKind.List, "[]string", path).ConvertAll(static item => item.Text);
 
     /// <summary>Writes the keyring file (docs/protocol/agent.md#keyring-file), after each change.</summary>
+    /// <param name="text">The result of <see cref="Text"/>.</param>
     /// <returns>Null, or <c>Failed to write keyring file: REASON</c>.</returns>
-    public static string? Save(string path, Keyring keyring) => _file.Write(path, Text(keyring));
+    public static string? Save(string path, string text) => _file.Write(path, text);
 
     /// <summary>One key per line, the primary one first. There is no newline at the end.</summary>
-    internal static string Text(Keyring keyring)
+    public static string Text(Keyring keyring)
     {
         JsonWriter json = new JsonWriter(isIndented: true).BeginArray();
         for (int index = 0; index < keyring.Count; index++)

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
-using System.Threading;
 using Serf.Agent.Configuration;
+using Serf.Agent.Files;
 using Serf.Cluster;
 using Serf.Host;
 using Serf.Primitives;
@@ -52,7 +52,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
             return;
         }
 
-        _changes ??= new TagChanges(Fits, new TagsFile(_file).Save, change => loop.Post(change));
+        _changes ??= new TagChanges(Fits, new TagsFile(_file).Save, change => loop.Mailbox.PostAtOnce(change));
         _changes.Begin(
             change,
             (tags, error, end) =>
@@ -134,8 +134,7 @@ internal sealed class TagChanges(
     /// <summary>Changes of the tags that wait for their file: many more than an operator makes.</summary>
     public const int TagChangeCountMax = 64;
 
-    private const int StackSize = 256 * 1024;
-
+    private readonly DiskWorker _disk = new("tags");
     private readonly Queue<Change> _waiting = new();
 
     /// <summary>Called when the tags have been saved, or with an error.</summary>
@@ -165,7 +164,7 @@ internal sealed class TagChanges(
             Tags tags = next.Make();
             if (fits(tags))
             {
-                new Thread(() => Save(tags), StackSize) { IsBackground = true, Name = "tags" }.Start();
+                _disk.Run(() => Save(tags));
                 return;
             }
 

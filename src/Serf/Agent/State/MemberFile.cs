@@ -45,7 +45,7 @@ internal static class MemberFile
             }
 
             lastError = error;
-            loop.Post(_ => onCompleted());
+            loop.Mailbox.PostAtOnce(_ => onCompleted());
         });
     }
 

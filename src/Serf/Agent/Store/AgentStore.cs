@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.Threading;
 using Serf.Agent.Configuration;
 using Serf.Agent.Handlers;
-using Serf.Agent.Logging;
 using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Once;

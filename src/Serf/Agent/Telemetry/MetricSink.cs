@@ -1,6 +1,6 @@
 using System;
 using System.Threading;
-using Serf.Agent.Logging;
+using Serf.Host;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Telemetry;

@@ -172,6 +172,30 @@ public sealed class ClusterKeyTests
         Assert.Equal(2, world.Hosts[1].Serf.Swim.Options.Encryption!.Keyring.Count);
     }
 
+    [Theory]
+    [InlineData(0, null)]
+    [InlineData(1, null)]
+    [InlineData(1, "Failed to write keyring file: no room")]
+    public void The_answer_waits_for_a_slow_keyring_file_and_gossip_does_not(int slow, string? error)
+    {
+        ClusterWorld world = Sealed(2, 7);
+        SerfHost host = world.Hosts[slow];
+        host.KeyringWrites = [];
+        KeyReport report = new();
+        long call = world.Hosts[0].OperateKeys(KeyOperation.Install, Key(2), report);
+        Assert.Null(world.Hosts[1 - slow].SendEvent("meanwhile"));
+        world.Run(1);
+        Assert.Equal(["user meanwhile"], host.Events);
+        Assert.False(world.Hosts[0].Completed.ContainsKey(call));
+
+        Assert.Single(host.KeyringWrites)(error, world.Now);
+        world.Run(1);
+
+        Assert.Equal(error is null ? null : "1/2 nodes reported failure", world.Hosts[0].Completed[call].Error);
+        Assert.Equal(2, report.ResponseCount);
+        Assert.Equal(error ?? "", string.Concat(report.Messages.Select(entry => $"{entry.Value}")));
+    }
+
     [Fact]
     public void A_change_that_a_start_undoes_succeeds_with_a_warning()
     {

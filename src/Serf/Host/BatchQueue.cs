@@ -2,7 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Threading;
 
-namespace Serf.Agent.Logging;
+namespace Serf.Host;
 
 /// <summary>
 /// Items for a thread that takes them in batches. Producers never block: items that do not fit are dropped.
