@@ -1,5 +1,4 @@
 using System;
-using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using System.Threading;
 using Serf.Linux.Interop;
@@ -8,8 +7,8 @@ using Serf.Primitives;
 namespace Serf.Host;
 
 /// <summary>
-/// The queue of the node thread: actions for it, which other threads post. It is bounded, and the thread
-/// sleeps while it is empty.
+/// The queue of the node thread: actions for it, which other threads post. The thread sleeps while it is
+/// empty. It is bounded: threads that post at the same moment exceed the capacity by one item each at most.
 /// </summary>
 internal sealed class NodeMailbox(int capacity = NodeMailbox.CapacityDefault)
 {
@@ -21,12 +20,11 @@ internal sealed class NodeMailbox(int capacity = NodeMailbox.CapacityDefault)
     // More items than this wake up the thread, even if each of them could wait.
     private const int PatientCountMax = 64;
 
-    private readonly WakeupSignal _wakeup = new();
+    private readonly ThreadQueue<Action<Instant>> _items = new();
 
-    // Its lock guards the fields below, too.
-    private readonly Queue<Action<Instant>> _items = new();
-    private bool _isSleeping;
-    private bool _isClosed;
+    // Producers wait on this monitor while the queue is full. Otherwise nobody takes a lock.
+    private readonly object _room = new();
+    private volatile bool _isClosed;
 
     /// <summary>The datagrams for the node, or null. Node thread, or before it starts.</summary>
     public UdpReceiveLoop? Packets { get; set; }
@@ -39,23 +37,14 @@ internal sealed class NodeMailbox(int capacity = NodeMailbox.CapacityDefault)
     /// <param name="isPatient">The item can wait until the thread wakes up for another reason.</param>
     public void Post(Action<Instant> item, bool isPatient = false)
     {
-        lock (_items)
+        if (_items.Count >= capacity)
         {
-            while (_items.Count >= capacity && !_isClosed)
-            {
-                Monitor.Wait(_items);
-            }
+            WaitForRoom();
+        }
 
-            if (_isClosed)
-            {
-                return;
-            }
-
-            _items.Enqueue(item);
-            if (!isPatient || _items.Count > Math.Min(PatientCountMax, capacity / 2))
-            {
-                WakeConsumer();
-            }
+        if (!_isClosed)
+        {
+            _items.Add(item, isPatient && _items.Count < Math.Min(PatientCountMax, capacity / 2));
         }
     }
 
@@ -64,30 +53,23 @@ internal sealed class NodeMailbox(int capacity = NodeMailbox.CapacityDefault)
     /// <param name="isLossy">Drops the item if the queue is full.</param>
     public void PostAtOnce(Action<Instant> item, bool isLossy = false)
     {
-        lock (_items)
+        if (!isLossy || _items.Count < capacity)
         {
-            if (!isLossy || _items.Count < capacity)
-            {
-                _items.Enqueue(item);
-                WakeConsumer();
-            }
+            _items.Add(item);
         }
     }
 
     public bool TryTake([NotNullWhen(true)] out Action<Instant>? item)
     {
-        lock (_items)
+        bool isTaken = _items.TryTake(out item);
+
+        // Producers wait until half of the queue is free. Otherwise each would wake up for a single item.
+        if (isTaken && _items.Count == capacity / 2)
         {
-            bool isTaken = _items.TryDequeue(out item);
-
-            // Producers wait until half of the queue is free. Otherwise each would wake up for a single item.
-            if (isTaken && _items.Count == capacity / 2)
-            {
-                Monitor.PulseAll(_items);
-            }
-
-            return isTaken;
+            ReleaseProducers();
         }
+
+        return isTaken;
     }
 
     /// <summary>Waits until an item may be there or the time is up. Node thread only.</summary>
@@ -95,44 +77,32 @@ internal sealed class NodeMailbox(int capacity = NodeMailbox.CapacityDefault)
     /// negative for none.</param>
     /// <returns><see cref="Readable.First"/> for the descriptor, <see cref="Readable.Second"/> for the
     /// sockets.</returns>
-    public Readable Wait(TimeSpan timeout, int descriptor = -1)
-    {
-        lock (_items)
-        {
-            if (_items.Count > 0)
-            {
-                return Readable.Both;
-            }
-
-            _isSleeping = true;
-        }
-
-        Readable readable = _wakeup.Wait(timeout, descriptor, Sockets.Descriptor);
-        lock (_items)
-        {
-            _isSleeping = false;
-        }
-
-        return readable;
-    }
+    public Readable Wait(TimeSpan timeout, int descriptor = -1) => _items.Wait(timeout, descriptor, Sockets.Descriptor);
 
     /// <summary>Releases the producers that wait. Further items are dropped.</summary>
     public void Close()
     {
-        lock (_items)
+        _isClosed = true;
+        ReleaseProducers();
+    }
+
+    private void WaitForRoom()
+    {
+        lock (_room)
         {
-            _isClosed = true;
-            Monitor.PulseAll(_items);
+            while (_items.Count >= capacity && !_isClosed)
+            {
+                _items.Wake();
+                Monitor.Wait(_room);
+            }
         }
     }
 
-    // Inside the lock.
-    private void WakeConsumer()
+    private void ReleaseProducers()
     {
-        if (_isSleeping)
+        lock (_room)
         {
-            _isSleeping = false;
-            _wakeup.Ring();
+            Monitor.PulseAll(_room);
         }
     }
 }

@@ -3,8 +3,7 @@ using System.Threading;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Store;
-using Serf.Linux.Interop;
-using Serf.Linux.Processes;
+using Serf.Host;
 using Serf.Primitives;
 
 namespace Serf.Agent.Handlers;
@@ -19,17 +18,11 @@ internal readonly record struct HandlerMessage(
 /// Passes messages from other threads to the handler thread, which sleeps while the inbox is empty. Space for
 /// events is limited. When it is full, stored events wait in the store, and other events are lost.
 /// </summary>
-internal sealed unsafe class HandlerInbox : IDisposable
+internal sealed class HandlerInbox : IDisposable
 {
-    // A lock-free list. The handler thread reads the messages after the first link, which it has already
-    // consumed. Other threads add them at the end.
-    private Link _first = new(default);
-    private Link _last;
-    private int _wakeup;
-    private int _button;
+    private readonly ThreadQueue<HandlerMessage> _messages = new("Failed to set up event handlers: eventfd: ");
     private long _size;
     private long _lostCount;
-    private int _isAsleep;
 
     // The position after the last event that the node has delivered. Only its thread writes this.
     private ulong _end;
@@ -38,19 +31,8 @@ internal sealed unsafe class HandlerInbox : IDisposable
     // noticed, later events are held back too, so that they cannot overtake this event.
     private ulong _missed;
 
-    /// <exception cref="SerfException">The system is out of file descriptors.</exception>
-    public HandlerInbox()
-    {
-        _last = _first;
-        int error = Libc.OpenWakeup(out _wakeup, out _button);
-        if (error != 0)
-        {
-            throw new SerfException("Failed to set up event handlers: eventfd: " + Spawn.ErrorText(error));
-        }
-    }
-
     /// <summary>Readable when there is something new.</summary>
-    public int Descriptor => _wakeup;
+    public int Descriptor => _messages.Descriptor;
 
     /// <summary>Stored events from here on were not delivered yet.</summary>
     public ulong End
@@ -63,10 +45,7 @@ internal sealed unsafe class HandlerInbox : IDisposable
     public long LostCount => Volatile.Read(ref _lostCount);
 
     /// <summary>Posts work, which always fits. Any thread.</summary>
-    public void Post(Action work)
-    {
-        Add(new HandlerMessage(Work: work));
-    }
+    public void Post(Action work) => _messages.Add(new HandlerMessage(Work: work));
 
     /// <summary>Posts an event, unless the inbox is full. On the node's thread.</summary>
     public void Post(in HandlerMessage message)
@@ -90,7 +69,7 @@ internal sealed unsafe class HandlerInbox : IDisposable
             if (isStored)
             {
                 Volatile.Write(ref _missed, ((UserEvent)serfEvent).Position + 1);
-                Wake();
+                _messages.Wake();
                 return;
             }
 
@@ -99,21 +78,17 @@ internal sealed unsafe class HandlerInbox : IDisposable
         }
 
         Interlocked.Add(ref _size, size);
-        Add(message);
+        _messages.Add(message);
     }
 
     /// <summary>Takes the next message. On the handler thread, like everything below.</summary>
     public bool TryTake(out HandlerMessage message)
     {
-        if (_first.Next is not { } next)
+        if (!_messages.TryTake(out message))
         {
-            message = default;
             return false;
         }
 
-        message = next.Message;
-        next.Message = default;
-        _first = next;
         if (message.Work is null)
         {
             Interlocked.Add(ref _size, -HandlerQueue.Weigh(message.Invocation!.Event));
@@ -127,7 +102,7 @@ internal sealed unsafe class HandlerInbox : IDisposable
     public bool TryTakeMissed(out ulong from)
     {
         from = Volatile.Read(ref _missed);
-        if (from-- == 0 || _first.Next is not null)
+        if (from-- == 0 || !_messages.IsEmpty)
         {
             return false;
         }
@@ -139,57 +114,10 @@ internal sealed unsafe class HandlerInbox : IDisposable
 
     /// <returns>False if a message is already waiting. Otherwise <see cref="Descriptor"/> reports the next
     /// message.</returns>
-    public bool TrySleep()
-    {
-        Interlocked.Exchange(ref _isAsleep, 1);
-        return _first.Next is null && Volatile.Read(ref _missed) == 0;
-    }
+    public bool TrySleep() => _messages.TrySleep() && Volatile.Read(ref _missed) == 0;
 
     /// <param name="isRung"><see cref="Descriptor"/> was readable.</param>
-    public void Awake(bool isRung)
-    {
-        Volatile.Write(ref _isAsleep, 0);
-        if (isRung)
-        {
-            ulong count;
-            _ = Libc.ReadDescriptor(_wakeup, (byte*)&count, sizeof(ulong));
-        }
-    }
+    public void Awake(bool isRung) => _messages.Awake(isRung);
 
-    public void Dispose()
-    {
-        Spawn.Close(ref _button);
-        Spawn.Close(ref _wakeup);
-    }
-
-    private void Add(in HandlerMessage message)
-    {
-        Link link = new(message);
-        Interlocked.Exchange(ref _last, link).Next = link;
-        Wake();
-    }
-
-    // After a change that TrySleep looks at.
-    private void Wake()
-    {
-        Interlocked.MemoryBarrier();
-        if (Volatile.Read(ref _isAsleep) != 0 && Interlocked.Exchange(ref _isAsleep, 0) != 0)
-        {
-            ulong one = 1;
-            _ = Libc.WriteDescriptor(_button, (byte*)&one, sizeof(ulong));
-        }
-    }
-
-    private sealed class Link(in HandlerMessage message)
-    {
-        private volatile Link? _next;
-
-        public HandlerMessage Message { get; set; } = message;
-
-        public Link? Next
-        {
-            get => _next;
-            set => _next = value;
-        }
-    }
+    public void Dispose() => _messages.Dispose();
 }

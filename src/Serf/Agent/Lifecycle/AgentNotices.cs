@@ -1,6 +1,6 @@
 using System;
-using System.Collections.Generic;
-using System.Threading;
+using Serf.Host;
+using Serf.Primitives;
 
 namespace Serf.Agent.Lifecycle;
 
@@ -47,10 +47,10 @@ internal sealed class AgentNotices
     /// <summary>Signals waiting for the main thread; the third one already ends the process.</summary>
     public const int SignalCountMax = 16;
 
-    // A monitor waits 24 days at most. The leave timeout may be longer.
+    // The leave timeout may be too long for one wait, which counts nanoseconds.
     private static readonly TimeSpan _longestWait = TimeSpan.FromDays(1);
 
-    private readonly Queue<AgentNotice> _waiting = new();
+    private readonly ThreadQueue<AgentNotice> _waiting = new();
 
     /// <summary>
     /// Any thread; never blocks. Drops signals beyond <see cref="SignalCountMax"/>, which no longer
@@ -58,13 +58,9 @@ internal sealed class AgentNotices
     /// </summary>
     public void Post(AgentNotice notice)
     {
-        lock (_waiting)
+        if (!notice.IsSignal || _waiting.Count < SignalCountMax)
         {
-            if (!notice.IsSignal || _waiting.Count < SignalCountMax)
-            {
-                _waiting.Enqueue(notice);
-                Monitor.Pulse(_waiting);
-            }
+            _waiting.Add(notice);
         }
     }
 
@@ -82,21 +78,19 @@ internal sealed class AgentNotices
     /// <returns>False after the timeout.</returns>
     public bool TryTake(TimeSpan timeout, out AgentNotice notice)
     {
-        lock (_waiting)
+        Instant start = MonotonicClock.Now;
+        while (!_waiting.TryTake(out notice))
         {
-            while (!_waiting.TryDequeue(out notice))
+            TimeSpan elapsed = MonotonicClock.Now - start;
+            if (elapsed >= timeout)
             {
-                if (timeout <= TimeSpan.Zero)
-                {
-                    return false;
-                }
-
-                TimeSpan step = timeout < _longestWait ? timeout : _longestWait;
-                _ = Monitor.Wait(_waiting, step);
-                timeout -= step;
+                return false;
             }
 
-            return true;
+            TimeSpan left = timeout - elapsed;
+            _ = _waiting.Wait(left < _longestWait ? left : _longestWait);
         }
+
+        return true;
     }
 }

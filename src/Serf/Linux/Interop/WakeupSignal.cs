@@ -20,7 +20,7 @@ internal enum Readable : byte
 /// Lets one thread sleep until another one rings, a descriptor becomes readable, or the time is up. The wait
 /// counts fractions of a millisecond. The locks of the runtime do not, and they cannot wait for descriptors.
 /// </summary>
-internal sealed unsafe class WakeupSignal
+internal sealed unsafe class WakeupSignal : IDisposable
 {
     private const long NanosecondsPerSecond = 1_000_000_000;
     private const int EntryCount = 3;
@@ -32,25 +32,47 @@ internal sealed unsafe class WakeupSignal
     private readonly SafeFileHandle _button;
     private bool _isCoarse;
 
+    /// <param name="errorPrefix">The start of the exception's message.</param>
     /// <exception cref="SerfException">The system is out of file descriptors.</exception>
-    public WakeupSignal()
+    public WakeupSignal(string errorPrefix)
     {
         int error = Libc.OpenWakeup(out int wakeup, out int button);
         if (error != 0)
         {
-            throw new SerfException("pipe2: " + Spawn.ErrorText(error));
+            throw new SerfException(errorPrefix + Spawn.ErrorText(error));
         }
 
         _wakeup = new SafeFileHandle(wakeup, ownsHandle: true);
         _button = new SafeFileHandle(button, ownsHandle: true);
     }
 
+    /// <summary>Readable from <see cref="Ring"/> until <see cref="Reset"/>.</summary>
+    public int Descriptor => (int)_wakeup.DangerousGetHandle();
+
     /// <summary>Ends the current wait, or else the next one. Any thread.</summary>
     public void Ring()
     {
         byte ring = 0;
-        _ = Libc.WriteDescriptor((int)_button.DangerousGetHandle(), &ring, 1);
+        if (!_button.IsClosed)
+        {
+            _ = Libc.WriteDescriptor((int)_button.DangerousGetHandle(), &ring, 1);
+        }
+
         GC.KeepAlive(_button);
+    }
+
+    /// <summary>Forgets the rings so far.</summary>
+    public void Reset()
+    {
+        byte* rings = stackalloc byte[RingsTaken];
+        _ = Libc.ReadDescriptor(Descriptor, rings, RingsTaken);
+        GC.KeepAlive(_wakeup);
+    }
+
+    public void Dispose()
+    {
+        _button.Dispose();
+        _wakeup.Dispose();
     }
 
     /// <summary>Waits. It may wake up spuriously.</summary>
@@ -59,14 +81,13 @@ internal sealed unsafe class WakeupSignal
     public Readable Wait(TimeSpan timeout, int first, int second)
     {
         PollEntry* entries = stackalloc PollEntry[EntryCount];
-        entries[0] = new() { Descriptor = (int)_wakeup.DangerousGetHandle(), Events = Libc.PollIn };
+        entries[0] = new() { Descriptor = Descriptor, Events = Libc.PollIn };
         entries[1] = new() { Descriptor = first, Events = Libc.PollIn };
         entries[2] = new() { Descriptor = second, Events = Libc.PollIn };
         int readyCount = Wait(entries, timeout);
         if (readyCount > 0 && entries[0].Returned != 0)
         {
-            byte* rings = stackalloc byte[RingsTaken];
-            _ = Libc.ReadDescriptor(entries[0].Descriptor, rings, RingsTaken);
+            Reset();
         }
 
         GC.KeepAlive(_wakeup);
