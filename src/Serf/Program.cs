@@ -56,11 +56,11 @@ internal static class Program
 
     private static int Main(string[] arguments)
     {
-        // The runtime reads this at the first use of a socket. Callbacks then run on the thread of the
-        // sockets, which saves one wake-up for each packet.
+        // The runtime reads this at the first use of a socket. Callbacks then run on its socket thread instead of
+        // the thread pool. Only mDNS and UDP sends that wait for buffer space use that thread.
         Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
 
-        // By default there is such a thread for each processor, but only streams need it.
+        // By default there is such a thread for each processor, and one is enough.
         Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT", "1");
         Libc.ShareArena();
         Libc.FillStandardDescriptors();

@@ -2,7 +2,6 @@ using System;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Swim.PushPull;
@@ -352,12 +351,12 @@ internal sealed class StreamDriver
     private void FailDial(int error)
     {
         IsRefused = error == Libc.ErrorRefused;
-        Fail($"dial tcp {Remote}: connect: {Spawn.ErrorText(error)}");
+        Fail($"dial tcp {Remote}: connect: {Errno.Text(error)}");
     }
 
     // read tcp 10.0.0.2:4711->10.0.0.1:7946: read: connection reset by peer
     private void Fail(string operation, int error) =>
-        Fail($"{operation} tcp {Local}->{Remote}: {operation}: {Spawn.ErrorText(error)}");
+        Fail($"{operation} tcp {Local}->{Remote}: {operation}: {Errno.Text(error)}");
 
     // The caller may be the owner, which must not be called now.
     private void Fail(string reason)

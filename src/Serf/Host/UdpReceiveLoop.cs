@@ -1,5 +1,5 @@
 using System;
-using Serf.Linux.Processes;
+using Serf.Linux.Interop;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -51,7 +51,7 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, IGossipNode node, ILog log)
         if (error != 0 && _throttledLog.Allows(now))
         {
             _throttledLog.Write(
-                LogLevel.Err, "memberlist: Error reading UDP packet: " + Spawn.ErrorText(error));
+                LogLevel.Err, "memberlist: Error reading UDP packet: " + Errno.Text(error));
         }
 
         foreach (NodeAddress address in batch.Refusing)

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Net;
 using Serf.Agent.Configuration;
-using Serf.Agent.Lifecycle;
 using Serf.Net.Addresses;
 using Serf.Net.Sockets;
 using Serf.Primitives;

@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using Serf.Agent.Discovery;
-using Serf.Agent.Lifecycle;
 using Serf.Agent.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;

@@ -1,6 +1,5 @@
 using System.Collections.Generic;
 using Serf.Agent.Files;
-using Serf.Agent.Lifecycle;
 using Serf.Linux.Interop;
 using Serf.Net.Sockets;
 using Serf.Primitives;

@@ -4,9 +4,7 @@ using System.IO;
 using System.Text;
 using Serf.Agent.Files;
 using Serf.Agent.Json;
-using Serf.Agent.Lifecycle;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -116,7 +114,7 @@ internal static class ConfigFile
         List<string> names = [];
         if (Libc.ListDirectory(path, names) is not 0 and int error)
         {
-            throw new SerfException($"Error reading '{path}': open {path}: {Spawn.ErrorText(error)}");
+            throw new SerfException($"Error reading '{path}': open {path}: {Errno.Text(error)}");
         }
 
         List<string> found = names.FindAll(name => name.EndsWith(".json", StringComparison.Ordinal)

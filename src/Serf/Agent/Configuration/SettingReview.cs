@@ -7,7 +7,6 @@ using Serf.Agent.Logging;
 using Serf.Agent.Signing;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Net.Addresses;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -354,7 +353,7 @@ internal sealed class SettingReview(AgentConfig config)
         }
 
         int error = Libc.CheckAccess(program, Libc.AccessRun);
-        return error != 0 ? $"cannot run: {program}: {Spawn.ErrorText(error)}"
+        return error != 0 ? $"cannot run: {program}: {Errno.Text(error)}"
             : ConfigFile.IsDirectory(program) ? $"cannot run: {program}: is a directory"
             : null;
     }

@@ -51,7 +51,7 @@ internal sealed class MdnsDiscovery(
     public void ChangeAddress(in NodeAddress address) => service.Address = address.Canonical();
 
     /// <summary>The records of this node.</summary>
-    /// <exception cref="SerfException">See <see cref="Lifecycle.StartStep.Discovery"/>.</exception>
+    /// <exception cref="SerfException">See <see cref="StartStep.Discovery"/>.</exception>
     public static MdnsService CreateService(AgentOptions options, in NodeAddress address)
     {
         string cluster = options.Mdns.Cluster;
@@ -63,7 +63,7 @@ internal sealed class MdnsDiscovery(
     }
 
     /// <summary>Main thread: opens the listeners. <see cref="Start"/> starts them.</summary>
-    /// <exception cref="SerfException">See <see cref="Lifecycle.StartStep.Discovery"/>.</exception>
+    /// <exception cref="SerfException">See <see cref="StartStep.Discovery"/>.</exception>
     public static MdnsDiscovery Open(
         MdnsSettings settings, MdnsService service, MdnsJoiner.IHost host, NodeMailbox mailbox, IEntropy entropy)
     {

@@ -1,6 +1,5 @@
 using System;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 
 namespace Serf.Agent.Files;
 
@@ -34,7 +33,7 @@ internal static class AtomicFile
 
     /// <returns>Null, or <c>open PATH: REASON</c>.</returns>
     public static string? Error(string path, int error) =>
-        error == 0 ? null : $"open {path}: {Spawn.ErrorText(error)}";
+        error == 0 ? null : $"open {path}: {Errno.Text(error)}";
 
     /// <summary>
     /// Writes a new file next to the old one, and renames it. After an error the old file is unchanged.

@@ -1,6 +1,5 @@
 using System;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 
 namespace Serf.Agent.Files;
@@ -24,7 +23,7 @@ internal static class RecordFile
             error = Libc.ReadAt(descriptor, 0, content, out count);
         }
 
-        Spawn.Close(ref descriptor);
+        Descriptors.Close(ref descriptor);
         return AtomicFile.Error(path, error) is { } failure
             ? throw new SerfException(failure)
             : content.AsSpan(0, count);
@@ -38,7 +37,7 @@ internal static class RecordFile
         int descriptor = Libc.OpenFile(path, Libc.OpenWriteOnly | Libc.OpenAppend);
         int error = descriptor < 0 ? -descriptor : Libc.WriteAll(descriptor, bytes, out _);
         error = error != 0 ? error : Libc.SyncFile(descriptor);
-        Spawn.Close(ref descriptor);
+        Descriptors.Close(ref descriptor);
         return error;
     }
 }

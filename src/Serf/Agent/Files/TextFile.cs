@@ -1,7 +1,6 @@
 using System;
 using System.Globalization;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -40,8 +39,8 @@ internal static class TextFile
             length += count;
         }
 
-        Spawn.Close(ref descriptor);
-        return error != 0 ? throw new SerfException($"{failure}open {shown ?? path}: {Spawn.ErrorText(error)}")
+        Descriptors.Close(ref descriptor);
+        return error != 0 ? throw new SerfException($"{failure}open {shown ?? path}: {Errno.Text(error)}")
             : length > sizeMax ? throw new SerfException(
                 $"Error reading '{path}': larger than {sizeMax} bytes")
             : TextDecoder.Decode(buffer.AsSpan(0, length)).ToArray();

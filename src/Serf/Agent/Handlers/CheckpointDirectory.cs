@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using System.IO;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
@@ -40,7 +39,7 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
         int descriptor = OpenFile(path);
         if (descriptor < 0)
         {
-            log.Write(LogLevel.Err, $"agent: open {path}: {Spawn.ErrorText(-descriptor)}");
+            log.Write(LogLevel.Err, $"agent: open {path}: {Errno.Text(-descriptor)}");
             return [];
         }
 
@@ -127,7 +126,7 @@ internal sealed class CheckpointDirectory(string directory, ulong end, ILog log)
         byte[] bytes = new byte[sizeMax];
         int size = 0;
         _ = descriptor < 0 ? 0 : Libc.ReadAt(descriptor, offset, bytes, out size);
-        Spawn.Close(ref descriptor);
+        Descriptors.Close(ref descriptor);
         return bytes[..size];
     }
 

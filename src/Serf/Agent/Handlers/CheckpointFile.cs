@@ -2,7 +2,6 @@ using System;
 using Microsoft.Win32.SafeHandles;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives.Text;
 
 namespace Serf.Agent.Handlers;
@@ -124,7 +123,7 @@ internal sealed class CheckpointFile(CheckpointDirectory directory, HandlerKey k
         return descriptor < 0 ? null : new SafeFileHandle(descriptor, ownsHandle: true);
     }
 
-    private string Error(int error) => $"write {_path}: {Spawn.ErrorText(error)}";
+    private string Error(int error) => $"write {_path}: {Errno.Text(error)}";
 
     // The name of the file comes from the key, and the key as text follows the progress. The file is renamed
     // first: after a crash between the two steps, the handler finds the file by name.

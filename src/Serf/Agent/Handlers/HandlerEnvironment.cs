@@ -187,7 +187,7 @@ internal sealed unsafe class HandlerEnvironment
     private bool AddStored(UserEvent user, int attempt) =>
         AddText("SERF_EVENT_ID="u8, user.Id.ToString())
         && AddNumber("SERF_EVENT_ATTEMPT="u8, (ulong)attempt)
-        && (user.SentAt == 0 || AddText("SERF_EVENT_TIME="u8, WorkerLine.TimeText(user.SentAt)));
+        && (user.SentAt == 0 || AddText("SERF_EVENT_TIME="u8, Timestamps.Text(user.SentAt)));
 
     private bool AddText(ReadOnlySpan<byte> name, string value)
     {

@@ -1,6 +1,5 @@
 using System;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -36,7 +35,7 @@ internal sealed unsafe partial class HandlerProcess
     /// <summary>Whether the run has exceeded its timeout.</summary>
     public bool IsPastLimit => _stage != LimitStage.Within;
 
-    // A timeout is set on the run of an item when the agent leaves.
+    // The run of a job always gets a process group, because a leave may time it out.
     private bool IsLimited => _timeoutMilliseconds > 0 || Queue.TakesJobs;
 
     // A run that timed out has failed, regardless of its exit code.
@@ -82,7 +81,7 @@ internal sealed unsafe partial class HandlerProcess
             default:
                 // If the kernel cannot end the process, the next event waits: two runs must not overlap.
                 _limitAtMilliseconds = long.MaxValue;
-                Spawn.Close(ref _outputDescriptor);
+                Descriptors.Close(ref _outputDescriptor);
                 Reap();
                 break;
         }
@@ -115,7 +114,7 @@ internal sealed unsafe partial class HandlerProcess
         _hasEnded = Libc.HasEnded(_process);
         if (_hasEnded)
         {
-            Spawn.Close(ref _exitDescriptor);
+            Descriptors.Close(ref _exitDescriptor);
         }
     }
 

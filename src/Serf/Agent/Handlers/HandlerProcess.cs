@@ -82,7 +82,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         string? mistake = !environment.TryBuild(invocation) ? "exec: environment variable contains NUL"
             // A shell would run only the part before the NUL byte.
             : queue.Command.Contains('\0', StringComparison.Ordinal)
-            ? "fork/exec /bin/sh: " + Spawn.ErrorText(Libc.ErrorInvalid)
+            ? "fork/exec /bin/sh: " + Errno.Text(Libc.ErrorInvalid)
             : null;
         if ((mistake ?? Launch(environment)) is { } error)
         {
@@ -178,9 +178,9 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
     /// <summary>Closes the descriptors and forgets the process, which may keep running.</summary>
     public void Release()
     {
-        Spawn.Close(ref _exitDescriptor);
-        Spawn.Close(ref _inputDescriptor);
-        Spawn.Close(ref _outputDescriptor);
+        Descriptors.Close(ref _exitDescriptor);
+        Descriptors.Close(ref _inputDescriptor);
+        Descriptors.Close(ref _outputDescriptor);
         _process = 0;
         _input.Dispose();
         _queue = null;
@@ -200,21 +200,21 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
 
     private string? Launch(HandlerEnvironment environment)
     {
-        int error = Spawn.CreatePipe(out int input, out _inputDescriptor);
+        int error = Descriptors.CreatePipe(out int input, out _inputDescriptor);
         if (error != 0)
         {
-            return "pipe2: " + Spawn.ErrorText(error);
+            return "pipe2: " + Errno.Text(error);
         }
 
-        error = Spawn.CreatePipe(out _outputDescriptor, out int output);
+        error = Descriptors.CreatePipe(out _outputDescriptor, out int output);
         if (error != 0)
         {
-            Spawn.Close(ref input);
-            return "pipe2: " + Spawn.ErrorText(error);
+            Descriptors.Close(ref input);
+            return "pipe2: " + Errno.Text(error);
         }
 
-        Spawn.SetNonBlocking(_inputDescriptor);
-        Spawn.SetNonBlocking(_outputDescriptor);
+        Descriptors.SetNonBlocking(_inputDescriptor);
+        Descriptors.SetNonBlocking(_outputDescriptor);
 
         // The pipe is filled before the start, so that writing does not fail if the handler ends without
         // reading.
@@ -225,9 +225,9 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
             error = Spawn.Shell(command, environment.Block, input, output, IsLimited, out _process);
         }
 
-        Spawn.Close(ref input);
-        Spawn.Close(ref output);
-        return error == 0 ? null : "fork/exec /bin/sh: " + Spawn.ErrorText(error);
+        Descriptors.Close(ref input);
+        Descriptors.Close(ref output);
+        return error == 0 ? null : "fork/exec /bin/sh: " + Errno.Text(error);
     }
 
     private void WriteInput()
@@ -241,10 +241,10 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
 
         if (error != 0)
         {
-            ReportInputError("write |1: " + Spawn.ErrorText(error));
+            ReportInputError("write |1: " + Errno.Text(error));
         }
 
-        Spawn.Close(ref _inputDescriptor);
+        Descriptors.Close(ref _inputDescriptor);
         _input.Dispose();
     }
 
@@ -260,7 +260,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
 
             if (size == 0)
             {
-                Spawn.Close(ref _outputDescriptor);
+                Descriptors.Close(ref _outputDescriptor);
                 return;
             }
 
@@ -287,10 +287,10 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         }
 
         _status = new(status);
-        _waitError = reaped < 0 ? "wait: " + Spawn.ErrorText(error) : null;
+        _waitError = reaped < 0 ? "wait: " + Errno.Text(error) : null;
         _process = 0;
         EndedMilliseconds = Environment.TickCount64;
-        Spawn.Close(ref _exitDescriptor);
+        Descriptors.Close(ref _exitDescriptor);
     }
 
     private void ReportError(string reason) =>

@@ -45,27 +45,27 @@ internal sealed unsafe class WorkerProcess
             return "exec: environment variable contains NUL";
         }
 
-        int error = Spawn.CreatePipe(out int childInput, out int input);
+        int error = Descriptors.CreatePipe(out int childInput, out int input);
         int output = -1;
         int childOutput = -1;
-        error = error != 0 ? error : Spawn.CreatePipe(out output, out childOutput);
+        error = error != 0 ? error : Descriptors.CreatePipe(out output, out childOutput);
         int process = 0;
         if (error == 0)
         {
             error = Spawn.Program(command, environment.Block, childInput, childOutput, out process);
         }
 
-        Spawn.Close(ref childInput);
-        Spawn.Close(ref childOutput);
+        Descriptors.Close(ref childInput);
+        Descriptors.Close(ref childOutput);
         if (error != 0)
         {
-            Spawn.Close(ref input);
-            Spawn.Close(ref output);
-            return Spawn.ErrorText(error);
+            Descriptors.Close(ref input);
+            Descriptors.Close(ref output);
+            return Errno.Text(error);
         }
 
-        Spawn.SetNonBlocking(input);
-        Spawn.SetNonBlocking(output);
+        Descriptors.SetNonBlocking(input);
+        Descriptors.SetNonBlocking(output);
         started = new WorkerProcess(process, input, output, isWatched);
         return null;
     }
@@ -155,7 +155,7 @@ internal sealed unsafe class WorkerProcess
     }
 
     /// <summary>The program receives no more events, and should exit.</summary>
-    public void CloseInput() => Spawn.Close(ref _input);
+    public void CloseInput() => Descriptors.Close(ref _input);
 
     /// <summary>Whether the program has ended. <see cref="TryEnd"/> returns how.</summary>
     public bool HasEnded => Libc.HasEnded(_process);
@@ -169,9 +169,9 @@ internal sealed unsafe class WorkerProcess
         if (isOver)
         {
             _process = 0;
-            Spawn.Close(ref _input);
-            Spawn.Close(ref _output);
-            Spawn.Close(ref _exit);
+            Descriptors.Close(ref _input);
+            Descriptors.Close(ref _output);
+            Descriptors.Close(ref _exit);
             _response.Dispose();
             _line.Dispose();
         }

@@ -10,9 +10,9 @@ using Serf.Primitives.Text;
 namespace Serf.Agent.Json;
 
 /// <summary>
-/// Writes JSON as bytes. The writer of the base library would make the program 0.2 MB larger, and cannot
-/// change the escapes of keys. The caller must keep keys and values, beginnings and ends in order. Methods
-/// with many calls are not inlined, which keeps the program smaller.
+/// Writes JSON as bytes. The base library's writer escapes differently from HashiCorp Serf, and with its reader
+/// would make the program 0.1 MB larger. The caller must keep keys and values, beginnings and ends in order.
+/// Methods with many calls are not inlined, which keeps the program smaller.
 /// </summary>
 /// <param name="isIndented">Puts each value on its own line, with the original's indent and escapes.
 /// Otherwise there are no spaces.</param>

@@ -39,7 +39,7 @@ internal static class MemberJson
 
         if (member.Since != 0)
         {
-            json.Text("since"u8, WorkerLine.TimeText(member.Since));
+            json.Text("since"u8, Timestamps.Text(member.Since));
         }
 
         if (member.Reason.Length > 0)

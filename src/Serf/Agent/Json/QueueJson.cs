@@ -69,5 +69,5 @@ internal static class QueueJson
         .EndObject();
 
     private static string? TimeText(long milliseconds) =>
-        milliseconds == 0 ? null : WorkerLine.TimeText(milliseconds);
+        milliseconds == 0 ? null : Timestamps.Text(milliseconds);
 }

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using System.Text.Unicode;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
@@ -28,7 +27,7 @@ internal static class WorkerLine
                 json.Number("attempt"u8, invocation.Attempt);
                 if (user.SentAt != 0)
                 {
-                    json.Text("time"u8, TimeText(user.SentAt));
+                    json.Text("time"u8, Timestamps.Text(user.SentAt));
                 }
 
                 WriteSender(user.Sender, json);
@@ -52,15 +51,6 @@ internal static class WorkerLine
         _ = admission?.Signer is { } signer ? json.Text("signer"u8, signer.Name) : json;
         _ = admission?.Rejection is { } rejection ? json.Text("refused"u8, rejection) : json;
     }
-
-    /// <param name="milliseconds">Since 1970.</param>
-    public static string TimeText(long milliseconds) =>
-        TimeOf(milliseconds).ToString("yyyy-MM-dd'T'HH:mm:ss.fff'Z'", CultureInfo.InvariantCulture);
-
-    /// <param name="milliseconds">Since 1970. Peers choose them, so a value outside the range of dates is
-    /// clamped.</param>
-    public static DateTimeOffset TimeOf(long milliseconds) => DateTimeOffset.FromUnixTimeMilliseconds(
-        Math.Clamp(milliseconds, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
 
     /// <summary>The fields that user events and queries share.</summary>
     public static void WriteMessage(ByteString name, ulong time, byte[]? payload, JsonWriter json)

@@ -5,7 +5,6 @@ using Serf.Agent.Files;
 using Serf.Agent.Json;
 using Serf.Agent.Signing;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Wire.Crypto;
@@ -25,7 +24,7 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
 
     /// <param name="key">Empty for none. Its size is not checked yet.</param>
     /// <param name="keyringFile">Path, empty for none.</param>
-    /// <exception cref="SerfException">See <see cref="Lifecycle.StartStep.Keyring"/>.</exception>
+    /// <exception cref="SerfException">See <see cref="StartStep.Keyring"/>.</exception>
     public static GossipKeys Load(byte[] key, string keyringFile, ILog log)
     {
         if (keyringFile.Length == 0)
@@ -41,7 +40,7 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
         // The original looks for the file first, and reports a missing file with a different message.
         if (Libc.CheckAccess(keyringFile) is > 0 and int error)
         {
-            throw new SerfException($"stat {SecretMask.PathOfSecret(keyringFile)}: {Spawn.ErrorText(error)}");
+            throw new SerfException($"stat {SecretMask.PathOfSecret(keyringFile)}: {Errno.Text(error)}");
         }
 
         List<string> entries = Decode(_file.Read(keyringFile, log), keyringFile);

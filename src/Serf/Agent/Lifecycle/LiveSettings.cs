@@ -75,7 +75,7 @@ internal sealed class LiveSettings(
         LastReload = AgentOptions.ToTags(
         [
             new("result", reply.Result),
-            new("time", WorkerLine.TimeText(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())),
+            new("time", Timestamps.Text(DateTimeOffset.UtcNow.ToUnixTimeMilliseconds())),
             new("warnings", $"{reply.Warnings.Count}"),
         ]);
         response(reply, MonotonicClock.Now);

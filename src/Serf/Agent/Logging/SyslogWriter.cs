@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Net.Sockets;
 using System.Threading;
+using Serf.Agent.Configuration;
 using Serf.Host;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -41,7 +42,7 @@ internal sealed class SyslogWriter : IDisposable
 
     /// <param name="paths">Sockets to try: first all of them with datagrams, then all with streams.</param>
     /// <param name="localTime">Returns the time for records; null for the system's clock.</param>
-    /// <exception cref="SerfException">See <see cref="Lifecycle.StartStep.Syslog"/>.</exception>
+    /// <exception cref="SerfException">See <see cref="StartStep.Syslog"/>.</exception>
     public SyslogWriter(string facility, IReadOnlyList<string> paths, Func<DateTime>? localTime = null)
     {
         _facility = SyslogFacility.Parse(facility);
@@ -144,7 +145,7 @@ internal static class SyslogFacility
     ];
 
     /// <param name="name">In upper or lower case.</param>
-    /// <exception cref="SerfException">See <see cref="Lifecycle.StartStep.Syslog"/>.</exception>
+    /// <exception cref="SerfException">See <see cref="StartStep.Syslog"/>.</exception>
     public static int Parse(string name)
     {
         string upper = name.ToUpperInvariant();

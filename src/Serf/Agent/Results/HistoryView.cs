@@ -75,7 +75,7 @@ internal sealed class HistoryView
     {
         using JsonWriter json = new();
         json.BeginObject();
-        json.Text("time"u8, WorkerLine.TimeText(entry.At));
+        json.Text("time"u8, Timestamps.Text(entry.At));
         json.Text("kind"u8, entry.Kind);
         if (entry.Kind is not (HistoryEntry.Run or HistoryEntry.Done))
         {

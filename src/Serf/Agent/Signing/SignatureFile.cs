@@ -5,7 +5,6 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Cluster.Signing;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -106,7 +105,7 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
                 : RecordFile.Append(path, _content.Written[_savedSize..]);
             _savedSize = error == 0 ? _content.Length : 0;
             Volatile.Write(ref _savedCount, error == 0 ? count : _savedCount);
-            string? failure = error == 0 ? null : $"write {path}: {Spawn.ErrorText(error)}";
+            string? failure = error == 0 ? null : $"write {path}: {Errno.Text(error)}";
             if (failure is not null && failure != _lastError)
             {
                 log.Write(LogLevel.Err, "agent: Handlers for signed events cannot run: " + failure);

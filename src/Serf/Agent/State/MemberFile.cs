@@ -4,7 +4,7 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Cluster;
 using Serf.Host;
-using Serf.Linux.Processes;
+using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -41,7 +41,7 @@ internal static class MemberFile
             {
                 log.Write(
                     LogLevel.Warn,
-                    $"agent: Cannot save the members: write {path}: {Spawn.ErrorText(error)}");
+                    $"agent: Cannot save the members: write {path}: {Errno.Text(error)}");
             }
 
             lastError = error;

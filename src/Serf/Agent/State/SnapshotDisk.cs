@@ -4,7 +4,6 @@ using System.Runtime.InteropServices;
 using Serf.Agent.Files;
 using Serf.Cluster.Snapshot;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 
 namespace Serf.Agent.State;
@@ -47,7 +46,7 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileStat stat, A
 
         if (error != 0)
         {
-            throw new SerfException($"open {path}: {Spawn.ErrorText(error)}");
+            throw new SerfException($"open {path}: {Errno.Text(error)}");
         }
 
         // A link stays, and its target is replaced.
@@ -68,7 +67,7 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileStat stat, A
         int error = -descriptor;
         string directory = Path.GetDirectoryName(path) is { Length: > 0 } parent ? parent : ".";
         error = error == Libc.ErrorNotFound ? Libc.CheckAccess(directory, Libc.AccessDirectory) : error;
-        return error == 0 ? null : $"open {path}: {Spawn.ErrorText(error)}";
+        return error == 0 ? null : $"open {path}: {Errno.Text(error)}";
     }
 
     /// <summary>Reads the whole file. Does not read a device, which may have no end.</summary>
@@ -85,7 +84,7 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileStat stat, A
         }
 
         return error == 0 ? reader.Finish()
-            : throw new SerfException($"read {path}: {Spawn.ErrorText(error)}");
+            : throw new SerfException($"read {path}: {Errno.Text(error)}");
     }
 
     /// <returns>
@@ -109,7 +108,7 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileStat stat, A
         // Removes the incomplete line, which needs no space on the disk. If that fails, the next call begins
         // a new line.
         _isTorn |= written > 0 && (before < 0 || Libc.CutFile(_descriptor, before) != 0);
-        return $"write {path}: {Spawn.ErrorText(error)}";
+        return $"write {path}: {Errno.Text(error)}";
     }
 
     /// <returns>Null, or the error.</returns>
@@ -123,7 +122,7 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileStat stat, A
             Libc.SyncDirectoryOf(path);
         }
 
-        return error == 0 ? null : $"sync {path}: {Spawn.ErrorText(error)}";
+        return error == 0 ? null : $"sync {path}: {Errno.Text(error)}";
     }
 
     /// <summary>Whether the open file still has its name, and has not been truncated.</summary>
@@ -151,7 +150,7 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileStat stat, A
 
         return -descriptor == Libc.ErrorBusy || (AtomicFile.IsIrreplaceable(-descriptor) && IsNamed(out _))
             ? Overwrite(content)
-            : $"{step} {path}{FreshSuffix}: {Spawn.ErrorText(-descriptor)}";
+            : $"{step} {path}{FreshSuffix}: {Errno.Text(-descriptor)}";
     }
 
     public void Dispose()
@@ -192,6 +191,6 @@ internal sealed class SnapshotDisk(string path, int descriptor, FileStat stat, A
             _size = content.Length;
         }
 
-        return error == 0 ? null : $"write {path}: {Spawn.ErrorText(error)}";
+        return error == 0 ? null : $"write {path}: {Errno.Text(error)}";
     }
 }

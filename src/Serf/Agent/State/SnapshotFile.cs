@@ -252,7 +252,7 @@ internal sealed class AgentSnapshot(SnapshotFile file, SnapshotLog log) : IDispo
     public SnapshotLog Log { get; } = log;
 
     /// <returns>Null if none is configured.</returns>
-    /// <exception cref="SerfException">See <see cref="Lifecycle.StartStep.Node"/>.</exception>
+    /// <exception cref="SerfException">See <see cref="StartStep.Node"/>.</exception>
     public static AgentSnapshot? Open(AgentOptions options, ILog log, IMetrics metrics)
     {
         string path = options.Get(Settings.SnapshotPath);
@@ -277,7 +277,7 @@ internal sealed class AgentSnapshot(SnapshotFile file, SnapshotLog log) : IDispo
     }
 
     /// <summary>Checks whether the snapshot can be opened, without creating it.</summary>
-    /// <exception cref="SerfException">See <see cref="Lifecycle.StartStep.Node"/>.</exception>
+    /// <exception cref="SerfException">See <see cref="StartStep.Node"/>.</exception>
     public static void Validate(AgentOptions options)
     {
         string path = options.Get(Settings.SnapshotPath);

@@ -16,7 +16,7 @@ internal sealed class TagsFile(string path)
 
     /// <summary>Reads the tags at the start. A missing file has none.</summary>
     /// <param name="configured">Tags of the configuration, which must be empty.</param>
-    /// <exception cref="Primitives.SerfException">See <see cref="Lifecycle.StartStep.Tags"/>.</exception>
+    /// <exception cref="Primitives.SerfException">See <see cref="StartStep.Tags"/>.</exception>
     public Tags Load(Tags configured, ILog log)
     {
         if (!configured.Entries.IsEmpty)

@@ -5,7 +5,6 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Cluster.Store;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 
 namespace Serf.Agent.Store;
@@ -265,7 +264,7 @@ internal sealed class StoreDirectory : IStoreDirectory, IDisposable
     }
 
     private string? Error(string action, string file, int error) =>
-        error == 0 ? null : $"{action} {PathOf(file)}: {Spawn.ErrorText(error)}";
+        error == 0 ? null : $"{action} {PathOf(file)}: {Errno.Text(error)}";
 
     private sealed record OpenFile(string Name, int Descriptor);
 }

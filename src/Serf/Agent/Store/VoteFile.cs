@@ -2,7 +2,7 @@ using System;
 using Serf.Agent.Files;
 using Serf.Cluster.Once;
 using Serf.Cluster.Store.Pipeline;
-using Serf.Linux.Processes;
+using Serf.Linux.Interop;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Store;
@@ -28,7 +28,7 @@ internal static class VoteFile
         void Write(byte[] bytes, bool replaces, Action<string?> onCompleted) => runner.Run((_, _) =>
         {
             int error = replaces ? AtomicFile.WriteOrErrno(path, bytes) : RecordFile.Append(path, bytes);
-            string? failure = error == 0 ? null : $"write {path}: {Spawn.ErrorText(error)}";
+            string? failure = error == 0 ? null : $"write {path}: {Errno.Text(error)}";
             if (failure is not null && failure != lastError)
             {
                 log.Write(LogLevel.Err, "serf: Once: cannot vote: " + failure);

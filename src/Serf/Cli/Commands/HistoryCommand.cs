@@ -158,7 +158,7 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
 
     private string Text(HistoryEntry entry, HistoryView view)
     {
-        string at = WorkerLine.TimeOf(entry.At).ToString(
+        string at = Timestamps.TimeOf(entry.At).ToString(
             "yyyy-MM-dd HH:mm:ss'Z'", CultureInfo.InvariantCulture);
         string payload = entry.Payload is null ? "" : " " + ByteText.FromBytes(entry.Payload);
         string name = view.NodeOf(entry);

@@ -4,7 +4,6 @@ using Serf.Agent.Configuration;
 using Serf.Cli.Parsing;
 using Serf.Cli.Signing;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 
 namespace Serf.Cli.Commands;
@@ -102,7 +101,7 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
 
         int error = Libc.WriteAll(file, Encoding.UTF8.GetBytes(text), out _);
         error = error != 0 ? error : Libc.SyncFile(file);
-        Spawn.Close(ref file);
+        Descriptors.Close(ref file);
         if (error != 0)
         {
             Libc.RemoveFile(path);
@@ -128,7 +127,7 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
         // Fail before prompting for a passphrase. The exclusive open is what protects an existing file.
         if (Libc.CheckAccess(path) == 0)
         {
-            throw new SerfException(Spawn.ErrorText(Libc.ErrorExists));
+            throw new SerfException(Errno.Text(Libc.ErrorExists));
         }
 
         byte[]? passphrase = _passphrase.Value ? Passphrase.AskNew(path, context) : null;
@@ -136,6 +135,6 @@ internal sealed class KeygenCommand(FlagSet flags) : Command(flags)
         Libc.FillRandom(seed);
         byte[] privateKey = Sodium.PrivateKeyOf(seed);
         int error = Create(path, SigningKeyFile.Format(privateKey, passphrase));
-        return error == 0 ? privateKey[Sodium.SeedSize..] : throw new SerfException(Spawn.ErrorText(error));
+        return error == 0 ? privateKey[Sodium.SeedSize..] : throw new SerfException(Errno.Text(error));
     }
 }

@@ -163,7 +163,7 @@ internal sealed class TopCommand(FlagSet flags) : ClientCommand(flags)
                 .Text("name"u8, member.Name.ToString())
                 .Text("addr"u8, member.Address.ToString())
                 .Text("status"u8, member.Status)
-                .Text("since"u8, member.Since == 0 ? "" : WorkerLine.TimeText(member.Since))
+                .Text("since"u8, member.Since == 0 ? "" : Timestamps.Text(member.Since))
                 .Text("reason"u8, member.Reason)
                 .EndObject();
         }

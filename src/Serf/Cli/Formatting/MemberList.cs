@@ -75,7 +75,7 @@ internal static class MemberList
 
         if (member.Reason.Length > 0)
         {
-            row.Add($"Since: {WorkerLine.TimeText(member.Since)}");
+            row.Add($"Since: {Timestamps.Text(member.Since)}");
             row.Add("Reason: " + member.Reason);
         }
 

@@ -3,7 +3,6 @@ using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -38,7 +37,7 @@ internal static class SecretText
         int descriptor = Libc.OpenFile(path, 0);
         if (descriptor < 0)
         {
-            throw new SerfException($"open {SecretMask.PathOfSecret(path)}: {Spawn.ErrorText(-descriptor)}");
+            throw new SerfException($"open {SecretMask.PathOfSecret(path)}: {Errno.Text(-descriptor)}");
         }
 
         try
@@ -50,7 +49,7 @@ internal static class SecretText
         }
         finally
         {
-            Spawn.Close(ref descriptor);
+            Descriptors.Close(ref descriptor);
         }
     }
 

@@ -77,7 +77,7 @@ internal static class QueueText
     }
 
     private static string Time(long at, long now) =>
-        $"{WorkerLine.TimeText(at)} ({TopLayout.Age(at, now)} ago)";
+        $"{Timestamps.Text(at)} ({TopLayout.Age(at, now)} ago)";
 
     private static string OrDash(string text) => text.Length > 0 ? text : "-";
 }

@@ -2,7 +2,6 @@ using System;
 using System.Globalization;
 using Serf.Agent.Configuration;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -129,11 +128,11 @@ internal sealed class SigningKey : IDisposable
         {
             return descriptor >= 0
                 ? Read(descriptor, buffer, out stat)
-                : throw new SerfException(Spawn.ErrorText(-descriptor));
+                : throw new SerfException(Errno.Text(-descriptor));
         }
         finally
         {
-            Spawn.Close(ref descriptor);
+            Descriptors.Close(ref descriptor);
         }
     }
 
@@ -144,7 +143,7 @@ internal sealed class SigningKey : IDisposable
         {
             if (Libc.Read(descriptor, buffer[size..], out int count) is int error and not 0)
             {
-                throw new SerfException(Spawn.ErrorText(error));
+                throw new SerfException(Errno.Text(error));
             }
 
             if (count == 0)

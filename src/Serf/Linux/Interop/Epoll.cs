@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 
 namespace Serf.Linux.Interop;
@@ -46,7 +45,7 @@ internal sealed unsafe class Epoll
         int list = Libc.OpenReadyList(Libc.OpenCloseOnExec);
         if (list < 0)
         {
-            throw new SerfException("epoll_create: " + Spawn.ErrorText(Marshal.GetLastPInvokeError()));
+            throw new SerfException("epoll_create: " + Errno.Text(Marshal.GetLastPInvokeError()));
         }
 
         _list = new SafeFileHandle(list, ownsHandle: true);

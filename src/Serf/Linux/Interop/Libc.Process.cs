@@ -1,6 +1,5 @@
 using System;
 using System.Runtime.InteropServices;
-using Serf.Linux.Processes;
 
 namespace Serf.Linux.Interop;
 
@@ -79,11 +78,11 @@ internal static unsafe partial class Libc
     /// <returns>0, or the error number. Both descriptors are -1 then.</returns>
     public static int OpenWakeup(out int wakeup, out int button)
     {
-        int error = Spawn.CreatePipe(out wakeup, out button);
+        int error = Descriptors.CreatePipe(out wakeup, out button);
         if (error == 0)
         {
-            Spawn.SetNonBlocking(wakeup);
-            Spawn.SetNonBlocking(button);
+            Descriptors.SetNonBlocking(wakeup);
+            Descriptors.SetNonBlocking(button);
         }
 
         return error;

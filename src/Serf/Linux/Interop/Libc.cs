@@ -2,7 +2,6 @@ using System;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 
 namespace Serf.Linux.Interop;
@@ -117,10 +116,10 @@ internal static unsafe partial class Libc
         int device = OpenFile("/dev/urandom", 0);
         int count = 0;
         int error = device < 0 ? -device : ReadAt(device, 0, destination, out count);
-        Spawn.Close(ref device);
+        Descriptors.Close(ref device);
         if (count < destination.Length)
         {
-            string reason = error == 0 ? "it has ended" : Spawn.ErrorText(error);
+            string reason = error == 0 ? "it has ended" : Errno.Text(error);
             throw new SerfException("no random numbers: /dev/urandom: " + reason);
         }
     }

@@ -1,7 +1,6 @@
 using System;
 using System.Runtime.InteropServices;
 using Microsoft.Win32.SafeHandles;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 
 namespace Serf.Linux.Interop;
@@ -39,7 +38,7 @@ internal sealed unsafe class WakeupSignal : IDisposable
         int error = Libc.OpenWakeup(out int wakeup, out int button);
         if (error != 0)
         {
-            throw new SerfException(errorPrefix + Spawn.ErrorText(error));
+            throw new SerfException(errorPrefix + Errno.Text(error));
         }
 
         _wakeup = new SafeFileHandle(wakeup, ownsHandle: true);

@@ -94,15 +94,15 @@ internal sealed unsafe class ChildProgram : IDisposable
         int error = file < 0 ? -file : Libc.WriteAt(file, 0, input);
         if (error != 0)
         {
-            Spawn.Close(ref file);
-            return $"cannot store its input in {place}: {Spawn.ErrorText(error)}";
+            Descriptors.Close(ref file);
+            return $"cannot store its input in {place}: {Errno.Text(error)}";
         }
 
         byte** environment = Libc.GetEnvironment();
         error = Spawn.Program(_words, environment, file, output: 1, ownGroup: true, out _process);
         Libc.FreeEnvironment(environment);
-        Spawn.Close(ref file);
-        return error == 0 ? null : Spawn.ErrorText(error);
+        Descriptors.Close(ref file);
+        return error == 0 ? null : Errno.Text(error);
     }
 
     /// <returns>Null if the run has not ended.</returns>

@@ -97,7 +97,7 @@ internal static unsafe class ForegroundProgram
 
         registrations.ForEach(static registration => registration.Dispose());
         hasStarted = error == 0;
-        return error != 0 ? Spawn.ErrorText(error) : status == 0 ? null : new ExitStatus(status).ToString();
+        return error != 0 ? Errno.Text(error) : status == 0 ? null : new ExitStatus(status).ToString();
     }
 
     private static bool IsExecutable(string file) => Libc.TryStat(file, out FileStat stat)
@@ -110,7 +110,7 @@ internal static unsafe class ForegroundProgram
         int descriptor = Libc.OpenFile(file, 0);
         int count = 0;
         _ = descriptor < 0 ? 0 : Libc.ReadAt(descriptor, 0, start, out count);
-        Spawn.Close(ref descriptor);
+        Descriptors.Close(ref descriptor);
         return start.AsSpan(0, Array.IndexOf(start, (byte)'\n', 0, count) is >= 0 and int end ? end : count);
     }
 }

@@ -45,7 +45,7 @@ internal static class ProcessTable
 
         Span<byte> line = stackalloc byte[1024];
         _ = Libc.ReadAt(descriptor, 0, line, out int size);
-        Spawn.Close(ref descriptor);
+        Descriptors.Close(ref descriptor);
 
         // The state follows the program name, which is in parentheses and may contain spaces.
         ReadOnlySpan<byte> rest = line[..size];

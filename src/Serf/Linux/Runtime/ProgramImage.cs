@@ -3,7 +3,6 @@ using System.Buffers.Text;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 
 namespace Serf.Linux.Runtime;
 
@@ -73,7 +72,7 @@ internal static unsafe partial class ProgramImage
             text.CopyTo(new Span<byte>(buffer, held));
         }
 
-        Spawn.Close(ref file);
+        Descriptors.Close(ref file);
     }
 
     [LibraryImport("libc", EntryPoint = "getauxval")]

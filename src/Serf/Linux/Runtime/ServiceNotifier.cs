@@ -5,7 +5,6 @@ using System.Text;
 using System.Threading;
 using Microsoft.Win32.SafeHandles;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -106,7 +105,7 @@ internal sealed unsafe class ServiceNotifier
         {
             _log.Write(
                 LogLevel.Warn,
-                "agent: cannot notify the service manager: " + Spawn.ErrorText(error));
+                "agent: cannot notify the service manager: " + Errno.Text(error));
         }
     }
 

@@ -2,7 +2,6 @@ using System;
 using System.Runtime.InteropServices;
 using System.Text;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 
 namespace Serf.Linux.Runtime;
 
@@ -68,7 +67,7 @@ internal sealed unsafe partial class Terminal : IDisposable
         uint* silent = stackalloc uint[SettingsSize / sizeof(uint)];
         if (terminal < 0 || GetSettings(terminal, before) != 0 || GetSettings(terminal, silent) != 0)
         {
-            Spawn.Close(ref terminal);
+            Descriptors.Close(ref terminal);
             return null;
         }
 
@@ -80,7 +79,7 @@ internal sealed unsafe partial class Terminal : IDisposable
         _ = Libc.Read(terminal, line, out int size);
         _ = SetSettings(terminal, Now, before);
         _ = Libc.WriteAll(terminal, "\n"u8, out _);
-        Spawn.Close(ref terminal);
+        Descriptors.Close(ref terminal);
         byte[] answer = line[..size] is [.., (byte)'\n'] ? line[..(size - 1)].ToArray() : [];
         line.Clear();
         return answer;

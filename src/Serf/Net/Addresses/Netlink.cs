@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 
 namespace Serf.Net.Addresses;
 
@@ -43,7 +42,7 @@ internal static class Netlink
             size = Split(buffer.AsSpan(0, size), answers) ? size : 0;
         }
 
-        Spawn.Close(ref socket);
+        Descriptors.Close(ref socket);
         return error;
     }
 

@@ -4,7 +4,6 @@ using System.Net.Sockets;
 using System.Runtime.InteropServices;
 using System.Threading;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 
@@ -100,7 +99,7 @@ internal sealed class MdnsSocket : IDisposable
 
         string network = IsIPv4 ? "udp4" : "udp6";
         NodeAddress local = SocketText.Address(_socket.LocalEndPoint);
-        return $"write {network} {local}->{_group}: sendto: {Spawn.ErrorText(error)}";
+        return $"write {network} {local}->{_group}: sendto: {Errno.Text(error)}";
     }
 
     /// <param name="scope">The interface number of a link-local address, or 0.</param>

@@ -1,6 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
-using Serf.Linux.Processes;
+using Serf.Linux.Interop;
 using Serf.Primitives;
 
 namespace Serf.Net.Sockets;
@@ -11,7 +11,7 @@ internal static class SocketText
     /// <summary>The text of the C library: <c>connection refused</c>.</summary>
     public static string Reason(SocketError error) => error == SocketError.TooManyOpenSockets
         ? "too many open files" // The runtime returns the number for the whole system, not for the process.
-        : Spawn.ErrorText(new SocketException((int)error).NativeErrorCode);
+        : Errno.Text(new SocketException((int)error).NativeErrorCode);
 
     /// <summary><c>listen tcp 10.0.0.1:7946: bind: address already in use</c></summary>
     /// <param name="network"><c>tcp</c>, <c>udp</c> or <c>unix</c>.</param>

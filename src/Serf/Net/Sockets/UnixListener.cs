@@ -5,7 +5,6 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading;
 using Serf.Linux.Interop;
-using Serf.Linux.Processes;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -115,7 +114,7 @@ internal sealed class UnixListener
         }
         finally
         {
-            Spawn.Close(ref held);
+            Descriptors.Close(ref held);
         }
     }
 
@@ -127,7 +126,7 @@ internal sealed class UnixListener
         int error = Libc.CheckAccess(DirectoryOf(endPoint), Libc.AccessDirectory);
         if (error != 0)
         {
-            throw new SerfException($"listen unix {endPoint.Path}: bind: {Spawn.ErrorText(error)}");
+            throw new SerfException($"listen unix {endPoint.Path}: bind: {Errno.Text(error)}");
         }
     }
 
@@ -199,7 +198,7 @@ internal sealed class UnixListener
             if (error != 0)
             {
                 socket.Dispose();
-                throw new SerfException($"listen unix {endPoint.Path}: chmod: {Spawn.ErrorText(error)}");
+                throw new SerfException($"listen unix {endPoint.Path}: chmod: {Errno.Text(error)}");
             }
 
             socket.Listen(Backlog);

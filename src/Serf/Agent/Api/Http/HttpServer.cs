@@ -13,8 +13,8 @@ using Serf.Rpc.Server;
 namespace Serf.Agent.Api.Http;
 
 /// <summary>
-/// The HTTP port. A framework would make the program 5 MB larger and double its memory; this costs a few
-/// kilobytes.
+/// The HTTP port. A framework would make the program 5 MB larger and double its memory; this costs about
+/// 70 kB.
 /// </summary>
 /// <param name="listener">The server owns it.</param>
 /// <param name="feeds">Receives all events of the node.</param>

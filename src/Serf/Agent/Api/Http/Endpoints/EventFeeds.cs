@@ -200,7 +200,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         _json.Text("event"u8, kind);
         if (milliseconds != 0)
         {
-            _json.Text("time"u8, WorkerLine.TimeText(milliseconds));
+            _json.Text("time"u8, Timestamps.Text(milliseconds));
         }
     }
 
