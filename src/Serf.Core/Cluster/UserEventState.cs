@@ -51,7 +51,7 @@ internal sealed class UserEventState(EventBuffer buffer)
     public bool IsCatchingUp { get; set; }
 
     /// <summary>When the last event was accepted.</summary>
-    public Instant LastAt { get; set; } = SwimMember.LongAgo;
+    public Instant LastAt { get; set; } = Instant.LongAgo;
 
     /// <summary>The earliest Lamport time whose events are accepted.</summary>
     public ulong Floor => Buffer.Floor(Clock.Time);

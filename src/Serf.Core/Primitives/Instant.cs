@@ -12,12 +12,17 @@ internal readonly record struct Instant(long Nanoseconds) : IComparable<Instant>
     /// <summary>No deadline is pending.</summary>
     public static readonly Instant Never = new(long.MaxValue);
 
+    /// <summary>
+    /// Further in the past than any interval, but far enough from the lowest instant that subtraction is safe.
+    /// </summary>
+    public static readonly Instant LongAgo = new(long.MinValue / 2);
+
     // Saturating, because a deadline computed from a hostile interval must not wrap into the past.
     public static Instant operator +(Instant at, TimeSpan delay)
     {
         long ticks = delay.Ticks;
         return ticks >= (long.MaxValue - Math.Max(at.Nanoseconds, 0)) / TimeSpan.NanosecondsPerTick ? Never
-            : ticks < long.MinValue / 2 / TimeSpan.NanosecondsPerTick ? new(long.MinValue / 2)
+            : ticks < long.MinValue / 2 / TimeSpan.NanosecondsPerTick ? LongAgo
             : new(at.Nanoseconds + (ticks * TimeSpan.NanosecondsPerTick));
     }
 

@@ -29,15 +29,14 @@ internal sealed class AcceptLoop : ILoopTimer
     /// </summary>
     public const int AcceptFailureLogCountMax = 10;
 
-    private static readonly TimeSpan _firstDelay = TimeSpan.FromMilliseconds(5);
-    private static readonly TimeSpan _longestDelay = TimeSpan.FromSeconds(1);
+    private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(5), TimeSpan.FromSeconds(1));
 
     private readonly IAcceptOwner _owner;
     private readonly Socket _listener;
     private readonly EpollSocket _ready;
     private readonly string _address;
     private readonly RateLimiter _reports = new(AcceptFailureLogCountMax);
-    private TimeSpan _delay;
+    private int _failureCount;
     private int _unreportedCount;
 
     /// <param name="listener">Belongs to this object.</param>
@@ -85,7 +84,7 @@ internal sealed class AcceptLoop : ILoopTimer
     /// <summary>Passes a connection to the owner.</summary>
     internal void HandleAccepted(Socket accepted, Instant now)
     {
-        _delay = TimeSpan.Zero;
+        _failureCount = 0;
         if (accepted.AddressFamily != AddressFamily.Unix)
         {
             TcpOptions.SendAtOnce(accepted);
@@ -99,9 +98,7 @@ internal sealed class AcceptLoop : ILoopTimer
     internal void Fail(SocketError error, Instant now)
     {
         _ = _ready.Await(EpollEvents.Nothing);
-        TimeSpan next = _delay == TimeSpan.Zero ? _firstDelay : 2 * _delay;
-        _delay = next < _longestDelay ? next : _longestDelay;
-        NextDeadline = now + _delay;
+        NextDeadline = now + _backoff.DelayAfter(_failureCount++);
         Report($"accept {_address}: accept: {SocketText.Reason(error)}", now);
     }
 

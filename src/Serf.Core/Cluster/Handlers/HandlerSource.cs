@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Primitives;
 
 namespace Serf.Cluster.Handlers;
 
@@ -9,7 +10,7 @@ namespace Serf.Cluster.Handlers;
 /// </summary>
 internal abstract class HandlerSource(IHandlerHost host, HandlerCheckpoint checkpoint)
 {
-    private static readonly TimeSpan _retryDelayMax = TimeSpan.FromMinutes(1);
+    private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
 
     public HandlerCheckpoint Checkpoint { get; } = checkpoint;
 
@@ -71,6 +72,5 @@ internal abstract class HandlerSource(IHandlerHost host, HandlerCheckpoint check
     }
 
     /// <summary>Exponential backoff in milliseconds: one second, then twice as long each time.</summary>
-    protected static long DelayAfter(int count) =>
-        (long)(Math.Min(Math.Pow(2, count), _retryDelayMax.TotalSeconds) * 1000);
+    protected static long DelayAfter(int count) => _backoff.MillisecondsAfter(count);
 }

@@ -39,12 +39,12 @@ internal sealed class StoredEventQueue : HandlerSource
     private ulong? _running;
     private ulong _skippedEnd;
 
-    // OpenEvent.CutAge of the event before the run in progress.
+    // OpenEvent.InterruptedAge of the event before the run in progress.
     private byte _interruptedAge;
 
     // When the file was opened, and the end of the store at that time.
     private readonly ulong _firstEnd;
-    private readonly TimeSpan _interruptedDelay;
+    private readonly Backoff _interruptedBackoff;
     private long _openedAt;
     private bool _hasBegun;
 
@@ -60,7 +60,7 @@ internal sealed class StoredEventQueue : HandlerSource
         IsBehind = true;
         Progress.Reset(next);
         _firstEnd = next;
-        _interruptedDelay = interruptedDelay;
+        _interruptedBackoff = new Backoff(interruptedDelay, _interruptedDelayMax);
     }
 
     /// <summary>No run is repeated.</summary>
@@ -359,9 +359,7 @@ internal sealed class StoredEventQueue : HandlerSource
     private long EndOfInterruptedDelay(ulong position)
     {
         OpenEvent found = Progress.Open[position];
-        double pause = Math.Min(
-            _interruptedDelay.TotalMilliseconds * Math.Pow(2, found.RunCount - 1),
-            _interruptedDelayMax.TotalMilliseconds);
+        double pause = _interruptedBackoff.DelayAfter(found.RunCount - 1).TotalMilliseconds;
         return _openedAt + (long)(pause / Math.Pow(2, Math.Max(found.InterruptedAge - 2, 0)));
     }
 

@@ -104,10 +104,10 @@ internal sealed class JoinSync(
 internal sealed class RecentMemberChanges(NodeContext node)
 {
     private ByteString _name;
-    private Instant _at = SwimMember.LongAgo;
+    private Instant _at = Instant.LongAgo;
 
     // The newest change of any member other than _name.
-    private Instant _otherAt = SwimMember.LongAgo;
+    private Instant _otherAt = Instant.LongAgo;
 
     public void Record(ByteString name, Instant now)
     {

@@ -65,10 +65,9 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
     /// <summary>How long a call waits for the decision of another one, before it outbids it.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
-    private static readonly TimeSpan _delayMin = TimeSpan.FromMilliseconds(50);
-    private static readonly TimeSpan _delayMax = TimeSpan.FromMilliseconds(500);
+    private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(500));
 
-    private TimeSpan _delay = _delayMin;
+    private int _askCount;
 
     public Winner Proposal { get; } = proposal;
 
@@ -136,12 +135,12 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
         new(new Ballot(Math.Min(last.Round, ulong.MaxValue - 2) + 1, Token), default, default);
 
     public void Want(in Vote vote, Instant now) =>
-        (Wanted, AskAt, OutbidAt, _delay) = (vote, now, Instant.Never, _delayMin);
+        (Wanted, AskAt, OutbidAt, _askCount) = (vote, now, Instant.Never, 0);
 
     public void Postpone(Instant now)
     {
-        AskAt = Instant.Min(now + _delay, now < Start + Timeout ? Start + Timeout : Instant.Never);
-        _delay = _delay < _delayMax / 2 ? _delay * 2 : _delayMax;
+        Instant latest = now < Start + Timeout ? Start + Timeout : Instant.Never;
+        AskAt = Instant.Min(now + _backoff.DelayAfter(_askCount++), latest);
     }
 
     public bool IsGranted(in Vote response) =>

@@ -20,8 +20,7 @@ internal sealed class VoterBootstrap(
     /// </summary>
     public const int OnceWinnerSizeMax = 128;
 
-    private static readonly TimeSpan _delayMin = TimeSpan.FromMilliseconds(20);
-    private static readonly TimeSpan _delayMax = TimeSpan.FromSeconds(5);
+    private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(5));
 
     // A status is evidence for this long. A reset waits this long for the members' answers.
     private static readonly TimeSpan _statusLifetime = TimeSpan.FromSeconds(1);
@@ -34,7 +33,7 @@ internal sealed class VoterBootstrap(
     // The time in which a call lets this node be the only voter, and whether the call has said so.
     private (Instant From, Instant Until, bool IsTold)? _alone;
     private Instant _startedAt = Instant.Never;
-    private TimeSpan _delay = _delayMin;
+    private int _askCount;
     private Instant _askAt;
     private Reset? _reset;
 
@@ -47,7 +46,7 @@ internal sealed class VoterBootstrap(
         _startedAt = Instant.Min(_startedAt, now);
         if (store.Set is null)
         {
-            (_delay, _askAt, DueAt) = (_delayMin, Instant.Min(_askAt, now + _delayMin), now);
+            (_askCount, _askAt, DueAt) = (0, Instant.Min(_askAt, now + _backoff.First), now);
         }
     }
 
@@ -97,7 +96,7 @@ internal sealed class VoterBootstrap(
 
         if (store.IsUntested)
         {
-            DueAt = now + _delayMin;
+            DueAt = now + _backoff.First;
             return;
         }
 
@@ -127,7 +126,7 @@ internal sealed class VoterBootstrap(
         if (_askAt <= now)
         {
             gossip.Ask(mayFound ? others : [others[0], .. peers.Some(others[1..], 1)], now);
-            (_askAt, _delay) = (now + _delay, _delay * 2 < _delayMax ? _delay * 2 : _delayMax);
+            _askAt = now + _backoff.DelayAfter(_askCount++);
         }
 
         DueAt = _askAt;

@@ -26,7 +26,7 @@ internal sealed class VoterGossip(NodeContext node, VoteStore store, OncePeers p
     // Members that are asked for their status until they answer.
     private readonly List<(ByteString Name, Instant Since, int SendCount, Instant RepeatAt)> _greetings = [];
     private Instant _sampleAt = Instant.Never;
-    private Instant _foreignUntil = SwimMember.LongAgo;
+    private Instant _foreignUntil = Instant.LongAgo;
 
     /// <summary>Runs when this node has adopted a set.</summary>
     public Action<Instant>? Adopted { get; set; }

@@ -18,7 +18,7 @@ internal sealed class SnapshotRejoiner(NodeContext node, IMemberView members, Lo
     private KnownPeer[] _peers = [];
     private int _next;
     private bool _isRepeated;
-    private TimeSpan _delay = _delayMin;
+    private int _roundCount;
 
     /// <summary>Some peers have not been tried yet, so the cluster may still be there.</summary>
     public bool IsFirstRound => _peers.Length > 0 && !_isRepeated;
@@ -46,7 +46,7 @@ internal sealed class SnapshotRejoiner(NodeContext node, IMemberView members, Lo
         _peers = [.. others];
         _next = 0;
         _isRepeated = false;
-        _delay = _delayMin;
+        _roundCount = 0;
         Node.Random.Shuffle<KnownPeer>(_peers);
         Advance(now);
     }
@@ -96,9 +96,8 @@ internal sealed class SnapshotRejoiner(NodeContext node, IMemberView members, Lo
         _isRepeated = true;
         _next = 0;
         Node.Random.Shuffle<KnownPeer>(_peers);
-        DueAt = now + ReconnectSchedule.Jittered(Node, _delay);
         TimeSpan longest = ReconnectSchedule.AtLeast(_delayMin, ReconnectSchedule.RoundOf(Node.Options));
-        _delay = _delay * 2 < longest ? _delay * 2 : longest;
+        DueAt = now + ReconnectSchedule.Jittered(Node, new Backoff(_delayMin, longest).DelayAfter(_roundCount++));
     }
 
     private void End(in KnownPeer peer, bool hasAnswered, Instant now)

@@ -9,8 +9,7 @@ namespace Serf.Cluster.Results;
 /// <summary>One event whose handlers are followed on all nodes.</summary>
 internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
 {
-    private static readonly TimeSpan _delayMin = TimeSpan.FromMilliseconds(100);
-    private static readonly TimeSpan _delayMax = TimeSpan.FromSeconds(1);
+    private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(1));
 
     // The pause between two groups of nodes.
     private static readonly TimeSpan _burstDelay = TimeSpan.FromMilliseconds(5);
@@ -25,7 +24,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
     // Nodes whose last report has come, and nodes that turned out not to be selected.
     private readonly HashSet<ByteString> _finished = new(ByteString.Comparer);
     private readonly HashSet<ByteString> _dismissed = new(ByteString.Comparer);
-    private TimeSpan _delay = _delayMin;
+    private int _roundCount;
     private bool _isVerifying;
 
     public EventId Id { get; private set; } = id;
@@ -90,7 +89,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
             Unverified.AddRange(_successes
                 .FindAll(one => one.At + _successLifetime < now)
                 .ConvertAll(static one => one.Name));
-            (_delay, NextAt, End) = (_delayMin, now, Instant.Min(End, now + _verifyTimeout));
+            (_roundCount, NextAt, End) = (0, now, Instant.Min(End, now + _verifyTimeout));
         }
     }
 
@@ -123,7 +122,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
     public void Restart(EventId id, ulong token, Instant now)
     {
         (Id, Token) = (id, token);
-        (_delay, NextAt) = (_delayMin, now);
+        (_roundCount, NextAt) = (0, now);
         _finished.Clear();
         _successes.Clear();
         Unverified.Clear();
@@ -199,14 +198,13 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
     {
         if (Unasked.Count > 0 || !IsBegun)
         {
-            NextAt = now + (IsBegun ? _burstDelay : _delayMin);
+            NextAt = now + (IsBegun ? _burstDelay : _backoff.First);
             IsBegun = true;
             return;
         }
 
         // In a large cluster a round costs more, and is needed only for lost packets and earlier releases.
         TimeSpan least = TimeSpan.FromMilliseconds(_reports.Count);
-        NextAt = now + (_delay > least ? _delay : least);
-        _delay = _delay < _delayMax / 2 ? _delay * 2 : _delayMax;
+        NextAt = Instant.Max(now + _backoff.DelayAfter(_roundCount++), now + least);
     }
 }

@@ -48,8 +48,8 @@ internal sealed class ResultCollector(
 
     private readonly List<PendingResults> _watches = [];
     private readonly Dictionary<EventId, EventId> _renamed = [];
-    private Instant _comparedAt = SwimMember.LongAgo;
-    private Instant _wholeStateAt = SwimMember.LongAgo;
+    private Instant _comparedAt = Instant.LongAgo;
+    private Instant _wholeStateAt = Instant.LongAgo;
 
     /// <summary>Read-only clients get only half of the watches, so that they cannot block a deploy.</summary>
     public bool HasRoomForReader => _watches.Count < Limits.RunWatchCountMax / 2;

@@ -32,7 +32,7 @@ internal sealed class JobAttempts(
     /// <summary>A job is given up when this many nodes have died while they held it.</summary>
     public const int CrashCountMax = 3;
 
-    private const int DelaySecondsMax = 60;
+    private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(60));
 
     // The updates that fit into one packet.
     private const int WitnessCountMax = 32;
@@ -146,7 +146,7 @@ internal sealed class JobAttempts(
                     At = Node.WallTime,
                     RunCount = Increment(last.RunCount),
                     FailureCount = Increment(last.FailureCount),
-                    DelaySeconds = (byte)Math.Min(Math.Pow(2, last.FailureCount), DelaySecondsMax),
+                    DelaySeconds = (byte)_backoff.DelayAfter(last.FailureCount).TotalSeconds,
                     FailedOn = failedOn[..Math.Min(failedOn.Length, JobState.FailedOnCountMax)],
                     Reason = ReasonOf(outcome),
                 },

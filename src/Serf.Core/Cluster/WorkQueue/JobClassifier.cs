@@ -19,7 +19,7 @@ internal sealed class JobClassifier(
     // A member's handlers may be this much older than its first message about them.
     private static readonly TimeSpan _helloDelay = TimeSpan.FromMilliseconds(100);
 
-    private Instant _fullLoggedAt = SwimMember.LongAgo;
+    private Instant _fullLoggedAt = Instant.LongAgo;
 
     /// <summary>Runs when a queue has been declared or deleted.</summary>
     public Action<JobQueue, Instant>? EpochChanged { get; set; }

@@ -19,7 +19,7 @@ internal sealed class JobExpiry(
     // A run that has begun just in time is known to all members after this.
     private static readonly TimeSpan _grace = LeaseGrantor.LeaseTime;
 
-    private Instant _nextAt = SwimMember.LongAgo;
+    private Instant _nextAt = Instant.LongAgo;
 
     public override Instant Deadline => table.Expiring.Count == 0 ? Instant.Never : _nextAt;
 

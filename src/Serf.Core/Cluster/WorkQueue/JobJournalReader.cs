@@ -147,9 +147,9 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
             {
                 State = record.State,
                 AcceptedAt = record.AcceptedAt,
-                CameAt = SwimMember.LongAgo,
+                CameAt = Instant.LongAgo,
                 NeedsClaim = record.State.Turn > 0,
-                AskAt = SwimMember.LongAgo,
+                AskAt = Instant.LongAgo,
             });
         }
     }

@@ -15,7 +15,7 @@ internal sealed class LeaseRound(
     /// <summary>Later answers are ignored, because they may be stale.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(1);
 
-    private TimeSpan _delay = TimeSpan.FromMilliseconds(20);
+    private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(20), Lifetime);
 
     public JobConsumer Consumer { get; } = consumer;
 
@@ -40,10 +40,5 @@ internal sealed class LeaseRound(
     /// <summary>The items that the round still covers.</summary>
     public List<Job> Left => Jobs.FindAll(job => job.Round == this);
 
-    public void Postpone(Instant now)
-    {
-        RepeatAt = Instant.Min(now + _delay, EndAt);
-        _delay *= 2;
-        SendCount++;
-    }
+    public void Postpone(Instant now) => RepeatAt = Instant.Min(now + _backoff.DelayAfter(SendCount++), EndAt);
 }

@@ -24,7 +24,7 @@ internal sealed class MinorityGuard(NodeContext node, UserEventState eventState,
     private Instant _startedAt;
     private Instant _aloneAt = Instant.Never;
     private Instant _minoritySince = Instant.Never;
-    private Instant _countedUntil = SwimMember.LongAgo;
+    private Instant _countedUntil = Instant.LongAgo;
     private Instant _takesFrom;
     private string _logged = "";
 
@@ -51,7 +51,7 @@ internal sealed class MinorityGuard(NodeContext node, UserEventState eventState,
     /// <summary>A member has come or gone, or has sent a hello.</summary>
     public void OnChanged(JobHello? hello, Instant now)
     {
-        _countedUntil = SwimMember.LongAgo;
+        _countedUntil = Instant.LongAgo;
         HasCurrentPeer |= hello?.Has(HelloTraits.Current) == true;
         _absent.RemoveAll(hash => HasCurrentPeer || now >= _startedAt + _waitTime
             || peers.Find(hash) is { IsAlive: true });

@@ -24,7 +24,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     // How long messages go over TCP to a member whose packets were not answered.
     private static readonly TimeSpan _streamTime = TimeSpan.FromSeconds(10);
 
-    private Instant _streamUntil = SwimMember.LongAgo;
+    private Instant _streamUntil = Instant.LongAgo;
     private Instant _silentSince = Instant.Never;
     private Instant _askedAt;
     private uint _askedIncarnation;
@@ -134,6 +134,8 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerClie
     // Leaves room for the checksum, the label and encryption in a packet of 1,400 bytes.
     private const int PacketSizeMax = 1300;
 
+    private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(3200));
+
     private readonly Dictionary<uint, QueuePeer> _byHash = [];
     private List<QueuePeer>? _all;
     private List<QueuePeer>? _alive;
@@ -172,7 +174,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerClie
     }
 
     /// <summary>How long to wait for the answer to a message that was sent this often before.</summary>
-    public static TimeSpan TimeoutOf(int attempt) => TimeSpan.FromMilliseconds(100 << Math.Min(attempt, 5));
+    public static TimeSpan TimeoutOf(int attempt) => _backoff.DelayAfter(attempt);
 
     public void OnChanged(ByteString name, Instant now)
     {

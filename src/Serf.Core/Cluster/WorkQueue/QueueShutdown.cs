@@ -30,7 +30,7 @@ internal sealed class QueueShutdown(
     private Action<Instant>? _onCompleted;
     private Instant _endAt = Instant.Never;
     private Instant _idleSince = Instant.Never;
-    private Instant _handoverUntil = SwimMember.LongAgo;
+    private Instant _handoverUntil = Instant.LongAgo;
     private bool _isHandedOver;
 
     private bool IsIdle => attempts.Held.Count == 0 && collisions.IsIdle;

@@ -13,7 +13,7 @@ internal sealed class WorkerBackoff
     private const int ToleranceMin = 3;
     private const int ToleranceMax = 32;
 
-    private static readonly TimeSpan _delayMax = TimeSpan.FromSeconds(30);
+    private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(30));
 
     // A node that has had no job for this long after its pause counts as healthy again. A raised tolerance
     // lasts as long.
@@ -21,13 +21,13 @@ internal sealed class WorkerBackoff
 
     // The failure in a row with which the backoff begins.
     private int _tolerance = ToleranceMin;
-    private Instant _tolerantUntil = SwimMember.LongAgo;
+    private Instant _tolerantUntil = Instant.LongAgo;
 
     /// <summary>Jobs that have failed their first run on this node since its last success.</summary>
     public int FailureCount { get; private set; }
 
     /// <summary>No job is taken before this time.</summary>
-    public Instant Until { get; private set; } = SwimMember.LongAgo;
+    public Instant Until { get; private set; } = Instant.LongAgo;
 
     /// <summary>
     /// Where in the queue to take the next job, see <see cref="JobQueue.OpenBackwardsFrom"/>; null for the
@@ -56,7 +56,7 @@ internal sealed class WorkerBackoff
         _tolerance = FailureCount == 0 && _tolerantUntil <= now ? ToleranceMin : _tolerance;
         if (++FailureCount >= _tolerance)
         {
-            double seconds = Math.Min(Math.Pow(2, FailureCount - _tolerance), _delayMax.TotalSeconds);
+            double seconds = _backoff.DelayAfter(FailureCount - _tolerance).TotalSeconds;
             Until = now + TimeSpan.FromSeconds(Math.Max(seconds - duration.TotalSeconds, 0));
         }
     }
@@ -73,5 +73,5 @@ internal sealed class WorkerBackoff
         Reset();
     }
 
-    public void Reset() => (FailureCount, Until) = (0, SwimMember.LongAgo);
+    public void Reset() => (FailureCount, Until) = (0, Instant.LongAgo);
 }

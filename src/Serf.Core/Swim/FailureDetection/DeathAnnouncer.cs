@@ -41,10 +41,10 @@ internal sealed class DeathAnnouncer(SwimContext node, OutgoingPacket packet, Go
     private readonly Queue<(ByteString Name, Instant Due)> _delayed = [];
     private readonly Dictionary<NodeAddress, int> _unverifiedMembers = [];
     private NodeAddress _announcer;
-    private Instant _nextAt = SwimMember.LongAgo;
+    private Instant _nextAt = Instant.LongAgo;
 
     public override Instant Deadline => Instant.Min(
-        _found.Count > 0 ? SwimMember.LongAgo : _own.Count > 0 ? _nextAt : Instant.Never,
+        _found.Count > 0 ? Instant.LongAgo : _own.Count > 0 ? _nextAt : Instant.Never,
         _delayed.Count > 0 ? _delayed.Peek().Due : Instant.Never);
 
     /// <summary>The number of deaths whose gossip is delayed: those of the last seconds.</summary>

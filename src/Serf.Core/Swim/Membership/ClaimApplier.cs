@@ -32,7 +32,7 @@ internal sealed class ClaimApplier(SwimContext node, GossipQueue queue)
         member.Versions = versions;
         member.Incarnation = incarnation;
         member.RivalIncarnation = 0;
-        member.RefusedAt = SwimMember.LongAgo;
+        member.RefusedAt = Instant.LongAgo;
         if (member.Address != address)
         {
             member.IsUnverified = true;

@@ -53,9 +53,9 @@ internal sealed class MemberTable
     public bool IsLargeEagerCluster => EagerCount > SentBitCount;
 
     /// <summary>When the last eager member died.</summary>
-    public Instant EagerDeath { get; private set; } = SwimMember.LongAgo;
+    public Instant EagerDeath { get; private set; } = Instant.LongAgo;
 
-    public Instant OtherDeath { get; private set; } = SwimMember.LongAgo;
+    public Instant OtherDeath { get; private set; } = Instant.LongAgo;
 
     /// <summary>Equal on two nodes that have the same knowledge of members.</summary>
     public BucketChecksums Sums { get; } = new();

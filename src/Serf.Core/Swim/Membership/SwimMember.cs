@@ -4,12 +4,9 @@ using Serf.Swim.FailureDetection;
 
 namespace Serf.Swim.Membership;
 
-/// <summary>One node as the gossip layer knows it. Only <see cref="SwimNode"/> changes it.</summary>
+/// <summary>One node as the gossip layer knows it. Only that layer changes it.</summary>
 internal sealed class SwimMember(ByteString name)
 {
-    // Further in the past than any interval, but far enough from the lowest instant that subtraction is safe.
-    internal static readonly Instant LongAgo = new(long.MinValue / 2);
-
     private static readonly TimeSpan _refusalTime = TimeSpan.FromSeconds(2);
 
     private static readonly SipHash _public = new(0, 0);
@@ -27,10 +24,10 @@ internal sealed class SwimMember(ByteString name)
 
     public MemberState State { get; internal set; } = MemberState.Dead;
 
-    public Instant StateChange { get; internal set; } = LongAgo;
+    public Instant StateChange { get; internal set; } = Instant.LongAgo;
 
     /// <summary>When the last claim about the member was accepted.</summary>
-    internal Instant ClaimedAt { get; set; } = LongAgo;
+    internal Instant ClaimedAt { get; set; } = Instant.LongAgo;
 
     /// <summary><see cref="MemberTable.ClaimCount"/> at that time.</summary>
     internal long ClaimNumber { get; set; }
@@ -83,7 +80,7 @@ internal sealed class SwimMember(ByteString name)
     internal bool IsAnnounced { get; set; }
 
     /// <summary>When the host of the member has last refused a packet of this node.</summary>
-    internal Instant RefusedAt { get; set; } = LongAgo;
+    internal Instant RefusedAt { get; set; } = Instant.LongAgo;
 
     /// <summary>The incarnation of the last claim that was refused because it had another address.</summary>
     internal uint RivalIncarnation { get; set; }

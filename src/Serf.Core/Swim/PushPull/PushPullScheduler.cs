@@ -22,7 +22,7 @@ internal sealed class PushPullScheduler(SwimContext node, StreamTable streams) :
 
     private readonly List<SwimMember> _drawn = [];
     private Instant _nextAt = Instant.Never;
-    private Instant _caughtUpAt = SwimMember.LongAgo;
+    private Instant _caughtUpAt = Instant.LongAgo;
 
     public override Instant Deadline => _nextAt;
 

@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
+using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
@@ -23,8 +24,7 @@ internal sealed class Worker(
     public const int PollCount = 3;
 
     // A program that keeps failing is restarted with backoff.
-    private const int DelayMillisecondsMin = 100;
-    private const int DelayMillisecondsMax = 30_000;
+    private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(30));
 
     // How long the program has to exit after its stdin is closed.
     private const int EndMilliseconds = 2000;
@@ -50,7 +50,7 @@ internal sealed class Worker(
 
     // The next step when the program has ended.
     private Action<ExitStatus, long>? _onCompleted;
-    private int _pause = DelayMillisecondsMin;
+    private int _failureCount;
 
     private enum Step : byte
     {
@@ -394,12 +394,11 @@ internal sealed class Worker(
         _endsAt = 0;
         if (outcome.IsSuccess || _process is not null)
         {
-            _pause = DelayMillisecondsMin;
+            _failureCount = 0;
             return;
         }
 
         // A program that ended or did not start is not started again immediately.
-        _endsAt = Environment.TickCount64 + _pause;
-        _pause = Math.Min(2 * _pause, DelayMillisecondsMax);
+        _endsAt = Environment.TickCount64 + _backoff.MillisecondsAfter(_failureCount++);
     }
 }

@@ -1,4 +1,5 @@
 using System;
+using Serf.Primitives;
 
 namespace Serf.Cli.Watch;
 
@@ -10,11 +11,10 @@ namespace Serf.Cli.Watch;
 /// <param name="clock">Returns the time in milliseconds.</param>
 internal sealed class WatchPublisher(Func<string, bool> give, Func<long> clock)
 {
-    private const long DelayMin = 1000;
-    private const long DelayMax = 60_000;
+    private static readonly Backoff _backoff = new(TimeSpan.FromSeconds(1), TimeSpan.FromMinutes(1));
 
     private string? _list;
-    private long _pause = DelayMin;
+    private int _failureCount;
     private long _dueAt = long.MaxValue;
 
     /// <summary>Sets the current list.</summary>
@@ -37,13 +37,12 @@ internal sealed class WatchPublisher(Func<string, bool> give, Func<long> clock)
 
         if (give(_list))
         {
-            _pause = DelayMin;
+            _failureCount = 0;
             _dueAt = long.MaxValue;
         }
         else
         {
-            _dueAt = clock() + _pause;
-            _pause = Math.Min(2 * _pause, DelayMax);
+            _dueAt = clock() + _backoff.MillisecondsAfter(_failureCount++);
         }
     }
 }

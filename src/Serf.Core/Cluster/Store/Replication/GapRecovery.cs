@@ -59,11 +59,11 @@ internal sealed class GapRecovery(
     private List<ClusterMember> _reachable = [];
     private readonly Dictionary<uint, ClusterMember> _senders = [];
     private Instant _dueAt = new(long.MinValue);
-    private Instant _lastAt = SwimMember.LongAgo;
+    private Instant _lastAt = Instant.LongAgo;
     private Instant _searchingSince;
 
     // The questions so far use up the steady rate until this time.
-    private Instant _paidAt = SwimMember.LongAgo;
+    private Instant _paidAt = Instant.LongAgo;
 
     // The search begins after this time, because gossip repeats a lost message sooner.
     private readonly TimeSpan _askDelay =
@@ -110,7 +110,7 @@ internal sealed class GapRecovery(
     /// The disk has refused an event. That may have been an event that the search found, so discard earlier
     /// answers.
     /// </summary>
-    public void Restart() => _lastAt = SwimMember.LongAgo;
+    public void Restart() => _lastAt = Instant.LongAgo;
 
     /// <summary>Accepts a piece that a peer has sent.</summary>
     /// <returns>False if this part has not asked for it.</returns>
@@ -166,10 +166,10 @@ internal sealed class GapRecovery(
         // A node that cannot reach any other member is partitioned, and cannot know yet whether an event is
         // lost.
         List<Instant> responses = _reachable.ConvertAll(
-            static member => member.Requests?.AnsweredAt ?? SwimMember.LongAgo);
+            static member => member.Requests?.AnsweredAt ?? Instant.LongAgo);
         responses.Sort();
         return responses.Count == 0
-            ? SwimMember.LongAgo
+            ? Instant.LongAgo
             : responses[Math.Max(0, responses.Count - ResponseCountMax)];
     }
 
@@ -204,7 +204,7 @@ internal sealed class GapRecovery(
 
     private void Ask(List<WaitingEvents> waiting, Instant answered, Instant now)
     {
-        Instant latest = SwimMember.LongAgo;
+        Instant latest = Instant.LongAgo;
         foreach (WaitingEvents one in waiting)
         {
             Instant since = WantedSince(one, now);
@@ -328,10 +328,10 @@ internal sealed class GapRecovery(
 /// <summary>The questions of <see cref="GapRecovery"/> to one member, asked one at a time.</summary>
 internal sealed class GapRequests
 {
-    public Instant AskedAt { get; set; } = SwimMember.LongAgo;
+    public Instant AskedAt { get; set; } = Instant.LongAgo;
 
     /// <summary>The member lacks all events that were missing at this time.</summary>
-    public Instant AnsweredAt { get; set; } = SwimMember.LongAgo;
+    public Instant AnsweredAt { get; set; } = Instant.LongAgo;
 
     /// <summary>Belongs to the current questions. Null if the member has answered all of them.</summary>
     public ulong? Token { get; set; }

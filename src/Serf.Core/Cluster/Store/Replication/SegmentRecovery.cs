@@ -32,7 +32,7 @@ internal sealed class SegmentRecovery(
     private const int MemberCountMax = 30;
 
     private readonly HashSet<ByteString> _asked = [];
-    private Instant _nextAt = SwimMember.LongAgo;
+    private Instant _nextAt = Instant.LongAgo;
     private Instant _giveUpAt;
     private int _missingBefore;
     private int _exchangeCount;

@@ -125,7 +125,7 @@ internal sealed class EagerSender(
         {
             // The members that lack the first message cannot accept more for a while. Other members need not
             // wait for them.
-            Instant delayEnd = rates.FirstFree(_picked, now + Node.Options.GossipInterval, SwimMember.LongAgo);
+            Instant delayEnd = rates.FirstFree(_picked, now + Node.Options.GossipInterval, Instant.LongAgo);
             ulong full = GossipRateLimiter.SentBitsOf(_picked);
             _picked.Clear();
             PickEager(full, stage: 1, now);
