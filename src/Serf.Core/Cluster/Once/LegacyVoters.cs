@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -14,16 +15,14 @@ namespace Serf.Cluster.Once;
 /// are stored on disk, because a node that has restarted, or has reaped the other side of a partition, must
 /// not assume that the members it sees are the whole cluster.
 /// </summary>
-internal sealed class LegacyVoters(NodeContext node, VoteStore store, IMemberView members, RecentIntents early)
+internal sealed class LegacyVoters(
+    NodeContext node, VoteStore store, IMemberView members, RecentIntents early, MemberSender sender)
     : NodePart(node)
 {
     // A node that has never met another one may be about to join a cluster.
     private const int VoterCountDefault = 2;
 
     private Instant _startedAt = Instant.Never;
-
-    /// <summary>Handles the requests that this node sends to itself.</summary>
-    public Action<VoteRequest>? Loopback { get; set; }
 
     /// <summary>Calls go to these voters, because the calls of some members may do so.</summary>
     public bool IsInUse => store.HasEarlierVoters || !Node.Options.Release.AgreesOnVoters
@@ -102,19 +101,16 @@ internal sealed class LegacyVoters(NodeContext node, VoteStore store, IMemberVie
 
     public void AskAll(PaxosProposal call, in Vote wanted)
     {
-        VoteRequest request = new(call.Key, wanted, call.Parameters.KeepSeconds, Node.Name);
-        using ByteBuffer message = new();
-        message.WriteByte((byte)SerfMessageType.VoteRequest);
-        request.Write(message);
+        IMemberMessage request = new VoteRequest(call.Key, wanted, call.Parameters.KeepSeconds, Node.Name);
         foreach (ClusterMember member in members.FindOthers(IsAsked))
         {
             if (!call.Abstainers.Contains(member.Name))
             {
-                Node.Swim.SendUserMessage(member.Address, message.Written, checksum: true);
+                sender.SendPacket(member, request);
             }
         }
 
-        Loopback!(request);
+        sender.SendPacket(members.Find(Node.Name.Span)!, request);
     }
 
     /// <summary>Further reasons why a call has found no majority.</summary>

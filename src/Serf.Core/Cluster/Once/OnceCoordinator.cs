@@ -28,6 +28,7 @@ internal sealed class OnceCoordinator : NodePart
     // Votes expire by the time that the agents have run. A restart loses at most this much of it.
     private static readonly TimeSpan _clockInterval = TimeSpan.FromMinutes(10);
 
+    private readonly MemberSender _sender;
     private readonly OncePeers _peers;
     private readonly OnceRunTracker _runs;
 
@@ -36,11 +37,11 @@ internal sealed class OnceCoordinator : NodePart
     private readonly NodePart[] _parts;
     private Instant _savedAt;
 
-    public OnceCoordinator(
-        NodeContext node, IMemberView members, RecentIntents early, PeerClient calls)
+    public OnceCoordinator(NodeContext node, IMemberView members, RecentIntents early, PeerClient peers)
         : base(node)
     {
-        _peers = new OncePeers(node, members, calls) { Loopback = Dispatch };
+        _sender = new MemberSender(node, peers, Dispatch);
+        _peers = new OncePeers(node, members, _sender);
         VoteStore? store = node.Effects.Votes;
         _runs = new OnceRunTracker(node, members, store, _peers);
         _parts = [_runs];
@@ -51,7 +52,7 @@ internal sealed class OnceCoordinator : NodePart
         }
 
         store.Id = store.Id != 0 ? store.Id : node.Random.NextUInt64() | 1;
-        LegacyVoters legacy = new(node, store, members, early);
+        LegacyVoters legacy = new(node, store, members, early, _sender);
         VoterGossip gossip = new(node, store, _peers, legacy) { Adopted = OnVoterSetChanged };
         PaxosProposer proposer = new(node, store, _peers, gossip, legacy, _runs);
         _voting = new Voting(
@@ -59,11 +60,10 @@ internal sealed class OnceCoordinator : NodePart
             legacy,
             gossip,
             proposer,
-            new PaxosAcceptor(node, store, _peers, gossip, legacy, proposer),
+            new PaxosAcceptor(node, store, _peers, gossip, legacy, proposer, _sender),
             new VoteTransfer(node, store, _peers, gossip, legacy) { Ready = OnVoterSetChanged },
             new VoterBootstrap(node, store, _peers, gossip, legacy, members),
             new VoterReconfiguration(node, store, _peers, gossip, proposer));
-        legacy.Loopback = request => node.Later(_ => HandleVoteRequest(request));
         _runs.IsCalling = proposer.Has;
         _parts = [legacy, gossip, _voting.Bootstrap, _voting.Transfer, _voting.Reconfiguration, proposer, _runs];
     }
@@ -242,8 +242,7 @@ internal sealed class OnceCoordinator : NodePart
         _voting?.Acceptor.HandleVoteRequest(request, from);
         if (_voting is null && !request.Wanted.IsFinal)
         {
-            PaxosAcceptor.Respond(
-                Node, from, new VoteResponse(request.Wanted.Promised.Call, default, 0, Node.Name));
+            _sender.SendPacket(from, new VoteResponse(request.Wanted.Promised.Call, default, 0, Node.Name));
         }
     }
 
@@ -299,7 +298,7 @@ internal sealed class OnceCoordinator : NodePart
         _voting.Proposer.Wake();
     }
 
-    private void Dispatch(OnceMessage message, ClusterMember from, Instant now)
+    private void Dispatch(IMemberMessage message, ClusterMember from, Instant now)
     {
         switch (message)
         {
@@ -316,6 +315,9 @@ internal sealed class OnceCoordinator : NodePart
                 break;
             case BallotRequest request when _voting is not null:
                 _voting.Acceptor.HandleBallot(request, from, now);
+                break;
+            case VoteRequest request:
+                HandleVoteRequest(request);
                 break;
             case VotePull pull when _voting is not null:
                 _voting.Transfer.HandlePull(pull, from, now);

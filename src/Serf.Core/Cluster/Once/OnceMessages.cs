@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -9,7 +10,7 @@ namespace Serf.Cluster.Once;
 /// A message of <c>serf once</c> between members of release 1.15 or later
 /// (<c>docs/protocol/once.md#messages</c>).
 /// </summary>
-internal abstract record OnceMessage
+internal abstract record OnceMessage : IMemberMessage
 {
     /// <summary>A key with the number of its instance.</summary>
     public const int OnceInstanceKeySizeMax = Limits.OnceKeySizeMax + 2;

@@ -8,16 +8,10 @@ using Serf.Primitives;
 namespace Serf.Cluster.Once;
 
 /// <summary>The members that take part in <c>serf once</c>, and how to send to them.</summary>
-internal sealed class OncePeers(NodeContext node, IMemberView members, PeerClient calls)
+internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSender sender)
 {
-    // Leaves room for the checksum, the label and encryption in a packet of 1,400 bytes.
-    private const int PacketSizeMax = 1300;
-
     private readonly Dictionary<ByteString, (VoterStatus Status, Instant At)> _statuses =
         new(ByteString.Comparer);
-
-    /// <summary>Handles the messages that this node sends to itself.</summary>
-    public Action<OnceMessage, ClusterMember, Instant>? Loopback { get; set; }
 
     /// <summary>
     /// The other live members that agree on voters, except those known to have no event store.
@@ -61,26 +55,9 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, PeerClien
     /// <param name="isStreamed">Uses TCP even if the message fits into a packet.</param>
     public void Send(ByteString name, OnceMessage message, Instant now, bool isStreamed = false)
     {
-        if (Find(name) is not { Release.AgreesOnVoters: true } member)
+        if (Find(name) is { Release.AgreesOnVoters: true } member)
         {
-            return;
-        }
-
-        if (name == node.Name)
-        {
-            node.Later(at => Loopback!(message, member, at));
-            return;
-        }
-
-        using ByteBuffer bytes = new();
-        message.Write(node.Name.Span, bytes);
-        if (isStreamed || bytes.Length > PacketSizeMax)
-        {
-            calls.Send(member.Address, bytes.Written, now, static (_, _) => { });
-        }
-        else
-        {
-            node.Swim.SendUserMessage(member.Address, bytes.Written, checksum: true);
+            sender.Send(member, message, now, isStreamed);
         }
     }
 }

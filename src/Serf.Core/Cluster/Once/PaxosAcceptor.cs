@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -10,7 +11,7 @@ namespace Serf.Cluster.Once;
 /// </summary>
 internal sealed class PaxosAcceptor(
     NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy,
-    PaxosProposer proposer)
+    PaxosProposer proposer, MemberSender sender)
 {
     public void HandleBallot(BallotRequest request, ClusterMember from, Instant now)
     {
@@ -54,7 +55,7 @@ internal sealed class PaxosAcceptor(
         }
     }
 
-    /// <summary>Takes a request for the vote of all members (<see cref="LegacyVoters"/>).</summary>
+    /// <summary>Handles a request for the vote of all members (<see cref="LegacyVoters"/>).</summary>
     public void HandleVoteRequest(VoteRequest request, ClusterMember from)
     {
         store.IsInherited |= store.Set is null;
@@ -64,15 +65,6 @@ internal sealed class PaxosAcceptor(
         {
             proposer.OnFinalWinner(request.Key);
         }
-    }
-
-    /// <summary>Answers such a request.</summary>
-    public static void Respond(NodeContext node, ClusterMember to, VoteResponse response)
-    {
-        using ByteBuffer message = new();
-        message.WriteByte((byte)SerfMessageType.VoteResponse);
-        response.Write(message);
-        node.Swim.SendUserMessage(to.Address, message.Written, checksum: true);
     }
 
     /// <summary>Counts the answer to such a request.</summary>
@@ -111,7 +103,7 @@ internal sealed class PaxosAcceptor(
             }
             else
             {
-                Respond(node, to, response);
+                sender.SendPacket(to, response);
             }
         });
     }

@@ -1,5 +1,7 @@
 using System;
+using Serf.Cluster.Gossip;
 using Serf.Primitives;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Once;
 
@@ -54,6 +56,7 @@ internal readonly record struct Vote(Ballot Promised, Ballot Accepted, Winner Wi
 /// <param name="Wanted">The vote that the sender wants the voter to have.</param>
 /// <param name="KeepSeconds">The voter keeps its vote for at least this long.</param>
 internal readonly record struct VoteRequest(ByteString Key, Vote Wanted, int KeepSeconds, ByteString Node)
+    : IMemberMessage
 {
     public static VoteRequest? Read(ReadOnlySpan<byte> source)
     {
@@ -64,6 +67,12 @@ internal readonly record struct VoteRequest(ByteString Key, Vote Wanted, int Kee
             (int)parts.Number(OnceCoordinator.OnceKeepSecondsMax),
             ByteString.Copy(parts.Text()));
         return parts.IsDamaged || request.Key.Length is 0 or > Limits.OnceKeySizeMax ? null : request;
+    }
+
+    void IMemberMessage.Write(ReadOnlySpan<byte> from, ByteBuffer output)
+    {
+        output.WriteByte((byte)SerfMessageType.VoteRequest);
+        Write(output);
     }
 
     public void Write(ByteBuffer output)
@@ -80,6 +89,7 @@ internal readonly record struct VoteRequest(ByteString Key, Vote Wanted, int Kee
 /// <param name="Vote">As it is on the voter's disk. The default if the node is not a voter.</param>
 /// <param name="VoterCount">The voters that the node remembers, including itself.</param>
 internal readonly record struct VoteResponse(ulong Call, Vote Vote, int VoterCount, ByteString Node)
+    : IMemberMessage
 {
     public static VoteResponse? Read(ReadOnlySpan<byte> source)
     {
@@ -90,6 +100,12 @@ internal readonly record struct VoteResponse(ulong Call, Vote Vote, int VoterCou
             (int)parts.Number(Limits.OnceVoterCountMax + 1),
             ByteString.Copy(parts.Text()));
         return parts.IsDamaged ? null : response;
+    }
+
+    void IMemberMessage.Write(ReadOnlySpan<byte> from, ByteBuffer output)
+    {
+        output.WriteByte((byte)SerfMessageType.VoteResponse);
+        Write(output);
     }
 
     public void Write(ByteBuffer output)

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
-using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim.Membership;
@@ -151,7 +151,7 @@ internal sealed class VoterGossip(NodeContext node, VoteStore store, OncePeers p
             (ByteString name, Instant since, int count, Instant repeatAt) = _greetings[index];
             if (repeatAt <= now)
             {
-                _greetings[index] = (name, since, count + 1, now + QueuePeers.TimeoutOf(count));
+                _greetings[index] = (name, since, count + 1, now + MemberSender.Repetition.DelayAfter(count));
                 peers.Send(name, Status(now, wantsReply: true), now);
             }
         }

@@ -46,6 +46,7 @@ internal sealed class ResultCollector(
     // A first answer that takes longer is late. The wait then lasts this much longer.
     private static readonly TimeSpan _settleTime = TimeSpan.FromMilliseconds(500);
 
+    private readonly MemberSender _sender = new(node, peers);
     private readonly List<PendingResults> _watches = [];
     private readonly Dictionary<EventId, EventId> _renamed = [];
     private Instant _comparedAt = Instant.LongAgo;
@@ -57,7 +58,7 @@ internal sealed class ResultCollector(
     public ResultSelection Selection => selection;
 
     public ResultResponder Responder =>
-        field ??= new ResultResponder(Node, members, eventState, peers, HandleOwnReport);
+        field ??= new ResultResponder(Node, members, eventState, _sender, HandleOwnReport);
 
     public override Instant Deadline =>
         Instant.Min(
@@ -129,7 +130,7 @@ internal sealed class ResultCollector(
     public void HandleRequest(in ResultRequest request)
     {
         // Only members get answers. Otherwise a forged request could direct them at a victim.
-        if (members.Find(request.Node) is { } member)
+        if (members.Find(request.Node.Span) is { } member)
         {
             Responder.HandleRequest(member, request.Token, request.Id, request.Retry, request.OutputSizeMax);
         }
@@ -223,20 +224,13 @@ internal sealed class ResultCollector(
         EndIfComplete(pending, now);
     }
 
-    private void Ask(PendingResults pending, ClusterMember member)
+    private void Ask(PendingResults pending, ClusterMember member) => _sender.SendPacket(member, new ResultRequest
     {
-        using ByteBuffer message = new();
-        message.WriteByte((byte)SerfMessageType.ResultRequest);
-        new ResultRequest
-        {
-            Token = pending.Token,
-            Id = pending.Id,
-            Retry = member.Release.KnowsSignatures ? pending.Retry : new(pending.Retry.Number),
-            OutputSizeMax = pending.OutputSizeMax,
-            Node = Node.Name.Span,
-        }.Write(message);
-        Node.Swim.SendUserMessage(member.Address, message.Written, checksum: false);
-    }
+        Token = pending.Token,
+        Id = pending.Id,
+        Retry = member.Release.KnowsSignatures ? pending.Retry : new(pending.Retry.Number),
+        OutputSizeMax = pending.OutputSizeMax,
+    });
 
     private void HandleOwnReport(EventReport report, ulong token, Instant now)
     {
@@ -320,7 +314,7 @@ internal sealed class ResultCollector(
             return;
         }
 
-        if (MayResponse(pending, now))
+        if (MayRespond(pending, now))
         {
             return;
         }
@@ -337,7 +331,7 @@ internal sealed class ResultCollector(
             selection.Apply(pending, now);
         }
 
-        if (!MayResponse(pending, now))
+        if (!MayRespond(pending, now))
         {
             pending.BeginVerification(now);
             bool isVerified = !pending.Unverified.Exists(
@@ -347,7 +341,7 @@ internal sealed class ResultCollector(
     }
 
     // A member that is down may stay down for days. It can be asked for its results when it is back.
-    private bool MayResponse(PendingResults pending, Instant now) => pending.Open().Exists(
+    private bool MayRespond(PendingResults pending, Instant now) => pending.Open().Exists(
         name => members.Find(name.Span) is { } member
             ? member.Status == MemberStatus.Alive
             : now < pending.JoinsUntil && !selection.IsGone(name));

@@ -1,16 +1,18 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Text;
+using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Results;
 
 /// <summary>
 /// Asks a node for the results of its handlers for an event (<c>docs/protocol/extensions.md#results</c>).
 /// </summary>
-internal readonly ref struct ResultRequest
+internal readonly struct ResultRequest : IMemberMessage
 {
     /// <summary>Chosen by the sender. Echoed in the answer.</summary>
     public ulong Token { get; init; }
@@ -22,17 +24,20 @@ internal readonly ref struct ResultRequest
     /// <summary>The maximum number of bytes of each output that the sender wants.</summary>
     public int OutputSizeMax { get; init; }
 
-    /// <summary>The member that asks.</summary>
-    public ReadOnlySpan<byte> Node { get; init; }
+    /// <summary>The member that asks, in a request that was read.</summary>
+    public ByteString Node { get; init; }
 
-    public void Write(ByteBuffer output)
+    public bool HasChecksum => false;
+
+    public void Write(ReadOnlySpan<byte> from, ByteBuffer output)
     {
+        output.WriteByte((byte)SerfMessageType.ResultRequest);
         Varint.Write(Token, output);
         Varint.Write(Id.Time, output);
         Varint.Write(Id.Hash, output);
         Varint.Write(Retry.Number, output);
         Varint.Write((ulong)OutputSizeMax, output);
-        output.Write(Retry.Signature is { } signature ? signature.AddTo(ByteString.Copy(Node)).Span : Node);
+        output.Write(Retry.Signature is { } signature ? signature.AddTo(ByteString.Copy(from)).Span : from);
     }
 
     public static bool TryRead(ReadOnlySpan<byte> source, out ResultRequest request)
@@ -45,7 +50,7 @@ internal readonly ref struct ResultRequest
             Token = token,
             Id = id,
             OutputSizeMax = (int)Math.Min(parts.Number(), Limits.RunOutputSizeMax),
-            Node = Signature.TakeFrom(ByteString.Copy(parts.Rest), out Signature? signature).Span,
+            Node = Signature.TakeFrom(ByteString.Copy(parts.Rest), out Signature? signature),
             Retry = new(retry, signature),
         };
         return !parts.IsDamaged;
@@ -53,7 +58,7 @@ internal readonly ref struct ResultRequest
 }
 
 /// <summary>The answer to a <see cref="ResultRequest"/>.</summary>
-internal static class ResultResponse
+internal sealed class ResultResponse(ulong token, EventReport report, int outputSizeMax) : IMemberMessage
 {
     private const byte KeepsEvents = 0x80;
     private const byte IsJob = 0x40;
@@ -66,6 +71,14 @@ internal static class ResultResponse
     private const byte OutOfOrder = 12;
     private const byte OutOfAnyOrder = 13;
     private const byte HasRunJob = 11;
+
+    public bool HasChecksum => false;
+
+    public void Write(ReadOnlySpan<byte> from, ByteBuffer output)
+    {
+        output.WriteByte((byte)SerfMessageType.ResultResponse);
+        Write(token, from, report, outputSizeMax, output);
+    }
 
     public static void Write(
         ulong token, ReadOnlySpan<byte> node, EventReport report, int outputSizeMax, ByteBuffer output)

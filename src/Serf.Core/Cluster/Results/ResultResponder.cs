@@ -17,7 +17,7 @@ namespace Serf.Cluster.Results;
 /// </summary>
 /// <param name="loopback">Receives the answers for this node itself, with their tokens.</param>
 internal sealed class ResultResponder(
-    NodeContext node, IMemberView members, UserEventState eventState, PeerClient peers,
+    NodeContext node, IMemberView members, UserEventState eventState, MemberSender sender,
     Action<EventReport, ulong, Instant> loopback)
     : NodePart(node)
 {
@@ -107,8 +107,6 @@ internal sealed class ResultResponder(
 
     private void Send(Requester requester, EventReport report, Instant now)
     {
-        using ByteBuffer message = new();
-        message.WriteByte((byte)SerfMessageType.ResultResponse);
         report = requester.Member.Release.KnowsReplacements ? report : report.WithoutReplacement;
         report = requester.Member.Release.SharesWork ? report : report.ForEarlierRelease;
         report = requester.Member.Release.KnowsSignatures ? report : report with { Signer = "" };
@@ -117,13 +115,9 @@ internal sealed class ResultResponder(
             Results = new List<HandlerResult>(report.Results).ConvertAll(
                 static result => result with { RetrySigner = "" }),
         };
-        ResultResponse.Write(requester.Token, Node.Name.Span, report, requester.OutputSizeMax, message);
-        NodeAddress address = requester.Member.Address;
-        if (message.Length <= Node.Options.QueryResponseSizeMax)
-        {
-            Node.Swim.SendUserMessage(address, message.Written, checksum: false);
-        }
-        else if (peers.Send(address, message.Written, now, (_, _) => _responseCount--) != StreamId.None)
+        ResultResponse response = new(requester.Token, report, requester.OutputSizeMax);
+        if (!sender.TrySendPacket(requester.Member, response, Node.Options.QueryResponseSizeMax)
+            && sender.TryStream(requester.Member, response, now, (_, _) => _responseCount--))
         {
             _responseCount++;
         }

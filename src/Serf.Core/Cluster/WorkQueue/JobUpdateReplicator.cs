@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
 using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
@@ -151,7 +152,7 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
         }
 
         int attempt = cursor.SendCount++;
-        cursor.RepeatAt = now + QueuePeers.TimeoutOf(attempt);
+        cursor.RepeatAt = now + MemberSender.Repetition.DelayAfter(attempt);
         List<JobUpdate> updates = _completions.GetRange((int)(from - _first), (int)(cursor.SentEnd - from));
         JobMessage message = peer.ReplicatesJobs && updates.Exists(static update => update.State is not null)
             ? new JobUpdates(TokenOf(cursor), updates)

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
 using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Wire.Messages;
@@ -10,7 +11,7 @@ namespace Serf.Cluster.WorkQueue;
 /// A message of the work queue (<c>docs/protocol/queue.md#messages</c>). Each begins with the name of the
 /// member that sends it.
 /// </summary>
-internal abstract record JobMessage
+internal abstract record JobMessage : IMemberMessage
 {
     internal abstract SerfMessageType Type { get; }
 
@@ -62,7 +63,7 @@ internal abstract record JobMessage
     private protected abstract void WriteBody(ByteBuffer output);
 }
 
-/// <summary>The purpose of an <see cref="LeaseRequest"/>.</summary>
+/// <summary>The purpose of a <see cref="LeaseRequest"/>.</summary>
 internal enum LeaseRequestKind : byte
 {
     /// <summary>To the sender of the items: "give me some of these".</summary>

@@ -120,7 +120,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
 }
 
 /// <summary>The members that take part in the work queue, and how to send to them.</summary>
-internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerClient calls)
+internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSender sender)
 {
     /// <summary>Connections for messages of the work queue, in total and to one member.</summary>
     public const int JobStreamCountMax = 64;
@@ -131,20 +131,12 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerClie
     // A message that was sent this often without an answer also goes over TCP.
     private const int PacketAttemptCount = 3;
 
-    // Leaves room for the checksum, the label and encryption in a packet of 1,400 bytes.
-    private const int PacketSizeMax = 1300;
-
-    private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(3200));
-
     private readonly Dictionary<uint, QueuePeer> _byHash = [];
     private List<QueuePeer>? _all;
     private List<QueuePeer>? _alive;
     private List<QueuePeer>? _others;
     private Instant _changedAt;
     private int _streamCount;
-
-    /// <summary>Handles the messages that this node sends to itself.</summary>
-    public Action<JobMessage, QueuePeer, Instant>? Loopback { get; set; }
 
     public QueuePeer Self => Of(members.Find(node.Name.Span)!);
 
@@ -172,9 +164,6 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerClie
             return _all;
         }
     }
-
-    /// <summary>How long to wait for the answer to a message that was sent this often before.</summary>
-    public static TimeSpan TimeoutOf(int attempt) => _backoff.DelayAfter(attempt);
 
     public void OnChanged(ByteString name, Instant now)
     {
@@ -204,24 +193,12 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerClie
     /// <param name="attempt">How often the message was sent before.</param>
     public void Send(QueuePeer peer, JobMessage message, Instant now, int attempt = 0)
     {
-        if (peer.Member.Name == node.Name)
-        {
-            node.Later(at => Loopback!(message, peer, at));
-            return;
-        }
-
-        node.Scratch.Clear();
-        message.Write(node.Name.Span, node.Scratch);
-        if (node.Scratch.Length > PacketSizeMax)
+        bool isUnanswered = attempt >= PacketAttemptCount;
+        if (!sender.TrySendPacket(peer.Member, message))
         {
             Stream(peer, message, now);
-            return;
         }
-
-        // With a checksum, because one wrong bit could end a job that no node has run.
-        node.Swim.SendUserMessage(peer.Member.Address, node.Scratch.Written, checksum: true);
-        bool isUnanswered = attempt >= PacketAttemptCount;
-        if (isUnanswered || peer.NeedsStream(now))
+        else if (peer.Member.Name != node.Name && (isUnanswered || peer.NeedsStream(now)))
         {
             Stream(peer, isUnanswered && peer.ReplicatesJobs ? new StreamedMessage(message) : message, now);
         }
@@ -231,11 +208,8 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerClie
     /// <param name="failed">Runs if the message has not left this node.</param>
     public void Stream(QueuePeer peer, JobMessage message, Instant now, Action<Instant>? failed = null)
     {
-        using ByteBuffer bytes = new();
-        message.Write(node.Name.Span, bytes);
-        bool hasRoom =
-            peer.StreamCount < JobStreamsPerMemberMax && _streamCount < JobStreamCountMax;
-        if (hasRoom && calls.Send(peer.Member.Address, bytes.Written, now, Ended) != StreamId.None)
+        bool hasRoom = peer.StreamCount < JobStreamsPerMemberMax && _streamCount < JobStreamCountMax;
+        if (hasRoom && sender.TryStream(peer.Member, message, now, Ended))
         {
             (peer.StreamCount, _streamCount) = (peer.StreamCount + 1, _streamCount + 1);
         }
@@ -254,5 +228,5 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, PeerClie
         }
     }
 
-    private QueuePeer Of(ClusterMember member) => member.Queue ??= new QueuePeer(node, member, _changedAt);
+    public QueuePeer Of(ClusterMember member) => member.Queue ??= new QueuePeer(node, member, _changedAt);
 }

@@ -51,12 +51,12 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     /// <param name="store">Null for none. Read here for the last time, before it is handed over.</param>
     /// <exception cref="SerfException">A later release has written the journal.</exception>
     public WorkQueueCoordinator(
-        NodeContext node, UserEventState eventState, IMemberView members, PeerClient calls, EventStore? store,
+        NodeContext node, UserEventState eventState, IMemberView members, PeerClient peers, EventStore? store,
         StoredDelivery? stored)
         : base(node)
     {
         _eventState = eventState;
-        _peers = new QueuePeers(node, members, calls) { Loopback = Dispatch };
+        _peers = new QueuePeers(node, members, new MemberSender(node, peers, HandleOwnMessage));
         _table = new JobTable(Math.Min((store?.SizeMax ?? StoreOptions.SizeDefault) / 2, Limits.JobRoomMax));
         Grantor = new LeaseGrantor(node, _peers);
         _replicator = new JobUpdateReplicator(node, _peers);
@@ -337,6 +337,9 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         DueAt = Instant.Never;
         _classifier.Inform(now);
     }
+
+    private void HandleOwnMessage(IMemberMessage message, ClusterMember self, Instant now) =>
+        Dispatch((JobMessage)message, _peers.Of(self), now);
 
     private void Dispatch(JobMessage message, QueuePeer from, Instant now)
     {

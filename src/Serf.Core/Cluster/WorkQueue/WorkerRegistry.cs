@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -209,7 +210,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
             int attempt = peer.Greeting.SendCount;
             if ((attempt == 0 || peer.Greeting.RepeatAt <= now) && sentCount++ < BurstCount)
             {
-                peer.Greeting = new HelloState(false, attempt + 1, now + QueuePeers.TimeoutOf(attempt));
+                peer.Greeting = new HelloState(false, attempt + 1, now + MemberSender.Repetition.DelayAfter(attempt));
                 Send(peer, HelloTraits.None, now, attempt);
             }
 

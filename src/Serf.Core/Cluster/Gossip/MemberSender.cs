@@ -1,0 +1,82 @@
+using System;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Swim.PushPull;
+
+namespace Serf.Cluster.Gossip;
+
+/// <summary>A request or response that only members with Serf.Native understand.</summary>
+internal interface IMemberMessage
+{
+    /// <summary>
+    /// Its packet carries a checksum. One wrong bit could change a vote, or end a job that no node has run.
+    /// </summary>
+    bool HasChecksum => true;
+
+    /// <summary>Writes the whole message, with its type.</summary>
+    /// <param name="from">The name of this node.</param>
+    void Write(ReadOnlySpan<byte> from, ByteBuffer output);
+}
+
+/// <summary>
+/// Sends the messages of results, the work queue and <c>serf once</c> to one member: in a packet, over TCP, or
+/// back to this node. A message may get lost, so the caller repeats its requests.
+/// </summary>
+/// <param name="loopback">
+/// Receives the messages to this node itself, when no other call is in progress. Null if there are none.
+/// </param>
+internal sealed class MemberSender(
+    NodeContext node, PeerClient peers, Action<IMemberMessage, ClusterMember, Instant>? loopback = null)
+{
+    // Leaves room for the checksum, the label and encryption in a packet of 1,400 bytes.
+    private const int PacketSizeMax = 1300;
+
+    /// <summary>The delays between the repetitions of a message that a member has to confirm.</summary>
+    public static readonly Backoff Repetition = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromMilliseconds(3200));
+
+    /// <summary>Sends a message in a packet if it fits, and otherwise over TCP.</summary>
+    /// <param name="isStreamed">Uses TCP even if the message fits into a packet.</param>
+    public void Send(ClusterMember to, IMemberMessage message, Instant now, bool isStreamed = false)
+    {
+        if ((isStreamed && to.Name != node.Name) || !TrySendPacket(to, message))
+        {
+            _ = TryStream(to, message, now, static (_, _) => { });
+        }
+    }
+
+    /// <summary>Sends a message of a type that is always short.</summary>
+    public void SendPacket(ClusterMember to, IMemberMessage message) => _ = TrySendPacket(to, message, int.MaxValue);
+
+    /// <returns>False if the message is too long. No message to this node itself is.</returns>
+    public bool TrySendPacket(ClusterMember to, IMemberMessage message, int sizeMax = PacketSizeMax)
+    {
+        if (to.Name == node.Name)
+        {
+            LoopBack(to, message);
+            return true;
+        }
+
+        using ByteBuffer bytes = new();
+        message.Write(node.Name.Span, bytes);
+        if (bytes.Length > sizeMax)
+        {
+            return false;
+        }
+
+        node.Swim.SendUserMessage(to.Address, bytes.Written, message.HasChecksum);
+        return true;
+    }
+
+    /// <summary>Sends a message over TCP.</summary>
+    /// <returns>False if no connection was opened; <paramref name="onCompleted"/> is not called then.</returns>
+    public bool TryStream(
+        ClusterMember to, IMemberMessage message, Instant now, Action<PeerOutcome, Instant> onCompleted)
+    {
+        using ByteBuffer bytes = new();
+        message.Write(node.Name.Span, bytes);
+        return peers.Send(to.Address, bytes.Written, now, onCompleted) != StreamId.None;
+    }
+
+    private void LoopBack(ClusterMember self, IMemberMessage message) =>
+        node.Later(now => loopback?.Invoke(message, self, now));
+}
