@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Members;
-using Serf.Cluster.Once;
 using Serf.Cluster.Snapshot;
 using Serf.Cluster.Store.Format;
 using Serf.Primitives;
@@ -33,21 +32,27 @@ internal sealed class NodeContext
     private readonly Queue<Action<Instant>> _later = new();
     private Prng _random;
 
-    public NodeContext(SerfOptions options, ISerfEffects effects, ISwimEffects swimEffects, ulong seed)
+    public NodeContext(
+        SerfOptions options, SwimOptions swimOptions, ISerfEffects effects, ISwimEffects swimEffects,
+        IPartObserver observer, ISwimObserver swimObserver, ulong seed)
     {
         Options = options;
         Tags = options.Tags;
         Effects = effects;
+        Observer = observer;
         Log = swimEffects.Log;
         Metrics = swimEffects.Metrics;
         ThrottledLog = new ThrottledLog(Log, "serf");
         ForcedLeaves = new ForcedLeaves(this);
         _random = new Prng(seed);
+        Swim = new SwimNode(swimOptions, swimEffects, swimObserver, _random.NextUInt64());
     }
 
     public SerfOptions Options { get; }
 
     public ISerfEffects Effects { get; }
+
+    public IPartObserver Observer { get; }
 
     public ILog Log { get; }
 
@@ -63,17 +68,10 @@ internal sealed class NodeContext
     /// <summary>Scratch memory for one message. Any call of another part may overwrite it.</summary>
     public ByteBuffer Scratch { get; } = new();
 
-    /// <summary>Set once, before any part is used.</summary>
-    public SwimNode Swim { get; set; } = null!;
+    public SwimNode Swim { get; }
 
     /// <summary>Null when the node keeps no snapshot.</summary>
     public SnapshotLog? Snapshot { get; init; }
-
-    /// <summary>Set once, before any part is used.</summary>
-    public OnceCoordinator? Once { get; set; }
-
-    /// <summary>Null when the node cannot store its members. Set once, before the start.</summary>
-    public PersistedMembers? PersistedMembers { get; set; }
 
     public LifecycleState State { get; set; }
 

@@ -17,23 +17,23 @@ namespace Serf.Cluster;
 /// <summary>Dispatches the reports and requests of the gossip layer to the part they concern.</summary>
 internal sealed partial class SerfNode : ISwimObserver
 {
-    ReadOnlySpan<byte> ISwimObserver.LocalMeta => _tags.Meta;
+    ReadOnlySpan<byte> ISwimObserver.LocalMeta => _operations.Tags.Meta;
 
     void ISwimObserver.MemberJoined(SwimMember member, Instant now)
     {
-        _membership.Join(member, now);
+        _membership.Tracker.Join(member, now);
         _workQueue.OnMemberChanged(member.Name, isGone: false, now);
     }
 
     void ISwimObserver.MemberGone(SwimMember member, Instant now)
     {
-        _membership.MarkGone(member, now);
+        _membership.Tracker.MarkGone(member, now);
         _workQueue.OnMemberChanged(member.Name, isGone: true, now);
     }
 
     void ISwimObserver.MemberUpdated(SwimMember member, Instant now)
     {
-        _membership.Update(member, now);
+        _membership.Tracker.Update(member, now);
         _workQueue.OnMemberChanged(member.Name, isGone: false, now);
     }
 
@@ -41,11 +41,11 @@ internal sealed partial class SerfNode : ISwimObserver
     {
         if (existing.Name == Name)
         {
-            _nameConflicts.Claim(claimed, now);
+            _queries.NameConflicts.Claim(claimed, now);
         }
         else
         {
-            _addressChanges.Claim(existing, claimed, now);
+            _membership.AddressChanges.Claim(existing, claimed, now);
         }
     }
 
@@ -71,14 +71,14 @@ internal sealed partial class SerfNode : ISwimObserver
         }
     }
 
-    void ISwimObserver.UserMessagesEnded(Instant now) => _events.EndPacket(now);
+    void ISwimObserver.UserMessagesEnded(Instant now) => _events.Processor.EndPacket(now);
 
     void ISwimObserver.CollectBroadcasts(
         GossipTarget target, int overhead, int limit, IBroadcastSink sink) =>
         _broadcasts.Fill(target, overhead, limit, sink);
 
     void ISwimObserver.WriteLocalState(bool join, ByteBuffer destination) =>
-        _deltaExchange.WriteWhole(join, destination);
+        _pushPull.Exchange.WriteWhole(join, destination);
 
     void ISwimObserver.MergeRemoteState(ReadOnlySpan<byte> state, bool join, StreamId exchange, Instant now)
     {
@@ -99,8 +99,8 @@ internal sealed partial class SerfNode : ISwimObserver
             && _node.IsPlausible(view.EventTime, view.EventTime, now)
             && _node.IsPlausible(view.QueryTime, view.QueryTime, now))
         {
-            _queryClock.WitnessClock(view.QueryTime);
-            _intents.Merge(view, now);
+            _queries.Clock.WitnessClock(view.QueryTime);
+            _membership.Intents.Merge(view, now);
             if (!view.Store.IsEmpty)
             {
                 _workQueue.OnStoreSeen(now);
@@ -108,23 +108,23 @@ internal sealed partial class SerfNode : ISwimObserver
 
             // A node receives every event sent since it joined the cluster. An event that is still in flight
             // must not be treated as old because the node joins again.
-            bool? ignoresOld = join ? _joins.IgnoresOld(exchange) : null;
-            bool isInside = ignoresOld == true && _joins.LeadsToOwnCluster(exchange);
-            _replay.Merge(view, ignoresOld, isInside, now);
+            bool? ignoresOld = join ? _operations.Joins.IgnoresOld(exchange) : null;
+            bool isInside = ignoresOld == true && _operations.Joins.LeadsToOwnCluster(exchange);
+            _pushPull.Replay.Merge(view, ignoresOld, isInside, now);
         }
     }
 
-    bool ISwimObserver.ComparesStates(SwimMember member) => _deltaExchange.IsPossibleWith(member);
+    bool ISwimObserver.ComparesStates(SwimMember member) => _pushPull.Exchange.IsPossibleWith(member);
 
     void ISwimObserver.WriteDigest(ByteBuffer state, ByteBuffer digest) =>
-        _deltaExchange.WriteDigest(state, digest);
+        _pushPull.Exchange.WriteDigest(state, digest);
 
     bool ISwimObserver.CompareState(
         ReadOnlySpan<byte> peerState, ReadOnlySpan<byte> digest, ByteBuffer state, ByteBuffer wanted) =>
-        _deltaExchange.TryCompare(peerState, digest, state, wanted);
+        _pushPull.Exchange.TryCompare(peerState, digest, state, wanted);
 
     bool ISwimObserver.WriteWantedState(ReadOnlySpan<byte> wanted, ByteBuffer state) =>
-        _deltaExchange.TryWriteWanted(wanted, state);
+        _pushPull.Exchange.TryWriteWanted(wanted, state);
 
     int ISwimObserver.WriteAckPayload(Span<byte> destination) =>
         _coordinates?.WriteAckPayload(destination) ?? 0;
@@ -134,11 +134,7 @@ internal sealed partial class SerfNode : ISwimObserver
         _coordinates?.Observe(member, roundTrip, payload, now);
 
     // The announcement may end in the call that makes it, before its caller waits for it.
-    void ISwimObserver.AnnouncementFinished() => _node.Later(now =>
-    {
-        _tagChanges.EndAll(isSent: true);
-        _leave.AnnouncementFinished(now);
-    });
+    void ISwimObserver.AnnouncementFinished() => _node.Later(_operations.OnAnnouncementFinished);
 
     /// <returns>False if the message cannot be decoded.</returns>
     private bool TryHandle(ReadOnlySpan<byte> message, Instant now)
@@ -147,25 +143,25 @@ internal sealed partial class SerfNode : ISwimObserver
         switch ((SerfMessageType)message[0])
         {
             case SerfMessageType.Leave when WireCodec.Read(body, out LeaveIntent leave) == ReadStatus.Ok:
-                _broadcasts.PassOn(message, leave.Node, isNew: _intents.HandleLeave(leave, now));
+                _broadcasts.PassOn(message, leave.Node, isNew: _membership.Intents.HandleLeave(leave, now));
                 return true;
             case SerfMessageType.Join when WireCodec.Read(body, out JoinIntent join) == ReadStatus.Ok:
-                _broadcasts.PassOn(message, join.Node, isNew: _intents.HandleJoin(join, now));
+                _broadcasts.PassOn(message, join.Node, isNew: _membership.Intents.HandleJoin(join, now));
                 return true;
             case SerfMessageType.UserEvent:
-                return _events.HandleEvent(message, now);
+                return _events.Processor.HandleEvent(message, now);
             case SerfMessageType.Query when WireCodec.Read(body, out QueryMessage query) == ReadStatus.Ok:
-                _broadcasts.PassOn(message, isNew: _queryReceiver.HandleQuery(query, now));
+                _broadcasts.PassOn(message, isNew: _queries.Receiver.HandleQuery(query, now));
                 return true;
             case SerfMessageType.QueryResponse
                 when WireCodec.Read(body, out QueryResponseMessage response) == ReadStatus.Ok:
-                _responses.HandleResponse(response, now);
+                _queries.Collector.HandleResponse(response, now);
                 return true;
             case SerfMessageType.StoreRequest when StoreRequest.TryRead(body, out StoreRequest wanted):
-                _stored?.CatchUp.Respond(wanted);
+                _events.Stored?.CatchUp.Respond(wanted);
                 return true;
             case SerfMessageType.StoreResponse when StoreResponse.TryRead(body, out StoreResponse piece):
-                _stored?.CatchUp.HandleResponse(piece, now);
+                _events.Stored?.CatchUp.HandleResponse(piece, now);
                 return true;
             case SerfMessageType.ResultRequest when ResultRequest.TryRead(body, out ResultRequest asked):
                 _results.HandleRequest(asked);
@@ -179,7 +175,7 @@ internal sealed partial class SerfNode : ISwimObserver
             case SerfMessageType.VoteRequest or SerfMessageType.VoteResponse or SerfMessageType.Once:
                 return TryHandleVote((SerfMessageType)message[0], body, now);
             case SerfMessageType.Relay:
-                return _responder.Forward(body, now);
+                return _queries.Responder.Forward(body, now);
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query
                 or SerfMessageType.QueryResponse or SerfMessageType.StoreRequest or SerfMessageType.StoreResponse
                 or SerfMessageType.ResultRequest or SerfMessageType.ResultResponse:

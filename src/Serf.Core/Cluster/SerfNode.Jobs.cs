@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
-using Serf.Cluster.Store;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
@@ -37,12 +36,4 @@ internal sealed partial class SerfNode
     /// <param name="onCompleted">Runs at once if there is nothing to wait for.</param>
     public void FinishJobs(TimeSpan limit, Action<Instant> onCompleted, Instant now) =>
         _workQueue.BeginEnd(limit, onCompleted, now);
-
-    private WorkQueueCoordinator NewWorkQueue(EventStore? store)
-    {
-        WorkQueueCoordinator workQueue = new(_node, _eventState, _members, _peers, store, _stored);
-        _dispatcher.Accepted = workQueue.Accept;
-        _stored?.Unsent.Retimed = workQueue.Retime;
-        return workQueue;
-    }
 }

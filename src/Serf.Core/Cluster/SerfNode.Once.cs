@@ -9,8 +9,6 @@ namespace Serf.Cluster;
 // The calls and messages of `serf once`.
 internal sealed partial class SerfNode
 {
-    private readonly OnceCoordinator _once;
-
     /// <summary>Asks the voters which call may start the command of a key.</summary>
     /// <returns>Null, or the reason why the call was refused. The client gets no result then.</returns>
     public string? BeginOnce(in OnceParameters parameters, OnceClient client, Instant now) =>

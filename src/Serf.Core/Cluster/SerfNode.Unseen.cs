@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -12,11 +11,8 @@ internal sealed partial class SerfNode
 {
     /// <summary>Remembers the members across restarts. Call this once, before the start.</summary>
     /// <param name="content">The file; empty if there is none.</param>
-    public void KeepMembers(ReadOnlySpan<byte> content, MemberFileWrite write, Instant now)
-    {
-        _node.PersistedMembers = _persistedMembers;
-        _persistedMembers.Load(content, write, now);
-    }
+    public void KeepMembers(ReadOnlySpan<byte> content, MemberFileWrite write, Instant now) =>
+        _membership.Persisted.Load(content, write, now);
 
     /// <summary>
     /// Members that failed before this node's start. Other members list them, and the snapshot has their
@@ -25,9 +21,9 @@ internal sealed partial class SerfNode
     public List<MemberInfo> FailedBefore(Instant now)
     {
         List<MemberInfo> members = [];
-        foreach (ByteString name in _earlyIntents.UnverifiedMembers(now + -ResultCollector.JoinTime))
+        foreach (ByteString name in _membership.EarlyIntents.UnverifiedMembers(now + -RecentIntents.JoinTime))
         {
-            if (_lost.Find(name.Span) is { } peer && !_members.HasAliveAt(peer.Address)
+            if (_membership.Lost.Find(name.Span) is { } peer && !_members.HasAliveAt(peer.Address)
                 && now - peer.LeaveTime <= Options.ReconnectTimeout)
             {
                 members.Add(DescribeUnseen(name));
@@ -48,8 +44,8 @@ internal sealed partial class SerfNode
 
     private MemberInfo DescribeUnseen(ByteString name)
     {
-        Tags? tags = _earlyIntents.Gone(name)?.Tags;
-        NodeAddress address = _lost.Find(name.Span)?.Address ?? default;
+        Tags? tags = _membership.EarlyIntents.Gone(name)?.Tags;
+        NodeAddress address = _membership.Lost.Find(name.Span)?.Address ?? default;
         return new MemberInfo(name, address, tags ?? Tags.Empty, MemberStatus.Failed, default)
         {
             Reason = "failed before the start of this agent",

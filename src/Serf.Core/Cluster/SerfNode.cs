@@ -38,41 +38,20 @@ internal sealed partial class SerfNode
 
     private readonly NodeContext _node;
     private readonly ClusterMemberTable _members;
-    private readonly LostPeers _lost;
-    private readonly MembershipTracker _membership;
-    private readonly IntentTracker _intents;
-    private readonly PersistedMembers _persistedMembers;
-    private readonly AddressChangeDetector _addressChanges;
     private readonly UserEventState _eventState;
-    private readonly EventCollisionResolver _collisions;
-    private readonly EarlyEvents _early;
-    private readonly RecentIntents _earlyIntents = new(Limits.RecentIntentCountMax);
-    private readonly EventGapDetector _gaps;
-    private readonly UserEventProcessor _events;
-    private readonly EventReplay _replay;
-    private readonly SerfDeltaExchange _deltaExchange;
-    private readonly StoredDelivery? _stored;
-    private readonly EventDispatcher _dispatcher;
     private readonly BroadcastQueues _broadcasts;
-    private readonly PeerClient _peers;
-    private readonly LamportClock _queryClock = new();
-    private readonly QueryResponseCollector _responses;
-    private readonly QueryResponder _responder;
-    private readonly QueryReceiver _queryReceiver;
-    private readonly QuerySender _queries;
+    private readonly EventDispatcher _dispatcher;
+    private readonly MembershipParts _membership;
+    private readonly UserEventParts _events;
+    private readonly QueryParts _queries;
+    private readonly PushPullParts _pushPull;
     private readonly KeyOperations _keys;
-    private readonly NameConflictResolver _nameConflicts;
-    private readonly CoordinateTracker? _coordinates;
-    private readonly Reconnector _reconnector;
-    private readonly SeedReconnector _seeds;
-    private readonly SnapshotRejoiner _rejoin;
-    private readonly JoinOperations _joins;
-    private readonly LeaveOperation _leave;
-    private readonly ResultCollector _results;
+    private readonly ReconnectParts _reconnect;
+    private readonly OperationParts _operations;
     private readonly WorkQueueCoordinator _workQueue;
-    private readonly BroadcastWaiters _forceLeaves;
-    private readonly BroadcastWaiters _tagChanges;
-    private readonly LocalTags _tags;
+    private readonly ResultCollector _results;
+    private readonly OnceCoordinator _once;
+    private readonly CoordinateTracker? _coordinates;
 
     // Advance runs the parts in this order.
     private readonly NodePart[] _parts;
@@ -91,65 +70,31 @@ internal sealed partial class SerfNode
     {
         Validate(options);
         ValidateName(options, swimOptions.Name);
-        _node = new NodeContext(options, effects, swimEffects, seed) { Snapshot = snapshot };
-        _node.Swim = new SwimNode(swimOptions, swimEffects, this, _node.Random.NextUInt64());
-        LamportClock memberClock = new();
-        _eventState = NewEventState(options, ~seed);
-
+        _node = new NodeContext(options, swimOptions, effects, swimEffects, this, this, seed) { Snapshot = snapshot };
         _members = new ClusterMemberTable(swimOptions.Name);
-        _lost = new LostPeers(_members);
-        _peers = new PeerClient(_node);
-        LongEventSender longEvents = new(_node, _peers, _members);
-        _broadcasts = new BroadcastQueues(_node, _members, longEvents);
+        _eventState = NewEventState(options, ~seed);
+        LamportClock memberClock = new();
+        GossipParts gossip = new(_node, _members);
+        _broadcasts = gossip.Broadcasts;
         _dispatcher = new EventDispatcher(_node, memberClock);
-        RecentMemberChanges changes = new(_node);
-        _membership = new(_node, _members, _earlyIntents, _lost, changes, _dispatcher, _broadcasts, _eventState);
-        _intents =
-            new IntentTracker(_node, memberClock, _members, _earlyIntents, _lost, changes, _membership, _broadcasts);
-        JoinSync joinSync = new(_node, _members, _intents, changes, _eventState);
-        _persistedMembers = new PersistedMembers(_node, _members, _earlyIntents, _eventState);
-        _addressChanges = new AddressChangeDetector(_node, _peers);
 
-        EventBufferRetention trim = new(_node, _eventState, _members, _lost);
-        _collisions = new EventCollisionResolver(_node) { SendAgain = SendAgain };
-        _gaps = new EventGapDetector(_node, _eventState, trim, _members);
-        _stored = NewStored(store);
-        _workQueue = NewWorkQueue(store?.Store);
-        _early = new EarlyEvents(_node, _eventState, _broadcasts, _stored?.Unsent);
-        _events = new UserEventProcessor(
-            _node, _eventState, _early, _gaps, trim, _members, _broadcasts, _dispatcher, _collisions, _stored,
-            _workQueue);
-        _replay = new EventReplay(_node, _eventState, _events, _early, _gaps, _members, _lost, _stored);
-        _deltaExchange = new SerfDeltaExchange(_node, _eventState, _members, _intents, _replay, _queryClock);
-
-        _responses = new QueryResponseCollector(_node, _members);
-        _responder = new QueryResponder(_node, _members, _responses, _peers);
-        _queryReceiver = new QueryReceiver(
-            _node, _queryClock, _responder, new InternalQueries(_node, _members, _responder), _dispatcher);
-        _queries = new QuerySender(_node, _queryClock, _members, _responses, _queryReceiver, _broadcasts);
-        _keys = new KeyOperations(_node, _members, _queries);
-        ResultSelection selection = new(_node, _members, _earlyIntents, _lost, _eventState);
-        _results = new ResultCollector(_node, _members, selection, _eventState, _peers, _workQueue);
-        _once = new OnceCoordinator(_node, _members, _earlyIntents, _peers);
-        _nameConflicts = new NameConflictResolver(_node, _members, _queries, _peers, Shutdown);
-        JoinDialer dialer = new(_node, _peers, _membership, _intents);
-        _reconnector = new Reconnector(_node, _members, _lost, dialer, _peers);
-        FailedMemberPinger failedPings = new(_node, _members, _reconnector, dialer, _peers);
-        _rejoin = new SnapshotRejoiner(_node, _members, _lost, dialer);
-        _seeds = new SeedReconnector(_node, _members, dialer);
-        _joins = new JoinOperations(_node, _members, _peers, _intents);
-        _leave = new LeaveOperation(_node, _members, _intents, _broadcasts);
-        _forceLeaves = new BroadcastWaiters(_node, "timed out broadcasting node removal");
-        _tagChanges = new BroadcastWaiters(_node, "timeout waiting for update broadcast");
-        _tags = new LocalTags(_node, _tagChanges);
+        _membership = new MembershipParts(_node, _members, memberClock, _eventState, gossip, _dispatcher);
+        _events = new UserEventParts(_node, _eventState, _members, _membership.Lost, gossip, _dispatcher, store);
+        _queries = new QueryParts(_node, _members, gossip, _dispatcher, Shutdown);
+        _pushPull = new PushPullParts(_node, _eventState, _members, _membership, _events, _queries.Clock);
+        _keys = new KeyOperations(_node, _members, _queries.Sender);
+        _reconnect = new ReconnectParts(_node, _members, _membership, gossip.Peers);
+        _operations = new OperationParts(_node, _members, _membership.Intents, gossip);
+        _workQueue = new WorkQueueCoordinator(_node, _eventState, _members, gossip.Peers, store?.Store, _events.Stored);
+        _results = new ResultCollector(_node, _members, _membership, _eventState, gossip.Peers, _workQueue);
+        _once = new OnceCoordinator(_node, _members, _membership.EarlyIntents, gossip.Peers);
         _coordinates = options.DisableCoordinates ? null : new CoordinateTracker(_node, _members);
-        _membership.Followers = (joinSync, _responses);
+
         _parts =
         [
-            _leave, _membership, _intents, _reconnector, failedPings, _rejoin, _seeds, _broadcasts, trim, _gaps,
-            _collisions,
-            _dispatcher, longEvents, joinSync, _forceLeaves, _tagChanges, _joins, _responses, _responder,
-            _results, _once, _workQueue, _persistedMembers, .. _stored?.Parts ?? [],
+            _operations.Leave, _membership.Tracker, _membership.Intents, .. _reconnect.Parts, _broadcasts,
+            .. _events.Parts, _dispatcher, gossip.LongEvents, _membership.JoinSync, .. _operations.Parts,
+            .. _queries.Parts, _results, _once, _workQueue, _membership.Persisted, .. _events.Stored?.Parts ?? [],
         ];
         SetClocks(memberClock, snapshot);
     }
@@ -157,7 +102,7 @@ internal sealed partial class SerfNode
     /// <summary>
     /// The node is still in its first round of attempts to reach the peers from its last run.
     /// </summary>
-    public bool IsRejoining => _rejoin.IsFirstRound;
+    public bool IsRejoining => _reconnect.Rejoiner.IsFirstRound;
 
     /// <inheritdoc cref="ResultCollector.HasRoomForReader"/>
     public bool HasRoomForRunReader => _results.HasRoomForReader;
@@ -198,11 +143,11 @@ internal sealed partial class SerfNode
     }
 
     /// <summary>How long a query lasts unless it sets its own timeout. Grows with the cluster.</summary>
-    public TimeSpan DefaultQueryTimeout => _queries.DefaultTimeout;
+    public TimeSpan DefaultQueryTimeout => _queries.Sender.DefaultTimeout;
 
     /// <summary>The logical clocks: of intents, of user events, of queries.</summary>
     internal (ulong Member, ulong Event, ulong Query) ClockTimes =>
-        (_intents.Time, _eventState.Clock.Time, _queryClock.Time);
+        (_membership.Intents.Time, _eventState.Clock.Time, _queries.Clock.Time);
 
     /// <summary>Events of earlier Lamport times are not delivered.</summary>
     internal ulong EventTimeMin => _eventState.TimeMin;
@@ -264,17 +209,11 @@ internal sealed partial class SerfNode
     public void Start(Instant now)
     {
         _membership.Start(now);
-        _intents.Start(now);
         _broadcasts.Start(now);
         Swim.Start(now);
-        _stored?.CatchUp.Start(now);
+        _events.Stored?.CatchUp.Start(now);
         _workQueue.Start(now);
-        _reconnector.Start(now);
-        _seeds.Start(now);
-        if (_node.Snapshot?.KnownPeers is { Count: > 0 } peers)
-        {
-            BeginRejoin(peers, now);
-        }
+        _reconnect.Start(_node.Snapshot?.KnownPeers, now);
     }
 
     /// <summary>Does everything that is due.</summary>
@@ -311,15 +250,12 @@ internal sealed partial class SerfNode
         _node.State = LifecycleState.Shutdown;
         Swim.Shutdown();
         _dispatcher.Flush();
-        _joins.Abandon();
-        _forceLeaves.EndAll(isSent: false);
-        _tagChanges.EndAll(isSent: false);
-        _leave.End();
+        _operations.EndAll();
         _node.RunLaterWork(now);
-        _responses.EndAll();
+        _queries.Collector.EndAll();
         _node.RunLaterWork(now);
         _workQueue.Close();
-        _node.Snapshot?.Close(_intents.Time);
+        _node.Snapshot?.Close(_membership.Intents.Time);
     }
 
     /// <summary>
@@ -330,38 +266,20 @@ internal sealed partial class SerfNode
     /// <param name="ignoreOld">User events older than the join are not delivered.</param>
     public void BeginJoin(
         IReadOnlyList<JoinTarget> targets, bool ignoreOld, CallCompleted onCompleted, Instant now) =>
-        _joins.Begin(targets, ignoreOld, onCompleted, now);
+        _operations.Joins.Begin(targets, ignoreOld, onCompleted, now);
 
     public void BeginLeave(CallCompleted onCompleted, Instant now) =>
-        _leave.Begin((error, count, at) => _once.HandOver(end => onCompleted(error, count, end), at), now);
+        _operations.Leave.Begin((error, count, at) => _once.HandOver(end => onCompleted(error, count, end), at), now);
 
     /// <summary>
     /// Changes a failed member to left. With <paramref name="prune"/>, also removes it from the list.
     /// </summary>
-    public void BeginForceLeave(ReadOnlySpan<byte> name, bool prune, CallCompleted onCompleted, Instant now)
-    {
-        BroadcastWaiters.Call waiting = _forceLeaves.Add(onCompleted, now);
-        if (State == LifecycleState.Shutdown)
-        {
-            _forceLeaves.End(waiting, isSent: false);
-            _node.RunLaterWork(now);
-            return;
-        }
-
-        ReadOnlySpan<byte> message = _intents.MakeLeave(name, prune, now, isForced: true);
-        if (_members.HasOtherAlive)
-        {
-            _broadcasts.AddIntent(message, (isSent, _) => _forceLeaves.End(waiting, isSent));
-        }
-        else
-        {
-            _forceLeaves.End(waiting, isSent: true);
-        }
-    }
+    public void BeginForceLeave(ReadOnlySpan<byte> name, bool prune, CallCompleted onCompleted, Instant now) =>
+        _operations.BeginForceLeave(name, prune, onCompleted, now);
 
     /// <summary>Replaces the tags. A set that is too long fails at once and changes nothing.</summary>
     public void BeginSetTags(Tags tags, CallCompleted onCompleted, Instant now) =>
-        _tags.BeginSet(tags, _workQueue.HasHandlers, onCompleted, now);
+        _operations.Tags.BeginSet(tags, _workQueue.HasHandlers, onCompleted, now);
 
     /// <summary>
     /// Makes every node change or list its keys, this one included. The call completes when all members that
@@ -388,7 +306,7 @@ internal sealed partial class SerfNode
     public void SendUserEvent(
         ReadOnlySpan<byte> name, byte[]? payload, bool coalesce, uint lifetime,
         Action<ulong, EventRejection?> onCompleted, Instant now) =>
-        _events.Send(name, payload, coalesce, lifetime, onCompleted, now);
+        _events.Processor.Send(name, payload, coalesce, lifetime, onCompleted, now);
 
     /// <summary>
     /// Queries the cluster, this node included. The query waits for all members that its filters select and
@@ -397,13 +315,13 @@ internal sealed partial class SerfNode
     /// </summary>
     /// <returns>Null, or the reason why the query was refused. The sink is not called then.</returns>
     public EventRejection? BeginQuery(QueryParameters parameters, IQuerySink sink, Instant now) =>
-        _queries.Begin(parameters, sink, now);
+        _queries.Sender.Begin(parameters, sink, now);
 
     /// <summary>Closes a query whose answers are no longer needed. Its sink is not called again.</summary>
-    public void AbandonQuery(IQuerySink sink) => _responses.Abandon(sink);
+    public void AbandonQuery(IQuerySink sink) => _queries.Collector.Abandon(sink);
 
     /// <summary>The rollout sends no more batches.</summary>
-    public void EndRollout(QueryRollout rollout) => _queryReceiver.EndRollout(rollout);
+    public void EndRollout(QueryRollout rollout) => _queries.Receiver.EndRollout(rollout);
 
     /// <summary>Asks all members for the results of their handlers for an event.</summary>
     /// <param name="follows">
@@ -433,7 +351,7 @@ internal sealed partial class SerfNode
     /// <summary>Answers a query, at most once.</summary>
     /// <returns>Null, or the reason why no answer was sent, such as <c>response already sent</c>.</returns>
     public string? Respond(QueryEvent query, ReadOnlySpan<byte> payload, Instant now) =>
-        _responder.Respond(query, payload, now);
+        _queries.Responder.Respond(query, payload, now);
 
     /// <summary>
     /// Reports to the sender of a query why this node has no answer. The host may call this while an event is
@@ -442,14 +360,14 @@ internal sealed partial class SerfNode
     /// <param name="mayChange">An answer may still follow.</param>
     /// <param name="detail">The reason for a failure, a newline, and the last line of the output.</param>
     public void Report(QueryEvent query, QuerySilence reason, bool mayChange, byte[] detail) =>
-        _node.Later(now => _responder.Report(query, reason, mayChange, detail, now));
+        _node.Later(now => _queries.Responder.Report(query, reason, mayChange, detail, now));
 
     /// <summary>
     /// Joins the configured addresses that do not belong to a member. <see cref="ISerfEffects.SeedsWanted"/>
     /// asks for this call.
     /// </summary>
     /// <param name="targets">All configured addresses, freshly resolved.</param>
-    public void JoinSeeds(IReadOnlyList<JoinTarget> targets, Instant now) => _seeds.Dial(targets, now);
+    public void JoinSeeds(IReadOnlyList<JoinTarget> targets, Instant now) => _reconnect.Seeds.Dial(targets, now);
 
     /// <summary>The machine's address has changed. Announces the new address to the cluster.</summary>
     /// <returns>False if the node cannot use the address, or is shutting down.</returns>
@@ -492,16 +410,16 @@ internal sealed partial class SerfNode
         List<KeyValuePair<string, string>> stats =
         [
             .. EncryptionState.Stats(Swim.Options.Encryption),
-            new("event_queue", Text((ulong)(_broadcasts.EventCount + _early.Count))),
+            new("event_queue", Text((ulong)(_broadcasts.EventCount + _events.Early.Count))),
             new("event_time", Text(_eventState.Clock.Time)),
             new("failed", Text((ulong)(_members.Failed.Count + failedBefore))),
             new("health_score", Text((ulong)Swim.HealthScore)),
             new("intent_queue", Text((ulong)_broadcasts.IntentCount)),
             new("left", Text((ulong)_members.Left.Count)),
-            new("member_time", Text(_intents.Time)),
+            new("member_time", Text(_membership.Intents.Time)),
             new("members", Text((ulong)(_members.Count + failedBefore))),
             new("query_queue", Text((ulong)_broadcasts.QueryCount)),
-            new("query_time", Text(_queryClock.Time)),
+            new("query_time", Text(_queries.Clock.Time)),
         ];
         if (_coordinates is not null)
         {
@@ -512,7 +430,7 @@ internal sealed partial class SerfNode
     }
 
     /// <summary>The state of the event store, ordered by key. Empty without one.</summary>
-    public IReadOnlyList<KeyValuePair<string, string>> StoreStats() => _stored?.Stats() ?? [];
+    public IReadOnlyList<KeyValuePair<string, string>> StoreStats() => _events.Stored?.Stats() ?? [];
 
     /// <summary>
     /// Counters of everything that was lost, ordered by name: messages that did not fit into a queue, and
@@ -525,9 +443,9 @@ internal sealed partial class SerfNode
         [
             new("broadcasts", Text((ulong)(_broadcasts.DroppedCount + Swim.Broadcasts.DroppedCount))),
             new("jobs", Text(_workQueue.LostCount)),
-            new("late_events", Text(_events.LateCount)),
-            new("missed_events", Text(_gaps.MissedCount + (_stored?.CatchUp.LostCount ?? 0))),
-            new("refused_events", Text(_events.RejectedCount)),
+            new("late_events", Text(_events.Processor.LateCount)),
+            new("missed_events", Text(_events.Gaps.MissedCount + (_events.Stored?.CatchUp.LostCount ?? 0))),
+            new("refused_events", Text(_events.Processor.RejectedCount)),
         ];
         losses.RemoveAll(static loss => loss.Value == "0");
         return losses;
@@ -536,9 +454,9 @@ internal sealed partial class SerfNode
     /// <summary>
     /// Members that failed and were reaped, and that the node still looks for; the longest lost first.
     /// </summary>
-    internal IReadOnlyList<ClusterMember> LostPeers() => _lost.All;
+    internal IReadOnlyList<ClusterMember> LostPeers() => _membership.Lost.All;
 
-    internal void BeginRejoin(IReadOnlyList<KnownPeer> peers, Instant now) => _rejoin.Begin(peers, now);
+    internal void BeginRejoin(IReadOnlyList<KnownPeer> peers, Instant now) => _reconnect.Rejoiner.Begin(peers, now);
 
     private static UserEventState NewEventState(SerfOptions options, ulong seed)
     {
@@ -547,19 +465,6 @@ internal sealed partial class SerfNode
             new EventBuffer(options.EventBufferCount, (keys.NextUInt64(), keys.NextUInt64())));
     }
 
-    private StoredDelivery? NewStored((EventStore Store, IStoreRunner Runner)? store)
-    {
-        if (store is null)
-        {
-            return null;
-        }
-
-        return new(_node, store.Value, _eventState, _collisions, _dispatcher, _members, _peers, _broadcasts);
-    }
-
-    private void SendAgain(UserEvent collision, ulong timeMin, Instant now) =>
-        _events.SendAgain(collision, timeMin, (again, at) => _results.Rename(collision.Id, again, at), now);
-
     internal static string Text(ulong value) => value.ToString(CultureInfo.InvariantCulture);
 
     private void SetClocks(LamportClock memberClock, SnapshotLog? snapshot)
@@ -567,23 +472,24 @@ internal sealed partial class SerfNode
         // Time 0 is never sent, so that any intent is newer than a fresh record.
         memberClock.Increment();
         _eventState.Clock.WitnessClock(1);
-        _queryClock.Increment();
+        _queries.Clock.Increment();
         PreviousMembership? stay = snapshot?.LastStay;
-        bool isStored = _stored is { Writer.HasPast: true };
+        bool isStored = _events.Stored is { Writer.HasPast: true };
         _eventState.HasPast = isStored || snapshot is { HasPast: true } || stay is not null;
 
         // An event store has a more accurate record of the node's progress.
-        _eventState.LastStay = isStored ? new PreviousMembership(stay?.Peers ?? [], _stored!.Writer.TimeMax) : stay;
+        _eventState.LastStay =
+            isStored ? new PreviousMembership(stay?.Peers ?? [], _events.Stored!.Writer.TimeMax) : stay;
         if (snapshot is not null)
         {
             (ulong memberTime, ulong eventTime, ulong queryTime) = snapshot.Times;
             memberClock.Witness(memberTime);
             _eventState.Clock.Witness(eventTime);
-            _queryClock.Witness(queryTime);
+            _queries.Clock.Witness(queryTime);
 
             // An event store has a more accurate record of which events were delivered.
             _eventState.TimeMin = isStored ? _eventState.TimeMin : eventTime + 1;
-            _queryReceiver.TimeMin = queryTime + 1;
+            _queries.Receiver.TimeMin = queryTime + 1;
         }
     }
 }

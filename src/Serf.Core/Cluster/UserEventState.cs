@@ -1,11 +1,10 @@
 using Serf.Cluster.Events;
 using Serf.Cluster.Snapshot;
 using Serf.Primitives;
-using Serf.Swim.Membership;
 
 namespace Serf.Cluster;
 
-/// <summary>The past user events that the node knows. The parts of this directory share it.</summary>
+/// <summary>The past user events that the node knows. Several parts share it.</summary>
 internal sealed class UserEventState(EventBuffer buffer)
 {
     public LamportClock Clock { get; } = new();

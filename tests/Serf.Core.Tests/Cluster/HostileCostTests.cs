@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Diagnostics;
 using System.Linq;
+using Serf.Cluster;
 using Serf.Cluster.Events;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;

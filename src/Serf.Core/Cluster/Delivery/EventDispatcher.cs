@@ -36,9 +36,6 @@ internal sealed class EventDispatcher : NodePart
         Node.Snapshot?.NextDeadlineAt(_memberClock.Time) ?? Instant.Never,
         Instant.Min(_members?.Deadline ?? Instant.Never, _users?.Deadline ?? Instant.Never));
 
-    /// <summary>Receives each user event first. Jobs are never coalesced.</summary>
-    public Action<UserEvent, Instant>? Accepted { get; set; }
-
     /// <summary>Some member events are held back, so the application does not know them yet.</summary>
     public bool HoldsMemberEvents => _members is not null && _members.Deadline != Instant.Never;
 
@@ -46,8 +43,7 @@ internal sealed class EventDispatcher : NodePart
     {
         MemberEvent memberEvent = new(kind, [member.Info]);
         Node.Snapshot?.Record(memberEvent, _memberClock.Time, now);
-        Node.Once?.OnMemberChanged(kind, member, now);
-        Node.PersistedMembers?.Record(member.Name.Span);
+        Node.Observer.OnMemberEvent(kind, member, now);
         Node.Effects.MemberChanged(kind, member.Info);
         if (_members is null)
         {
@@ -70,7 +66,7 @@ internal sealed class EventDispatcher : NodePart
             userEvent.Admission = gate.Admit(userEvent, Node.Effects.WallTime);
         }
 
-        Accepted?.Invoke(userEvent, now);
+        Node.Observer.OnEventAccepted(userEvent, now);
 
         // A refused event must not replace one that may run.
         if (userEvent is { Coalesce: true, IsFetched: false } and not { Admission.Rejection: not null }

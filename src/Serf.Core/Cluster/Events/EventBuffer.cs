@@ -5,18 +5,6 @@ using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Events;
 
-internal enum EventVerdict : byte
-{
-    New,
-    Duplicate,
-
-    /// <summary>The buffer does not reach back to the event.</summary>
-    TooOld,
-
-    /// <summary>The buffer has no room for the event.</summary>
-    Full,
-}
-
 /// <summary>
 /// Recent user events, to recognise duplicates and to replay
 /// (<c>docs/protocol/extensions.md#event-history</c>). When the buffer is full, the oldest events make room

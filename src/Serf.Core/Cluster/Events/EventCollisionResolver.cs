@@ -11,7 +11,11 @@ namespace Serf.Cluster.Events;
 /// first one it receives. All nodes forward the messages of all senders. The sender with the lowest hash
 /// keeps the time, and the remaining senders resend their events.
 /// </summary>
-internal sealed class EventCollisionResolver(NodeContext node) : NodePart(node)
+/// <param name="sendAgain">
+/// Resends this node's event that equals the given event, with at least the given Lamport time.
+/// </param>
+internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent, ulong, Instant> sendAgain)
+    : NodePart(node)
 {
     /// <summary>
     /// Recent events and their senders that are remembered to find equal events of several senders.
@@ -36,11 +40,6 @@ internal sealed class EventCollisionResolver(NodeContext node) : NodePart(node)
     private First[] _firsts = [];
     private ByteString _lastName;
     private uint _lastHash;
-
-    /// <summary>
-    /// Resends this node's event that equals the given event, with at least the given Lamport time.
-    /// </summary>
-    public Action<UserEvent, ulong, Instant>? SendAgain { get; set; }
 
     public override Instant Deadline => Earliest(_rivals, static rivals => rivals.DueAt);
 
@@ -118,7 +117,7 @@ internal sealed class EventCollisionResolver(NodeContext node) : NodePart(node)
         {
             // A message that comes later must not make it a third event.
             _own.Remove(due.Id.Mixed);
-            SendAgain?.Invoke(due.Collision, due.Id.Time + due.Count, now);
+            sendAgain(due.Collision, due.Id.Time + due.Count, now);
         }
     }
 

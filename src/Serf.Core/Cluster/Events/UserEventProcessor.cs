@@ -4,7 +4,6 @@ using Serf.Cluster.Delivery;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store.Pipeline;
-using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Wire.Codec;
@@ -19,8 +18,7 @@ namespace Serf.Cluster.Events;
 internal sealed class UserEventProcessor(
     NodeContext node, UserEventState eventState, EarlyEvents early, EventGapDetector gaps, EventBufferRetention trim,
     IMemberView members, BroadcastQueues broadcasts, EventDispatcher dispatcher, EventCollisionResolver collisions,
-    StoredDelivery? stored,
-    WorkQueueCoordinator workQueue)
+    StoredDelivery? stored)
 {
     // A stored event is assigned its time and origin after its size is checked. These values have the largest
     // encoding.
@@ -60,7 +58,7 @@ internal sealed class UserEventProcessor(
         };
         EventRejection? rejection = stored is null && lifetime > 0
             ? EventRejection.Invalid("an event that expires needs an agent with an event store")
-            : Error(message) ?? workQueue.RejectionOf(name);
+            : Error(message) ?? node.Observer.RejectionOf(name);
         if (rejection is null && stored is not null)
         {
             stored.Send(
@@ -89,8 +87,7 @@ internal sealed class UserEventProcessor(
     /// </summary>
     /// <param name="collision">The other node's event.</param>
     /// <param name="timeMin">The lowest Lamport time to assign.</param>
-    /// <param name="renamed">Receives the new identity.</param>
-    public void SendAgain(UserEvent collision, ulong timeMin, Action<EventId, Instant> renamed, Instant now)
+    public void SendAgain(UserEvent collision, ulong timeMin, Instant now)
     {
         EventId id = collision.Id;
         if (stored is null)
@@ -114,11 +111,6 @@ internal sealed class UserEventProcessor(
             (sent, error) =>
             {
                 Spread(sent, now);
-                if (sent is not null)
-                {
-                    workQueue.Collisions.OnResent(id, sent.Id, (int)(timeMin - id.Time), now);
-                }
-
                 End(sent?.Id ?? id, error);
             },
             now);
@@ -127,7 +119,7 @@ internal sealed class UserEventProcessor(
         {
             if (error is null)
             {
-                node.Later(at => renamed(again, at));
+                node.Observer.OnEventResent(id, again, (int)(timeMin - id.Time), now);
             }
             else
             {
@@ -203,7 +195,7 @@ internal sealed class UserEventProcessor(
     }
 
     /// <summary>Delivers the event if it is new.</summary>
-    /// <returns>Whether it was new, in which case other members need it too.</returns>
+    /// <returns>Whether to gossip the message on: it is new, or equals an event of another sender.</returns>
     public bool Accept(in UserEventMessage message, Instant now)
     {
         if (!node.IsPlausible(message.LamportTime, eventState.Clock.Time, now))
@@ -283,7 +275,7 @@ internal sealed class UserEventProcessor(
         {
             eventState.Offer(written);
             broadcasts.AddEvent(written);
-            workQueue.Grantor.RecordSent(written, now);
+            node.Observer.OnEventSent(written, now);
         }
     }
 

@@ -1,6 +1,4 @@
 using System.Collections.Generic;
-using Serf.Cluster.Store.Replication;
-using Serf.Cluster.WorkQueue;
 using Serf.Coordinates;
 using Serf.Primitives;
 using Serf.Swim.Membership;
@@ -58,13 +56,8 @@ internal sealed class ClusterMember(ByteString name)
     /// </summary>
     public ulong? SharedSince { get; set; }
 
-    /// <summary>
-    /// The state of the search for missing events with this member; null before the first search.
-    /// </summary>
-    public GapRequests? Requests { get; set; }
-
-    /// <summary>The member in the work queue; null until this node has dealt with items.</summary>
-    public QueuePeer? Queue { get; set; }
+    /// <summary>The member has said that it has no event store.</summary>
+    public bool LacksStore { get; set; }
 
     /// <summary>
     /// The member has an event store, or may have one because it runs Serf.Native. A node without the eager

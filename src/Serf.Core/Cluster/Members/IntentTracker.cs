@@ -16,7 +16,8 @@ namespace Serf.Cluster.Members;
 /// </summary>
 internal sealed class IntentTracker(
     NodeContext node, LamportClock clock, ClusterMemberTable members, RecentIntents early, LostPeers lost,
-    RecentMemberChanges changes, MembershipTracker membership, BroadcastQueues broadcasts)
+    RecentMemberChanges changes, MembershipTracker membership, BroadcastQueues broadcasts,
+    PersistedMembers persisted)
     : NodePart(node)
 {
     // Each state exchange that passes on a leave may raise its Lamport time by one. A repeated join must be
@@ -67,7 +68,7 @@ internal sealed class IntentTracker(
         // would be passed on forever.
         members.SetStatusTime(record, intent.LamportTime);
         membership.ApplyLeave(record, intent.Prune, now);
-        Node.Once?.OnLeave(intent.Node, isMember: true, now);
+        Node.Observer.OnLeaveIntent(intent.Node, isMember: true, now);
         return true;
     }
 
@@ -184,7 +185,7 @@ internal sealed class IntentTracker(
         }
 
         // Perhaps no other node remembers these. The time 0 changes nothing on a node that knows more.
-        foreach (PersistedMembers.Entry entry in buckets == 0 ? [] : Node.PersistedMembers?.Earlier ?? [])
+        foreach (PersistedMembers.Entry entry in buckets == 0 ? [] : persisted.Earlier)
         {
             if (IsIn(buckets, entry.Name))
             {
@@ -244,8 +245,8 @@ internal sealed class IntentTracker(
         bool isNew = name.Length is > 0 and <= Limits.NameSizeMax && early.Offer(name, kind, time, now);
         if (isNew && kind == IntentKind.Leave)
         {
-            Node.Once?.OnLeave(name, isMember: false, now);
-            Node.PersistedMembers?.Record(name);
+            Node.Observer.OnLeaveIntent(name, isMember: false, now);
+            persisted.Record(name);
         }
 
         return isNew;

@@ -12,8 +12,10 @@ namespace Serf.Cluster.Members;
 /// events at that moment. Members that are not eager are announced more slowly, so that they may miss changes
 /// of members as well.
 /// </summary>
+/// <param name="doubtLeave">See <see cref="IntentTracker.DoubtLeave"/>.</param>
 internal sealed class JoinSync(
-    NodeContext node, IMemberView members, IntentTracker intents, RecentMemberChanges changes, UserEventState events)
+    NodeContext node, IMemberView members, RecentMemberChanges changes, UserEventState events,
+    Action<ClusterMember> doubtLeave)
     : NodePart(node)
 {
     /// <summary>
@@ -83,7 +85,7 @@ internal sealed class JoinSync(
             if (members.Find(newcomer.Name.Span) is { Status: MemberStatus.Leaving } record
                 && Node.IsHeard(record))
             {
-                intents.DoubtLeave(record);
+                doubtLeave(record);
             }
         }
     }

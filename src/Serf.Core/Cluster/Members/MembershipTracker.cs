@@ -2,8 +2,6 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Gossip;
-using Serf.Cluster.Queries;
-using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim.Membership;
@@ -18,7 +16,7 @@ namespace Serf.Cluster.Members;
 /// </summary>
 internal sealed class MembershipTracker(
     NodeContext node, ClusterMemberTable members, RecentIntents early, LostPeers lost, RecentMemberChanges changes,
-    EventDispatcher dispatcher, BroadcastQueues broadcasts, UserEventState events)
+    EventDispatcher dispatcher, BroadcastQueues broadcasts, UserEventState events, JoinSync joinSync)
     : NodePart(node)
 {
     private readonly CommonTags _commonTags = new();
@@ -26,9 +24,6 @@ internal sealed class MembershipTracker(
     private Instant _pruneAt = Instant.Never;
 
     public override Instant Deadline => Instant.Min(_reapAt, _pruneAt);
-
-    /// <summary>The parts that follow the members. Set once, before the start.</summary>
-    public (JoinSync JoinSync, QueryResponseCollector Queries) Followers { get; set; }
 
     /// <summary>Joins so far, those of members that came back included.</summary>
     public long JoinCount { get; private set; }
@@ -57,8 +52,8 @@ internal sealed class MembershipTracker(
             Revive(record, now);
         }
 
-        Followers.JoinSync.MemberJoined(member, before, record, now);
-        Followers.Queries.MemberJoined(member.Name);
+        joinSync.MemberJoined(member, before, record, now);
+        Node.Observer.OnMemberJoined(member.Name);
         Describe(record, member, isKnown ? presentUntil : null);
         record.Explain(Node.Effects.WallTime, "");
         Announce("EventMemberJoin", SerfEventKind.MemberJoin, record, now);
@@ -72,7 +67,7 @@ internal sealed class MembershipTracker(
             return;
         }
 
-        Followers.Queries.MemberGone(record.Name, now);
+        Node.Observer.OnMemberGone(record.Name, now);
         changes.Record(record.Name, now);
         if (record.Status is not (MemberStatus.Alive or MemberStatus.Leaving))
         {
@@ -176,7 +171,7 @@ internal sealed class MembershipTracker(
     private ClusterMember NewRecord(ByteString name, Instant now)
     {
         // Peers knew a member that returns from a failure long before this node does.
-        bool isBack = early.Gone(name) is not null || early.WasNamedBefore(name, now + -ResultCollector.JoinTime);
+        bool isBack = early.Gone(name) is not null || early.WasNamedBefore(name, now + -RecentIntents.JoinTime);
         ClusterMember record = new(name) { KnownAt = isBack ? 0 : events.Clock.Time };
         record.SetStatus(MemberStatus.Alive);
         if (early.TryGet(name, IntentKind.Join, out ulong joinTime))
@@ -267,7 +262,7 @@ internal sealed class MembershipTracker(
     private void Erase(ClusterMember record, Instant now)
     {
         members.Remove(record);
-        Followers.Queries.MemberGone(record.Name, now);
+        Node.Observer.OnMemberGone(record.Name, now);
         dispatcher.Emit(SerfEventKind.MemberReap, record, now);
     }
 

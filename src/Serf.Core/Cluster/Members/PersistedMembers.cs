@@ -32,6 +32,9 @@ internal sealed class PersistedMembers(
 
     public override Instant Deadline => _isWriting ? Instant.Never : DueAt;
 
+    /// <summary>False if the node cannot store its members.</summary>
+    public bool IsLoaded => _write is not null;
+
     /// <summary>Members from before this node's start that have not been heard of since.</summary>
     public List<Entry> Earlier => _earlier.FindAll(entry => !IsExpired(entry));
 

@@ -19,6 +19,11 @@ internal enum IntentKind : byte
 /// </summary>
 internal sealed class RecentIntents(int countMax)
 {
+    /// <summary>
+    /// For this long, a node that peers mention may be about to join. After that it is treated as failed.
+    /// </summary>
+    public static readonly TimeSpan JoinTime = TimeSpan.FromSeconds(3);
+
     private readonly LinkedList<Intent> _byArrival = [];
     private readonly Dictionary<ByteString, LinkedListNode<Intent>> _byName = new(ByteString.Comparer);
 

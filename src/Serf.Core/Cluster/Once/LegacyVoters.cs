@@ -2,10 +2,8 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
-using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Once;
 
@@ -72,8 +70,7 @@ internal sealed class LegacyVoters(
     /// The voters that keep the members from making their first set: they are down, or too old.
     /// </summary>
     public List<ByteString> Missing() => new List<ByteString>(Others()).FindAll(
-        name => !OncePeers.IsLive(members.Find(name.Span))
-            && members.Find(name.Span)?.Queue?.Hello?.Has(HelloTraits.HasStore) != false);
+        name => !OncePeers.IsLive(members.Find(name.Span)) && members.Find(name.Span) is not { LacksStore: true });
 
     /// <summary>An operator has started afresh without the members that are down.</summary>
     public void ForgetAbsent() => new List<ByteString>(store.Voters)

@@ -45,7 +45,6 @@ internal sealed class OnceCoordinator : NodePart
         VoteStore? store = node.Effects.Votes;
         _runs = new OnceRunTracker(node, members, store, _peers);
         _parts = [_runs];
-        node.Once = this;
         if (store is null)
         {
             return;
@@ -53,7 +52,7 @@ internal sealed class OnceCoordinator : NodePart
 
         store.Id = store.Id != 0 ? store.Id : node.Random.NextUInt64() | 1;
         LegacyVoters legacy = new(node, store, members, early, _sender);
-        VoterGossip gossip = new(node, store, _peers, legacy) { Adopted = OnVoterSetChanged };
+        VoterGossip gossip = new(node, store, _peers, legacy, OnVoterSetChanged);
         PaxosProposer proposer = new(node, store, _peers, gossip, legacy, _runs);
         _voting = new Voting(
             store,
@@ -61,7 +60,7 @@ internal sealed class OnceCoordinator : NodePart
             gossip,
             proposer,
             new PaxosAcceptor(node, store, _peers, gossip, legacy, proposer, _sender),
-            new VoteTransfer(node, store, _peers, gossip, legacy) { Ready = OnVoterSetChanged },
+            new VoteTransfer(node, store, _peers, gossip, legacy, OnVoterSetChanged),
             new VoterBootstrap(node, store, _peers, gossip, legacy, members),
             new VoterReconfiguration(node, store, _peers, gossip, proposer));
         _runs.IsCalling = proposer.Has;

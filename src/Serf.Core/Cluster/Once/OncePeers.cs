@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
-using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Once;
@@ -26,8 +25,7 @@ internal sealed class OncePeers(NodeContext node, IMemberView members, MemberSen
 
     public ClusterMember? Find(ByteString name) => members.Find(name.Span);
 
-    public bool MayVote(ClusterMember member) =>
-        StatusOf(member.Name)?.Id != 0 && member.Queue?.Hello?.Has(HelloTraits.HasStore) != false;
+    public bool MayVote(ClusterMember member) => StatusOf(member.Name)?.Id != 0 && !member.LacksStore;
 
     /// <returns>
     /// The member's latest status; null if it has sent none since it came, or since the time.

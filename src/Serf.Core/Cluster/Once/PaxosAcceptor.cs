@@ -2,7 +2,6 @@ using System;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Once;
 

@@ -10,8 +10,10 @@ namespace Serf.Cluster.Once;
 /// (<c>docs/protocol/once.md#changing-the-voters</c>). A node answers only after it has stored the new set,
 /// so the votes that it hands over are its last ones of the previous set.
 /// </summary>
+/// <param name="onReady">Runs when this node has become able to vote.</param>
 internal sealed class VoteTransfer(
-    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy)
+    NodeContext node, VoteStore store, OncePeers peers, VoterGossip gossip, LegacyVoters legacy,
+    Action<Instant> onReady)
     : NodePart(node)
 {
     private const int PullCountMax = 8;
@@ -24,9 +26,6 @@ internal sealed class VoteTransfer(
     private readonly HashSet<ByteString> _fetched = new(ByteString.Comparer);
     private readonly Dictionary<Voter, Instant> _imported = [];
     private VoterStamp _stamp;
-
-    /// <summary>Runs when this node has become able to vote.</summary>
-    public Action<Instant>? Ready { get; set; }
 
     private bool IsNeeded => store.Set?.Has(gossip.Self) == true && !gossip.Votes;
 
@@ -181,7 +180,7 @@ internal sealed class VoteTransfer(
         if (IsNeeded)
         {
             store.RecordReady();
-            Ready?.Invoke(now);
+            onReady(now);
         }
     }
 

@@ -4,14 +4,15 @@ using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Swim.Membership;
 
 namespace Serf.Cluster.Once;
 
 /// <summary>
 /// Spreads the latest set of voters, and adopts later ones (<c>docs/protocol/once.md#learning-the-set</c>).
 /// </summary>
-internal sealed class VoterGossip(NodeContext node, VoteStore store, OncePeers peers, LegacyVoters legacy)
+/// <param name="onAdopted">Runs when this node has adopted a set.</param>
+internal sealed class VoterGossip(
+    NodeContext node, VoteStore store, OncePeers peers, LegacyVoters legacy, Action<Instant> onAdopted)
     : NodePart(node)
 {
     private const int SampleCount = 3;
@@ -27,9 +28,6 @@ internal sealed class VoterGossip(NodeContext node, VoteStore store, OncePeers p
     private readonly List<(ByteString Name, Instant Since, int SendCount, Instant RepeatAt)> _greetings = [];
     private Instant _sampleAt = Instant.Never;
     private Instant _foreignUntil = Instant.LongAgo;
-
-    /// <summary>Runs when this node has adopted a set.</summary>
-    public Action<Instant>? Adopted { get; set; }
 
     public Voter Self => new(Node.Name, store.Id);
 
@@ -132,7 +130,7 @@ internal sealed class VoterGossip(NodeContext node, VoteStore store, OncePeers p
             Array.ForEach(set.Voters, voter => Greet(voter.Name, now));
         }
 
-        Adopted?.Invoke(now);
+        onAdopted(now);
     }
 
     public override void Advance(Instant now)

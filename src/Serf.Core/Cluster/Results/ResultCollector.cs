@@ -6,7 +6,6 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
-using Serf.Swim.Membership;
 using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Results;
@@ -16,7 +15,7 @@ namespace Serf.Cluster.Results;
 /// (<c>docs/protocol/extensions.md#results</c>).
 /// </summary>
 internal sealed class ResultCollector(
-    NodeContext node, IMemberView members, ResultSelection selection, UserEventState eventState, PeerClient peers,
+    NodeContext node, IMemberView members, MembershipParts membership, UserEventState eventState, PeerClient peers,
     WorkQueueCoordinator workQueue)
     : NodePart(node)
 {
@@ -27,11 +26,6 @@ internal sealed class ResultCollector(
 
     /// <summary>Events of this node that were sent again, and that a client may still ask for.</summary>
     private const int RenamedEventCountMax = 256;
-
-    /// <summary>
-    /// For this long, a node that peers mention may be about to join. After that it is treated as failed.
-    /// </summary>
-    public static readonly TimeSpan JoinTime = TimeSpan.FromSeconds(3);
 
     // The member list is compared with this many peers. A dead peer delays the result by the timeout at most.
     private const int ComparisonCount = 3;
@@ -55,10 +49,11 @@ internal sealed class ResultCollector(
     /// <summary>Read-only clients get only half of the watches, so that they cannot block a deploy.</summary>
     public bool HasRoomForReader => _watches.Count < Limits.RunWatchCountMax / 2;
 
-    public ResultSelection Selection => selection;
+    public ResultSelection Selection { get; } =
+        new(node, members, membership.EarlyIntents, membership.Lost, eventState);
 
     public ResultResponder Responder =>
-        field ??= new ResultResponder(Node, members, eventState, _sender, HandleOwnReport);
+        field ??= new ResultResponder(Node, members, membership.Persisted, eventState, _sender, HandleOwnReport);
 
     public override Instant Deadline =>
         Instant.Min(
@@ -98,10 +93,10 @@ internal sealed class ResultCollector(
             NextAt = now,
             BegunAt = now,
             SettlesAt = now,
-            JoinsUntil = now + JoinTime,
+            JoinsUntil = now + RecentIntents.JoinTime,
             Only = only,
         };
-        selection.Apply(pending, now);
+        Selection.Apply(pending, now);
         _watches.Add(pending);
         return null;
     }
@@ -142,7 +137,11 @@ internal sealed class ResultCollector(
         if (_watches.Find(pending => pending.Token == token) is { } pending && members.Find(from) is { } member)
         {
             member.KeepsEvents = report.KeepsEvents;
-            workQueue.RecordReport(pending.Id, member, report, now);
+            if (report.IsSuccess)
+            {
+                workQueue.RecordSuccess(pending.Id, member, now);
+            }
+
             AwaitDelayedEvents(pending, member, now);
 
             // A new member may be about to fetch the job.
@@ -157,7 +156,7 @@ internal sealed class ResultCollector(
             }
             else
             {
-                AddReport(pending, member.Name, selection.Review(pending, member, report), report.IsFinal, now);
+                AddReport(pending, member.Name, Selection.Review(pending, member, report), report.IsFinal, now);
             }
         }
     }
@@ -191,7 +190,7 @@ internal sealed class ResultCollector(
             // A node that joins later may take the job.
             if (pending is { IsJob: true, Follows: true })
             {
-                selection.Apply(pending, now);
+                Selection.Apply(pending, now);
             }
 
             List<ByteString> names = pending.IsBegun ? [.. pending.Open(), .. pending.Unverified] : [Node.Name];
@@ -239,7 +238,7 @@ internal sealed class ResultCollector(
             pending.HasOwnReport = true;
             pending.NextAt = now;
             pending.Target = report.Target;
-            selection.Apply(pending, now);
+            Selection.Apply(pending, now);
             bool isDecisive = pending.Follows || HandlerProbe.IsProbe(pending.Id);
             if (isDecisive && report.Target is not { Nodes.Count: > 0 })
             {
@@ -267,7 +266,7 @@ internal sealed class ResultCollector(
             {
                 _comparedAt = pending.ComparisonCount == 0 ? now : _comparedAt;
                 _wholeStateAt = pending.ComparisonCount == 0 && isWhole ? now : _wholeStateAt;
-                selection.Apply(pending, at);
+                Selection.Apply(pending, at);
             }
 
             EndIfComplete(pending, at);
@@ -328,7 +327,7 @@ internal sealed class ResultCollector(
         // A worker may have joined since the last round, and may even have finished the job.
         if (pending is { IsJob: true, Follows: true } || AwaitsJob(pending))
         {
-            selection.Apply(pending, now);
+            Selection.Apply(pending, now);
         }
 
         if (!MayRespond(pending, now))
@@ -344,7 +343,7 @@ internal sealed class ResultCollector(
     private bool MayRespond(PendingResults pending, Instant now) => pending.Open().Exists(
         name => members.Find(name.Span) is { } member
             ? member.Status == MemberStatus.Alive
-            : now < pending.JoinsUntil && !selection.IsGone(name));
+            : now < pending.JoinsUntil && !Selection.IsGone(name));
 
     private void End(PendingResults pending)
     {
@@ -355,7 +354,7 @@ internal sealed class ResultCollector(
             bool isAlive = member is { Status: MemberStatus.Alive };
             EventReport? told = pending.LastOf(name);
             EventReport last = told ?? new EventReport(RunState.Silent, [], member is { KeepsEvents: true });
-            bool willReceive = told is null && selection.WillReceive(pending, member);
+            bool willReceive = told is null && Selection.WillReceive(pending, member);
 
             // An item needs no particular node.
             bool isSpare = pending.IsJob && (last.IsJob || last.State is RunState.Silent or RunState.Unknown);

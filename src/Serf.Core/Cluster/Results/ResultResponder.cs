@@ -5,7 +5,6 @@ using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
-using Serf.Swim.PushPull;
 using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Results;
@@ -17,7 +16,7 @@ namespace Serf.Cluster.Results;
 /// </summary>
 /// <param name="loopback">Receives the answers for this node itself, with their tokens.</param>
 internal sealed class ResultResponder(
-    NodeContext node, IMemberView members, UserEventState eventState, MemberSender sender,
+    NodeContext node, IMemberView members, PersistedMembers persisted, UserEventState eventState, MemberSender sender,
     Action<EventReport, ulong, Instant> loopback)
     : NodePart(node)
 {
@@ -101,7 +100,8 @@ internal sealed class ResultResponder(
 
     // The member that asks may never have known the tags that this node had when the event was sent.
     private EventReport Review(EventReport report, EventId id) => report.State == RunState.NoHandler
-        && FormerTags.Deselect(Node.PersistedMembers?.OwnTags, members.Find(Node.Name.Span)!, report.Target, id.Time)
+        && persisted.IsLoaded
+        && FormerTags.Deselect(persisted.OwnTags, members.Find(Node.Name.Span)!, report.Target, id.Time)
         ? report with { State = RunState.NotRun, Nearest = "" }
         : report;
 

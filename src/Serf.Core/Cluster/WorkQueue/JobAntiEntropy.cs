@@ -13,9 +13,12 @@ namespace Serf.Cluster.WorkQueue;
 /// completions, and how lost updates are repaired.
 /// </summary>
 /// <param name="unsent">Null without an event store.</param>
+/// <param name="onFetched">Runs when a member's table has been fetched.</param>
+/// <param name="onAsked">Runs when a member has asked for a part of this node's table, or has stored all of it.</param>
 internal sealed class JobAntiEntropy(
     NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, JobClassifier classifier,
-    JobUpdater updater, UnsentEvents? unsent)
+    JobUpdater updater, UnsentEvents? unsent, Action<Instant> onFetched,
+    Action<QueuePeer, TableSection, Instant> onAsked)
     : NodePart(node)
 {
     /// <summary>Members whose tables wait to be fetched. Any further table is much like theirs.</summary>
@@ -38,14 +41,6 @@ internal sealed class JobAntiEntropy(
     private readonly List<QueuePeer> _candidates = [];
     private Transfer? _transfer;
     private int _unhandledFetchCount;
-
-    /// <summary>Runs when a member's table has been fetched.</summary>
-    public Action<Instant>? Fetched { get; set; }
-
-    /// <summary>
-    /// Runs when a member has asked for a part of this node's table, or has stored all of it.
-    /// </summary>
-    public Action<QueuePeer, TableSection, Instant>? Asked { get; set; }
 
     // Until then this node's early events may get other IDs.
     private bool IsSettled => eventState.IsContacted && (unsent is null || unsent.HiddenFrom == ulong.MaxValue);
@@ -83,7 +78,7 @@ internal sealed class JobAntiEntropy(
             return;
         }
 
-        Asked?.Invoke(peer, request.Section, now);
+        onAsked(peer, request.Section, now);
         if (request.Section == TableSection.Stored)
         {
             return;
@@ -189,7 +184,7 @@ internal sealed class JobAntiEntropy(
     {
         _transfer = null;
         DueAt = now + (_candidates.Exists(static peer => peer.HandsOver) ? default : _delay);
-        Fetched?.Invoke(now);
+        onFetched(now);
         if (transfer.IsHandover)
         {
             table.Journal?.Sync(at =>

@@ -4,7 +4,6 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Store;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Swim.Membership;
 
 namespace Serf.Cluster.WorkQueue;
 
@@ -13,19 +12,16 @@ namespace Serf.Cluster.WorkQueue;
 /// is a job if its name is a queue. An event that no handler in the cluster receives becomes a job when its
 /// name becomes a queue.
 /// </summary>
+/// <param name="onAdded">Runs for each new job.</param>
+/// <param name="onEpochChanged">Runs when a queue has been declared or deleted.</param>
 internal sealed class JobClassifier(
-    NodeContext node, UserEventState eventState, JobTable table, WorkerRegistry registry, JobUpdater updater)
+    NodeContext node, UserEventState eventState, JobTable table, WorkerRegistry registry, JobUpdater updater,
+    Action<Job, Instant> onAdded, Action<JobQueue, Instant> onEpochChanged)
 {
     // A member's handlers may be this much older than its first message about them.
     private static readonly TimeSpan _helloDelay = TimeSpan.FromMilliseconds(100);
 
     private Instant _fullLoggedAt = Instant.LongAgo;
-
-    /// <summary>Runs when a queue has been declared or deleted.</summary>
-    public Action<JobQueue, Instant>? EpochChanged { get; set; }
-
-    /// <summary>Runs for each new job.</summary>
-    public Action<Job, Instant>? Added { get; set; }
 
     /// <summary>
     /// The node knows which events the cluster has handled, and may declare its own queues. Otherwise a
@@ -176,7 +172,7 @@ internal sealed class JobClassifier(
             (LostCount, queue.UnkeptCount) = (LostCount + queue.UnkeptCount, 0);
         }
 
-        EpochChanged?.Invoke(queue, now);
+        onEpochChanged(queue, now);
     }
 
     /// <summary>A member has told its handlers. They may have received the latest events already.</summary>
@@ -285,7 +281,7 @@ internal sealed class JobClassifier(
             return null;
         }
 
-        Added?.Invoke(job, now);
+        onAdded(job, now);
         updater.ApplyEarlierFailure(job, now);
         return job;
     }

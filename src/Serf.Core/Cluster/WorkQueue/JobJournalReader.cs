@@ -5,7 +5,6 @@ using Serf.Cluster.Store.Format;
 using Serf.Cluster.Store.Repair;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Swim.Membership;
 
 namespace Serf.Cluster.WorkQueue;
 

@@ -13,8 +13,10 @@ namespace Serf.Cluster.WorkQueue;
 /// Looks for jobs in the event store: among the events that the journal lacks after a crash, among the
 /// earlier events of a new queue, and among those that a release before 1.14 has left open.
 /// </summary>
+/// <param name="onFound">Runs when a scan has added jobs, which other members may lack.</param>
 internal sealed class JobScanner(
-    NodeContext node, StoreWriter writer, JobTable table, JobClassifier classifier, JobUpdater updater)
+    NodeContext node, StoreWriter writer, JobTable table, JobClassifier classifier, JobUpdater updater,
+    Action<Instant> onFound)
 {
     // New Lamport times of early events, for those that a scan has read but not yet added.
     private readonly Dictionary<EventId, ulong> _retimed = [];
@@ -24,9 +26,6 @@ internal sealed class JobScanner(
     private ulong _liveEnd;
     private int _scanCount;
     private bool _isRecovering = true;
-
-    /// <summary>Runs when a scan has added jobs, which other members may lack.</summary>
-    public Action<Instant>? Found { get; set; }
 
     public bool IsScanning => _scanCount > 0;
 
@@ -276,7 +275,7 @@ internal sealed class JobScanner(
         onCompleted(now);
         if (table.JobSize > sizeBefore)
         {
-            Found?.Invoke(now);
+            onFound(now);
         }
     }
 }

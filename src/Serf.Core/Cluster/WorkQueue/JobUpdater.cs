@@ -12,20 +12,16 @@ namespace Serf.Cluster.WorkQueue;
 /// members.
 /// </summary>
 /// <param name="writer">Null without an event store.</param>
+/// <param name="onChanged">Runs when a job has a new state.</param>
+/// <param name="onEnded">Runs when a job has left the table.</param>
 internal sealed class JobUpdater(
     NodeContext node, UserEventState eventState, JobTable table, LeaseGrantor grantor, JobUpdateReplicator replicator,
-    StoreWriter? writer)
+    StoreWriter? writer, Action<Job, Instant> onChanged, Action<Job, Instant> onEnded)
 {
     private readonly ByteBuffer _notes = new();
 
     // Jobs whose tombstones have come before their marks. Only a mark says whether a job has succeeded.
     private readonly Dictionary<EventId, JobQueue> _unmarked = [];
-
-    /// <summary>Runs when a job has a new state.</summary>
-    public Action<Job, Instant>? Changed { get; set; }
-
-    /// <summary>Runs when a job has left the table.</summary>
-    public Action<Job, Instant>? OnCompleted { get; set; }
 
     /// <summary>Applies a mark of this node.</summary>
     public void Publish(JobCompletion completion, Instant now)
@@ -95,7 +91,7 @@ internal sealed class JobUpdater(
 
         if (job is not null)
         {
-            OnCompleted?.Invoke(job, now);
+            onEnded(job, now);
         }
 
         return isNew;
@@ -112,7 +108,7 @@ internal sealed class JobUpdater(
 
             _unmarked[job.Id] = job.Queue;
             grantor.End(job.Id);
-            OnCompleted?.Invoke(job, now);
+            onEnded(job, now);
         }
     }
 
@@ -136,7 +132,7 @@ internal sealed class JobUpdater(
             Record(state.FailureCompletion(job.Id));
         }
 
-        Changed?.Invoke(job, now);
+        onChanged(job, now);
         return true;
     }
 

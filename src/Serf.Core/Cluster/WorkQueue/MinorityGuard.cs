@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Serf.Cluster.Members;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Swim.Membership;
 
 namespace Serf.Cluster.WorkQueue;
 

@@ -3,7 +3,6 @@ using System.Collections.Generic;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
-using Serf.Swim.Membership;
 using Serf.Swim.PushPull;
 
 namespace Serf.Cluster.WorkQueue;
@@ -55,7 +54,15 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     public bool ReplicatesJobs => Member.Release.ReplicatesJobs && node.Options.Release.ReplicatesJobs;
 
     /// <summary>The member's latest hello; null before the first, and for this node itself.</summary>
-    public JobHello? Hello { get; set; }
+    public JobHello? Hello
+    {
+        get;
+        set
+        {
+            field = value;
+            Member.LacksStore = value?.Has(HelloTraits.HasStore) == false;
+        }
+    }
 
     /// <summary>
     /// When the member said that it is <see cref="HelloTraits.Stopped"/>; never if it has not, or is back.
@@ -131,6 +138,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
     // A message that was sent this often without an answer also goes over TCP.
     private const int PacketAttemptCount = 3;
 
+    private readonly Dictionary<ClusterMember, QueuePeer> _byMember = [];
     private readonly Dictionary<uint, QueuePeer> _byHash = [];
     private List<QueuePeer>? _all;
     private List<QueuePeer>? _alive;
@@ -228,5 +236,11 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
         }
     }
 
-    public QueuePeer Of(ClusterMember member) => member.Queue ??= new QueuePeer(node, member, _changedAt);
+    public QueuePeer Of(ClusterMember member) =>
+        Existing(member) ?? (_byMember[member] = new QueuePeer(node, member, _changedAt));
+
+    /// <returns>Null until the work queue has dealt with the member.</returns>
+    public QueuePeer? Existing(ClusterMember member) => _byMember.GetValueOrDefault(member);
+
+    public void Forget(ClusterMember member) => _byMember.Remove(member);
 }

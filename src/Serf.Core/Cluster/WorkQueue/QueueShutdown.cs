@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Swim.Membership;
 
 namespace Serf.Cluster.WorkQueue;
 

@@ -4,7 +4,6 @@ using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
-using Serf.Cluster.Results;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
@@ -60,9 +59,9 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _table = new JobTable(Math.Min((store?.SizeMax ?? StoreOptions.SizeDefault) / 2, Limits.JobRoomMax));
         Grantor = new LeaseGrantor(node, _peers);
         _replicator = new JobUpdateReplicator(node, _peers);
-        _updater = new JobUpdater(node, eventState, _table, Grantor, _replicator, stored?.Writer);
+        _updater = new JobUpdater(node, eventState, _table, Grantor, _replicator, stored?.Writer, OnJobState, OnEnded);
         _registry = new WorkerRegistry(node, members, _peers, _table);
-        _classifier = new JobClassifier(node, eventState, _table, _registry, _updater);
+        _classifier = new JobClassifier(node, eventState, _table, _registry, _updater, OnJobAdded, OnEpochChanged);
         if (store is not null && stored is not null)
         {
             JobJournalReader reader = new(store, _table, node.Log);
@@ -71,25 +70,21 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             (_storeEnd, _isUpgraded, _hadQueues) =
                 (store.End, reader.IsMissing && store.HasPast, _table.HasQueues);
             _registry.Traits = HelloTraits.HasStore;
-            _scanner = new JobScanner(node, stored.Writer, _table, _classifier, _updater)
-            {
-                Found = now => _registry.OnChanged(now, isForced: true),
-            };
+            _scanner = new JobScanner(
+                node, stored.Writer, _table, _classifier, _updater, now => _registry.OnChanged(now, isForced: true));
         }
 
-        _antiEntropy = new JobAntiEntropy(node, eventState, _peers, _table, _classifier, _updater, stored?.Unsent);
         _guard = new MinorityGuard(node, eventState, _peers, _table);
         _attempts = new JobAttempts(node, _peers, _table, _updater, _registry, _classifier);
         _requester = new LeaseRequester(node, eventState, _peers, _table, _attempts, _registry, _guard);
         Collisions = new JobCollisionResolver(node, _peers, _table.Completions, Grantor, _updater.Publish);
         _responses = new LeaseResponder(_peers, _table, Grantor, Collisions, _requester);
         _shutdown = new QueueShutdown(node, _peers, _table, _attempts, _replicator, Collisions, _registry);
+        _antiEntropy = new JobAntiEntropy(
+            node, eventState, _peers, _table, _classifier, _updater, stored?.Unsent, Inform, _shutdown.RecordAsked);
         Administration = new QueueAdministration(
             node, _peers, _table, _classifier, _updater, _attempts, _registry, _guard, _requester, _replicator,
             _scanner);
-        (_updater.Changed, _updater.OnCompleted) = (OnJobState, OnEnded);
-        (_classifier.Added, _classifier.EpochChanged) = (_requester.OnJobAdded, OnEpochChanged);
-        (_antiEntropy.Fetched, _antiEntropy.Asked) = (Inform, _shutdown.RecordAsked);
         JobExpiry expiry = new(node, _peers, _table, _updater, Grantor, _guard);
         _parts = [Grantor, _requester, _attempts, _replicator, Collisions, _registry, _antiEntropy, _shutdown, expiry,
             Administration];
@@ -199,6 +194,8 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         }
     }
 
+    public void OnMemberReaped(ClusterMember member) => _peers.Forget(member);
+
     /// <summary>The node has accepted an event. Handlers have not received it yet.</summary>
     public void Accept(UserEvent userEvent, Instant now)
     {
@@ -268,11 +265,12 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _table.Find(id) is { Queue.IsDeclared: true, State.Phase: not JobPhase.Failed };
 
     /// <summary>
-    /// A member has reported its runs. A release before 1.14 sends no mark when a requested retry succeeds.
+    /// A member has reported a successful run. A release before 1.14 sends no completion when a requested retry
+    /// succeeds.
     /// </summary>
-    public void RecordReport(EventId id, ClusterMember member, EventReport report, Instant now)
+    public void RecordSuccess(EventId id, ClusterMember member, Instant now)
     {
-        if (report.IsSuccess && member.Queue is { ReplicatesJobs: false } peer
+        if (_peers.Existing(member) is { ReplicatesJobs: false } peer
             && _table.Find(id)?.State.FailedOn is [uint last, ..] && last == peer.Hash)
         {
             _updater.Publish(new JobCompletion(id, JobOutcome.Ok, last, Node.WallTime), now);
@@ -337,6 +335,8 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         DueAt = Instant.Never;
         _classifier.Inform(now);
     }
+
+    private void OnJobAdded(Job job, Instant now) => _requester.OnJobAdded(job, now);
 
     private void HandleOwnMessage(IMemberMessage message, ClusterMember self, Instant now) =>
         Dispatch((JobMessage)message, _peers.Of(self), now);

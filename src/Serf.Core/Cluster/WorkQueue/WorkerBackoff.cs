@@ -1,6 +1,5 @@
 using System;
 using Serf.Primitives;
-using Serf.Swim.Membership;
 
 namespace Serf.Cluster.WorkQueue;
 

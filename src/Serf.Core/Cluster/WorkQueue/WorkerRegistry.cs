@@ -120,7 +120,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
         if (IsActive)
         {
             // After a rollback, the member's last hello is no longer true.
-            QueuePeer? peer = members.Find(name.Span)?.Queue;
+            QueuePeer? peer = members.Find(name.Span) is { } member ? peers.Existing(member) : null;
             peer?.Hello = peer.ReplicatesJobs ? peer.Hello : null;
             peer?.Greeting = default;
             DueAt = Instant.Min(DueAt, now);
@@ -239,9 +239,9 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
         {
             if (member.Status != MemberStatus.Left && member.Name != Node.Name)
             {
-                isAll |= !member.Release.ReplicatesJobs
-                    || member.Queue?.Hello?.Has(HelloTraits.HandlesAll) == true;
-                names.UnionWith(member.Queue?.Hello?.Handled ?? []);
+                JobHello? hello = peers.Existing(member)?.Hello;
+                isAll |= !member.Release.ReplicatesJobs || hello?.Has(HelloTraits.HandlesAll) == true;
+                names.UnionWith(hello?.Handled ?? []);
             }
         }
 

@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Delivery;
-using Serf.Cluster.Events;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store.Replication;
@@ -17,7 +16,7 @@ internal sealed class StoredDelivery
 {
     private readonly NodeContext _node;
     private readonly UserEventState _eventState;
-    private readonly EventCollisionResolver _collisions;
+    private readonly Action<EventId> _recordOwn;
     private readonly ReorderBuffer _reorderBuffer;
     private readonly uint _sender;
 
@@ -26,11 +25,12 @@ internal sealed class StoredDelivery
     private readonly ulong _lastTime;
 
     /// <param name="store">Handed over to the runner's thread afterwards.</param>
+    /// <param name="recordOwn">Receives the ID of each event that this node sends.</param>
     public StoredDelivery(
         NodeContext node,
         (EventStore Store, IStoreRunner Runner) store,
         UserEventState eventState,
-        EventCollisionResolver collisions,
+        Action<EventId> recordOwn,
         EventDispatcher dispatcher,
         IMemberView members,
         PeerClient peers,
@@ -38,7 +38,7 @@ internal sealed class StoredDelivery
     {
         _node = node;
         _eventState = eventState;
-        _collisions = collisions;
+        _recordOwn = recordOwn;
         _sender = EventOrigin.HashOf(node.Name.Span);
         Writer = new StoreWriter(node, store.Store, store.Runner, eventState, dispatcher);
         _lastTime = Writer.LastTimes.GetValueOrDefault(_sender);
@@ -51,7 +51,7 @@ internal sealed class StoredDelivery
             search.Restart();
         };
         Unsent = new UnsentEvents(
-            node, store.Store, eventState, Writer, collisions, members, broadcasts, _sender, _unwritten);
+            node, store.Store, eventState, Writer, recordOwn, members, broadcasts, _sender, _unwritten);
         CatchUp = new CatchUp(node, eventState, Writer, _reorderBuffer, fetcher, search, Unsent, members, peers);
         SegmentRecovery missing = new(node, Writer, CatchUp, members, peers);
         Parts = [Writer, search, CatchUp, missing, Unsent];
@@ -137,7 +137,7 @@ internal sealed class StoredDelivery
                     Sender = _node.Name,
                     IsOwn = true,
                 };
-                _collisions.RecordOwn(sent.Id);
+                _recordOwn(sent.Id);
                 Unsent.Record(time);
                 _unwritten.Add(time);
                 Writer.Keep(sent, (error, _) =>
@@ -169,7 +169,7 @@ internal sealed class StoredDelivery
     {
         EventId stored = Unsent.StoredId(id);
 
-        // The rival's event may have come while this one still waits for the disk.
+        // The colliding event may have come while this one still waits for the disk.
         Writer.Follow((_, _) => Writer.Run((store, _) =>
         {
             UserEvent? sent = store.Find(stored, []);

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Events;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -22,7 +21,7 @@ internal sealed class UnsentEvents(
     EventStore store,
     UserEventState eventState,
     StoreWriter writer,
-    EventCollisionResolver collisions,
+    Action<EventId> recordOwn,
     IMemberView members,
     BroadcastQueues broadcasts,
     uint sender,
@@ -48,9 +47,6 @@ internal sealed class UnsentEvents(
     /// A new node joins this node, and begins with the next event. Earlier events are not sent.
     /// </summary>
     public bool ArePast { get; set; }
-
-    /// <summary>Gets the IDs of an event that is about to be sent under another Lamport time.</summary>
-    public Action<EventId, EventId, Instant>? Retimed { get; set; }
 
     /// <summary>This node's events are sent from the store, and not when they are written.</summary>
     public bool IsHolding { get; private set; } = true;
@@ -201,8 +197,8 @@ internal sealed class UnsentEvents(
     {
         if (IsRenamed((stored, sent)))
         {
-            collisions.RecordOwn(sent.Id);
-            Retimed?.Invoke(stored.Id, sent.Id, now);
+            recordOwn(sent.Id);
+            Node.Observer.OnEventRetimed(stored.Id, sent.Id, now);
         }
 
         LastTime = sent.LamportTime;

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Events;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store.Format;

@@ -5,7 +5,6 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
-using Serf.Swim.Membership;
 
 namespace Serf.Cluster.Store.Replication;
 
@@ -56,6 +55,7 @@ internal sealed class GapRecovery(
     private const int FetchCountMax = 16;
 
     // The alive members, and the senders of missing events by the hash of their names.
+    private readonly Dictionary<ClusterMember, GapRequests> _requests = [];
     private List<ClusterMember> _reachable = [];
     private readonly Dictionary<uint, ClusterMember> _senders = [];
     private Instant _dueAt = new(long.MinValue);
@@ -117,7 +117,8 @@ internal sealed class GapRecovery(
     public bool HandleResponse(in StoreResponse piece, Instant now)
     {
         ulong token = piece.Token;
-        if (_reachable.Find(one => one.Requests?.Token == token) is not { Requests: { } requests } member)
+        if (_reachable.Find(one => RequestsTo(one)?.Token == token) is not { } member
+            || RequestsTo(member) is not { } requests)
         {
             return false;
         }
@@ -152,6 +153,8 @@ internal sealed class GapRecovery(
     {
         HashSet<uint> senders = [.. waiting.ConvertAll(static one => one.Sender)];
         _reachable = members.FindOthers(static member => member.Status == MemberStatus.Alive);
+        new List<ClusterMember>(_requests.Keys).FindAll(static member => member.IsErased)
+            .ForEach(member => _requests.Remove(member));
         _senders.Clear();
         foreach (ClusterMember sender in members.FindOthers(one => senders.Contains(HashOf(one))))
         {
@@ -165,8 +168,7 @@ internal sealed class GapRecovery(
     {
         // A node that cannot reach any other member is partitioned, and cannot know yet whether an event is
         // lost.
-        List<Instant> responses = _reachable.ConvertAll(
-            static member => member.Requests?.AnsweredAt ?? Instant.LongAgo);
+        List<Instant> responses = _reachable.ConvertAll(member => RequestsTo(member)?.AnsweredAt ?? Instant.LongAgo);
         responses.Sort();
         return responses.Count == 0
             ? Instant.LongAgo
@@ -184,7 +186,7 @@ internal sealed class GapRecovery(
         // it cannot meet. The sender may therefore be unknown here.
         ClusterMember? sender = _senders.GetValueOrDefault(waiting.Sender);
         bool mayComeFromSender =
-            sender?.Status != MemberStatus.Left && !(sender?.Requests?.AnsweredAt >= since);
+            sender?.Status != MemberStatus.Left && !(RequestsTo(sender)?.AnsweredAt >= since);
         if (!isLate && (time < _shortTimeout || answered < since || mayComeFromSender))
         {
             return false;
@@ -212,7 +214,7 @@ internal sealed class GapRecovery(
             if (_senders.TryGetValue(one.Sender, out ClusterMember? sender)
                 && sender.Status == MemberStatus.Alive && MayAsk(sender, since, now))
             {
-                if (sender.SharedSince is null && sender.Requests?.Token is null
+                if (sender.SharedSince is null && RequestsTo(sender)?.Token is null
                     && one.MissingTime >= OwnSince())
                 {
                     // The sender has a store, or its event would not name the previous event. No state
@@ -242,15 +244,18 @@ internal sealed class GapRecovery(
         }
     }
 
+    private GapRequests? RequestsTo(ClusterMember? member) =>
+        member is null ? null : _requests.GetValueOrDefault(member);
+
     /// <param name="since">When the event was first missing.</param>
-    private static bool MayAsk(ClusterMember member, Instant since, Instant now) =>
-        member.Requests is not { } asked || (asked.AnsweredAt < since
+    private bool MayAsk(ClusterMember member, Instant since, Instant now) =>
+        RequestsTo(member) is not { } asked || (asked.AnsweredAt < since
             && (asked.AskedAt < since || now - asked.AskedAt >= _repeatInterval));
 
     private void Ask(ClusterMember member, Instant now)
     {
         _paidAt = Instant.Max(_paidAt, now) + _steadyInterval;
-        GapRequests requests = member.Requests ??= new GapRequests();
+        GapRequests requests = _requests[member] = RequestsTo(member) ?? new GapRequests();
         requests.AskedAt = now;
         if (member.SharedSince is { } since && requests.Token is null)
         {

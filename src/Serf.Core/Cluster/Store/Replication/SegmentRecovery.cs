@@ -4,7 +4,6 @@ using Serf.Cluster.Gossip;
 using Serf.Cluster.Members;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
-using Serf.Swim.Membership;
 
 namespace Serf.Cluster.Store.Replication;
 

@@ -1,0 +1,40 @@
+using System;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// The calls from lower parts of a node to higher ones, which they must not know. <see cref="SerfNode"/> passes
+/// each call on at once.
+/// </summary>
+internal interface IPartObserver
+{
+    /// <summary>A member is alive and was not before.</summary>
+    void OnMemberJoined(ByteString name);
+
+    /// <summary>A member has failed, has left, or was reaped.</summary>
+    void OnMemberGone(ByteString name, Instant now);
+
+    /// <summary>A member event is about to be delivered.</summary>
+    void OnMemberEvent(SerfEventKind kind, ClusterMember member, Instant now);
+
+    /// <summary>A node has announced that it leaves, or was forced to. It may not be a member.</summary>
+    void OnLeaveIntent(ReadOnlySpan<byte> name, bool isMember, Instant now);
+
+    /// <returns>Null if this node may send a user event of this name.</returns>
+    EventRejection? RejectionOf(ReadOnlySpan<byte> wireName);
+
+    /// <summary>A user event is about to be delivered. This comes first, because jobs are never coalesced.</summary>
+    void OnEventAccepted(UserEvent userEvent, Instant now);
+
+    /// <summary>A stored event of this node is queued for gossip.</summary>
+    void OnEventSent(UserEvent userEvent, Instant now);
+
+    /// <summary>A stored event of this node is about to be sent under another Lamport time.</summary>
+    void OnEventRetimed(EventId stored, EventId sent, Instant now);
+
+    /// <summary>An event of this node has collided with events of other nodes, and was sent under a new ID.</summary>
+    /// <param name="collisionCount">The number of those nodes that have precedence over this one.</param>
+    void OnEventResent(EventId first, EventId again, int collisionCount, Instant now);
+}

@@ -1,0 +1,74 @@
+using System;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Operations;
+
+/// <summary>The parts behind the host's calls that change the membership: join, leave, force-leave and tags.</summary>
+internal sealed class OperationParts
+{
+    private readonly NodeContext _node;
+    private readonly IMemberView _members;
+    private readonly IntentTracker _intents;
+    private readonly BroadcastQueues _broadcasts;
+    private readonly BroadcastWaiters _forceLeaves;
+    private readonly BroadcastWaiters _tagChanges;
+
+    public OperationParts(NodeContext node, IMemberView members, IntentTracker intents, GossipParts gossip)
+    {
+        (_node, _members, _intents, _broadcasts) = (node, members, intents, gossip.Broadcasts);
+        _forceLeaves = new BroadcastWaiters(node, "timed out broadcasting node removal");
+        _tagChanges = new BroadcastWaiters(node, "timeout waiting for update broadcast");
+        Joins = new JoinOperations(node, members, gossip.Peers, intents);
+        Leave = new LeaveOperation(node, members, intents, gossip.Broadcasts);
+        Tags = new LocalTags(node, _tagChanges);
+    }
+
+    public JoinOperations Joins { get; }
+
+    public LeaveOperation Leave { get; }
+
+    public LocalTags Tags { get; }
+
+    /// <summary>The parts with timers, except <see cref="Leave"/>.</summary>
+    public NodePart[] Parts => [_forceLeaves, _tagChanges, Joins];
+
+    /// <inheritdoc cref="SerfNode.BeginForceLeave"/>
+    public void BeginForceLeave(ReadOnlySpan<byte> name, bool prune, CallCompleted onCompleted, Instant now)
+    {
+        BroadcastWaiters.Call waiting = _forceLeaves.Add(onCompleted, now);
+        if (_node.State == LifecycleState.Shutdown)
+        {
+            _forceLeaves.End(waiting, isSent: false);
+            _node.RunLaterWork(now);
+            return;
+        }
+
+        ReadOnlySpan<byte> message = _intents.MakeLeave(name, prune, now, isForced: true);
+        if (_members.HasOtherAlive)
+        {
+            _broadcasts.AddIntent(message, (isSent, _) => _forceLeaves.End(waiting, isSent));
+        }
+        else
+        {
+            _forceLeaves.End(waiting, isSent: true);
+        }
+    }
+
+    /// <summary>The gossip layer has finished announcing this node's new tags, or its leave.</summary>
+    public void OnAnnouncementFinished(Instant now)
+    {
+        _tagChanges.EndAll(isSent: true);
+        Leave.AnnouncementFinished(now);
+    }
+
+    /// <summary>Ends all open calls, because the node shuts down.</summary>
+    public void EndAll()
+    {
+        Joins.Abandon();
+        _forceLeaves.EndAll(isSent: false);
+        _tagChanges.EndAll(isSent: false);
+        Leave.End();
+    }
+}

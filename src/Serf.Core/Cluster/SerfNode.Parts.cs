@@ -1,0 +1,46 @@
+using System;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+// Passes the calls of lower parts on to higher ones.
+internal sealed partial class SerfNode : IPartObserver
+{
+    void IPartObserver.OnMemberJoined(ByteString name) => _queries.Collector.MemberJoined(name);
+
+    void IPartObserver.OnMemberGone(ByteString name, Instant now) => _queries.Collector.MemberGone(name, now);
+
+    void IPartObserver.OnMemberEvent(SerfEventKind kind, ClusterMember member, Instant now)
+    {
+        _once.OnMemberChanged(kind, member, now);
+        _membership.Persisted.Record(member.Name.Span);
+        if (kind == SerfEventKind.MemberReap)
+        {
+            _workQueue.OnMemberReaped(member);
+        }
+    }
+
+    void IPartObserver.OnLeaveIntent(ReadOnlySpan<byte> name, bool isMember, Instant now) =>
+        _once.OnLeave(name, isMember, now);
+
+    EventRejection? IPartObserver.RejectionOf(ReadOnlySpan<byte> wireName) => _workQueue.RejectionOf(wireName);
+
+    void IPartObserver.OnEventAccepted(UserEvent userEvent, Instant now) => _workQueue.Accept(userEvent, now);
+
+    void IPartObserver.OnEventSent(UserEvent userEvent, Instant now) => _workQueue.Grantor.RecordSent(userEvent, now);
+
+    void IPartObserver.OnEventRetimed(EventId stored, EventId sent, Instant now) =>
+        _workQueue.Retime(stored, sent, now);
+
+    void IPartObserver.OnEventResent(EventId first, EventId again, int collisionCount, Instant now)
+    {
+        // Only stored events can be jobs.
+        if (_events.Stored is not null)
+        {
+            _workQueue.Collisions.OnResent(first, again, collisionCount, now);
+        }
+
+        _node.Later(at => _results.Rename(first, again, at));
+    }
+}
