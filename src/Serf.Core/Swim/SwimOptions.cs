@@ -10,7 +10,6 @@ internal sealed record SwimOptions
 {
     private const int LanSuspicionMultiplier = 4;
 
-    /// <summary>The profile <c>lan</c>.</summary>
     public static SwimOptions Lan => new();
 
     /// <summary>The profile <c>wan</c>.</summary>

@@ -33,7 +33,7 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
     // Events, and events with a sender. An event is forgotten before its senders are.
     private readonly RecentSet<ulong> _heard = new(EqualEventKeyCountMax);
     private readonly RecentSet<ulong> _own = new(EqualEventKeyCountMax);
-    private readonly List<Rivals> _rivals = [];
+    private readonly List<Resend> _resends = [];
 
     // The sender of the first event of each recent Lamport time. A node sends one event at each time, so most
     // messages need nothing else, not even their hash. Empty until an event names its sender.
@@ -41,7 +41,7 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
     private ByteString _lastName;
     private uint _lastHash;
 
-    public override Instant Deadline => Earliest(_rivals, static rivals => rivals.DueAt);
+    public override Instant Deadline => Earliest(_resends, static resend => resend.DueAt);
 
     /// <summary>This node sends an event.</summary>
     public void RecordOwn(EventId id)
@@ -90,7 +90,7 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
             first.IsInSet = _heard.Add(id.Mixed);
         }
 
-        // Wait until a rival shows up: most events have no rival.
+        // This node's own key is added only now, because most events do not collide.
         if (isOwn)
         {
             _heard.Add(KeyOf(id, _self));
@@ -103,7 +103,7 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
 
         if (isOwn && sender < _self)
         {
-            RecordRival(id, message, now);
+            RecordCollision(id, message, now);
         }
 
         return verdict == EventVerdict.Duplicate;
@@ -111,9 +111,9 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
 
     public override void Advance(Instant now)
     {
-        List<Rivals> dues = _rivals.FindAll(rivals => rivals.DueAt <= now);
-        _rivals.RemoveAll(rivals => rivals.DueAt <= now);
-        foreach (Rivals due in dues)
+        List<Resend> dueResends = _resends.FindAll(resend => resend.DueAt <= now);
+        _resends.RemoveAll(resend => resend.DueAt <= now);
+        foreach (Resend due in dueResends)
         {
             // A message that comes later must not make it a third event.
             _own.Remove(due.Id.Mixed);
@@ -144,19 +144,19 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
     }
 
     // Resending nodes pick different times: each node skips one time for every sender with a lower hash.
-    private void RecordRival(EventId id, in UserEventMessage message, Instant now)
+    private void RecordCollision(EventId id, in UserEventMessage message, Instant now)
     {
-        int index = _rivals.FindIndex(rivals => rivals.Id == id);
+        int index = _resends.FindIndex(resend => resend.Id == id);
         if (index >= 0)
         {
-            Rivals last = _rivals[index];
-            _rivals[index] = last with { Count = last.Count + 1, DueAt = last.DueAt + _interval };
+            Resend last = _resends[index];
+            _resends[index] = last with { Count = last.Count + 1, DueAt = last.DueAt + _interval };
         }
-        else if (_rivals.Count < EqualEventKeyCountMax)
+        else if (_resends.Count < EqualEventKeyCountMax)
         {
             byte[]? payload = message.Payload.IsNil() ? null : message.Payload.ToArray();
             UserEvent collision = new(id.Time, ByteString.Copy(message.Name), payload, message.Coalesce);
-            _rivals.Add(new Rivals(id, collision, 1, now + _timeout));
+            _resends.Add(new Resend(id, collision, 1, now + _timeout));
         }
     }
 
@@ -173,5 +173,5 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
     /// <param name="Collision">The equal event of another node.</param>
     /// <param name="Count">The number of senders of equal events that have a lower hash.</param>
     /// <param name="DueAt">When this node sends its event again.</param>
-    private readonly record struct Rivals(EventId Id, UserEvent Collision, ulong Count, Instant DueAt);
+    private readonly record struct Resend(EventId Id, UserEvent Collision, ulong Count, Instant DueAt);
 }

@@ -18,7 +18,7 @@ internal sealed class EventGapDetector(
     NodeContext node, UserEventState eventState, EventBufferRetention trim, IMemberView members)
     : NodePart(node)
 {
-    // How often missing events are asked for. Several members are asked before Patience ends, and whole
+    // How often missing events are asked for. Several members are asked before the timeout, and whole
     // events are kept for longer than this.
     private static readonly TimeSpan _interval = TimeSpan.FromSeconds(1);
 

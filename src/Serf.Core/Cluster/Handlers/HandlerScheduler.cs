@@ -35,7 +35,7 @@ internal sealed class HandlerScheduler(IHandlerObserver observer, IHandlerHost h
     public bool LeavesStored { get; set; }
 
     /// <summary>
-    /// The agent ends the runs of items. They have not failed: other nodes begin them again.
+    /// The agent ends the runs of jobs. They have not failed: other nodes begin them again.
     /// </summary>
     public bool EndsJobs { get; set; }
 
@@ -268,7 +268,7 @@ internal sealed class HandlerScheduler(IHandlerObserver observer, IHandlerHost h
     }
 
     /// <summary>
-    /// Queues the handlers whose delayed run is now due, and lets idle handlers ask for items. Call this
+    /// Queues the handlers whose delayed run is now due, and lets idle handlers ask for jobs. Call this
     /// after each turn.
     /// </summary>
     /// <returns>When the next one is ready; <see cref="long.MaxValue"/> for never.</returns>

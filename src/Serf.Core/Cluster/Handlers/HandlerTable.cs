@@ -335,7 +335,7 @@ internal sealed class HandlerTable(IHandlerObserver observer, IHandlerHost host,
 
 /// <summary>The handlers of a node for one event.</summary>
 /// <param name="Count">Handlers whose filters match.</param>
-/// <param name="JobCount">The matching handlers for which the event is an item.</param>
+/// <param name="JobCount">The matching handlers for which the event is a job.</param>
 /// <param name="IsPending">
 /// A handler has not finished the event. The work queue knows the rest about jobs.
 /// </param>

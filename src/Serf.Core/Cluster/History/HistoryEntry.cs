@@ -3,7 +3,7 @@ using System.Globalization;
 
 namespace Serf.Cluster.History;
 
-/// <summary>One line of the history: an event, a query, the run of a handler, the end of an item, or a
+/// <summary>One line of the history: an event, a query, the run of a handler, the end of a job, or a
 /// change of a member.</summary>
 /// <param name="At">Milliseconds since 1970.</param>
 /// <param name="Kind"><c>event</c>, <c>run</c>, <c>query</c>, <c>query-run</c>, <c>done</c>, <c>gap</c>,
@@ -14,7 +14,7 @@ namespace Serf.Cluster.History;
 /// <param name="Payload">Null for none.</param>
 /// <param name="Sender">
 /// The hash of the sender's name (<see cref="EventOrigin.HashOf"/>), or 0. For <c>done</c>, the hash of the
-/// node that finished the item.
+/// node that finished the job.
 /// </param>
 /// <param name="Detail">
 /// The reason for a change or for a failed run; empty for success. For <c>done</c>, the outcome.
@@ -33,7 +33,7 @@ internal sealed record HistoryEntry(
     public const string ForceLeave = "force-leave";
     public const string Once = "once";
 
-    /// <summary>The item of a <c>done</c> entry had run before.</summary>
+    /// <summary>The job of a <c>done</c> entry had run before.</summary>
     public bool IsAgain { get; init; }
 
     /// <summary>The nodes that an event is for; empty for all.</summary>

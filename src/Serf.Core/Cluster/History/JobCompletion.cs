@@ -2,7 +2,7 @@ using Serf.Primitives;
 
 namespace Serf.Cluster.History;
 
-/// <summary>How an item has ended.</summary>
+/// <summary>How a job has ended.</summary>
 internal enum JobOutcome : byte
 {
     Ok = 0,
@@ -17,17 +17,17 @@ internal enum JobOutcome : byte
     Expired = 3,
 
     /// <summary>It has not ended: other nodes know it under another Lamport time. Only its sender has this
-    /// mark.</summary>
+    /// completion.</summary>
     Retimed = 4,
 }
 
-/// <summary>A done mark: a job has ended, or is given up.</summary>
+/// <summary>A job has ended, or is given up. The protocol calls this a done mark.</summary>
 /// <param name="Node">The node that has ended it, see <see cref="EventOrigin.HashOf"/>.</param>
 /// <param name="At">Milliseconds since 1970. For <see cref="JobOutcome.Retimed"/>, the new Lamport
 /// time.</param>
 internal readonly record struct JobCompletion(EventId Id, JobOutcome Outcome, uint Node, long At)
 {
-    /// <summary>A handler has run for the item.</summary>
+    /// <summary>A handler has run for the job.</summary>
     public bool IsRun => Outcome is JobOutcome.Ok or JobOutcome.Failed;
 
     /// <summary>Nothing brings the job back. A failed job can still be retried.</summary>

@@ -5,7 +5,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.Members;
 
 /// <summary>
-/// Sums over the intents that a node knows, by which two nodes find out whether they have news for each other
+/// Sums over the intents that a node knows, by which two nodes find out whether they have updates for each other
 /// (<c>docs/protocol/extensions.md#exchange-by-difference</c>). Two nodes may remember different members that
 /// are gone. The difference matters only if one node lists a member as failed and the other as left.
 /// </summary>
@@ -35,7 +35,7 @@ internal sealed class IntentChecksums
     }
 
     /// <summary>Reads the sums of a peer, and compares them with these.</summary>
-    /// <param name="differing">A bit for each bucket with news for one of the nodes.</param>
+    /// <param name="differing">A bit for each bucket with updates for one of the nodes.</param>
     /// <returns>False if the bytes are damaged.</returns>
     public bool TryCompare(ref ReadOnlySpan<byte> source, out ulong differing)
     {

@@ -40,7 +40,7 @@ internal sealed class IntentTracker(
 
     public void Start(Instant now) => DueAt = now + Node.Options.ReapInterval;
 
-    /// <returns>Whether the intent is news, and must be gossiped further.</returns>
+    /// <returns>Whether the intent is new, and must be gossiped further.</returns>
     public bool HandleLeave(in LeaveIntent intent, Instant now)
     {
         bool isNew = IsNew(
@@ -72,7 +72,7 @@ internal sealed class IntentTracker(
         return true;
     }
 
-    /// <returns>Whether the intent is news, and must be gossiped further.</returns>
+    /// <returns>Whether the intent is new, and must be gossiped further.</returns>
     public bool HandleJoin(in JoinIntent intent, Instant now)
     {
         bool isNew = IsNew(

@@ -30,7 +30,7 @@ internal sealed class JoinSync(
     private const int NewcomerInformantCount = 3;
 
     /// <summary>
-    /// Newcomers in one second with which a node exchanges states because they may have missed news of
+    /// Newcomers in one second with which a node exchanges states because they may have missed changes of
     /// members. When more arrive, as when a large cluster starts, the usual exchanges do the rest.
     /// </summary>
     public const int IntroductionCountMax = 8;
@@ -101,7 +101,7 @@ internal sealed class JoinSync(
 }
 
 /// <summary>
-/// When members last joined, went or changed. A node that joins at the same time may miss the news.
+/// When members last joined, went or changed. A node that joins at the same time may miss the change.
 /// </summary>
 internal sealed class RecentMemberChanges(NodeContext node)
 {
@@ -113,7 +113,7 @@ internal sealed class RecentMemberChanges(NodeContext node)
 
     public void Record(ByteString name, Instant now)
     {
-        // The members that a node learns of while it joins are not news to the rest of the cluster.
+        // The members that a node learns of while it joins are not new to the rest of the cluster.
         if (!node.Swim.IsJoining)
         {
             _otherAt = name == _name ? _otherAt : _at;

@@ -32,10 +32,10 @@ internal enum OutcomeVerdict : byte
     /// <summary>No node counts.</summary>
     NoRun,
 
-    /// <summary>The event is an item, and no node has taken it.</summary>
+    /// <summary>The event is a job, and no node has taken it.</summary>
     JobQueued,
 
-    /// <summary>The event is an item, and no live node has a result for it.</summary>
+    /// <summary>The event is a job, and no live node has a result for it.</summary>
     JobWithoutResult,
 }
 
@@ -102,7 +102,7 @@ internal sealed class EventOutcome(Expectation expectation)
         {
             RunState.Down or RunState.Unknown => mayBeAway,
 
-            // HashiCorp Serf takes no items.
+            // HashiCorp Serf takes no jobs.
             RunState.Foreign => _isJob,
             _ => false,
         };
@@ -115,7 +115,7 @@ internal sealed class EventOutcome(Expectation expectation)
     public List<string> Nodes(Predicate<NodeOutcome> isWanted) =>
         new List<string>(_reports.Keys).FindAll(node => isWanted(Of(node)));
 
-    // The success of other handlers says nothing about the item. Agents before 1.13 do not mark the report
+    // The success of other handlers says nothing about the job. Agents before 1.13 do not mark the report
     // of the node that ran it.
     private OutcomeVerdict? JobVerdict(List<EventReport> living)
     {

@@ -29,13 +29,13 @@ internal enum RunState : byte
     /// </summary>
     NotRun = 5,
 
-    /// <summary>The event is an item that this node could run. No node has finished it.</summary>
+    /// <summary>The event is a job that this node could run. No node has finished it.</summary>
     Queued = 6,
 
-    /// <summary>The event is an item that this node has not run, and will not.</summary>
+    /// <summary>The event is a job that this node has not run, and will not.</summary>
     Elsewhere = 7,
 
-    /// <summary>The event is an item, and this node has it.</summary>
+    /// <summary>The event is a job, and this node has it.</summary>
     Taken = 8,
 
     /// <summary>The node has joined the cluster after the event was sent, and never gets it.</summary>
@@ -62,7 +62,7 @@ internal sealed record EventReport(
     /// <summary>Only <c>one:</c> handlers of the node match the event.</summary>
     public bool IsJob { get; init; }
 
-    /// <summary>The node has other handlers too, and has run the event as an item.</summary>
+    /// <summary>The node has other handlers too, and has run the event as a job.</summary>
     public bool HasRunJob { get; init; }
 
     /// <summary>Nothing more will happen by itself.</summary>
@@ -160,7 +160,7 @@ internal interface IHandlerResultStore
 /// <summary>Receives the nodes' reports on one event. It must not call the node.</summary>
 internal interface IResultSink
 {
-    /// <summary>A node has news.</summary>
+    /// <summary>A node has sent a new report.</summary>
     void Reported(ByteString node, EventReport report);
 
     /// <summary>

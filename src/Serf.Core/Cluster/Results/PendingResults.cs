@@ -64,7 +64,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
     /// <summary>Until then, events may arrive from a node that was out of reach.</summary>
     public Instant SettlesAt { get; set; }
 
-    /// <summary>Some node has reported the event as an item.</summary>
+    /// <summary>Some node has reported the event as a job.</summary>
     public bool IsJob { get; private set; }
 
     /// <summary>This node itself has been asked.</summary>

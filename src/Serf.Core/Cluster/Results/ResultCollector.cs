@@ -356,7 +356,7 @@ internal sealed class ResultCollector(
             EventReport last = told ?? new EventReport(RunState.Silent, [], member is { KeepsEvents: true });
             bool willReceive = told is null && Selection.WillReceive(pending, member);
 
-            // An item needs no particular node.
+            // A job needs no particular node.
             bool isSpare = pending.IsJob && (last.IsJob || last.State is RunState.Silent or RunState.Unknown);
             pending.Sink.Reported(
                 name,

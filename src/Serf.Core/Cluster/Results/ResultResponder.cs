@@ -29,7 +29,7 @@ internal sealed class ResultResponder(
 
     private readonly Dictionary<EventId, Requester> _requesters = [];
 
-    // Events with news for their askers.
+    // Requesters whose events have new results.
     private readonly List<Requester> _due = [];
     private int _responseCount;
 

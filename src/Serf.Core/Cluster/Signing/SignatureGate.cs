@@ -20,7 +20,7 @@ internal sealed record Admission(Signer? Signer, string? Rejection, long Expires
 /// <summary>
 /// Decides whether handlers may run for a name in <see cref="Signers"/> (<c>docs/security.md#signed-events</c>).
 /// Each event is checked when it arrives, even if no handler runs for it then: a node must refuse the replay of an
-/// event that was merged, or of an item that another node has taken. The node's thread calls the methods, unless
+/// event that was merged, or of a job that another node has taken. The node's thread calls the methods, unless
 /// their comment names another thread.
 /// </summary>
 /// <param name="file">The file of <paramref name="used"/>.</param>

@@ -17,8 +17,8 @@ internal sealed partial class EventStore
     private bool _mayLackRecords;
     private string? _syncError;
 
-    // If nothing changes, the next news is equal to this news.
-    private StoreStatus? _lastUpdates;
+    // The status last reported. An unchanged status is not reported again.
+    private StoreStatus? _lastStatus;
 
     /// <summary>Called on the thread of the store after damage was found or repaired.</summary>
     public Action? Repaired
@@ -59,13 +59,13 @@ internal sealed partial class EventStore
     internal StoreStatus? TakeStatus()
     {
         StoreStatus status = new(Sums.Changes!, Floor, HasDamage, HasDamage ? MissingCount : 0);
-        if (status.Changes.Count == 0 && status == _lastUpdates)
+        if (status.Changes.Count == 0 && status == _lastStatus)
         {
             return null;
         }
 
         Sums.Changes = new BlockChecksums();
-        _lastUpdates = status with { Changes = Sums.Changes };
+        _lastStatus = status with { Changes = Sums.Changes };
         return status;
     }
 

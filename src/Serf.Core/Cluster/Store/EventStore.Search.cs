@@ -33,20 +33,21 @@ internal sealed partial class EventStore
         return found;
     }
 
-    /// <summary>Visits the done marks of the items of a block of Lamport times, in their order.</summary>
+    /// <summary>Visits the completions of the jobs of a block of Lamport times, in their order.</summary>
     /// <param name="block">See <see cref="BlockChecksums.BlockOf"/>.</param>
-    public void VisitMarks(ulong block, Action<JobCompletion> visit) =>
+    public void VisitCompletions(ulong block, Action<JobCompletion> visit) =>
         _chunks.VisitWithDamaged(block, (in StoreRecord record, ulong _) =>
         {
-            if (record.Kind == StoreRecord.DoneKind && AuxiliaryRecords.ReadMark(record, out bool _) is { } mark
-                && BlockChecksums.BlockOf(mark.Id.Time) == block)
+            if (record.Kind == StoreRecord.DoneKind
+                && AuxiliaryRecords.ReadCompletion(record, out bool _) is { } completion
+                && BlockChecksums.BlockOf(completion.Id.Time) == block)
             {
-                visit(mark);
+                visit(completion);
             }
         });
 
-    /// <summary>Visits all done marks in the files from the one that has a position on.</summary>
-    internal void VisitMarksFrom(ulong position, Action<JobCompletion> visit)
+    /// <summary>Visits all completions in the files from the one that has a position on.</summary>
+    internal void VisitCompletionsFrom(ulong position, Action<JobCompletion> visit)
     {
         foreach (StoreSegment segment in _segments.FindAll(segment => segment.End >= position))
         {
@@ -63,9 +64,10 @@ internal sealed partial class EventStore
 
         void Take(in StoreRecord record, ulong _)
         {
-            if (record.Kind == StoreRecord.DoneKind && AuxiliaryRecords.ReadMark(record, out bool _) is { } mark)
+            if (record.Kind == StoreRecord.DoneKind
+                && AuxiliaryRecords.ReadCompletion(record, out bool _) is { } completion)
             {
-                visit(mark);
+                visit(completion);
             }
         }
     }

@@ -192,12 +192,12 @@ internal sealed partial class EventStore
 
     /// <summary>Adds what <see cref="AuxiliaryRecords"/> has written.</summary>
     /// <returns>Null, or the reason why it was not written.</returns>
-    /// <param name="areMarks">They are done marks, which an earlier release needs after a rollback.</param>
-    public string? AddNotes(ReadOnlySpan<byte> records, bool areMarks = false)
+    /// <param name="areCompletions">They are completions, which an earlier release needs after a rollback.</param>
+    public string? AddNotes(ReadOnlySpan<byte> records, bool areCompletions = false)
     {
         // A segment without an event is never finished. Notes beyond its size are dropped, so that it does
-        // not grow forever. Marks get more room: a long queue can be drained without any new event arriving.
-        long sizeMax = areMarks ? Limits.StoreFileSizeMax / 2 : _options.FileSize;
+        // not grow forever. Completions get more room: a long queue can be drained without any new event arriving.
+        long sizeMax = areCompletions ? Limits.StoreFileSizeMax / 2 : _options.FileSize;
         if (_segments[^1].Count == 0 && _segments[^1].Size >= sizeMax)
         {
             return null;

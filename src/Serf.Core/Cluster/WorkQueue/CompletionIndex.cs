@@ -7,13 +7,13 @@ namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
 /// The jobs that need no further run: a grow-only set of tombstones with 8 bytes each, in blocks of Lamport
-/// times. The latest jobs also have their done marks here.
+/// times. The latest jobs also have their completions here.
 /// </summary>
 /// <param name="countMax">With more tombstones, the blocks that were begun first are forgotten.</param>
 internal sealed class CompletionIndex(long countMax)
 {
     /// <summary>
-    /// Jobs whose done marks are in memory. Of older jobs, a node knows only that they ended.
+    /// Jobs whose completions are in memory. Of older jobs, a node knows only that they ended.
     /// </summary>
     public const int DoneJobCountMax = 32768;
 
@@ -23,8 +23,8 @@ internal sealed class CompletionIndex(long countMax)
     /// <summary>Tombstones in one block: sixty-four for each of its Lamport times.</summary>
     private const int CompletionsPerBlockMax = 65536;
 
-    /// <summary>Marks of one item. It has several only if it has run several times.</summary>
-    private const int MarksPerJobMax = 8;
+    /// <summary>Completions of one job. It has several only if it has run several times.</summary>
+    private const int CompletionsPerJobMax = 8;
 
     // A key is the time within its block, followed by the upper bits of the hash.
     private const int TimeBits = 10;
@@ -90,16 +90,16 @@ internal sealed class CompletionIndex(long countMax)
         }
     }
 
-    /// <returns>The marks of a recent job, in the order of their arrival.</returns>
+    /// <returns>The completions of a recent job, in the order of their arrival.</returns>
     public JobCompletion[] CompletionsOf(EventId id) => _completions.GetValueOrDefault(id, []);
 
-    /// <returns>Null without a tombstone. The mark of an old job has no node, time or outcome.</returns>
+    /// <returns>Null without a tombstone. The completion of an old job has no node, time or outcome.</returns>
     public JobCompletion? Find(EventId id) => !Contains(id) ? null
         : Array.FindIndex(CompletionsOf(id), static completion => completion.IsFinal) is >= 0 and int index
             ? CompletionsOf(id)[index]
         : new JobCompletion(id, JobOutcome.Skipped, Node: 0, At: 0);
 
-    /// <returns>False if the mark is known.</returns>
+    /// <returns>False if the completion is known.</returns>
     public bool Remember(JobCompletion completion)
     {
         JobCompletion[] known = CompletionsOf(completion.Id);
@@ -118,7 +118,7 @@ internal sealed class CompletionIndex(long countMax)
             _completionOrder.Enqueue(completion.Id);
         }
 
-        _completions[completion.Id] = [.. known.AsSpan(known.Length >= MarksPerJobMax ? 1 : 0), completion];
+        _completions[completion.Id] = [.. known.AsSpan(known.Length >= CompletionsPerJobMax ? 1 : 0), completion];
         return true;
     }
 

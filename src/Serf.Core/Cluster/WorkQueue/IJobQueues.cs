@@ -46,7 +46,7 @@ internal interface IJobQueues
     JobInfo? Find(EventId id);
 
     /// <returns>
-    /// Null unless the job has succeeded, expired or been cancelled. The mark of an old job has node 0, and
+    /// Null unless the job has succeeded, expired or been cancelled. The completion of an old job has node 0, and
     /// then says nothing about the outcome.
     /// </returns>
     JobCompletion? FindEnd(EventId id);

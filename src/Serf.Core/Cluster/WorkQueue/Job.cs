@@ -58,9 +58,9 @@ internal sealed class Job(EventId id, UserEvent userEvent, JobQueue queue)
     /// <summary>A member that has the job, or knows who has. It is asked first.</summary>
     public QueuePeer? Witness { get; set; }
 
-    /// <summary>No question is asked about it before this time.</summary>
+    /// <summary>No request is sent for it before this time.</summary>
     public Instant AskAt { get; set; }
 
     /// <summary>It is postponed only because this node waits for a call from its sender.</summary>
-    public bool AwaitsCall { get; set; }
+    public bool AwaitsNotification { get; set; }
 }

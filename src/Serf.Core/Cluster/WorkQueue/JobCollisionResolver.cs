@@ -6,12 +6,12 @@ using Serf.Primitives;
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
-/// Equal items that several senders sent with the same Lamport time share one ID, and all senders but one
-/// resend their item (<see cref="Events.EventCollisionResolver"/>). By then each sender may have given out the first
-/// ID. A resending node therefore holds back its new item while any node has the first ID. If the first ID has
-/// succeeded once for each sender, the new item is considered done too.
+/// Equal jobs that several senders sent with the same Lamport time share one ID, and all senders but one
+/// resend their job (<see cref="Events.EventCollisionResolver"/>). By then each sender may have given out the first
+/// ID. A resending node therefore holds back its new job while any node has the first ID. If the first ID has
+/// succeeded once for each sender, the new job is considered done too.
 /// </summary>
-/// <param name="finish">Ends an item for all nodes.</param>
+/// <param name="finish">Ends a job for all nodes.</param>
 internal sealed class JobCollisionResolver(
     NodeContext node, QueuePeers peers, CompletionIndex completions, LeaseGrantor grantor,
     Action<JobCompletion, Instant> finish)
@@ -21,17 +21,17 @@ internal sealed class JobCollisionResolver(
 
     private readonly List<Collision> _collisions = [];
 
-    /// <summary>No item is held back.</summary>
+    /// <summary>No job is held back.</summary>
     public bool IsIdle => _collisions.Count == 0;
 
     /// <summary>This node sends an event again.</summary>
-    /// <param name="rivalCount">Senders whose events come before it.</param>
-    public void OnResent(EventId first, EventId again, int rivalCount, Instant now)
+    /// <param name="collisionCount">Senders whose events come before it.</param>
+    public void OnResent(EventId first, EventId again, int collisionCount, Instant now)
     {
         if ((grantor.IsGiven(first) || completions.Contains(first) || completions.CompletionsOf(first).Length > 0)
             && _collisions.Count < Limits.StoredQueueCountMax)
         {
-            _collisions.Add(new Collision(first, again, rivalCount) { EndAt = now + LeaseGrantor.LeaseTime });
+            _collisions.Add(new Collision(first, again, collisionCount) { EndAt = now + LeaseGrantor.LeaseTime });
             grantor.Lease(again, peers.Self, Instant.Never);
             DueAt = Instant.Min(DueAt, now);
         }
@@ -42,12 +42,12 @@ internal sealed class JobCollisionResolver(
     }
 
     /// <summary>
-    /// A node still has an item. Its run may also count as the run of an item that is held back.
+    /// A node still has a job. Its run may also count as the run of a job that is held back.
     /// </summary>
     public void OnLeaseRenewed(EventId id, Instant now) =>
         _collisions.Find(collision => collision.First == id)?.EndAt = now + LeaseGrantor.LeaseTime;
 
-    /// <summary>The item is held back: not even this node may take it.</summary>
+    /// <summary>The job is held back: not even this node may take it.</summary>
     public bool Holds(EventId id) => _collisions.Count > 0 && _collisions.Exists(collision => collision.Again == id);
 
     public override void Advance(Instant now)
@@ -64,18 +64,18 @@ internal sealed class JobCollisionResolver(
         JobCompletion[] runs =
             Array.FindAll(
                 completions.CompletionsOf(collision.First), static completion => completion.Outcome == JobOutcome.Ok);
-        bool hasRun = runs.Length > collision.RivalCount;
+        bool hasRun = runs.Length > collision.CollisionCount;
         if ((hasRun || collision.EndAt <= now) && _collisions.Remove(collision))
         {
             grantor.Withdraw(collision.Again, now);
             if (hasRun)
             {
-                finish(runs[collision.RivalCount] with { Id = collision.Again }, now);
+                finish(runs[collision.CollisionCount] with { Id = collision.Again }, now);
             }
         }
     }
 
-    private sealed record Collision(EventId First, EventId Again, int RivalCount)
+    private sealed record Collision(EventId First, EventId Again, int CollisionCount)
     {
         public Instant EndAt { get; set; }
     }

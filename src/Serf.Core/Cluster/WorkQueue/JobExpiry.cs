@@ -27,7 +27,7 @@ internal sealed class JobExpiry(
         _nextAt = now + _interval;
         long wallTime = Node.WallTime;
 
-        // One member ends the jobs for all, so that each has one mark.
+        // One member ends the jobs for all, so that each has one completion.
         bool isFirst = peers.Alive.Find(static peer => peer.ReplicatesJobs) == peers.Self;
         Instant takesFrom = isFirst ? guard.TakesFrom(now) : Instant.Never;
         List<Job> expired = [];

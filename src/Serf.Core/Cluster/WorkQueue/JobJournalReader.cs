@@ -44,9 +44,9 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
         bool isAhead = Progress.Position > store.End;
         Progress.Position = Math.Min(Progress.Position, store.End);
 
-        // An earlier release writes its marks only to the event store, also after a rollback.
+        // An earlier release writes its completions only to the event store, also after a rollback.
         bool lacksCompletions = false;
-        store.VisitMarksFrom(IsMissing ? 0 : Progress.Position, completion =>
+        store.VisitCompletionsFrom(IsMissing ? 0 : Progress.Position, completion =>
         {
             if (completion.IsFinal && !table.Completions.Contains(completion.Id))
             {

@@ -6,7 +6,7 @@ using Serf.Wire.Messages;
 
 namespace Serf.Cluster.WorkQueue;
 
-/// <summary>News about one job. It has either a mark or a state.</summary>
+/// <summary>An update of one job. It has either a completion or a state.</summary>
 internal readonly record struct JobUpdate(EventId Id, JobCompletion? Completion, JobState? State)
 {
     private const int CompletionSizeMax = 24;
@@ -19,8 +19,8 @@ internal readonly record struct JobUpdate(EventId Id, JobCompletion? Completion,
         Completion ?? (State!.Phase == JobPhase.Failed ? State.FailureCompletion(Id) : null);
 }
 
-/// <summary>Done marks and job states.</summary>
-/// <param name="Token">Echoed in the receipt; 0 if none is wanted.</param>
+/// <summary>Completions and job states.</summary>
+/// <param name="Token">Echoed in the ack; 0 if none is wanted.</param>
 internal sealed record JobUpdates(ulong Token, List<JobUpdate> Updates) : JobMessage
 {
     internal override SerfMessageType Type => SerfMessageType.JobUpdates;

@@ -234,14 +234,14 @@ internal sealed class JobScanner(
         });
     }
 
-    // The table has the final marks already.
+    // The table has the final completions already.
     private static List<JobCompletion> OpenCompletionsOf(List<UserEvent> events, EventStore store)
     {
         List<JobCompletion> completions = [];
         foreach (ulong block in new SortedSet<ulong>(
             events.ConvertAll(static userEvent => BlockChecksums.BlockOf(userEvent.LamportTime))))
         {
-            store.VisitMarks(block, completions.Add);
+            store.VisitCompletions(block, completions.Add);
         }
 
         completions.RemoveAll(static completion => completion.IsFinal);

@@ -117,7 +117,7 @@ internal sealed class JobTable(long room)
         Journal?.WriteState(job);
     }
 
-    /// <summary>Records a final mark.</summary>
+    /// <summary>Records a final completion.</summary>
     /// <returns>The job, if it was open.</returns>
     public Job? End(JobCompletion completion)
     {

@@ -6,17 +6,17 @@ using Serf.Primitives;
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
-/// How far one member has received the done marks of this node. Marks are counted from the start.
+/// How far one member has received the updates of this node. Updates are counted from the start.
 /// </summary>
 internal sealed class ReplicationCursor(long next)
 {
-    /// <summary>The member has confirmed all earlier marks.</summary>
+    /// <summary>The member has confirmed all earlier updates.</summary>
     public long Next { get; set; } = next;
 
-    /// <summary>The end of the marks that were sent last.</summary>
+    /// <summary>The end of the updates that were sent last.</summary>
     public long SentEnd { get; set; }
 
-    /// <summary>When marks are sent again if there is no receipt.</summary>
+    /// <summary>When updates are sent again if there is no ack.</summary>
     public Instant RepeatAt { get; set; }
 
     /// <summary>When they were first sent.</summary>
@@ -27,7 +27,7 @@ internal sealed class ReplicationCursor(long next)
 }
 
 /// <summary>
-/// Sends the done marks and job states of this node to all members, until each has confirmed them
+/// Sends the completions and job states of this node to all members, until each has confirmed them
 /// (<c>docs/protocol/queue.md#updates</c>). A member that was down or partitioned receives them when it
 /// returns.
 /// </summary>
@@ -37,36 +37,36 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     /// Own updates that a node keeps for members that are away. A member that misses older ones gets them
     /// when it compares its table.
     /// </summary>
-    private const int SentMarkCountMax = 65536;
+    private const int SentUpdateCountMax = 65536;
 
-    // How many earlier marks a new member receives.
+    // How many earlier updates a new member receives.
     private const int PastCount = 1024;
 
     // The bytes of the updates in one message.
     private const int BatchSize = 1152;
 
-    // Marks are batched for this long, plus a millisecond per member in a large cluster. The first mark after
+    // Updates are batched for this long, plus a millisecond per member in a large cluster. The first update after
     // a pause is sent at once.
     private static readonly TimeSpan _gatherTime = TimeSpan.FromMilliseconds(50);
 
-    private readonly List<JobUpdate> _completions = [];
+    private readonly List<JobUpdate> _updates = [];
 
-    // The number of the first mark in the list, and the end of those that have been sent.
+    // The number of the first update in the list, and the end of those that have been sent.
     private long _first;
     private long _sentEnd;
 
-    // Added to a number to get a token. Receipts from before this node's restart do not match.
+    // Added to a number to get a token. Acks from before this node's restart do not match.
     private ulong? _salt;
     private Instant _nextAt;
 
     /// <summary>The number of updates so far.</summary>
-    public long End => _first + _completions.Count;
+    public long End => _first + _updates.Count;
 
     /// <summary>There are other members, live or not, and none has confirmed the last update.</summary>
     public bool IsUnconfirmed =>
         End > 0 && peers.All.Count > 1 && !peers.All.Exists(peer => peer.Completions?.Next >= End);
 
-    /// <summary>Other living members, and how many of them lack marks of this node.</summary>
+    /// <summary>Other living members, and how many of them lack updates of this node.</summary>
     public (int All, int Behind) CountPeers() => (peers.Others.Count, Lacking(End).Count);
 
     /// <summary>
@@ -76,13 +76,13 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
 
     public void Add(JobUpdate update, Instant now)
     {
-        if (_completions.Count >= SentMarkCountMax)
+        if (_updates.Count >= SentUpdateCountMax)
         {
-            _completions.RemoveRange(0, PastCount);
+            _updates.RemoveRange(0, PastCount);
             _first += PastCount;
         }
 
-        _completions.Add(update);
+        _updates.Add(update);
         Schedule(now);
     }
 
@@ -91,13 +91,13 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     /// </summary>
     public static void OnPeerReturned(QueuePeer peer) => peer.Completions?.SendCount = 0;
 
-    /// <summary>Schedules a check for members that lack marks.</summary>
+    /// <summary>Schedules a check for members that lack updates.</summary>
     public void Schedule(Instant now) =>
-        DueAt = _completions.Count == 0 ? DueAt : Instant.Min(DueAt, Instant.Max(now, _nextAt));
+        DueAt = _updates.Count == 0 ? DueAt : Instant.Min(DueAt, Instant.Max(now, _nextAt));
 
-    public void HandleAck(UpdateAck receipt, QueuePeer peer, Instant now)
+    public void HandleAck(UpdateAck ack, QueuePeer peer, Instant now)
     {
-        if (peer.Completions is not { SendCount: > 0 } cursor || receipt.Token != TokenOf(cursor))
+        if (peer.Completions is not { SendCount: > 0 } cursor || ack.Token != TokenOf(cursor))
         {
             return;
         }
@@ -144,7 +144,7 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
 
     private void Send(QueuePeer peer, ReplicationCursor cursor, Instant now)
     {
-        // A retransmission has the same marks, so that a late receipt for the first message is still valid.
+        // A retransmission has the same updates, so that a late ack for the first message is still valid.
         long from = Math.Max(cursor.Next, _first);
         if (cursor.SendCount == 0 || cursor.SentEnd <= from)
         {
@@ -153,7 +153,7 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
 
         int attempt = cursor.SendCount++;
         cursor.RepeatAt = now + MemberSender.Repetition.DelayAfter(attempt);
-        List<JobUpdate> updates = _completions.GetRange((int)(from - _first), (int)(cursor.SentEnd - from));
+        List<JobUpdate> updates = _updates.GetRange((int)(from - _first), (int)(cursor.SentEnd - from));
         JobMessage message = peer.ReplicatesJobs && updates.Exists(static update => update.State is not null)
             ? new JobUpdates(TokenOf(cursor), updates)
             : new JobCompletions(TokenOf(cursor), updates
@@ -165,7 +165,7 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     private long EndOfBatch(long from)
     {
         long end = from;
-        for (int size = 0; end < End && (size += _completions[(int)(end - _first)].Size) <= BatchSize;)
+        for (int size = 0; end < End && (size += _updates[(int)(end - _first)].Size) <= BatchSize;)
         {
             end++;
         }

@@ -8,7 +8,7 @@ using Serf.Primitives;
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
-/// Applies done marks and job states to the table and the history, and sends this node's own to the other
+/// Applies completions and job states to the table and the history, and sends this node's own to the other
 /// members.
 /// </summary>
 /// <param name="writer">Null without an event store.</param>
@@ -18,12 +18,12 @@ internal sealed class JobUpdater(
     NodeContext node, UserEventState eventState, JobTable table, LeaseGrantor grantor, JobUpdateReplicator replicator,
     StoreWriter? writer, Action<Job, Instant> onChanged, Action<Job, Instant> onEnded)
 {
-    private readonly ByteBuffer _notes = new();
+    private readonly ByteBuffer _unwritten = new();
 
-    // Jobs whose tombstones have come before their marks. Only a mark says whether a job has succeeded.
-    private readonly Dictionary<EventId, JobQueue> _unmarked = [];
+    // Jobs whose tombstones have come before their completions. Only a completion says whether a job has succeeded.
+    private readonly Dictionary<EventId, JobQueue> _awaitingCompletion = [];
 
-    /// <summary>Applies a mark of this node.</summary>
+    /// <summary>Applies a completion of this node.</summary>
     public void Publish(JobCompletion completion, Instant now)
     {
         if (Apply(completion, now))
@@ -66,10 +66,10 @@ internal sealed class JobUpdater(
         }
     }
 
-    /// <returns>Whether the mark is new.</returns>
+    /// <returns>Whether the completion is new.</returns>
     public bool Apply(JobCompletion completion, Instant now)
     {
-        // A mark without a node stands for a tombstone.
+        // A completion without a node stands for a tombstone.
         bool isNew = completion.Node != 0 && Record(completion);
         if (!completion.IsFinal)
         {
@@ -83,7 +83,7 @@ internal sealed class JobUpdater(
 
         grantor.End(completion.Id);
         Job? job = table.End(completion);
-        JobQueue? queue = _unmarked.Remove(completion.Id, out JobQueue? earlier) ? earlier : job?.Queue;
+        JobQueue? queue = _awaitingCompletion.Remove(completion.Id, out JobQueue? earlier) ? earlier : job?.Queue;
         if (completion.Outcome == JobOutcome.Ok)
         {
             queue?.Rate.Add(now);
@@ -101,12 +101,12 @@ internal sealed class JobUpdater(
     {
         foreach (Job job in table.End(block, keys))
         {
-            if (_unmarked.Count >= CompletionIndex.DoneJobCountMax)
+            if (_awaitingCompletion.Count >= CompletionIndex.DoneJobCountMax)
             {
-                _unmarked.Clear();
+                _awaitingCompletion.Clear();
             }
 
-            _unmarked[job.Id] = job.Queue;
+            _awaitingCompletion[job.Id] = job.Queue;
             grantor.End(job.Id);
             onEnded(job, now);
         }
@@ -137,8 +137,8 @@ internal sealed class JobUpdater(
     }
 
     /// <summary>
-    /// Gives up a job that has a failed mark. Releases before 1.14 send a mark instead of a state, and do not
-    /// know that a job can be retried afterwards.
+    /// Gives up a job that has a failed completion. Releases before 1.14 send a completion instead of a state, and do
+    /// not know that a job can be retried afterwards.
     /// </summary>
     public void ApplyEarlierFailure(Job job, Instant now)
     {
@@ -157,25 +157,25 @@ internal sealed class JobUpdater(
         }
     }
 
-    /// <summary>Writes a mark to the event store, for the history and for earlier releases.</summary>
-    public void WriteNote(JobCompletion completion, bool isAgain)
+    /// <summary>Writes a completion to the event store, for the history and for earlier releases.</summary>
+    public void WriteToStore(JobCompletion completion, bool isAgain)
     {
         if (writer is null)
         {
             return;
         }
 
-        // New marks are gathered until the current call ends.
-        if (_notes.Length == 0)
+        // New completions are gathered until the current call ends.
+        if (_unwritten.Length == 0)
         {
             node.Later(now =>
             {
-                writer.AddMarks(_notes.Written.ToArray(), now);
-                _notes.Clear();
+                writer.AddCompletions(_unwritten.Written.ToArray(), now);
+                _unwritten.Clear();
             });
         }
 
-        AuxiliaryRecords.Write(completion, isAgain, _notes);
+        AuxiliaryRecords.Write(completion, isAgain, _unwritten);
     }
 
     private bool Record(JobCompletion completion)
@@ -187,7 +187,7 @@ internal sealed class JobUpdater(
             return false;
         }
 
-        WriteNote(completion, isAgain);
+        WriteToStore(completion, isAgain);
         node.Effects.JobEnded(HistoryEntry.Of(completion, isAgain));
         return true;
     }

@@ -66,25 +66,25 @@ internal abstract record JobMessage : IMemberMessage
 /// <summary>The purpose of a <see cref="LeaseRequest"/>.</summary>
 internal enum LeaseRequestKind : byte
 {
-    /// <summary>To the sender of the items: "give me some of these".</summary>
+    /// <summary>To the sender of the jobs: "give me some of these".</summary>
     Take = 0,
 
     /// <summary>To any member: "I take the first of these, unless you object".</summary>
     Claim = 1,
 
-    /// <summary>To the sender of the items: "I still have these". It gets no answer.</summary>
+    /// <summary>To the sender of the jobs: "I still have these". It gets no answer.</summary>
     Renew = 2,
 }
 
-/// <summary>Asks a member about items of one name.</summary>
+/// <summary>Asks a member about jobs of one name.</summary>
 /// <param name="Token">Echoed in the answer.</param>
-/// <param name="Count">How many of the items the asking member wants; 0 if it only wants their state.</param>
-/// <param name="Name">The hash of the items' name.</param>
+/// <param name="Count">How many of the jobs the asking member wants; 0 if it only wants their state.</param>
+/// <param name="Name">The hash of the jobs' name.</param>
 internal sealed record LeaseRequest(ulong Token, LeaseRequestKind Kind, int Count, uint Name, List<EventId> Ids)
     : JobMessage
 {
     /// <summary>
-    /// Items in one question, and done marks in one message: the message fits into a packet.
+    /// Jobs in one request, and completions in one message: the message fits into a packet.
     /// </summary>
     public const int JobsPerMessageMax = 48;
 
@@ -116,13 +116,13 @@ internal sealed record LeaseRequest(ulong Token, LeaseRequestKind Kind, int Coun
     }
 }
 
-/// <summary>The knowledge of one member about one item.</summary>
+/// <summary>What one member knows about one job.</summary>
 internal enum LeaseStatus : byte
 {
-    /// <summary>The member knows of no node that has the item, and does not give it out.</summary>
+    /// <summary>The member knows of no node that has the job, and does not give it out.</summary>
     Free = 0,
 
-    /// <summary>The sender gives the item to the node that asks.</summary>
+    /// <summary>The sender gives the job to the node that asks.</summary>
     Granted = 1,
 
     /// <summary>Another node has it, or is about to.</summary>
@@ -134,21 +134,21 @@ internal enum LeaseStatus : byte
     Open = 4,
 }
 
-/// <summary>The answer to an <see cref="LeaseRequest"/>.</summary>
+/// <summary>The answer to a <see cref="LeaseRequest"/>.</summary>
 /// <param name="WaitingCount">
-/// If not 0, the sender will call when it has a new item, and this many nodes are waiting for its call.
+/// If not 0, the sender will notify a node when it has a new job, and this many nodes are waiting for that.
 /// </param>
 /// <param name="Jobs">
-/// One for each item of the question. For a done item it includes the mark, without the ID.
+/// One for each job of the request. For a done job it includes the completion, without the ID.
 /// </param>
 internal sealed record LeaseResponse(
     ulong Token, int WaitingCount, List<(LeaseStatus State, JobCompletion Completion)> Jobs)
     : JobMessage
 {
-    // In place of an item's state: the job's state comes first.
+    // In place of a LeaseStatus: a JobState comes first.
     private const byte HasState = 8;
 
-    /// <summary>The states of claimed jobs that have had a turn, with their places in the items.</summary>
+    /// <summary>The states of claimed jobs that have had a turn, with their indexes in <see cref="Jobs"/>.</summary>
     public List<(int Index, JobState State)> States { get; init; } = [];
 
     internal override SerfMessageType Type => SerfMessageType.LeaseResponse;
@@ -196,9 +196,9 @@ internal sealed record LeaseResponse(
     }
 }
 
-/// <summary>A sender has a new item for a node that waits.</summary>
-/// <param name="Name">The hash of the item's name.</param>
-/// <param name="Time">Its Lamport time. Earlier items of that name are given out.</param>
+/// <summary>A sender has a new job for a node that waits.</summary>
+/// <param name="Name">The hash of the job's name.</param>
+/// <param name="Time">Its Lamport time. Earlier jobs of that name are given out.</param>
 internal sealed record JobNotification(uint Name, ulong Time) : JobMessage
 {
     internal override SerfMessageType Type => SerfMessageType.JobNotification;
@@ -210,8 +210,8 @@ internal sealed record JobNotification(uint Name, ulong Time) : JobMessage
     }
 }
 
-/// <summary>Items that have ended.</summary>
-/// <param name="Token">Echoed in the receipt.</param>
+/// <summary>Jobs that have ended.</summary>
+/// <param name="Token">Echoed in the ack.</param>
 internal sealed record JobCompletions(ulong Token, List<JobCompletion> Completions) : JobMessage
 {
     internal override SerfMessageType Type => SerfMessageType.JobCompletions;
@@ -234,7 +234,7 @@ internal sealed record JobCompletions(ulong Token, List<JobCompletion> Completio
     }
 }
 
-/// <summary>The answer to <see cref="JobCompletions"/>.</summary>
+/// <summary>Confirms <see cref="JobCompletions"/> or <see cref="JobUpdates"/>.</summary>
 internal sealed record UpdateAck(ulong Token) : JobMessage
 {
     internal override SerfMessageType Type => SerfMessageType.UpdateAck;

@@ -6,8 +6,8 @@ using Serf.Primitives;
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
-/// Gets items for the free handlers of this node (<c>docs/protocol/queue.md</c>). It asks the sender of an
-/// item. If the sender does not give the item out, it claims the item from all members.
+/// Gets jobs for the free handlers of this node (<c>docs/protocol/queue.md</c>). It asks the sender of a
+/// job. If the sender does not give the job out, it claims the job from all members.
 /// </summary>
 internal sealed class LeaseRequester(
     NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, JobAttempts attempts,
@@ -15,30 +15,30 @@ internal sealed class LeaseRequester(
     : NodePart(node)
 {
     /// <summary>Pairs of a sender and a name for which a free node waits.</summary>
-    private const int JobLineCountMax = 16384;
+    private const int WaitListCountMax = 16384;
 
     // A handler waits this long for one answer before it asks other members, too.
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(100);
 
-    // An item that another node has is left alone for at least this long. Not shorter than
+    // A job that another node has is left alone for at least this long. Not shorter than
     // LeaseRound.Lifetime: a claim to which this node has agreed must be over before this node asks.
     private static readonly TimeSpan _takenDelay = LeaseRound.Lifetime;
 
-    // Taken together, the nodes that wait for one sender or watch one item ask about once in this interval.
+    // Taken together, the nodes that wait for one sender or watch one job ask about once in this interval.
     private static readonly TimeSpan _waiterInterval = TimeSpan.FromMilliseconds(200);
 
-    // The first item of a sender that returns may come before the news of its return.
+    // The first job of a sender that returns may come before this node learns of its return.
     private static readonly TimeSpan _senderTimeout = TimeSpan.FromSeconds(3);
 
     // Time for the members to hear of a node that has just joined, and for the node to hear of them.
     private static readonly TimeSpan _meetingTime = TimeSpan.FromSeconds(2);
 
-    // Jobs that are looked at to fill one question.
+    // Jobs that are looked at to fill one request.
     private const int LookCountMax = 256;
 
     private readonly List<LeaseRound> _rounds = [];
 
-    // The senders whose call this node waits for, and how many nodes wait there.
+    // The senders whose notification this node waits for, and how many nodes wait there.
     private readonly Dictionary<(uint Sender, uint Name), int> _waiting = [];
     private Instant _renewAt = Instant.Never;
     private bool _isClosed;
@@ -79,7 +79,7 @@ internal sealed class LeaseRequester(
         Wake(now);
     }
 
-    /// <summary>Looks for items as soon as the current call has ended.</summary>
+    /// <summary>Looks for jobs as soon as the current call has ended.</summary>
     public void Wake(Instant now) => DueAt = Instant.Min(DueAt, now);
 
     /// <summary>The table has a new job.</summary>
@@ -87,9 +87,9 @@ internal sealed class LeaseRequester(
     {
         if (_waiting.TryGetValue((job.Sender, job.Queue.Hash), out int count))
         {
-            // The sender may have restarted, or its call may get lost.
+            // The sender may have restarted, or its notification may get lost.
             job.AskAt = now + _timeout + Node.Random.NextDelay(_waiterInterval * count);
-            job.AwaitsCall = true;
+            job.AwaitsNotification = true;
         }
 
         Wake(job.Queue.HasOwnHandler ? job.AskAt : Instant.Never);
@@ -105,17 +105,17 @@ internal sealed class LeaseRequester(
         }
 
         // A claim to which this node has agreed may still be under way. Its owner objects to a second one.
-        (job.Round, job.Witness, job.AwaitsCall) = (null, null, false);
+        (job.Round, job.Witness, job.AwaitsNotification) = (null, null, false);
         Contest(job, now + TimeSpan.FromSeconds(job.State.DelaySeconds), needsClaim: true);
         Wake(job.AskAt);
     }
 
-    /// <summary>Another node has the item, or is about to.</summary>
+    /// <summary>Another node has the job, or is about to.</summary>
     /// <param name="witness">Null for its sender.</param>
     public void PutOff(Job job, QueuePeer? witness, Instant now)
     {
         int waiterCount = _waiting.GetValueOrDefault((job.Sender, job.Queue.Hash), (peers.Alive.Count + 3) / 4);
-        (job.Round, job.Witness, job.AwaitsCall) = (null, witness, false);
+        (job.Round, job.Witness, job.AwaitsNotification) = (null, witness, false);
         job.AskAt = now + _takenDelay + Node.Random.NextDelay(_waiterInterval * waiterCount);
         Wake(now);
     }
@@ -127,7 +127,7 @@ internal sealed class LeaseRequester(
         _rounds.FindAll(static round => round.Target is not { IsAlive: true }).ForEach(End);
         if (isGone)
         {
-            // The member may have held any of the items.
+            // The member may have held any of the jobs.
             TimeSpan spread = TimeSpan.FromMilliseconds(10 * peers.Alive.Count);
             VisitOwn(job => job.AskAt = job.AskAt <= now || job.State.DelaySeconds > 0
                 ? job.AskAt
@@ -137,7 +137,7 @@ internal sealed class LeaseRequester(
         Wake(now);
     }
 
-    /// <summary>A member has told news about itself.</summary>
+    /// <summary>A member has sent a hello.</summary>
     public void OnHello(QueuePeer peer, Instant now)
     {
         if (peer.StoppedAt != Instant.Never)
@@ -148,20 +148,20 @@ internal sealed class LeaseRequester(
         Wake(now);
     }
 
-    /// <summary>A sender has items from a Lamport time on.</summary>
-    public void HandleNotification(JobNotification call, QueuePeer sender, Instant now)
+    /// <summary>A sender has jobs from a Lamport time on.</summary>
+    public void HandleNotification(JobNotification notification, QueuePeer sender, Instant now)
     {
-        if (!_waiting.Remove((sender.Hash, call.Name)))
+        if (!_waiting.Remove((sender.Hash, notification.Name)))
         {
             return;
         }
 
         VisitOwn(job =>
         {
-            if (job.AwaitsCall && job.Sender == sender.Hash && job.Queue.Hash == call.Name
-                && job.Id.Time >= call.Time)
+            if (job.AwaitsNotification && job.Sender == sender.Hash && job.Queue.Hash == notification.Name
+                && job.Id.Time >= notification.Time)
             {
-                (job.AskAt, job.AwaitsCall) = (now, false);
+                (job.AskAt, job.AwaitsNotification) = (now, false);
             }
         });
         Wake(now);
@@ -174,7 +174,7 @@ internal sealed class LeaseRequester(
             ? found
             : null;
 
-    /// <summary>Handles an answer whose done items have been closed already.</summary>
+    /// <summary>Handles an answer whose done jobs have been closed already.</summary>
     public void HandleResponse(LeaseResponse response, QueuePeer from, Instant now)
     {
         if (RoundOf(response, from, now) is not { } round)
@@ -213,7 +213,7 @@ internal sealed class LeaseRequester(
         FinishIfComplete(round, won, now);
     }
 
-    /// <param name="won">Items that their sender has given.</param>
+    /// <param name="won">Jobs that their sender has given.</param>
     private void FinishIfComplete(LeaseRound round, List<Job> won, Instant now)
     {
         if (round.Awaited.Count == 0 || round.Left.Count == 0)
@@ -377,8 +377,8 @@ internal sealed class LeaseRequester(
     private static bool IsAsked(List<LeaseRound> rounds, QueuePeer? target) =>
         rounds.Exists(round => round.Target == target);
 
-    /// <param name="at">When the question may be asked.</param>
-    /// <returns>The member to ask about an item; none for all members.</returns>
+    /// <param name="at">When the request may be sent.</param>
+    /// <returns>The member to ask about a job; none for all members.</returns>
     private (QueuePeer? Target, LeaseRequestKind Kind) RouteOf(Job job, Instant now, out Instant at)
     {
         at = now;
@@ -419,14 +419,14 @@ internal sealed class LeaseRequester(
 
     private void Begin(JobConsumer consumer, List<Job> jobs, QueuePeer? target, LeaseRequestKind kind, Instant now)
     {
-        bool isLook = target is not null && kind == LeaseRequestKind.Claim;
-        int count = isLook ? 0 : Math.Min(consumer.WantedCount, jobs.Count);
+        bool isStatusOnly = target is not null && kind == LeaseRequestKind.Claim;
+        int count = isStatusOnly ? 0 : Math.Min(consumer.WantedCount, jobs.Count);
         LeaseRequest request = new(
             Node.Random.NextUInt64(), kind, count, jobs[0].Queue.Hash,
             jobs.ConvertAll(static job => job.Id));
         LeaseRound round = new(consumer, request, jobs, target, now);
 
-        // A claim lists more items than it claims, so that a node that was away learns sooner which items are
+        // A claim lists more jobs than it claims, so that a node that was away learns sooner which jobs are
         // done.
         jobs[..(target is null ? count : jobs.Count)].ForEach(job => job.Round = round);
         round.Awaited.UnionWith(
@@ -457,12 +457,12 @@ internal sealed class LeaseRequester(
     {
         if (count == 0)
         {
-            // The sender has more items, and will not call about them.
+            // The sender has more jobs, and will send no notification about them.
             HandleNotification(new JobNotification(request.Name, request.Ids[0].Time), sender, now);
             return;
         }
 
-        if (_waiting.Count >= JobLineCountMax)
+        if (_waiting.Count >= WaitListCountMax)
         {
             _waiting.Clear();
         }
@@ -470,7 +470,7 @@ internal sealed class LeaseRequester(
         _waiting[(sender.Hash, request.Name)] = Math.Min(count, peers.Alive.Count);
     }
 
-    // The senders answer for the items of this node, so that other free nodes need not ask all members.
+    // The senders answer for the jobs of this node, so that other free nodes need not ask all members.
     private void RenewLeases(Instant now)
     {
         _renewAt = attempts.Held.Count == 0 ? Instant.Never : now + (LeaseGrantor.LeaseTime / 4);
@@ -487,7 +487,7 @@ internal sealed class LeaseRequester(
                 peers.Send(sender, kept, now);
             }
 
-            // An item that is done and still runs here may have two senders (JobCollisionResolver).
+            // A job that is done and still runs here may have two senders (JobCollisionResolver).
             if (ids.FindAll(id => table.Completions.Contains(id)) is { Count: > 0 } done)
             {
                 peers.Alive.ForEach(peer => peers.Send(peer, kept with { Ids = done }, now));

@@ -3,7 +3,7 @@ using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
 
-/// <summary>Answers the questions of members, and of this node itself, about who may run a job.</summary>
+/// <summary>Answers the requests of members, and of this node itself, about who may run a job.</summary>
 internal sealed class LeaseResponder(
     QueuePeers peers, JobTable table, LeaseGrantor grantor, JobCollisionResolver collisions,
     LeaseRequester leaseRequester)

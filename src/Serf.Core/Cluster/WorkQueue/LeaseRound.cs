@@ -5,9 +5,9 @@ using Serf.Primitives;
 namespace Serf.Cluster.WorkQueue;
 
 /// <summary>
-/// One question about items, to one member or to all. It is repeated until they have answered.
+/// One request about jobs, to one member or to all. It is repeated until they have answered.
 /// </summary>
-/// <param name="jobs">As in the question.</param>
+/// <param name="jobs">As in the request.</param>
 /// <param name="target">Null for all members.</param>
 internal sealed class LeaseRound(
     JobConsumer consumer, LeaseRequest request, List<Job> jobs, QueuePeer? target, Instant now)
@@ -32,12 +32,12 @@ internal sealed class LeaseRound(
 
     public Instant EndAt => BegunAt + Lifetime;
 
-    /// <summary>How often the question was sent.</summary>
+    /// <summary>How often the request was sent.</summary>
     public int SendCount { get; private set; }
 
     public Instant RepeatAt { get; private set; } = now;
 
-    /// <summary>The items that the round still covers.</summary>
+    /// <summary>The jobs that the round still covers.</summary>
     public List<Job> Left => Jobs.FindAll(job => job.Round == this);
 
     public void Postpone(Instant now) => RepeatAt = Instant.Min(now + _backoff.DelayAfter(SendCount++), EndAt);

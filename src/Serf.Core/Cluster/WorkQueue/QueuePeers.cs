@@ -10,15 +10,15 @@ namespace Serf.Cluster.WorkQueue;
 /// <summary>A member that knows the messages of the work queue. It may be this node.</summary>
 internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant metAt)
 {
-    // A live member that leaves questions unanswered for this long is waited for only briefly: a firewall may
+    // A live member that leaves requests unanswered for this long is waited for only briefly: a firewall may
     // drop the packets between two nodes that can reach each other through a third node.
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
 
-    // After a longer pause between two questions, the silence timer restarts.
+    // After a longer pause between two requests, the silence timer restarts.
     private static readonly TimeSpan _delayMax = TimeSpan.FromSeconds(5);
 
     // How long a member may leave updates unconfirmed before it counts as out of reach.
-    private static readonly TimeSpan _receiptTimeout = TimeSpan.FromSeconds(1.5);
+    private static readonly TimeSpan _ackTimeout = TimeSpan.FromSeconds(1.5);
 
     // How long messages go over TCP to a member whose packets were not answered.
     private static readonly TimeSpan _streamTime = TimeSpan.FromSeconds(10);
@@ -28,7 +28,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     private Instant _askedAt;
     private uint _askedIncarnation;
 
-    // The first question without an answer, until its round is over.
+    // The first request without an answer, until its round is over.
     private (ulong Token, Instant Until) _awaited;
 
     public ClusterMember Member { get; } = member;
@@ -36,14 +36,14 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// <summary>See <see cref="EventOrigin.HashOf"/>.</summary>
     public uint Hash { get; } = EventOrigin.HashOf(member.Name.Span);
 
-    /// <summary>A member that is leaving may still have items, and knows marks.</summary>
+    /// <summary>A member that is leaving may still have jobs, and knows completions.</summary>
     public bool IsAlive => Member is
     {
         Status: MemberStatus.Alive or MemberStatus.Leaving, IsErased: false, Release.SharesWork: true,
     };
 
     /// <summary>
-    /// How far the member has received the done marks of this node; null before the first ones.
+    /// How far the member has received the completions of this node; null before the first ones.
     /// </summary>
     public ReplicationCursor? Completions { get; set; }
 
@@ -93,9 +93,9 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// </summary>
     public bool HasStoppedAfter(Job job) => job.CameAt < StoppedAt && StoppedAt != Instant.Never;
 
-    /// <summary>The member answers no questions, or confirms no updates.</summary>
+    /// <summary>The member answers no requests, or confirms no updates.</summary>
     public bool IsUnresponsive(Instant now) =>
-        IsSilent(now) || (Completions is { SendCount: > 0 } cursor && cursor.SentAt + _receiptTimeout <= now);
+        IsSilent(now) || (Completions is { SendCount: > 0 } cursor && cursor.SentAt + _ackTimeout <= now);
 
     /// <summary>The member has sent a <see cref="StreamedMessage"/>.</summary>
     public void RecordStreamed(Instant now) => _streamUntil = now + _streamTime;
@@ -196,7 +196,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
         : job.State.Phase;
 
     /// <summary>
-    /// Sends a message that may get lost: in a packet, and over TCP where packets do not do.
+    /// Sends a message that may get lost: in a packet, and over TCP if it is too long or packets stay unanswered.
     /// </summary>
     /// <param name="attempt">How often the message was sent before.</param>
     public void Send(QueuePeer peer, JobMessage message, Instant now, int attempt = 0)

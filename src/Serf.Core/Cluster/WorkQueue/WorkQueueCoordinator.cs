@@ -213,7 +213,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     public void Retime(EventId stored, EventId sent, Instant now)
     {
         JobCompletion? completion = _table.Completions.Find(stored);
-        _updater.WriteNote(new JobCompletion(stored, JobOutcome.Retimed, 0, (long)sent.Time), isAgain: false);
+        _updater.WriteToStore(new JobCompletion(stored, JobOutcome.Retimed, 0, (long)sent.Time), isAgain: false);
         _scanner?.RecordRetimed(stored, sent.Time);
         _table.Retime(stored, sent.Time);
         if (completion is { Node: not 0 } known)
@@ -374,8 +374,8 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
                 }
 
                 break;
-            case UpdateAck receipt:
-                _replicator.HandleAck(receipt, from, now);
+            case UpdateAck ack:
+                _replicator.HandleAck(ack, from, now);
                 break;
             case JobHello hello when from.ReplicatesJobs:
                 HandleHello(hello, from, now);

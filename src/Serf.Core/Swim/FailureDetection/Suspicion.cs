@@ -107,8 +107,9 @@ internal sealed class Suspicion : DeadlineEntry
         return (timeout < min ? min : timeout) - elapsed;
     }
 
-    /// <summary>The confirmations for the shortest time; 0 in a cluster that has too few members for
-    /// them.</summary>
+    /// <summary>
+    /// The confirmations needed to reach the minimum timeout; 0 in a cluster with too few members for them.
+    /// </summary>
     public static int ConfirmationsExpected(int multiplier, int nodeCount)
     {
         int expected = multiplier - 2;

@@ -328,11 +328,11 @@ public class EventStoreTests
         {
             using ByteBuffer record = new();
             AuxiliaryRecords.Write(new JobCompletion(new EventId(1, hash), JobOutcome.Ok, 7, Now), isAgain: false, record);
-            Assert.Null(store.AddNotes(record.Written, areMarks: true));
+            Assert.Null(store.AddNotes(record.Written, areCompletions: true));
         }
 
         int count = 0;
-        Open().VisitMarks(0, _ => count++);
+        Open().VisitCompletions(0, _ => count++);
 
         Assert.True(store.Size > 2 * Options.FileSize);
         Assert.Equal(20_000, count);

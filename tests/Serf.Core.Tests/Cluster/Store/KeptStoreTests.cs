@@ -238,7 +238,7 @@ public class KeptStoreTests
     private static List<JobCompletion> MarksOf(EventStore store)
     {
         List<JobCompletion> marks = [];
-        store.VisitMarks(0, marks.Add);
+        store.VisitCompletions(0, marks.Add);
         return marks;
     }
 

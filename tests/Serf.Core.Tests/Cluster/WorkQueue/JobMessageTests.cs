@@ -119,7 +119,7 @@ public sealed class JobMessageTests
         // Size, checksum and kind; the mark; "again".
         Assert.Equal("13000000" + "9fc936d6" + "08" + Id + End + "01", Convert.ToHexStringLower(bytes));
         Assert.True(StoreRecord.TryRead(ref bytes, out StoreRecord record));
-        Assert.Equal(_mark, AuxiliaryRecords.ReadMark(record, out bool isAgain));
+        Assert.Equal(_mark, AuxiliaryRecords.ReadCompletion(record, out bool isAgain));
         Assert.True(isAgain);
     }
 

@@ -6,7 +6,7 @@ using Serf.Primitives.Text;
 namespace Serf.Cluster.Store.Format;
 
 /// <summary>
-/// The records of a store that are not events: queries, handler results, finished items and member changes
+/// The records of a store that are not events: queries, handler results, finished jobs and member changes
 /// (<c>docs/protocol/event-store.md#records</c>).
 /// </summary>
 internal static class AuxiliaryRecords
@@ -43,23 +43,23 @@ internal static class AuxiliaryRecords
         StoreRecord.End(start, output);
     }
 
-    /// <summary>Adds the record of a done mark.</summary>
-    /// <param name="isAgain">The item has a mark of an earlier run.</param>
-    internal static void Write(JobCompletion mark, bool isAgain, ByteBuffer output)
+    /// <summary>Adds the record of a completion.</summary>
+    /// <param name="isAgain">The job has a completion of an earlier run.</param>
+    internal static void Write(JobCompletion completion, bool isAgain, ByteBuffer output)
     {
         int start = StoreRecord.Begin(StoreRecord.DoneKind, output);
-        mark.Write(output);
+        completion.Write(output);
         output.WriteByte(isAgain ? (byte)1 : (byte)0);
         StoreRecord.End(start, output);
     }
 
     /// <returns>Null for a record of another kind.</returns>
-    internal static JobCompletion? ReadMark(in StoreRecord record, out bool isAgain)
+    internal static JobCompletion? ReadCompletion(in StoreRecord record, out bool isAgain)
     {
         VarintReader parts = new(record.Kind == StoreRecord.DoneKind ? record.Body : default);
-        JobCompletion mark = JobCompletion.Read(ref parts, JobOutcome.Retimed);
+        JobCompletion completion = JobCompletion.Read(ref parts, JobOutcome.Retimed);
         isAgain = parts.Fixed(sizeof(byte)) != 0;
-        return parts.IsDamaged ? null : mark;
+        return parts.IsDamaged ? null : completion;
     }
 
     /// <param name="id">The event that the run was for.</param>
@@ -84,9 +84,9 @@ internal static class AuxiliaryRecords
         {
             entry = HistoryEntry.Of(id, HandlerResult.Read(ref parts));
         }
-        else if (ReadMark(record, out bool isAgain) is { Outcome: not JobOutcome.Retimed } mark)
+        else if (ReadCompletion(record, out bool isAgain) is { Outcome: not JobOutcome.Retimed } completion)
         {
-            return HistoryEntry.Of(mark, isAgain);
+            return HistoryEntry.Of(completion, isAgain);
         }
         else if (record.Kind is StoreRecord.MemberKind or StoreRecord.QueryKind)
         {

@@ -40,9 +40,9 @@ internal readonly record struct RecordContent(
             return new RecordContent(noted, AcceptedAt: 0, IsEvent: false, IsKnown: false);
         }
 
-        if (record.Kind == StoreRecord.DoneKind && AuxiliaryRecords.ReadMark(record, out _) is { } mark)
+        if (record.Kind == StoreRecord.DoneKind && AuxiliaryRecords.ReadCompletion(record, out _) is { } completion)
         {
-            return new RecordContent(mark.Id, AcceptedAt: 0, IsEvent: false, IsKnown: false);
+            return new RecordContent(completion.Id, AcceptedAt: 0, IsEvent: false, IsKnown: false);
         }
 
         VarintReader parts = new(record.Body);

@@ -37,7 +37,7 @@ internal readonly ref struct StoreRecord
     /// <summary>An event of the store as peers receive it, under another time.</summary>
     public const byte SentKind = 7;
 
-    /// <summary>An item of the work queue has ended on some node.</summary>
+    /// <summary>A job of the work queue has ended on some node.</summary>
     public const byte DoneKind = 8;
 
     /// <summary>The name of the node that has sent the event in the previous record.</summary>

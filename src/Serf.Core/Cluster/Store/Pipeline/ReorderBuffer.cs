@@ -242,7 +242,7 @@ internal sealed class WaitingEvents() : SortedSet<(UserEvent Event, Instant Sinc
     /// </summary>
     public Instant Since { get; set; }
 
-    /// <summary>When the search for this event began. Only answers to later questions count.</summary>
+    /// <summary>When the search for this event began. Only answers to later requests count.</summary>
     public Instant WantedSince(Instant now)
     {
         _wanted = _wanted.Time == MissingTime ? _wanted : (MissingTime, now);

@@ -3,7 +3,7 @@ using Serf.Cluster.Store.Replication;
 namespace Serf.Cluster.Store.Pipeline;
 
 /// <summary>The facts about a store that the node's thread needs after work on another thread.</summary>
-/// <param name="Changes">The sums that the blocks have gained since the last news.</param>
+/// <param name="Changes">The sums that the blocks have gained since the last status.</param>
 /// <param name="Floor">The store accepts no event of an earlier Lamport time.</param>
 /// <param name="HasDamage">Files of the store lack events that other members may have.</param>
 /// <param name="MissingCount">The number of missing events.</param>

@@ -35,7 +35,8 @@ internal sealed class StoreWriter : NodePart
     // else may free up space.
     private static readonly TimeSpan _roomTimeout = TimeSpan.FromSeconds(10);
 
-    // The same delay for events that a handler still needs. Other members keep the new events until then.
+    // How long the disk must stay full before events that a handler still needs are dropped too. Other members
+    // keep the new events until then.
     private static readonly TimeSpan _longRoomTimeout = TimeSpan.FromMinutes(10);
 
     // Events from other nodes that could not be written are retried after this time. Later events wait for
@@ -204,12 +205,12 @@ internal sealed class StoreWriter : NodePart
         Run((store, _) => store.Arrive(since) is { } error ? _ => Report(error) : null);
 
     /// <summary>
-    /// Writes records of done marks, for the history. The work queue's journal reports a disk that fails.
+    /// Writes records of completions, for the history. The work queue's journal reports a disk that fails.
     /// </summary>
-    public void AddMarks(byte[] records, Instant now)
+    public void AddCompletions(byte[] records, Instant now)
     {
         _tidyAt = Instant.Min(_tidyAt, now + _tidyInterval);
-        Run(store => _ = store.AddNotes(records, areMarks: true));
+        Run(store => _ = store.AddNotes(records, areCompletions: true));
     }
 
     public void SetHistories(List<StoreLineage> histories)

@@ -26,11 +26,11 @@ internal sealed class GapRecovery(
     // Gossip rounds in which a message reaches all members without eager gossip.
     private const int TickCount = 5;
 
-    // Time between two questions.
+    // Time between two requests.
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(100);
 
-    // The interval between questions after the first few quick ones. When gossip is slow, some event is
-    // always missing, and each question asks for all of them.
+    // The interval between requests after the first few quick ones. When gossip is slow, some event is
+    // always missing, and each request asks for all of them.
     private static readonly TimeSpan _steadyInterval = TimeSpan.FromSeconds(1);
 
     // A member that has not answered is asked again after this time.
@@ -62,7 +62,7 @@ internal sealed class GapRecovery(
     private Instant _lastAt = Instant.LongAgo;
     private Instant _searchingSince;
 
-    // The questions so far use up the steady rate until this time.
+    // The requests so far use up the steady rate until this time.
     private Instant _paidAt = Instant.LongAgo;
 
     // The search begins after this time, because gossip repeats a lost message sooner.
@@ -142,7 +142,7 @@ internal sealed class GapRecovery(
     // Before that, gossip is expected to bring the event.
     private bool IsDue(WaitingEvents waiting, Instant now) => waiting.Since + _askDelay <= now;
 
-    // Only answers to later questions count for the event that is missing.
+    // Only answers to later requests count for the event that is missing.
     private Instant WantedSince(WaitingEvents waiting, Instant now) =>
         Instant.Max(waiting.WantedSince(now), _searchingSince);
 
@@ -162,7 +162,7 @@ internal sealed class GapRecovery(
         }
     }
 
-    /// <returns>Enough members have answered a question that was asked at this time or later. They lack the
+    /// <returns>Enough members have answered a request that was sent at this time or later. They lack the
     /// events that were missing then.</returns>
     private Instant AnsweredAt()
     {
@@ -330,7 +330,7 @@ internal sealed class GapRecovery(
         member, requests.Token!.Value, requests.Next, requests.End, now, static _ => { });
 }
 
-/// <summary>The questions of <see cref="GapRecovery"/> to one member, asked one at a time.</summary>
+/// <summary>The requests of <see cref="GapRecovery"/> to one member, sent one at a time.</summary>
 internal sealed class GapRequests
 {
     public Instant AskedAt { get; set; } = Instant.LongAgo;
@@ -338,7 +338,7 @@ internal sealed class GapRequests
     /// <summary>The member lacks all events that were missing at this time.</summary>
     public Instant AnsweredAt { get; set; } = Instant.LongAgo;
 
-    /// <summary>Belongs to the current questions. Null if the member has answered all of them.</summary>
+    /// <summary>Belongs to the current requests. Null if the member has answered all of them.</summary>
     public ulong? Token { get; set; }
 
     public Instant BegunAt { get; private set; }
@@ -346,10 +346,10 @@ internal sealed class GapRequests
     /// <summary>Earlier events are not fetched.</summary>
     public ulong From { get; private set; }
 
-    /// <summary>The first Lamport time of the last question.</summary>
+    /// <summary>The first Lamport time of the last request.</summary>
     public ulong Next { get; set; }
 
-    /// <summary>The first Lamport time after that question's group.</summary>
+    /// <summary>The first Lamport time after that request's group.</summary>
     public ulong End { get; set; }
 
     /// <summary>All groups of Lamport times that were asked for.</summary>

@@ -24,7 +24,8 @@ internal sealed class SegmentRecovery(
     /// </summary>
     internal static readonly TimeSpan ContactTimeout = TimeSpan.FromMinutes(5);
 
-    // Exchanges that succeeded but yielded nothing. A member may hide its newest events for a moment.
+    // Successful exchanges that are required before the search gives up early. A member may hide its newest
+    // events for a moment.
     private const int ExchangeCountMin = 6;
 
     // In a large cluster this many members are enough.
