@@ -1,6 +1,5 @@
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
-using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 

@@ -1,5 +1,4 @@
 using System;
-using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 

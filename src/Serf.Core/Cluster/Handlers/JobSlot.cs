@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Handlers;

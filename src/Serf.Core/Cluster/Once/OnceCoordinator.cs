@@ -43,7 +43,7 @@ internal sealed class OnceCoordinator : NodePart
         _sender = new MemberSender(node, peers, Dispatch);
         _peers = new OncePeers(node, members, _sender);
         VoteStore? store = node.Effects.Votes;
-        _runs = new OnceRunTracker(node, members, store, _peers);
+        _runs = new OnceRunTracker(node, members, store, _peers, token => _voting?.Proposer.Has(token) == true);
         _parts = [_runs];
         if (store is null)
         {
@@ -63,7 +63,6 @@ internal sealed class OnceCoordinator : NodePart
             new VoteTransfer(node, store, _peers, gossip, legacy, OnVoterSetChanged),
             new VoterBootstrap(node, store, _peers, gossip, legacy, members),
             new VoterReconfiguration(node, store, _peers, gossip, proposer));
-        _runs.IsCalling = proposer.Has;
         _parts = [legacy, gossip, _voting.Bootstrap, _voting.Transfer, _voting.Reconfiguration, proposer, _runs];
     }
 

@@ -11,7 +11,9 @@ namespace Serf.Cluster.Once;
 /// Follows the commands that calls of this node have won, and tells the voters and the members' histories
 /// about them (<c>docs/protocol/once.md#runs</c>).
 /// </summary>
-internal sealed class OnceRunTracker(NodeContext node, IMemberView members, VoteStore? store, OncePeers peers)
+/// <param name="isCalling">Tells whether a call with this number is in progress on this node.</param>
+internal sealed class OnceRunTracker(
+    NodeContext node, IMemberView members, VoteStore? store, OncePeers peers, Func<ulong, bool> isCalling)
     : NodePart(node)
 {
     /// <summary>In a larger cluster, only the voters and the caller record a run.</summary>
@@ -42,9 +44,6 @@ internal sealed class OnceRunTracker(NodeContext node, IMemberView members, Vote
     private readonly Dictionary<ulong, (bool IsRunning, Instant At)> _responses = [];
 
     public Instant StartedAt { get; set; } = Instant.Never;
-
-    /// <summary>Tells whether a call with this number is in progress on this node.</summary>
-    public Func<ulong, bool> IsCalling { get; set; } = static _ => false;
 
     public override Instant Deadline => Instant.Min(DueAt, Earliest(_notes, static one => one.At));
 
@@ -176,7 +175,7 @@ internal sealed class OnceRunTracker(NodeContext node, IMemberView members, Vote
     // The voters are told as well, so that they stop naming a run whose client has died.
     private void Respond(OnceRunUpdate request, ClusterMember requester, Instant now)
     {
-        if (IsCalling(request.Call)
+        if (isCalling(request.Call)
             || _running.Exists(run => run.Ticket.Call == request.Call && run.IsThere()))
         {
             peers.Send(requester.Name, request with { State = OnceRunState.Running }, now);

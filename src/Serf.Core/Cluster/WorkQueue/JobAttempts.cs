@@ -203,7 +203,7 @@ internal sealed class JobAttempts(
         return new HandlerInvocation(job.Event, Node.Name, Node.Tags)
         {
             Attempt = last.RunCount + 1,
-            Lease = new JobLease(job, last.FailureCount),
+            Lease = new GivenJob(job, last.FailureCount),
             Retry = Node.Effects.Gate?.AdmitJob(job.Event, last.Retry, Node.Effects.WallTime),
         };
     }
@@ -290,4 +290,10 @@ internal sealed class JobAttempts(
             updater.Publish(new JobCompletion(oldest.Id, JobOutcome.Skipped, Self, Node.WallTime), now);
         }
     }
+}
+
+/// <summary>The lease that a handler gets with a job. Only the node's thread uses <see cref="Job"/>.</summary>
+internal sealed class GivenJob(Job job, int failureCount) : JobLease(failureCount)
+{
+    public Job Job { get; } = job;
 }

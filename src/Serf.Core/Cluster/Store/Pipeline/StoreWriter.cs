@@ -44,6 +44,7 @@ internal sealed class StoreWriter : NodePart
     private static readonly TimeSpan _retryInterval = TimeSpan.FromSeconds(1);
 
     private readonly IStoreRunner _runner;
+    private readonly Action<UserEvent> _onRejected;
     private readonly UserEventState _eventState;
     private readonly EventDispatcher _dispatcher;
 
@@ -66,10 +67,13 @@ internal sealed class StoreWriter : NodePart
 
     /// <param name="store">This thread reads it here for the last time. Afterwards only the work of
     /// <paramref name="runner"/> uses it.</param>
+    /// <param name="onRejected">Called with an event of another node that could not be written.</param>
     public StoreWriter(
-        NodeContext node, EventStore store, IStoreRunner runner, UserEventState eventState, EventDispatcher dispatcher)
+        NodeContext node, EventStore store, IStoreRunner runner, UserEventState eventState, EventDispatcher dispatcher,
+        Action<UserEvent> onRejected)
         : base(node)
     {
+        _onRejected = onRejected;
         _runner = runner;
         _eventState = eventState;
         _dispatcher = dispatcher;
@@ -125,9 +129,6 @@ internal sealed class StoreWriter : NodePart
     /// </summary>
     public bool KnowsAllSenders { get; }
 
-    /// <summary>Called with an event of another node that could not be written.</summary>
-    public Action<UserEvent>? Rejected { get; set; }
-
     public override Instant Deadline => Instant.Min(_tidyAt, _retryAt);
 
     public void Start(Instant now) => _tidyAt = now + _tidyInterval;
@@ -141,7 +142,7 @@ internal sealed class StoreWriter : NodePart
         {
             if (written is null)
             {
-                Node.Later(_ => Rejected?.Invoke(userEvent));
+                Node.Later(_ => _onRejected(userEvent));
             }
             else
             {

@@ -18,6 +18,7 @@ internal sealed class StoredDelivery
     private readonly UserEventState _eventState;
     private readonly Action<EventId> _recordOwn;
     private readonly ReorderBuffer _reorderBuffer;
+    private readonly GapRecovery _gapRecovery;
     private readonly uint _sender;
 
     // Times of this node's events that wait for the disk.
@@ -40,21 +41,16 @@ internal sealed class StoredDelivery
         _eventState = eventState;
         _recordOwn = recordOwn;
         _sender = EventOrigin.HashOf(node.Name.Span);
-        Writer = new StoreWriter(node, store.Store, store.Runner, eventState, dispatcher);
+        Writer = new StoreWriter(node, store.Store, store.Runner, eventState, dispatcher, OnRejected);
         _lastTime = Writer.LastTimes.GetValueOrDefault(_sender);
         _reorderBuffer = new ReorderBuffer(eventState, Writer);
         EventFetcher fetcher = new(node, eventState, Writer, _reorderBuffer, peers, broadcasts);
-        GapRecovery search = new(node, eventState, Writer, _reorderBuffer, fetcher, members, peers);
-        Writer.Rejected = rejected =>
-        {
-            _reorderBuffer.Forget(rejected);
-            search.Restart();
-        };
+        _gapRecovery = new GapRecovery(node, eventState, Writer, _reorderBuffer, fetcher, members, peers);
         Unsent = new UnsentEvents(
             node, store.Store, eventState, Writer, recordOwn, members, broadcasts, _sender, _unwritten);
-        CatchUp = new CatchUp(node, eventState, Writer, _reorderBuffer, fetcher, search, Unsent, members, peers);
+        CatchUp = new CatchUp(node, eventState, Writer, _reorderBuffer, fetcher, _gapRecovery, Unsent, members, peers);
         SegmentRecovery missing = new(node, Writer, CatchUp, members, peers);
-        Parts = [Writer, search, CatchUp, missing, Unsent];
+        Parts = [Writer, _gapRecovery, CatchUp, missing, Unsent];
     }
 
     public StoreWriter Writer { get; }
@@ -185,6 +181,12 @@ internal sealed class StoredDelivery
                     sent.WireName, sent.Payload, sent.Coalesce, sent.Origin.Lifetime, written, at, timeMin);
             };
         }));
+    }
+
+    private void OnRejected(UserEvent userEvent)
+    {
+        _reorderBuffer.Forget(userEvent);
+        _gapRecovery.Restart();
     }
 
     private ulong LastTime() => Math.Max(_unwritten.Count > 0 ? _unwritten.Max : 0, LastWrittenTime());

@@ -1,9 +1,8 @@
 using System;
 using System.Collections.Generic;
-using Serf.Cluster.Handlers;
 using Serf.Primitives;
 
-namespace Serf.Cluster.WorkQueue;
+namespace Serf.Cluster.Handlers;
 
 /// <summary>
 /// The work queue as <c>one:</c> handlers use it. Calls come on the node's thread, and take effect in their
@@ -55,13 +54,8 @@ internal interface IJobHandler
 }
 
 /// <summary>The right to run a job once. Any thread may pass it on.</summary>
-internal sealed class JobLease
+internal abstract class JobLease(int failureCount)
 {
-    internal JobLease(Job job, int failureCount) => (Job, FailureCount) = (job, failureCount);
-
-    /// <inheritdoc cref="JobState.FailureCount"/>
-    public int FailureCount { get; }
-
-    /// <summary>Only the node's thread uses this.</summary>
-    internal Job Job { get; }
+    /// <summary>Runs that have failed since the job was sent, or since the last requested retry.</summary>
+    public int FailureCount { get; } = failureCount;
 }
