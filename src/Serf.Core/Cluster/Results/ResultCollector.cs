@@ -6,7 +6,6 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
-using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Results;
 

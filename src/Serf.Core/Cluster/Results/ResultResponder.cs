@@ -5,7 +5,6 @@ using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
-using Serf.Wire.Messages;
 
 namespace Serf.Cluster.Results;
 

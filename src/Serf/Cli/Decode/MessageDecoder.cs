@@ -362,7 +362,7 @@ internal static class MessageDecoder
                 new("Event", ByteString.FromText(request.Id.ToString())),
                 new("Retry", request.Retry.Number),
                 new("OutputSize", (long)request.OutputSizeMax),
-                new("Node", ByteString.Copy(request.Node.Span)),
+                new("Node", request.Node),
             ],
             SerfMessageType.ResultResponse
                 when ResultResponse.Read(body, out ulong token, out ReadOnlySpan<byte> node) is { } report =>
