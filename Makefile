@@ -49,7 +49,7 @@ PROGRAM := -r linux-$(PROCESSOR) -p:CppCompilerAndLinker=$(LINKER) -p:ProgramVer
 QUIET := --nologo -v quiet
 
 # Includes directories, whose modification time changes when a file is added or removed.
-SOURCES := $(shell find src rd.xml build/cipher.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
+SOURCES := $(shell find src rd.xml build/static-link.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
 .PHONY: all help run demo build test lint aot order blackbox partition soak endure network outcomes balancer deb sim model simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
 
@@ -91,8 +91,9 @@ test: prerequisites-test ## run the unit tests, and each fuzz target briefly
 lint: prerequisites-test ## compile everything with the analyzers on
 	dotnet build Serf.Native.sln $(QUIET) --no-incremental -p:RunAnalyzers=true
 
-aot: out/serf ## build the program and check that it is static and within the size limit
+aot: out/serf ## build the program and check that it is static, within the size limit, and linked in a current order
 	@sh build/check-binary.sh out/serf $(SIZE_MAX)
+	@sh build/check-order.sh build/order.txt artifacts/bin/Serf/release_linux-$(PROCESSOR)/native/serf.dbg
 
 order: prerequisites-aot prerequisites-partition ## regenerate build/order.txt, the function order for the linker; run after large changes
 	@# This build has symbols and the normal build does not, so neither may reuse the other's output.

@@ -3,7 +3,7 @@
 # order of first call. FOLDER contains the program with symbols. Run it through `make order`.
 # The compiler places these functions together, so an agent keeps a third less of the program in memory. The functions
 # of an idle agent come first, because it wakes up only briefly and with cold CPU caches. A function that is missing
-# from the list costs a little memory; an entry for a function that no longer exists is harmless.
+# from the list costs a little memory. check-order.sh detects a stale list.
 set -eu
 
 folder=$1

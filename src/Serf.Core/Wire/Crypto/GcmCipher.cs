@@ -37,7 +37,7 @@ internal sealed partial class GcmCipher(ReadOnlySpan<byte> key) : IDisposable
     }
 
     /// <summary>
-    /// Whether GcmCipher.c is linked into the program. build/cipher.targets sets this for the ahead-of-time
+    /// Whether GcmCipher.c is linked into the program. build/static-link.targets sets this for the ahead-of-time
     /// compiler, which then leaves out the other branch.
     /// </summary>
     [FeatureSwitchDefinition(LinkedSwitch)]
