@@ -3,32 +3,26 @@ using System;
 namespace Serf.Core.Tests.Tidy;
 
 /// <summary>
-/// Blanks everything that is not code, or everything that is not a comment. Expressions inside interpolated strings do not
-/// count as code: rules look at names and braces, and braces inside strings would mislead them.
+/// Blanks everything that is not code. Expressions inside interpolated strings do not count as code: rules look at
+/// names and braces, and braces inside strings would mislead them.
 /// </summary>
 internal ref struct CodeOnly
 {
     private readonly ReadOnlySpan<char> _text;
     private readonly Span<char> _kept;
-    private readonly bool _keepsComments;
     private int _at;
 
-    private CodeOnly(ReadOnlySpan<char> text, Span<char> kept, bool keepsComments)
+    private CodeOnly(ReadOnlySpan<char> text, Span<char> kept)
     {
         _text = text;
         _kept = kept;
-        _keepsComments = keepsComments;
         _at = 0;
     }
 
-    public static string Of(string text) => Scan(text, keepsComments: false);
-
-    public static string CommentsOf(string text) => Scan(text, keepsComments: true);
-
-    private static string Scan(string text, bool keepsComments)
+    public static string Of(string text)
     {
         char[] kept = text.ToCharArray();
-        CodeOnly scan = new(text, kept, keepsComments);
+        CodeOnly scan = new(text, kept);
         scan.Run();
         return new string(kept);
     }
@@ -38,12 +32,13 @@ internal ref struct CodeOnly
         while (_at < _text.Length)
         {
             int start = _at;
-            bool isComment = _text[start..].StartsWith("//") || _text[start..].StartsWith("/*");
-            bool isCode = !TrySkip();
-            _at += isCode ? 1 : 0;
-            if (_keepsComments ? !isComment : !isCode)
+            if (TrySkip())
             {
                 Blank(start, _at);
+            }
+            else
+            {
+                _at++;
             }
         }
     }

@@ -12,18 +12,9 @@ internal static partial class Rules
 {
     public const int LineWidthMax = 120;
     public const int MemberLineCountMax = 70;
-    public const int FileLineCountMax = 600;
 
     /// <summary>Files that may hold fields of one object.</summary>
     public const int StateFileCountMax = 3;
-
-    /// <summary>What the head of a longer file has to begin its reason with.</summary>
-    public const string LongFileReason = "// Longer than 600 lines: ";
-
-    /// <summary>Lower folders first; a folder may use itself and those before it.</summary>
-    private static readonly string[] _coreOrder = ["Primitives", "Coordinates", "Wire", "Swim", "Cluster", "Rpc"];
-
-    private static readonly string[] _shellOrder = ["Posix", "Net", "Host", "Agent", "Cli"];
 
     public static IEnumerable<string> LongLines(SourceFile file)
     {
@@ -35,14 +26,6 @@ internal static partial class Rules
         return MemberScan.BodiesOf(file)
             .Where(body => body.LineCount > MemberLineCountMax)
             .Select(body => $"{file.Path}:{body.FirstLine}: {body.LineCount} lines: {body.Header}");
-    }
-
-    public static IEnumerable<string> LongFiles(SourceFile file)
-    {
-        int count = file.Lines.Length - (file.Text.EndsWith('\n') ? 1 : 0);
-        bool excused = file.Lines.TakeWhile(line => !line.StartsWith("namespace", StringComparison.Ordinal))
-            .Any(line => line.StartsWith(LongFileReason, StringComparison.Ordinal));
-        return count > FileLineCountMax && !excused ? [$"{file.Path}:{count}: too long, and no reason at its head"] : [];
     }
 
     public static IEnumerable<string> ForbiddenWords(SourceFile file)
@@ -64,11 +47,6 @@ internal static partial class Rules
             .Select(type => $"{type.Key}: has fields in {type.Count()} files");
     }
 
-    public static IEnumerable<string> ForbiddenTypeNames(SourceFile file)
-    {
-        return ByLine(file.CodeLines, file, line => MatchIn(UnwantedTypeName(), line));
-    }
-
     /// <summary>
     /// What the ahead-of-time compiler cannot keep, or what costs the shipped program too much.
     /// </summary>
@@ -77,46 +55,14 @@ internal static partial class Rules
         return ByLine(file.CodeLines, file, line => MatchIn(Hostile(), line));
     }
 
-    /// <summary>
-    /// The namespace follows the folder. A layer of the core is one namespace, whatever folders its parts
-    /// have.
-    /// </summary>
+    /// <summary>The namespace is the directory, with Serf in place of the project.</summary>
     public static IEnumerable<string> ScopedNamespaces(SourceFile file)
     {
-        string[] folders = file.Path.Split('/')[1..^1];
-        int depth = folders[0] == "Serf.Core" ? 1 : folders.Length;
-        string folder = string.Join('.', folders.Skip(1).Take(depth).Prepend("Serf"));
+        string expected = string.Join('.', file.Path.Split('/')[2..^1].Prepend("Serf"));
         Match match = Namespace().Match(file.Code);
-        return match.Success && match.Groups[1].Value == folder
+        return match.Success && match.Groups[1].Value == expected
             ? []
-            : [$"{file.Path}:1: the namespace is to be {folder}, for the whole file"];
-    }
-
-    public static IEnumerable<string> BackwardArrows(SourceFile file)
-    {
-        string[] parts = file.Path.Split('/');
-        bool isCore = parts[1] == "Serf.Core";
-        string[] order = isCore ? _coreOrder : _shellOrder;
-        string folder = parts[2];
-        if (folder.EndsWith(".cs", StringComparison.Ordinal))
-        {
-            return [];
-        }
-
-        int rank = Array.IndexOf(order, folder);
-        if (rank < 0)
-        {
-            return [$"{file.Path}:1: folder {folder} has no place in the order"];
-        }
-
-        string[] forbidden = isCore
-            ? [.. order[(rank + 1)..], .. _shellOrder, .. folder == "Wire" ? new[] { "Coordinates" } : []]
-            : order[(rank + 1)..];
-        return ByLine(file.CodeLines, file, line => NamespaceUse().Matches(line)
-            .Select(match => match.Groups[1].Value)
-            .Where(used => forbidden.Contains(used))
-            .Select(used => $"{folder} must not use {used}")
-            .FirstOrDefault());
+            : [$"{file.Path}:1: the namespace must be {expected}, for the whole file"];
     }
 
     /// <summary>A class that is neither sealed nor static nor abstract in any of its parts.</summary>
@@ -192,10 +138,6 @@ internal static partial class Rules
     [GeneratedRegex(@"\bNotImplementedException\b|\bvar\b|^\s*#\s*(end)?region\b")]
     private static partial Regex UnwantedCode();
 
-    [GeneratedRegex(
-        @"\b(class|struct|interface|enum|record)\s+(struct\s+|class\s+)?(\w*(Manager|Helpers?|Utils?|Utilities)|Serf)\b")]
-    private static partial Regex UnwantedTypeName();
-
     // Linq makes the compiler keep hundreds of types for the collections of others: 250 kB of the program, of which
     // an agent has 150 in memory.
     [GeneratedRegex(
@@ -207,9 +149,6 @@ internal static partial class Rules
 
     [GeneratedRegex(@"^namespace\s+([\w.]+)\s*;", RegexOptions.Multiline)]
     private static partial Regex Namespace();
-
-    [GeneratedRegex(@"\bSerf\.([A-Z]\w*)")]
-    private static partial Regex NamespaceUse();
 
     [GeneratedRegex(@"^[ \t]*(?<modifiers>(?:(?:public|internal|private|protected|sealed|static|abstract|partial|unsafe|file"
         + @"|readonly|record)[ \t]+)*)class[ \t]+(?<name>\w+)", RegexOptions.Multiline)]

@@ -15,7 +15,6 @@ internal sealed class SourceFile
         Lines = text.Split('\n');
         Code = CodeOnly.Of(text);
         CodeLines = Code.Split('\n');
-        CommentLines = CodeOnly.CommentsOf(text).Split('\n');
     }
 
     /// <summary>Relative to the repository, with slashes: src/Serf.Core/Wire/Crc32.cs.</summary>
@@ -29,9 +28,6 @@ internal sealed class SourceFile
     public string Code { get; }
 
     public string[] CodeLines { get; }
-
-    /// <summary>The lines with everything but comments replaced by spaces.</summary>
-    public string[] CommentLines { get; }
 
     public static string RepositoryRoot { get; } = FindRoot();
 

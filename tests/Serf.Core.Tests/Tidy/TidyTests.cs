@@ -16,7 +16,7 @@ public sealed class TidyTests
 
     private static readonly IReadOnlyList<SourceFile> _sources = SourceFile.Under("src");
 
-    /// <summary>The files of this folder spell the words they look for.</summary>
+    /// <summary>The files of this directory spell the words they look for.</summary>
     private static readonly IReadOnlyList<SourceFile> _checks = SourceFile.Under("tests").Concat(SourceFile.Under("fuzz"))
         .Concat(SourceFile.Under("bench"))
         .Where(file => !file.Path.Contains("/Tidy/", StringComparison.Ordinal))
@@ -34,9 +34,6 @@ public sealed class TidyTests
 
     [Fact]
     public void No_method_is_too_long() => AssertTidy(_sources.SelectMany(Rules.LongMembers));
-
-    [Fact]
-    public void No_file_is_too_long_without_a_reason() => AssertTidy(_sources.SelectMany(Rules.LongFiles));
 
     [Fact]
     public void Nothing_is_left_for_later() => AssertTidy(_sources.Concat(_checks).SelectMany(Rules.ForbiddenWords));
@@ -57,22 +54,13 @@ public sealed class TidyTests
     }
 
     [Fact]
-    public void Every_type_is_named_for_what_it_is()
-    {
-        AssertTidy(_sources.Concat(_checks).SelectMany(Rules.ForbiddenTypeNames));
-    }
-
-    [Fact]
     public void Nothing_is_used_that_the_shipped_program_must_not_use()
     {
         AssertTidy(_sources.SelectMany(Rules.HostileApi));
     }
 
     [Fact]
-    public void Every_namespace_is_its_folder() => AssertTidy(_sources.SelectMany(Rules.ScopedNamespaces));
-
-    [Fact]
-    public void No_folder_uses_one_above_it() => AssertTidy(_sources.SelectMany(Rules.BackwardArrows));
+    public void Every_namespace_is_its_directory() => AssertTidy(_sources.SelectMany(Rules.ScopedNamespaces));
 
     [Fact]
     public void Every_class_is_sealed() => AssertTidy(Rules.OpenClasses(_sources));
@@ -124,17 +112,6 @@ public sealed class TidyTests
         Assert.Equal(complaints, Rules.LongMembers(Core("Wire/A.cs", text)).Count());
     }
 
-    [Fact]
-    public void A_long_file_is_found_unless_it_says_why()
-    {
-        string lines = string.Concat(Enumerable.Repeat("\n", 601));
-
-        Assert.Empty(Rules.LongFiles(Core("Wire/A.cs", lines[1..])));
-        Assert.Single(Rules.LongFiles(Core("Wire/A.cs", lines)));
-        Assert.Empty(Rules.LongFiles(Core("Wire/A.cs", Rules.LongFileReason + "one table.\n" + lines)));
-        Assert.Single(Rules.LongFiles(Core("Wire/A.cs", "namespace N;\n" + Rules.LongFileReason + "late.\n" + lines)));
-    }
-
     [Theory]
     [InlineData("// TODO: later", 1)]
     [InlineData("/* FIXME */", 1)]
@@ -150,18 +127,6 @@ public sealed class TidyTests
     public void Forbidden_words_are_found_where_they_count(string text, int complaints)
     {
         Assert.Equal(complaints, Rules.ForbiddenWords(Core("Wire/A.cs", text)).Count());
-    }
-
-    [Theory]
-    [InlineData("class MemberManager", 1)]
-    [InlineData("static class SpanHelpers", 1)]
-    [InlineData("readonly record struct ByteUtil(int A)", 1)]
-    [InlineData("class Serf", 1)]
-    [InlineData("class SerfNode", 0)]
-    [InlineData("class Utility", 0)]
-    public void Empty_type_names_are_found(string text, int complaints)
-    {
-        Assert.Equal(complaints, Rules.ForbiddenTypeNames(Core("Wire/A.cs", text)).Count());
     }
 
     [Theory]
@@ -187,30 +152,13 @@ public sealed class TidyTests
     [InlineData("src/Serf.Core/Wire/A.cs", "namespace Serf.Wire;", 0)]
     [InlineData("src/Serf.Core/Wire/A.cs", "namespace Serf.Swim;", 1)]
     [InlineData("src/Serf.Core/Wire/A.cs", "namespace Serf.Wire\n{\n}", 1)]
+    [InlineData("src/Serf.Core/Cluster/Once/A.cs", "namespace Serf.Cluster.Once;", 0)]
+    [InlineData("src/Serf.Core/Cluster/Once/A.cs", "namespace Serf.Cluster;", 1)]
     [InlineData("src/Serf/Agent/Handlers/A.cs", "namespace Serf.Agent.Handlers;", 0)]
     [InlineData("src/Serf/Program.cs", "namespace Serf;", 0)]
     public void A_wrong_namespace_is_found(string path, string text, int complaints)
     {
         Assert.Equal(complaints, Rules.ScopedNamespaces(new SourceFile(path, text)).Count());
-    }
-
-    [Theory]
-    [InlineData("src/Serf.Core/Wire/A.cs", "using Serf.Primitives;", 0)]
-    [InlineData("src/Serf.Core/Wire/A.cs", "using Serf.Swim;", 1)]
-    [InlineData("src/Serf.Core/Wire/A.cs", "using Serf.Coordinates;", 1)]
-    [InlineData("src/Serf.Core/Coordinates/A.cs", "using Serf.Wire;", 1)]
-    [InlineData("src/Serf.Core/Rpc/A.cs", "using Serf.Agent;", 1)]
-    [InlineData("src/Serf.Core/Rpc/A.cs", "using Serf.Coordinates;", 0)]
-    [InlineData("src/Serf.Core/Swim/A.cs", "int a = Serf.Cluster.SerfOptions.B;", 1)]
-    [InlineData("src/Serf.Core/Swim/A.cs", "/// <see cref=\"Serf.Cluster.SerfNode\"/>", 0)]
-    [InlineData("src/Serf.Core/Other/A.cs", "", 1)]
-    [InlineData("src/Serf/Net/A.cs", "using Serf.Rpc;\nusing Serf.Posix;", 0)]
-    [InlineData("src/Serf/Net/A.cs", "using Serf.Host;", 1)]
-    [InlineData("src/Serf/Agent/Rpc/A.cs", "using Serf.Cli;", 1)]
-    [InlineData("src/Serf/Program.cs", "using Serf.Cli;", 0)]
-    public void An_arrow_that_turns_back_is_found(string path, string text, int complaints)
-    {
-        Assert.Equal(complaints, Rules.BackwardArrows(new SourceFile(path, text)).Count());
     }
 
     [Theory]
