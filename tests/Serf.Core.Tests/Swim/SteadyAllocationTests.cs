@@ -34,28 +34,28 @@ public sealed class SteadyAllocationTests
 
     private static readonly ConcurrentDictionary<string, Lazy<SteadyWorld>> _worlds = new();
 
-    internal static TheoryData<string, MessageType> Received()
+    public static TheoryData<string, string> Received()
     {
-        TheoryData<string, MessageType> rows = [];
+        TheoryData<string, string> rows = [];
         foreach (string layers in _layers.Keys)
         {
             foreach (MessageType type in _sent.Append(MessageType.Suspect).Append(MessageType.Dead))
             {
-                rows.Add(layers, type);
+                rows.Add(layers, type.ToString());
             }
         }
 
         return rows;
     }
 
-    internal static TheoryData<string, MessageType> Sent()
+    public static TheoryData<string, string> Sent()
     {
-        TheoryData<string, MessageType> rows = [];
+        TheoryData<string, string> rows = [];
         foreach (string layers in _layers.Keys)
         {
             foreach (MessageType type in _sent)
             {
-                rows.Add(layers, type);
+                rows.Add(layers, type.ToString());
             }
         }
 
@@ -64,13 +64,13 @@ public sealed class SteadyAllocationTests
 
     [Theory]
     [MemberData(nameof(Received))]
-    internal void Receiving_allocates_nothing(string layers, MessageType type) =>
-        AssertNothing(World(layers), Doing.Receiving, type);
+    public void Receiving_allocates_nothing(string layers, string type) =>
+        AssertNothing(World(layers), Doing.Receiving, Enum.Parse<MessageType>(type));
 
     [Theory]
     [MemberData(nameof(Sent))]
-    internal void Sending_allocates_nothing(string layers, MessageType type) =>
-        AssertNothing(World(layers), Doing.Sending, type);
+    public void Sending_allocates_nothing(string layers, string type) =>
+        AssertNothing(World(layers), Doing.Sending, Enum.Parse<MessageType>(type));
 
     [Fact]
     public void Time_that_passes_allocates_nothing()

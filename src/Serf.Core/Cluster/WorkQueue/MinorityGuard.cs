@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Members;
+using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -11,7 +12,9 @@ namespace Serf.Cluster.WorkQueue;
 /// (<c>docs/protocol/queue.md#waiting-for-absent-members</c>). Each wait ends after a minute, because the
 /// others may be gone for good.
 /// </summary>
-internal sealed class MinorityGuard(NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table)
+/// <param name="unsent">Null without an event store.</param>
+internal sealed class MinorityGuard(
+    NodeContext node, UserEventState eventState, QueuePeers peers, JobTable table, UnsentEvents? unsent)
 {
     private static readonly TimeSpan _waitTime = TimeSpan.FromMinutes(1);
 
@@ -103,6 +106,13 @@ internal sealed class MinorityGuard(NodeContext node, UserEventState eventState,
         if (AwaitsCluster(now))
         {
             return (Instant.Never, "until this node joins its cluster (up to 1 minute)");
+        }
+
+        // These events may get other IDs. If the agent is killed before it has stored those, nobody can tell
+        // that a completion under the first ID is for the same job.
+        if (unsent is { HiddenFrom: not ulong.MaxValue } && peers.Others.Count > 0 && now < peers.MetAt + _waitTime)
+        {
+            return (Instant.Never, "until this node has sent its early events (up to 1 minute)");
         }
 
         List<QueuePeer> lost = peers.All.FindAll(peer => IsLost(peer, now));

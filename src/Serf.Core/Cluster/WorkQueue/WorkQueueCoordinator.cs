@@ -74,7 +74,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
                 node, stored.Writer, _table, _classifier, _updater, now => _registry.OnChanged(now, isForced: true));
         }
 
-        _guard = new MinorityGuard(node, eventState, _peers, _table);
+        _guard = new MinorityGuard(node, eventState, _peers, _table, stored?.Unsent);
         _attempts = new JobAttempts(node, _peers, _table, _updater, _registry, _classifier);
         _requester = new LeaseRequester(node, eventState, _peers, _table, _attempts, _registry, _guard);
         Collisions = new JobCollisionResolver(node, _peers, _table.Completions, Grantor, _updater.Publish);
