@@ -45,6 +45,9 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     // The bytes of the updates in one message.
     private const int BatchSize = 1152;
 
+    // State exchanges at once with members that may not know this node. Each of them gossips what it learns.
+    private const int IntroductionCountMax = 8;
+
     // Updates are batched for this long, plus a millisecond per member in a large cluster. The first update after
     // a pause is sent at once.
     private static readonly TimeSpan _gatherTime = TimeSpan.FromMilliseconds(50);
@@ -119,6 +122,7 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
         List<QueuePeer> others = peers.Others;
         _nextAt = now + TimeSpan.FromMilliseconds(Math.Max(_gatherTime.TotalMilliseconds, others.Count));
         DueAt = Instant.Never;
+        int introductionCount = 0;
         foreach (QueuePeer peer in others)
         {
             ReplicationCursor cursor = CursorOf(peer);
@@ -126,6 +130,13 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
             {
                 if (cursor.SendCount == 0 || cursor.RepeatAt <= now)
                 {
+                    // A member that has missed this node's join drops its updates, and would repeat its jobs.
+                    if (cursor.SendCount == 2 && peer is { Hello: null, ReplicatesJobs: true }
+                        && introductionCount++ < IntroductionCountMax)
+                    {
+                        Node.Swim.PushPull(peer.Member.Address, join: false, now);
+                    }
+
                     Send(peer, cursor, now);
                 }
 
