@@ -21,6 +21,13 @@ public sealed partial class LayeringTests
     /// <summary>The references inside Cluster that go against the order.</summary>
     private static readonly string[] _exceptions =
     [
+        // A change of a member is delivered and gossiped at once, and both need the member list.
+        "Members/AddressChangeDetector uses Gossip", "Members/IntentTracker uses Gossip",
+        "Members/MembershipParts uses Delivery", "Members/MembershipParts uses Gossip",
+        "Members/MembershipTracker uses Delivery", "Members/MembershipTracker uses Gossip",
+
+        // The gate is asked before delivery, about stored events and for handlers.
+        "Signing/SignatureGate uses Handlers", "Signing/SignatureGate uses Store",
     ];
 
     [Fact]
