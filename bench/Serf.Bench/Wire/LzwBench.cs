@@ -1,7 +1,6 @@
 using System;
 using BenchmarkDotNet.Attributes;
 using Serf.Primitives;
-using Serf.Wire.Codec;
 using Serf.Wire.Framing;
 
 namespace Serf.Bench.Wire;
