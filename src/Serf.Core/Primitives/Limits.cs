@@ -1,8 +1,8 @@
 namespace Serf.Primitives;
 
 /// <summary>
-/// The bounds on memory and work, each with its reason. The other Limits files have the limits of the agent,
-/// of clients, of <c>serf once</c> and of the work queue. Sizes are in bytes.
+/// The bounds on memory and work that several directories use, each with its reason. The other Limits files have
+/// those of the agent, of clients, of <c>serf once</c> and of the work queue. Sizes are in bytes.
 /// </summary>
 internal static partial class Limits
 {
