@@ -345,6 +345,9 @@ internal sealed class SerfAgent
         ReloadRequests.Close();
         _rpcPort.CloseUnused();
         _joins.StopResolving();
+
+        // The peer that asked for a key change still gets its response.
+        _router.KeyringWriter?.Finish();
         foreach (ClientServer? server in (ClientServer?[])[_router.Http, _rpc, _reloadServer])
         {
             if (server is not null)

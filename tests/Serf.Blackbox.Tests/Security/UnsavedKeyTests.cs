@@ -58,6 +58,25 @@ public sealed class UnsavedKeyTests : BlackboxTest
         Assert.Equal($"{{\"{Assert.Single(Stored("first.d"))}\":2}}", Listed(second));
     }
 
+    [ToolFact("strace")]
+    public void An_agent_that_is_stopped_saves_a_key_change_on_a_slow_disk()
+    {
+        // Longer than the agent waits for its other files at a stop.
+        string slow = Write("slow", $"""
+            #!/bin/sh
+            exec strace -D -f -o /dev/null -e trace=fsync -e inject=fsync:delay_enter=6000000:when=1 '{Binaries.Ours}' "$@"
+            """);
+        File.SetUnixFileMode(slow, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        Agent agent = StartOf(slow, "slow", Keyring("slow"));
+        using SerfProcess install = new(Binaries.Ours, ["keys", $"-rpc-addr={agent.Rpc}", $"-install={Keys.Second}"]);
+        agent.Process.WaitForOutput("Received install-key query", _patience);
+
+        agent.Process.Send(Signal.Terminate);
+        _ = agent.Process.WaitForExit(_patience);
+
+        Assert.Equal([Keys.First, Keys.Second], Stored("slow.d"));
+    }
+
     private static string Listed(Agent agent) =>
         JsonNode.Parse(agent.Run("keys", "-list", "-format=json"))!["keys"]!.ToJsonString(new()
         {

@@ -40,6 +40,9 @@ internal sealed class KeyringWriter(Func<string, string?> write, Action<Action<I
         });
     }
 
-    /// <summary>Waits for the last write, for a limited time. Any thread but the node's.</summary>
-    public void Finish() => _disk.Finish(Limits.SnapshotCloseMillisecondsMax);
+    /// <summary>
+    /// Waits for the last write, however long it takes: a node that restarts without a key may be locked out. Any
+    /// thread but the node's.
+    /// </summary>
+    public void Finish() => _disk.Finish(Timeout.Infinite);
 }
