@@ -56,7 +56,8 @@ internal sealed class MemberSender(
             return true;
         }
 
-        using ByteBuffer bytes = new();
+        ByteBuffer bytes = node.Scratch;
+        bytes.Clear();
         message.Write(node.Name.Span, bytes);
         if (bytes.Length > sizeMax)
         {
