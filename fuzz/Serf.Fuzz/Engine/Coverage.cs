@@ -6,9 +6,10 @@ namespace Serf.Fuzz.Engine;
 
 /// <summary>
 /// Records the transitions between basic blocks of a run, with their numbers in classes (1, 2, 3, 4 to 7 and
-/// so on). The instrumented code calls <see cref="Hit"/> at the start of every block.
+/// so on). The instrumented code calls <see cref="Hit"/> at the start of every block, also from other
+/// assemblies, so the class must be public.
 /// </summary>
-internal static class Coverage
+public static class Coverage
 {
     /// <summary>The size of the map, a power of two.</summary>
     public const int Size = 1 << 15;

@@ -141,9 +141,9 @@ public sealed class CatalogueWireTests
     {
         Assert.Equal(
             "Leave=0 Join=1 PushPull=2 UserEvent=3 Query=4 QueryResponse=5 ConflictResponse=6 KeyRequest=7 "
-            + "KeyResponse=8 Relay=9 StoreRequest=200 StorePiece=201 RunsRequest=202 RunsAnswer=203 "
-            + "ItemQuestion=204 ItemAnswer=205 ItemCall=206 DoneMarks=207 DoneReceipt=208 JobStreamed=209 "
-            + "VoteRequest=210 VoteAnswer=211 JobHello=212 JobUpdates=213 JobRequest=214 JobPiece=215 Once=216",
+            + "KeyResponse=8 Relay=9 StoreRequest=200 StoreResponse=201 ResultRequest=202 ResultResponse=203 "
+            + "LeaseRequest=204 LeaseResponse=205 JobNotification=206 JobCompletions=207 UpdateAck=208 JobStreamed=209 "
+            + "VoteRequest=210 VoteResponse=211 JobHello=212 JobUpdates=213 JobTableRequest=214 JobTableResponse=215 Once=216",
             string.Join(' ', Enum.GetValues<SerfMessageType>().Select(type => $"{type}={(int)type}")));
         Assert.Equal((1u, 2u, 1u), (
             QueryMessage.FlagAck, QueryMessage.FlagNoBroadcast, QueryResponseMessage.FlagAck));
