@@ -112,7 +112,8 @@ internal sealed class AgentJoins(
         {
             if (error is null && count == 0 && addresses.Count > 0)
             {
-                Log.Write(level, "agent: Join reached only this node");
+                Log.Write(level, "agent: Join reached only this node"
+                    + (_unanswered is null ? "" : $"; {_unanswered}"));
             }
 
             End(error, count, end, onCompleted);
