@@ -35,6 +35,7 @@ public sealed class JobWorldTests
     [InlineData(3_000_943UL)] // a voter leaves while two others are dead, and have not failed yet
     [InlineData(3_000_658UL)] // equal jobs get two IDs in a partition, and one side is lost
     [InlineData(3_002_080UL)] // the last hello of a stopped node arrives after its restart
+    [InlineData(3_003_710UL)] // a sender is killed before its journal has the new IDs of its early jobs
     [InlineData(3_004_147UL)] // a full disk delays the early events of a worker, which is then killed
     public void A_world_that_needs_a_rare_rule_keeps_the_promises(ulong seed) => Assert.Null(new SimWorld(seed).Run().Failure);
 

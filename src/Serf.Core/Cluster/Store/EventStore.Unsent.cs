@@ -106,6 +106,20 @@ internal sealed partial class EventStore
         return _head.IsUnwritten ? WriteHead() : null;
     }
 
+    /// <returns>The Lamport time under which other nodes know an early event; null if it is the stored one.</returns>
+    public ulong? SentTimeOf(UserEvent stored)
+    {
+        foreach (RetimedRange range in _head.Retimed)
+        {
+            if (range.Covers(stored))
+            {
+                return stored.LamportTime + range.Shift;
+            }
+        }
+
+        return null;
+    }
+
     /// <returns>The event under the time that it would have in this store; null if that is its own.</returns>
     private UserEvent? AsStored(UserEvent sent)
     {

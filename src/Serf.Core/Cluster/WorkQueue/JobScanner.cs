@@ -246,6 +246,16 @@ internal sealed class JobScanner(
         }
 
         completions.RemoveAll(static completion => completion.IsFinal);
+
+        // The record of a new time may not have reached the disk.
+        foreach (UserEvent userEvent in events)
+        {
+            if (store.SentTimeOf(userEvent) is { } time)
+            {
+                completions.Add(new JobCompletion(userEvent.Id, JobOutcome.Retimed, 0, (long)time));
+            }
+        }
+
         return completions;
     }
 

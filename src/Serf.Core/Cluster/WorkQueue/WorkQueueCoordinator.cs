@@ -35,6 +35,9 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     private readonly JobScanner? _scanner;
     private readonly JobAntiEntropy _antiEntropy;
     private readonly MinorityGuard _guard;
+
+    // Jobs that the last agent has sent under a new ID, without writing that ID to the journal. Until the start.
+    private readonly List<(EventId Stored, EventId Sent)> _staleIds = [];
     private readonly JobAttempts _attempts;
     private readonly LeaseRequester _requester;
     private readonly LeaseResponder _responses;
@@ -70,6 +73,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             (_storeEnd, _isUpgraded, _hadQueues) =
                 (store.End, reader.IsMissing && store.HasPast, _table.HasQueues);
             _registry.Traits = HelloTraits.HasStore;
+            _table.Queues.ForEach(queue => FindStaleIds(queue, store));
             _scanner = new JobScanner(
                 node, stored.Writer, _table, _classifier, _updater, now => _registry.OnChanged(now, isForced: true));
         }
@@ -149,6 +153,8 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         }
 
         OnStoreSeen(now);
+        _staleIds.ForEach(stale => Retime(stale.Stored, stale.Sent, now));
+        _staleIds.Clear();
         _scanner.Start(_storeEnd);
         foreach (JobQueue queue in _table.Queues)
         {
@@ -317,6 +323,17 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             if (!_guard.AwaitsCluster(now) && (!hasSource || _peers.MetAt + _informTimeout <= now))
             {
                 Inform(now);
+            }
+        }
+    }
+
+    private void FindStaleIds(JobQueue queue, EventStore store)
+    {
+        foreach (Job job in (List<Job>)[.. queue.Open, .. queue.Failed])
+        {
+            if (store.SentTimeOf(job.Event) is { } time)
+            {
+                _staleIds.Add((job.Id, job.Id with { Time = time }));
             }
         }
     }

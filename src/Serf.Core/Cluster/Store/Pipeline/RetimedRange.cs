@@ -10,6 +10,10 @@ namespace Serf.Cluster.Store.Pipeline;
 /// <param name="Shift">See <see cref="UnsentRange.Shift"/>. At most <paramref name="From"/>.</param>
 internal readonly record struct RetimedRange(uint Sender, ulong From, ulong End, ulong Shift)
 {
+    /// <summary>Whether other nodes know this stored event under a time in the range.</summary>
+    public bool Covers(UserEvent stored) =>
+        stored.Origin.Sender == Sender && stored.LamportTime >= From - Shift && stored.LamportTime < End - Shift;
+
     /// <returns>The event as this node has stored it; null if it is not in the range.</returns>
     public UserEvent? AsStored(UserEvent sent) =>
         sent.Origin.Sender == Sender && sent.LamportTime >= From && sent.LamportTime < End
