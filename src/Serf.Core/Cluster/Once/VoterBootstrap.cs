@@ -173,7 +173,9 @@ internal sealed class VoterBootstrap(
                 Generation = generation,
                 FoundedAt = (ulong)Node.WallTime,
                 InheritsVotes = generation > 0 || store.IsInherited,
-                PeakCount = voters.Count,
+
+                // After a reset, calls with the -of of the larger cluster must work again.
+                PeakCount = Math.Max(voters.Count, generation > store.Set?.Generation ? store.Set.PeakCount : 0),
             };
             gossip.Adopt(set, isAnnounced: true, now);
         }

@@ -39,7 +39,7 @@ internal sealed record VoterSet(ulong Lineage, ulong Epoch, Voter[] Voters)
     /// </summary>
     public bool InheritsVotes { get; init; }
 
-    /// <summary>The most voters that any set of the lineage has had.</summary>
+    /// <summary>The most voters that any set of the lineage has had, also before a reset.</summary>
     public int PeakCount { get; init; }
 
     /// <summary>The voter that this set has added or removed; the default in the first set.</summary>

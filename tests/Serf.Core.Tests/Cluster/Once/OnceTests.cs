@@ -10,11 +10,14 @@ namespace Serf.Core.Tests.Cluster.Once;
 
 public sealed class OnceTests
 {
+    // A reset leaves three voters in a cluster whose calls have -of=6.
+    private const int ResetWithOfSeed = 257;
+
     private readonly OnceCluster _cluster = new(1);
 
     [Fact]
     public void No_key_starts_twice_in_random_worlds_and_a_majority_starts_it() =>
-        Assert.All(Enumerable.Range(1, 20), seed => Assert.Null(new OnceWorld((ulong)seed).Run()));
+        Assert.All(Enumerable.Range(1, 20).Append(ResetWithOfSeed), seed => Assert.Null(new OnceWorld((ulong)seed).Run()));
 
     [Fact]
     public void A_voter_fetches_again_from_a_source_that_has_become_ready()
