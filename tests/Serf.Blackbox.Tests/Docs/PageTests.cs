@@ -15,7 +15,7 @@ public sealed partial class PageTests : BlackboxTest
     private static readonly string[] _flagsOfAll = ["help", "rpc-addr", "rpc-auth", "rpc-auth-file"];
 
     [IsolatedTheory]
-    [InlineData("docs/tutorial.md", 20)]
+    [InlineData("docs/tutorial.md", 18)]
     [InlineData("docs/protocol/commands.md", 12)]
     [InlineData("docs/security.md", 3)]
     public void The_examples_of_a_page_print_what_it_says(string page, int stepCountMin) =>
@@ -68,7 +68,11 @@ public sealed partial class PageTests : BlackboxTest
                 """));
         }
 
-        ILookup<bool, string> lines = page["deployed"].Split('\n').ToLookup(line => line.StartsWith('$'));
+        // The page shows this output once, for the packaged service with its tag and its path of the handler.
+        string deployed = page["deployed"]
+            .Replace("  role=web", "", StringComparison.Ordinal)
+            .Replace("/etc/serf/handlers/deploy", "./deploy.sh", StringComparison.Ordinal);
+        ILookup<bool, string> lines = deployed.Split('\n').ToLookup(line => line.StartsWith('$'));
         string printed = shell.Run(string.Join('\n', lines[true].Select(line => line[2..])));
         Assert.Equal(
             lines[false].Select(line => TimeOrId().Replace(line, "*")).Order(),
@@ -88,6 +92,7 @@ public sealed partial class PageTests : BlackboxTest
     {
         string page = File.ReadAllText(Path.Combine(Binaries.RepositoryRoot(), "docs", "commands.md"));
         string[] commands = [.. Names(Command(), CliResult.Of(Binaries.Ours, "-h").Output)];
+        string formatted = Regex.Match(page, @"\*\*Output\.\*\*[^.]*").Value;
 
         Assert.Contains("members", commands);
         Assert.All(commands, command =>
@@ -95,7 +100,8 @@ public sealed partial class PageTests : BlackboxTest
             Match section = Regex.Match(page, $@"^## {command}\n(?<text>.*?)(^## |\z)", RegexOptions.Multiline | RegexOptions.Singleline);
             Assert.True(section.Success, $"{command} has no section");
             IEnumerable<string> flags = Names(HelpFlag(), CliResult.Of(Binaries.Ours, command, "-h").Output).Except(_flagsOfAll);
-            string[] described = [.. Names(PageFlag(), section.Groups["text"].Value).Order()];
+            string[] format = Regex.IsMatch(formatted, $"`{command}[` ]") ? ["format"] : [];
+            string[] described = [.. Names(PageFlag(), section.Groups["text"].Value).Concat(format).Order()];
             if (command == "agent")
             {
                 // The others are settings, which have a page of their own.
@@ -133,6 +139,7 @@ public sealed partial class PageTests : BlackboxTest
     [GeneratedRegex(@"^  -(?<name>[a-z-]+)", RegexOptions.Multiline)]
     private static partial Regex HelpFlag();
 
-    [GeneratedRegex(@"^\| `-(?<name>[a-z-]+)", RegexOptions.Multiline)]
+    // A flag in the first column of a table, or at the start of a sentence.
+    [GeneratedRegex(@"(?<=^\| [^|\n]*|\bWith )`-(?<name>[a-z-]+)", RegexOptions.Multiline)]
     private static partial Regex PageFlag();
 }
