@@ -36,7 +36,7 @@ internal sealed class ConfigTarget : FuzzTarget
         JsonError? error = JsonParser.Parse(input, out _, out int end);
         if (error is null && System.Text.Unicode.Utf8.IsValid(input))
         {
-            Utf8JsonReader reader = new(input[..end], new JsonReaderOptions { MaxDepth = JsonParser.ConfigDepthMax + 1 });
+            Utf8JsonReader reader = new(input[..end], new JsonReaderOptions { MaxDepth = JsonParser.DepthMax + 1 });
             while (reader.Read())
             {
             }

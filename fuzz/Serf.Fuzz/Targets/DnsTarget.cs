@@ -35,7 +35,7 @@ internal sealed class DnsTarget : FuzzTarget
         List<NodeAddress> found = [known];
         bool isRead = DnsMessage.TryRead(input, Id, Port, found, out int code);
         FuzzException.Check(found[0] == known, "an address that was there is gone");
-        FuzzException.Check(found.Count <= DnsMessage.NameAddressCountMax, "more addresses than the limit");
+        FuzzException.Check(found.Count <= DnsMessage.AddressCountMax, "more addresses than the limit");
         FuzzException.Check(found.Distinct().Count() == found.Count, "an address twice");
         FuzzException.Check((isRead && code == 0) || found.Count == 1, "addresses of a refused answer");
         FuzzException.Check(found.Count - 1 <= input.Length / 15, "more addresses than records fit");

@@ -19,7 +19,7 @@ internal sealed class MdnsTarget : FuzzTarget
 
     private readonly MdnsResponder _responder = new(_service);
     private readonly MdnsCollector _collector = new(_service);
-    private readonly DnsWriter _writer = new(MdnsSocket.MdnsMessageSizeMax);
+    private readonly DnsWriter _writer = new(MdnsSocket.MessageSizeMax);
     private readonly List<NodeAddress> _found = [];
     private readonly byte[] _name = new byte[DnsName.SizeMax];
     private readonly byte[] _other = new byte[DnsName.SizeMax];
@@ -48,7 +48,7 @@ internal sealed class MdnsTarget : FuzzTarget
             return;
         }
 
-        FuzzException.Check(answer.Length <= MdnsResponder.MdnsResponseSizeMax, "an answer above the limit");
+        FuzzException.Check(answer.Length <= MdnsResponder.ResponseSizeMax, "an answer above the limit");
         FuzzException.Check(DnsReader.TryOpen(answer, out DnsReader reader), "an answer without a header");
         FuzzException.Check(
             reader.Flags == 0x8400 && reader is { QuestionCount: 0, AnswerCount: > 0, AdditionalCount: 0 },
@@ -70,14 +70,14 @@ internal sealed class MdnsTarget : FuzzTarget
     {
         _found.Clear();
         _collector.Accept(message, _found);
-        FuzzException.Check(_found.Count <= MdnsCollector.MdnsEntryCountMax, "more nodes than the limit");
+        FuzzException.Check(_found.Count <= MdnsCollector.EntryCountMax, "more nodes than the limit");
         FuzzException.Check(
             _found.All(address => address is { IsUnspecified: false, IsNone: false, Port: not 0 }),
             "a node without an address");
         int questionCount = 0;
         while (_collector.TryTakeQuestion(out ReadOnlySpan<byte> name))
         {
-            FuzzException.Check(++questionCount <= MdnsCollector.MdnsFollowUpCountMax, "more questions than the limit");
+            FuzzException.Check(++questionCount <= MdnsCollector.FollowUpCountMax, "more questions than the limit");
             FuzzException.Check(name.EndsWith(_service.Service), "a question about another service");
         }
     }

@@ -16,7 +16,7 @@ namespace Serf.Cluster;
 internal sealed class EventTarget
 {
     /// <summary>Tag filters of one event. Every node compiles them for each event that has them.</summary>
-    private const int TargetTagCountMax = 8;
+    private const int TagCountMax = 8;
 
     private readonly List<ByteString> _nodes;
     private readonly Tags _tags;
@@ -30,8 +30,8 @@ internal sealed class EventTarget
     {
         (_nodes, _tags) = ([.. nodes], tags);
         QueryParameters filters = new() { Name = default, FilterNodes = nodes, FilterTags = tags };
-        Error = tags.Count > TargetTagCountMax
-            ? $"an event takes at most {TargetTagCountMax} tag filters"
+        Error = tags.Count > TagCountMax
+            ? $"an event takes at most {TagCountMax} tag filters"
             : QuerySelection.TryCreate(filters, out _selection, out string? error) ? null : error;
     }
 

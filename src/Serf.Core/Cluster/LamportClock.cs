@@ -14,7 +14,7 @@ internal sealed class LamportClock
     /// clock only by <see cref="NodeContext.LamportHighStepMax"/>. Half of all times remain for a cluster whose clock a
     /// forger has driven up to here.
     /// </summary>
-    public const ulong LamportClockMax = 1UL << 62;
+    public const ulong ValueMax = 1UL << 62;
 
     /// <summary>The time of the next message.</summary>
     public ulong Time { get; private set; }
@@ -31,7 +31,7 @@ internal sealed class LamportClock
 
     /// <summary>Moves the clock up to the clock of a peer, as a state exchange reports it.</summary>
     /// <remarks>
-    /// A clock above <see cref="LamportClockMax"/> is clamped to that limit instead of being refused.
+    /// A clock above <see cref="ValueMax"/> is clamped to that limit instead of being refused.
     /// Forged messages may have driven up the clock of a cluster. A node that joins must come near enough to
     /// accept the cluster's messages, which then raise its clock further.
     /// </remarks>
@@ -46,5 +46,5 @@ internal sealed class LamportClock
     /// <summary>Returns the time for a message of this node and moves past it.</summary>
     public ulong Increment() => Time++;
 
-    internal static ulong Believed(ulong clock) => ulong.Min(clock, LamportClockMax);
+    internal static ulong Believed(ulong clock) => ulong.Min(clock, ValueMax);
 }

@@ -24,7 +24,7 @@ internal sealed class NodeContext
     private const ulong LamportStepMax = 1UL << 40;
 
     /// <summary>
-    /// The same limit above <see cref="LamportClock.LamportClockMax"/>. Using up the remaining times takes 2^38
+    /// The same limit above <see cref="LamportClock.ValueMax"/>. Using up the remaining times takes 2^38
     /// messages.
     /// </summary>
     public const ulong LamportHighStepMax = 1UL << 24;
@@ -133,7 +133,7 @@ internal sealed class NodeContext
         // Near the end of the range only smaller steps are accepted. Otherwise a forged message could lift a
         // clock so high that all peers refuse the node's messages forever. A time earlier than the clock has
         // no effect.
-        ulong step = time >= LamportClock.LamportClockMax ? LamportHighStepMax : LamportStepMax;
+        ulong step = time >= LamportClock.ValueMax ? LamportHighStepMax : LamportStepMax;
         if (time < Limits.LamportTimeMax && (time <= clock || time - clock <= step))
         {
             return true;

@@ -18,7 +18,7 @@ internal static partial class Limits
 
     /// <summary>
     /// Bytes that wait for all clients together. Above this, clients with more than
-    /// <c>RpcPendingSizeKept</c> are treated as if they had reached <see cref="RpcPendingSizeMax"/>.
+    /// <c>PendingSizeKept</c> are treated as if they had reached <see cref="RpcPendingSizeMax"/>.
     /// </summary>
     public const long RpcPendingTotalSizeMax = 256 * 1024 * 1024;
 

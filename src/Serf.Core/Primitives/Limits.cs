@@ -96,7 +96,7 @@ internal static partial class Limits
     /// are few, because restarts are rare. This also limits the members per reap interval that the node asks
     /// whether they are really leaving.
     /// </summary>
-    public const int DoubtCountMax = 32;
+    public const int VerificationCountMax = 32;
 
     /// <summary>Payload of an ack: a coordinate is a tenth of it, and the ack must fit its packet.</summary>
     public const int AckPayloadSizeMax = 1024;

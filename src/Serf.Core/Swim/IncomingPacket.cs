@@ -9,7 +9,7 @@ namespace Serf.Swim;
 internal sealed class IncomingPacket(SwimContext node)
 {
     /// <summary>Pings and indirect pings answered per received packet; every peer sends one.</summary>
-    public const int PacketReplyCountMax = 8;
+    public const int ReplyCountMax = 8;
 
     private ulong? _sourceBit;
     private int _replyCount;
@@ -42,7 +42,7 @@ internal sealed class IncomingPacket(SwimContext node)
     /// <returns>False if the packet has reached its limit of answers.</returns>
     public bool MayReply(Instant now)
     {
-        if (_replyCount < PacketReplyCountMax)
+        if (_replyCount < ReplyCountMax)
         {
             _replyCount++;
             return true;

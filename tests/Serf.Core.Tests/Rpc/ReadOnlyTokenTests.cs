@@ -97,7 +97,7 @@ public sealed class ReadOnlyTokenTests
     [Fact]
     public void A_reader_that_guesses_the_other_token_is_delayed()
     {
-        for (int index = 0; index < TokenGuard.RpcTokenMissCountMax; index++)
+        for (int index = 0; index < TokenGuard.MissCountMax; index++)
         {
             Assert.Equal("{'Error':'Invalid authentication token','Seq':1}", Authenticate($"guess{index}"));
         }

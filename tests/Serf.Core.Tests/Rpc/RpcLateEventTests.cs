@@ -75,7 +75,7 @@ public sealed class RpcLateEventTests
     {
         _output.Units.Clear();
         _output.PendingSize = Limits.RpcStreamSizeKept;
-        _output.PendingRecordCount = 2 * RpcSession.RpcStreamDepthMax;
+        _output.PendingRecordCount = 2 * RpcSession.StreamDepthMax;
     }
 
     private void Deliver(SerfEventKind kind, string name) => _session.Deliver(

@@ -23,7 +23,7 @@ public sealed class RpcLimitTests
     public void Guessed_tokens_wait_and_so_do_the_commands_behind_them()
     {
         Shake();
-        for (int index = 0; index < TokenGuard.RpcTokenMissCountMax; index++)
+        for (int index = 0; index < TokenGuard.MissCountMax; index++)
         {
             Assert.True(_session.WantsInput);
             Authenticate($"guess{index}", default);
@@ -50,7 +50,7 @@ public sealed class RpcLimitTests
     [Fact]
     public void A_new_connection_does_not_begin_anew()
     {
-        for (int index = 0; index < TokenGuard.RpcTokenMissCountMax; index++)
+        for (int index = 0; index < TokenGuard.MissCountMax; index++)
         {
             _guard.Missed([(byte)index], default);
         }
@@ -67,12 +67,12 @@ public sealed class RpcLimitTests
     {
         Shake();
         Authenticate("secret", default);
-        for (int index = 0; index < 4 * TokenGuard.RpcTokenMissCountMax; index++)
+        for (int index = 0; index < 4 * TokenGuard.MissCountMax; index++)
         {
             Authenticate("wrong", default);
         }
 
-        Assert.Equal(1 + (4 * TokenGuard.RpcTokenMissCountMax), _output.Units.Count);
+        Assert.Equal(1 + (4 * TokenGuard.MissCountMax), _output.Units.Count);
         Assert.Equal(default, _guard.Admission(default));
         Assert.Empty(_agent.Lines);
     }
@@ -80,7 +80,7 @@ public sealed class RpcLimitTests
     [Fact]
     public void A_client_that_goes_while_its_token_waits_is_forgotten()
     {
-        for (int index = 0; index < TokenGuard.RpcTokenMissCountMax; index++)
+        for (int index = 0; index < TokenGuard.MissCountMax; index++)
         {
             _guard.Missed([(byte)index], default);
         }
@@ -110,7 +110,7 @@ public sealed class RpcLimitTests
         }
 
         Assert.True(_output.IsClosed);
-        Assert.InRange(sent, RpcSession.RpcEarlyRequestSizeMax, RpcSession.RpcEarlyRequestSizeMax + 8192);
+        Assert.InRange(sent, RpcSession.EarlyRequestSizeMax, RpcSession.EarlyRequestSizeMax + 8192);
     }
 
     [Fact]
@@ -146,7 +146,7 @@ public sealed class RpcLimitTests
         Authenticate("secret", default);
         _output.TakeAll();
         QueryRequest load = new([], Tags.Empty, true, 0, 0, ByteString.FromText("load"), null);
-        for (int index = 0; index < RpcSession.RpcOpenQueryCountMax; index++)
+        for (int index = 0; index < RpcSession.OpenQueryCountMax; index++)
         {
             Send("query", 5, output => output.Record(load));
             Assert.Equal("{'Error':'','Seq':5}", _output.TakeAll());
@@ -169,7 +169,7 @@ public sealed class RpcLimitTests
         Shake();
         Authenticate("secret", default);
         _output.TakeAll();
-        for (ulong sequence = 10; sequence < 10 + RpcSession.RpcHistoryCountMax; sequence++)
+        for (ulong sequence = 10; sequence < 10 + RpcSession.HistoryStreamCountMax; sequence++)
         {
             Follow(sequence);
             Assert.Equal($"{{'Error':'','Seq':{sequence}}}", _output.TakeAll());
@@ -187,7 +187,7 @@ public sealed class RpcLimitTests
         Authenticate("secret", default);
         _output.TakeAll();
         FollowRunsRequest request = new(new EventId(1, 2).ToString(), true, false, 0, 0);
-        for (ulong sequence = 10; sequence <= 10 + RpcSession.RpcRunsCountMax; sequence++)
+        for (ulong sequence = 10; sequence <= 10 + RpcSession.RunWatchCountMax; sequence++)
         {
             Send("runs", sequence, output => output.Record(request));
         }

@@ -125,14 +125,14 @@ public sealed class RpcQueryTests
         _output.TakeAll();
         _output.IsStalled = true;
         _output.PendingSize = Limits.RpcStreamSizeKept;
-        for (int number = 0; number < RpcSession.RpcStreamDepthMax + 9; number++)
+        for (int number = 0; number < RpcSession.StreamDepthMax + 9; number++)
         {
             query.Acked(ByteString.FromText("n" + number));
         }
 
         query.Ended();
         Assert.Equal(9, _agent.DroppedRecordCount);
-        Assert.Equal(RpcSession.RpcStreamDepthMax + 1, _output.Units.Count);
+        Assert.Equal(RpcSession.StreamDepthMax + 1, _output.Units.Count);
         Assert.Contains("'Type':'done'", Values.Text(_output.Units[^1]));
         Assert.Equal(
             "Warn agent.ipc: Dropping query answers to ipc.client: 127.0.0.1:5000", Assert.Single(_agent.Lines));

@@ -358,14 +358,14 @@ public sealed class RpcSessionTests
     public void No_more_streams_than_the_limit_are_opened()
     {
         Shake();
-        for (int index = 0; index < RpcSession.RpcStreamCountMax; index++)
+        for (int index = 0; index < RpcSession.StreamCountMax; index++)
         {
             OpenStream((ulong)index + 10, "user");
         }
 
         Send("stream", 5, output => output.Record(new StreamRequest(ByteString.FromText("*"))));
         Assert.Equal("{'Error':'Too many streams','Seq':5}", _output.TakeAll());
-        string longFilter = "user:" + new string('x', RpcSession.RpcFilterSizeMax);
+        string longFilter = "user:" + new string('x', RpcSession.FilterSizeMax);
         Send("stream", 6, output => output.Record(new StreamRequest(ByteString.FromText(longFilter))));
         Assert.Equal("{'Error':'Invalid event filter','Seq':6}", _output.TakeAll());
         Assert.False(_output.IsClosed);
@@ -417,7 +417,7 @@ public sealed class RpcSessionTests
     {
         Shake();
         OpenStream(2, "query");
-        for (int index = 0; index <= RpcSession.RpcQueryCountMax; index++)
+        for (int index = 0; index <= RpcSession.QueryCountMax; index++)
         {
             _session.Deliver(Query("q", Instant.Never), default);
         }
@@ -473,12 +473,12 @@ public sealed class RpcSessionTests
         OpenStream(2, "*");
         _output.IsStalled = true;
         _output.PendingSize = Limits.RpcStreamSizeKept;
-        for (int index = 0; index < RpcSession.RpcStreamDepthMax + 3; index++)
+        for (int index = 0; index < RpcSession.StreamDepthMax + 3; index++)
         {
             _session.Deliver(User("u"), default);
         }
 
-        Assert.Equal(RpcSession.RpcStreamDepthMax, _output.Units.Count);
+        Assert.Equal(RpcSession.StreamDepthMax, _output.Units.Count);
         Assert.Equal(3, _agent.DroppedRecordCount);
         Assert.Equal(3, _agent.Lines.Count);
         Assert.All(
@@ -508,14 +508,14 @@ public sealed class RpcSessionTests
         Shake();
         Monitor(2, "INFO");
         _output.PendingSize = Limits.RpcStreamSizeKept;
-        _output.PendingRecordCount = RpcSession.RpcStreamDepthMax;
+        _output.PendingRecordCount = RpcSession.StreamDepthMax;
         _session.DeliverLog(LogLevel.Err, "a");
         _session.DeliverLog(LogLevel.Err, "b");
         Assert.Equal(2, _agent.DroppedRecordCount);
         Assert.Equal("Warn agent.ipc: Dropping logs to ipc.client: 127.0.0.1:5000", Assert.Single(_agent.Lines));
         _output.PendingRecordCount = 0;
         _session.DeliverLog(LogLevel.Err, "c");
-        _output.PendingRecordCount = RpcSession.RpcStreamDepthMax;
+        _output.PendingRecordCount = RpcSession.StreamDepthMax;
         _session.DeliverLog(LogLevel.Err, "d");
         Assert.Equal(2, _agent.Lines.Count);
     }

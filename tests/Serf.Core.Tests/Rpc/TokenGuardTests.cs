@@ -13,7 +13,7 @@ public sealed class TokenGuardTests
     [Fact]
     public void A_few_wrong_tokens_cost_nothing_and_the_next_ones_wait()
     {
-        for (int index = 1; index < TokenGuard.RpcTokenMissCountMax; index++)
+        for (int index = 1; index < TokenGuard.MissCountMax; index++)
         {
             Assert.False(_guard.Missed(Guess(), At(0)));
             Assert.Equal(At(0), _guard.Admission(At(0)));
@@ -45,10 +45,10 @@ public sealed class TokenGuardTests
         Assert.Equal(At(1.5), _guard.Admission(At(0.5)));
         Assert.Equal(At(1), _guard.Admission(At(1)));
         Assert.True(_guard.Missed(Guess(), At(1)));
-        for (int index = 1; index <= TokenGuard.RpcTokenMissCountMax; index++)
+        for (int index = 1; index <= TokenGuard.MissCountMax; index++)
         {
             Assert.Equal(At(1_000_000), _guard.Admission(At(1_000_000)));
-            Assert.Equal(index == TokenGuard.RpcTokenMissCountMax, _guard.Missed(Guess(), At(1_000_000)));
+            Assert.Equal(index == TokenGuard.MissCountMax, _guard.Missed(Guess(), At(1_000_000)));
         }
     }
 

@@ -11,7 +11,7 @@ namespace Serf.Cluster.Handlers;
 internal sealed class StoredEventQueue : HandlerSource
 {
     /// <summary>Bytes of stored events that wait in memory for one handler.</summary>
-    private const int StoredQueueSizeMax = 1024 * 1024;
+    private const int SizeMax = 1024 * 1024;
 
     // The maximum number of events that are retried while later events continue. Beyond that, later events
     // wait.
@@ -128,7 +128,7 @@ internal sealed class StoredEventQueue : HandlerSource
     // How full the event buffer is.
     private double Quarters => 4 * Math.Max(
         (double)_waiting.Count / Limits.StoredQueueCountMax,
-        (double)_size / StoredQueueSizeMax);
+        (double)_size / SizeMax);
 
     public override void Open(ReadOnlySpan<byte> progress, bool isWorker)
     {

@@ -53,8 +53,9 @@ internal sealed record HistoryEntry(
 
     public bool IsOfQuery => Kind is Query or QueryRun;
 
-    public static HistoryEntry Of(JobCompletion mark, bool isAgain) =>
-        new(mark.At, Done, "", mark.Id, Sender: mark.Node, Detail: mark.OutcomeText) { IsAgain = isAgain };
+    public static HistoryEntry Of(JobCompletion completion, bool isAgain) =>
+        new(completion.At, Done, "", completion.Id, Sender: completion.Node, Detail: completion.OutcomeText) { IsAgain =
+            isAgain };
 
     public static HistoryEntry Of(UserEvent userEvent, long now) => new(
         userEvent.AcceptedAt != 0 ? userEvent.AcceptedAt : now,

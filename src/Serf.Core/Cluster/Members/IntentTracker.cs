@@ -120,7 +120,7 @@ internal sealed class IntentTracker(
     /// that refutes another one. Nodes that heard the leave first ignore the join, and a state exchange
     /// cannot distinguish the two.
     /// </summary>
-    public void DoubtLeave(ClusterMember member)
+    public void VerifyLeave(ClusterMember member)
     {
         if (member.StatusTime < Limits.LamportTimeMax - 1)
         {
@@ -135,7 +135,7 @@ internal sealed class IntentTracker(
 
         // Other nodes remember a failed member for this long.
         early.Expire(now, Node.Options.RecentIntentTimeout, Node.Options.ReconnectTimeout);
-        DoubtLongLeaves(now);
+        VerifyLongLeaves(now);
         foreach (ClusterMember member in members.Left)
         {
             // The member announced its return but did not come.
@@ -261,18 +261,18 @@ internal sealed class IntentTracker(
         broadcasts.AddIntent(Node.Encode(intent), Node.Name.Span);
     }
 
-    private void DoubtLongLeaves(Instant now)
+    private void VerifyLongLeaves(Instant now)
     {
         TimeSpan longest = (Node.Options.BroadcastTimeout * 2) + Node.Options.LeavePropagateDelay;
         int asked = 0;
-        for (int index = 0; index < members.Count && asked < Limits.DoubtCountMax; index++)
+        for (int index = 0; index < members.Count && asked < Limits.VerificationCountMax; index++)
         {
             ClusterMember member = members.All[index];
             if (member.Status == MemberStatus.Leaving && member.Name != Node.Name
                 && now - member.LeaveTime > longest && Node.IsHeard(member))
             {
                 asked++;
-                DoubtLeave(member);
+                VerifyLeave(member);
             }
         }
     }

@@ -12,10 +12,10 @@ namespace Serf.Cluster.Members;
 /// events at that moment. Members that are not eager are announced more slowly, so that they may miss changes
 /// of members as well.
 /// </summary>
-/// <param name="doubtLeave">See <see cref="IntentTracker.DoubtLeave"/>.</param>
+/// <param name="verifyLeave">See <see cref="IntentTracker.VerifyLeave"/>.</param>
 internal sealed class JoinSync(
     NodeContext node, IMemberView members, RecentMemberChanges changes, UserEventState events,
-    Action<ClusterMember> doubtLeave)
+    Action<ClusterMember> verifyLeave)
     : NodePart(node)
 {
     /// <summary>
@@ -27,7 +27,7 @@ internal sealed class JoinSync(
     /// <summary>
     /// The approximate number of nodes that exchange states with a newcomer for this reason.
     /// </summary>
-    private const int NewcomerInformantCount = 3;
+    private const int ExchangePeerCount = 3;
 
     /// <summary>
     /// Newcomers in one second with which a node exchanges states because they may have missed changes of
@@ -61,7 +61,7 @@ internal sealed class JoinSync(
         int eagerCount = mayMissUpdates ? Node.Swim.EagerCount : 0;
         int helperCount = eagerCount > 0 ? eagerCount : Node.Swim.AliveCount;
         bool isHelper = record.Status == MemberStatus.Leaving || Node.Swim.IsAnswering
-            || Node.Random.Next(Math.Max(1, helperCount)) < NewcomerInformantCount;
+            || Node.Random.Next(Math.Max(1, helperCount)) < ExchangePeerCount;
         if (isHelper && member.Name != Node.Name && _newcomers.Count < NewcomerCountMax)
         {
             _newcomers.Enqueue(new Newcomer(member.Name, now + _spreadTime, mayMissUpdates));
@@ -85,7 +85,7 @@ internal sealed class JoinSync(
             if (members.Find(newcomer.Name.Span) is { Status: MemberStatus.Leaving } record
                 && Node.IsHeard(record))
             {
-                doubtLeave(record);
+                verifyLeave(record);
             }
         }
     }

@@ -13,7 +13,7 @@ internal sealed class MembershipParts
         GossipParts gossip, EventDispatcher dispatcher)
     {
         RecentMemberChanges changes = new(node);
-        JoinSync joinSync = new(node, members, changes, eventState, DoubtLeave);
+        JoinSync joinSync = new(node, members, changes, eventState, VerifyLeave);
         Lost = new LostPeers(members);
         Persisted = new PersistedMembers(node, members, EarlyIntents, eventState);
         Tracker = new MembershipTracker(
@@ -44,5 +44,5 @@ internal sealed class MembershipParts
         Intents.Start(now);
     }
 
-    private void DoubtLeave(ClusterMember member) => Intents.DoubtLeave(member);
+    private void VerifyLeave(ClusterMember member) => Intents.VerifyLeave(member);
 }

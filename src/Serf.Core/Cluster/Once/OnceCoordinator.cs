@@ -16,7 +16,7 @@ internal sealed class OnceCoordinator : NodePart
     public const int OnceInstanceCountMax = 255;
 
     /// <summary>Calls in progress on one node: all lines of a long crontab may start in one second.</summary>
-    private const int OnceCallCountMax = 256;
+    private const int CallCountMax = 256;
 
     /// <summary>Seconds for which a vote may be kept: ten years, which is as good as forever.</summary>
     public const int OnceKeepSecondsMax = 3650 * 24 * 3600;
@@ -166,7 +166,7 @@ internal sealed class OnceCoordinator : NodePart
     {
         string? error = ErrorOf(parameters)
             ?? (!Node.IsAlive ? "the agent is leaving"
-                : _voting!.Proposer.Count >= OnceCallCountMax ? "too many calls wait for votes"
+                : _voting!.Proposer.Count >= CallCountMax ? "too many calls wait for votes"
                 : _voting.Legacy.IsInUse && _voting.Store.Voters.Count >= Limits.OnceVoterCountMax
                     ? "there are too many voters"
                 : null);
@@ -260,8 +260,8 @@ internal sealed class OnceCoordinator : NodePart
             _savedAt = now;
             if (store.Error is not null)
             {
-                _voting.Gossip.TellVoters(now);
-                store.Save(() => Node.Later(_voting.Gossip.TellVoters));
+                _voting.Gossip.NotifyVoters(now);
+                store.Save(() => Node.Later(_voting.Gossip.NotifyVoters));
             }
             else
             {

@@ -13,7 +13,7 @@ namespace Serf.Cluster.Once;
 internal abstract record OnceMessage : IMemberMessage
 {
     /// <summary>A key with the number of its instance.</summary>
-    public const int OnceInstanceKeySizeMax = Limits.OnceKeySizeMax + 2;
+    public const int InstanceKeySizeMax = Limits.OnceKeySizeMax + 2;
 
     private protected abstract byte Kind { get; }
 
@@ -55,7 +55,7 @@ internal abstract record OnceMessage : IMemberMessage
     private protected static ByteString ReadKey(ref VarintReader parts)
     {
         ReadOnlySpan<byte> key = parts.Text();
-        return ByteString.Copy(key[..Math.Min(key.Length, OnceInstanceKeySizeMax)]);
+        return ByteString.Copy(key[..Math.Min(key.Length, InstanceKeySizeMax)]);
     }
 
     private protected abstract void WriteBody(ByteBuffer output);
@@ -89,7 +89,7 @@ internal sealed record BallotResponse(ulong Token, WinnerState State, Vote Vote,
     : OnceMessage
 {
     /// <summary>Runs of other periods in one answer.</summary>
-    public const int OnceOpenRunCountMax = 8;
+    public const int OpenRunCountMax = 8;
 
     private protected override byte Kind => 1;
 
@@ -97,7 +97,7 @@ internal sealed record BallotResponse(ulong Token, WinnerState State, Vote Vote,
     {
         BallotResponse response = new(
             parts.Number(), (WinnerState)parts.Number((ulong)WinnerState.Released), Vote.Read(ref parts), []);
-        for (ulong count = parts.Number(OnceOpenRunCountMax); count > 0; count--)
+        for (ulong count = parts.Number(OpenRunCountMax); count > 0; count--)
         {
             response.OpenRuns.Add(
                 new OpenRun(ReadKey(ref parts), new Winner(parts.Number(), Vote.Shorten(parts.Text()))));
@@ -222,7 +222,7 @@ internal enum OnceRunState : byte
 internal sealed record OnceRunUpdate(OnceRunState State, ulong Call, ByteString Key, ByteString Text) : OnceMessage
 {
     /// <summary>The text about a run, for the history.</summary>
-    private const int OnceNoteSizeMax = 400;
+    private const int DetailSizeMax = 400;
 
     private protected override byte Kind => 5;
 
@@ -231,7 +231,7 @@ internal sealed record OnceRunUpdate(OnceRunState State, ulong Call, ByteString 
         Shorten(parts.Text()));
 
     internal static ByteString Shorten(ReadOnlySpan<byte> text) =>
-        ByteString.Copy(text[..Math.Min(text.Length, OnceNoteSizeMax)]);
+        ByteString.Copy(text[..Math.Min(text.Length, DetailSizeMax)]);
 
     private protected override void WriteBody(ByteBuffer output)
     {

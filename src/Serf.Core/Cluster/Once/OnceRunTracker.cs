@@ -17,12 +17,12 @@ internal sealed class OnceRunTracker(
     : NodePart(node)
 {
     /// <summary>In a larger cluster, only the voters and the caller record a run.</summary>
-    private const int OnceHistoryMemberCountMax = 64;
+    private const int HistoryMemberCountMax = 64;
 
     /// <summary>
     /// Answers that wait for the disk. Further requests are dropped, and their senders retry.
     /// </summary>
-    public const int OnceResponseCountMax = 4096;
+    public const int ResponseCountMax = 4096;
 
     // A note is sent this often, because nobody confirms it.
     private const int SendCount = 3;
@@ -36,16 +36,16 @@ internal sealed class OnceRunTracker(
     private static readonly TimeSpan _reconnectTime = TimeSpan.FromSeconds(2);
 
     private readonly List<Run> _running = [];
-    private readonly List<(OnceRunUpdate Update, int SendCount, Instant At)> _notes = [];
-    private readonly RecentSet<ulong> _recorded = new(OnceResponseCountMax);
-    private readonly RecentSet<ulong> _asked = new(OnceResponseCountMax);
+    private readonly List<(OnceRunUpdate Update, int SendCount, Instant At)> _updates = [];
+    private readonly RecentSet<ulong> _recorded = new(ResponseCountMax);
+    private readonly RecentSet<ulong> _asked = new(ResponseCountMax);
 
     // The answers of other nodes about their commands.
     private readonly Dictionary<ulong, (bool IsRunning, Instant At)> _responses = [];
 
     public Instant StartedAt { get; set; } = Instant.Never;
 
-    public override Instant Deadline => Instant.Min(DueAt, Earliest(_notes, static one => one.At));
+    public override Instant Deadline => Instant.Min(DueAt, Earliest(_updates, static one => one.At));
 
     /// <summary>A key as its callers have written it.</summary>
     public static ByteString NameOf(ByteString key) =>
@@ -79,7 +79,7 @@ internal sealed class OnceRunTracker(
     public void Resume(OnceParameters parameters, OnceTicket ticket, Func<bool> isThere, Instant now)
     {
         _running.RemoveAll(run => run.Ticket == ticket);
-        if (_running.Count < OnceResponseCountMax)
+        if (_running.Count < ResponseCountMax)
         {
             _running.Add(new Run(parameters, ticket, isThere));
             DueAt = Instant.Min(DueAt, now + RenewInterval);
@@ -133,7 +133,7 @@ internal sealed class OnceRunTracker(
             return;
         }
 
-        if (_responses.Count >= OnceResponseCountMax)
+        if (_responses.Count >= ResponseCountMax)
         {
             _responses.Clear();
         }
@@ -156,10 +156,10 @@ internal sealed class OnceRunTracker(
 
     public override void Advance(Instant now)
     {
-        foreach ((OnceRunUpdate Update, int SendCount, Instant At) due in _notes.FindAll(one => one.At <= now))
+        foreach ((OnceRunUpdate Update, int SendCount, Instant At) due in _updates.FindAll(one => one.At <= now))
         {
-            _notes.Remove(due);
-            _notes.AddRange(
+            _updates.Remove(due);
+            _updates.AddRange(
                 due.SendCount + 1 < SendCount ? [(due.Update, due.SendCount + 1, now + _sendInterval)] : []);
             ReceiversOf(due.Update).ForEach(name => peers.Send(name, due.Update, now));
         }
@@ -192,12 +192,12 @@ internal sealed class OnceRunTracker(
         _responses.TryGetValue(call, out (bool IsRunning, Instant At) response) && !response.IsRunning;
 
     private void Announce(OnceRunState state, ulong call, ByteString key, string text, Instant now) =>
-        _notes.Add((new OnceRunUpdate(state, call, key, OnceRunUpdate.Shorten(ByteText.ToBytes(text))), 0, now));
+        _updates.Add((new OnceRunUpdate(state, call, key, OnceRunUpdate.Shorten(ByteText.ToBytes(text))), 0, now));
 
     // In a large cluster, a call must cost no more than in a small one.
     private List<ByteString> ReceiversOf(OnceRunUpdate update)
     {
-        List<ByteString> names = !update.Text.IsEmpty && members.Count <= OnceHistoryMemberCountMax
+        List<ByteString> names = !update.Text.IsEmpty && members.Count <= HistoryMemberCountMax
             ? members.FindOthers(OncePeers.IsLive).ConvertAll(static member => member.Name)
             : [.. Array.ConvertAll(store?.Set?.Voters ?? [], static voter => voter.Name)];
         names.Remove(Node.Name);

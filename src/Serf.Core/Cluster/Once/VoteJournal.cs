@@ -34,7 +34,7 @@ internal sealed class VoteJournal(VoteWrite write, Action<ByteBuffer> writeAll)
     /// <summary>The first write is in progress, and will show whether the disk has room.</summary>
     public bool IsUntested => _isWriting && !_hasWritten;
 
-    public bool IsOverloaded => _waiting.Count >= OnceRunTracker.OnceResponseCountMax;
+    public bool IsOverloaded => _waiting.Count >= OnceRunTracker.ResponseCountMax;
 
     /// <summary>Writes the records. One write is in progress at a time.</summary>
     /// <param name="stored">Runs when everything so far is on disk. Does not run if the write fails.</param>

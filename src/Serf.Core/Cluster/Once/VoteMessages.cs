@@ -35,7 +35,7 @@ internal readonly record struct Vote(Ballot Promised, Ballot Accepted, Winner Wi
     }
 
     internal static ByteString Shorten(ReadOnlySpan<byte> node) =>
-        ByteString.Copy(node[..Math.Min(node.Length, VoterBootstrap.OnceWinnerSizeMax)]);
+        ByteString.Copy(node[..Math.Min(node.Length, VoterBootstrap.WinnerSizeMax)]);
 
     internal void Write(ByteBuffer output)
     {

@@ -14,10 +14,10 @@ namespace Serf.Cluster.Once;
 internal sealed class VoteStore
 {
     /// <summary>Keys of a voter that has fetched the votes of all others. It refuses none of them.</summary>
-    private const int OnceImportedKeyCountMax = Limits.VoterCountMax * Limits.OnceKeyReserveCountMax;
+    private const int ImportedKeyCountMax = Limits.VoterCountMax * Limits.OnceKeyReserveCountMax;
 
     /// <summary>The votes in one message of a transfer.</summary>
-    private const int VotePieceSize = 1 << 20;
+    private const int PieceSize = 1 << 20;
 
     private const byte Version = 1;
     private const byte HeadKind = 1;
@@ -201,7 +201,7 @@ internal sealed class VoteStore
             Varint.WriteText(key.Span, output);
             kept.Vote.Write(output);
             WriteDetails(kept with { Until = kept.Until - Now + 1 }, output);
-            if (output.Length >= VotePieceSize)
+            if (output.Length >= PieceSize)
             {
                 return key;
             }
@@ -220,8 +220,8 @@ internal sealed class VoteStore
             KeptVote other = ReadDetails(Vote.Read(ref parts), ref parts);
             KeptVote old = _votes.Find(key, Now);
             long until = Now + Math.Min(other.Until, OnceCoordinator.OnceKeepSecondsMax);
-            if (!parts.IsDamaged && key.Length is > 0 and <= OnceMessage.OnceInstanceKeySizeMax
-                && (wantsOpen || other.Vote.IsFinal) && _votes.Count < OnceImportedKeyCountMax)
+            if (!parts.IsDamaged && key.Length is > 0 and <= OnceMessage.InstanceKeySizeMax
+                && (wantsOpen || other.Vote.IsFinal) && _votes.Count < ImportedKeyCountMax)
             {
                 until = until <= old.Until + RoundingSeconds ? old.Until : until;
                 Keep(key, old, old.Merge(other with { Until = until }));

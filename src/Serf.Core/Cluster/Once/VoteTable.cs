@@ -47,10 +47,10 @@ internal readonly record struct OpenRun(ByteString Key, Winner Winner);
 internal sealed class VoteTable
 {
     /// <summary>The part of that reserve which only the keys of periods may use.</summary>
-    private const int OncePeriodReserveCount = Limits.OnceKeyCountMax / 2;
+    private const int PeriodReserveCount = Limits.OnceKeyCountMax / 2;
 
     /// <summary>Keys that begin alike, up to which they may use the reserve.</summary>
-    private const int OnceGroupKeyCountMax = 256;
+    private const int GroupKeyCountMax = 256;
 
     private readonly Dictionary<ByteString, KeptVote> _votes = new(ByteString.Comparer);
     private readonly Dictionary<ByteString, int> _groupCounts = new(ByteString.Comparer);
@@ -107,15 +107,15 @@ internal sealed class VoteTable
     public bool HasRoomFor(ByteString key, int nameSize) =>
         _votes.Count < Limits.OnceKeyCountMax || key.IsEmpty
         || _votes.ContainsKey(key)
-        || (_votes.Count < Limits.OnceKeyReserveCountMax - (nameSize > 0 ? 0 : OncePeriodReserveCount)
-            && _groupCounts.GetValueOrDefault(GroupOf(key, nameSize)) < OnceGroupKeyCountMax);
+        || (_votes.Count < Limits.OnceKeyReserveCountMax - (nameSize > 0 ? 0 : PeriodReserveCount)
+            && _groupCounts.GetValueOrDefault(GroupOf(key, nameSize)) < GroupKeyCountMax);
 
     /// <summary>The open winners of the other periods of a key. If there are too many, the latest.</summary>
     public List<OpenRun> OpenRunsBeside(ByteString key, int nameSize, long now)
     {
         List<ByteString> keys = nameSize == 0 ? [] : _open.GetValueOrDefault(GroupOf(key, nameSize), []);
         keys = keys.FindAll(other => other != key && _votes[other].Until >= now);
-        return keys[Math.Max(keys.Count - BallotResponse.OnceOpenRunCountMax, 0)..]
+        return keys[Math.Max(keys.Count - BallotResponse.OpenRunCountMax, 0)..]
             .ConvertAll(other => new OpenRun(other, _votes[other].Vote.Winner));
     }
 

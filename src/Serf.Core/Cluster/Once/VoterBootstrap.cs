@@ -18,7 +18,7 @@ internal sealed class VoterBootstrap(
     /// <summary>
     /// The name of a winner is only displayed, and is truncated to this size for the same reason.
     /// </summary>
-    public const int OnceWinnerSizeMax = 128;
+    public const int WinnerSizeMax = 128;
 
     private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(20), TimeSpan.FromSeconds(5));
 
@@ -156,10 +156,10 @@ internal sealed class VoterBootstrap(
     private void Found(List<ClusterMember> others, ulong generation, Instant now)
     {
         List<Voter> voters = others
-            .FindAll(member => member.Name.Length <= OnceWinnerSizeMax
+            .FindAll(member => member.Name.Length <= WinnerSizeMax
                 && peers.StatusOf(member.Name)!.Has(VoterTraits.Fit))
             .ConvertAll(member => new Voter(member.Name, peers.StatusOf(member.Name)!.Id));
-        if (Node.Name.Length <= OnceWinnerSizeMax && store.Error is null)
+        if (Node.Name.Length <= WinnerSizeMax && store.Error is null)
         {
             voters.Insert(0, gossip.Self);
         }

@@ -16,7 +16,7 @@ internal sealed class VoterGossip(
     : NodePart(node)
 {
     private const int SampleCount = 3;
-    private const int GreetingCountMax = 8;
+    private const int StatusRequestCountMax = 8;
 
     /// <summary>How long a node offers the voters the keys that were decided without them.</summary>
     public static readonly TimeSpan ForeignTime = TimeSpan.FromMinutes(1);
@@ -25,7 +25,7 @@ internal sealed class VoterGossip(
     private static readonly TimeSpan _establishedTime = TimeSpan.FromMinutes(1);
 
     // Members that are asked for their status until they answer.
-    private readonly List<(ByteString Name, Instant Since, int SendCount, Instant RepeatAt)> _greetings = [];
+    private readonly List<(ByteString Name, Instant Since, int SendCount, Instant RepeatAt)> _statusRequests = [];
     private Instant _sampleAt = Instant.Never;
     private Instant _foreignUntil = Instant.LongAgo;
 
@@ -38,7 +38,7 @@ internal sealed class VoterGossip(
     public bool IsFit => Node.IsAlive && store is { Error: null, IsUntested: false };
 
     public override Instant Deadline =>
-        Instant.Min(_sampleAt, Earliest(_greetings, static one => one.RepeatAt));
+        Instant.Min(_sampleAt, Earliest(_statusRequests, static one => one.RepeatAt));
 
     public VoterStatus Status(Instant now, bool wantsReply = false) => new(
         store.Id,
@@ -89,7 +89,7 @@ internal sealed class VoterGossip(
     }
 
     /// <summary>Sends the other voters this node's status. They replace it if it cannot vote.</summary>
-    public void TellVoters(Instant now) =>
+    public void NotifyVoters(Instant now) =>
         Ask(peers.Live.FindAll(member => store.Set is { } set && set.Has(Self) && set.Has(member.Name)), now);
 
     /// <summary>Asks the voters to fetch the keys that have been decided without them.</summary>
@@ -141,15 +141,15 @@ internal sealed class VoterGossip(
             Ask(peers.Some(store.Set is null ? [] : peers.Live, 1), now);
         }
 
-        _greetings.RemoveAll(one => one.SendCount >= GreetingCountMax
+        _statusRequests.RemoveAll(one => one.SendCount >= StatusRequestCountMax
             || (one.SendCount > 0 && peers.StatusOf(one.Name, one.Since) is { } status
                 && (status.Id == 0 || status.Set?.Stamp == store.Set?.Stamp)));
-        for (int index = 0; index < _greetings.Count; index++)
+        for (int index = 0; index < _statusRequests.Count; index++)
         {
-            (ByteString name, Instant since, int count, Instant repeatAt) = _greetings[index];
+            (ByteString name, Instant since, int count, Instant repeatAt) = _statusRequests[index];
             if (repeatAt <= now)
             {
-                _greetings[index] = (name, since, count + 1, now + MemberSender.Repetition.DelayAfter(count));
+                _statusRequests[index] = (name, since, count + 1, now + MemberSender.Repetition.DelayAfter(count));
                 peers.Send(name, Status(now, wantsReply: true), now);
             }
         }
@@ -172,10 +172,10 @@ internal sealed class VoterGossip(
 
     private void Greet(ByteString name, Instant now)
     {
-        _greetings.RemoveAll(one => one.Name == name);
+        _statusRequests.RemoveAll(one => one.Name == name);
         if (name != Node.Name && OncePeers.IsLive(peers.Find(name)))
         {
-            _greetings.Add((name, now, 0, now));
+            _statusRequests.Add((name, now, 0, now));
         }
     }
 }

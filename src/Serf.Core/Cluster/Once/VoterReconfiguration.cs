@@ -98,7 +98,7 @@ internal sealed class VoterReconfiguration(
 
         VoterSet set = store.Set!;
         List<ClusterMember> candidates = peers.Live.FindAll(member => member.Status == MemberStatus.Alive
-            && !set.Has(member.Name) && member.Name.Length <= VoterBootstrap.OnceWinnerSizeMax);
+            && !set.Has(member.Name) && member.Name.Length <= VoterBootstrap.WinnerSizeMax);
         List<Voter> alive = [.. Array.FindAll(set.Voters, voter => StandingOf(voter, now) == Standing.Alive)];
         if (now < _metAt + _arrivalTime && Array.Exists(set.Voters, voter => peers.Find(voter.Name) is null))
         {
@@ -220,8 +220,8 @@ internal sealed class VoterReconfiguration(
 
         int liveCount = Array.FindAll(
             set.Voters, voter => voter == gossip.Self || OncePeers.IsLive(peers.Find(voter.Name))).Length;
-        bool hasHeir = peers.Live.Exists(static member => member.Status == MemberStatus.Alive);
-        return hasHeir && liveCount >= VoterSet.MajorityOf(set.Voters.Length) && (set.Has(gossip.Self)
+        bool hasSuccessor = peers.Live.Exists(static member => member.Status == MemberStatus.Alive);
+        return hasSuccessor && liveCount >= VoterSet.MajorityOf(set.Voters.Length) && (set.Has(gossip.Self)
             || (set.Change == gossip.Self && !Array.Exists(set.Voters, voter =>
                 peers.StatusOf(voter.Name) is { } status && status.Set?.Stamp == set.Stamp
                     && status.ReadyEpoch == set.Epoch)));

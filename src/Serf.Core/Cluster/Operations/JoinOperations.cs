@@ -17,7 +17,7 @@ internal sealed class JoinOperations(
     : NodePart(node)
 {
     /// <summary>Addresses of one join that are contacted at the same time.</summary>
-    private const int JoinExchangeCountMax = 32;
+    private const int ExchangeCountMax = 32;
 
     private const string NotMember = "Serf can't Join after Leave or Shutdown";
 
@@ -217,7 +217,7 @@ internal sealed class JoinOperations(
         public bool HasReachedOthers { get; set; }
 
         public Instant NextContact =>
-            Next == Targets.Count || Exchanges.Count >= JoinExchangeCountMax
+            Next == Targets.Count || Exchanges.Count >= ExchangeCountMax
                 ? Instant.Never
                 : ContactAt;
     }

@@ -22,7 +22,7 @@ internal sealed class EventReplay(
     /// <summary>
     /// Buckets of one push/pull that are sorted at a time: all that a node with this program sends.
     /// </summary>
-    private const int ReplaySortCountMax = Limits.EventTimeCount + 1;
+    private const int SortCountMax = Limits.EventTimeCount + 1;
 
     public bool HasStore => stored is not null;
 
@@ -58,7 +58,7 @@ internal sealed class EventReplay(
         // lost members, and sends the full history. Otherwise it sends only the last times, which is as much
         // as peers accept, or the times that the peer asks for.
         List<EventBucket?> sent = [];
-        bool isReunion = isJoin && (members.Failed.Count > 0 || lost.Count > 0);
+        bool mayHealPartition = isJoin && (members.Failed.Count > 0 || lost.Count > 0);
         ulong from = eventState.PeerFloor;
         if (node.Swim.IsAnswering)
         {
@@ -73,7 +73,7 @@ internal sealed class EventReplay(
             gaps.AddRequest(sent, from);
         }
 
-        eventState.Buffer.CopyTo(sent, isReunion ? 0 : from, eventState.Clock.Time);
+        eventState.Buffer.CopyTo(sent, mayHealPartition ? 0 : from, eventState.Clock.Time);
         Add(sent, ref state);
     }
 
@@ -281,7 +281,7 @@ internal sealed class EventReplay(
             }
 
             received.Add(new Arrival(bucket.Time, start, bucket.Entries.Length));
-            if (received.Count == ReplaySortCountMax)
+            if (received.Count == SortCountMax)
             {
                 Accept(received, events, now);
             }

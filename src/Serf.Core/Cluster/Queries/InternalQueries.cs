@@ -19,7 +19,7 @@ namespace Serf.Cluster.Queries;
 internal sealed class InternalQueries(NodeContext node, IMemberView members, QueryResponder responder)
 {
     /// <summary>Keys on a ring that peers add to: a forged packet is tried with each of them.</summary>
-    public const int KeyringCountMax = 256;
+    public const int KeyCountMax = 256;
 
     /// <summary>The error for every key operation on a node with partial encryption.</summary>
     public const string PlaintextRejection = "Key operations are refused while this node sends or accepts "
@@ -181,8 +181,8 @@ internal sealed class InternalQueries(NodeContext node, IMemberView members, Que
         node.Log.Write(LogLevel.Info, $"serf: Received {change} query");
         (string purpose, string? rejection) = change switch
         {
-            "install-key" when keyring.Count >= KeyringCountMax && !keyring.Has(key) =>
-                ("install key", $"keyring exceeds limit of {KeyringCountMax} keys"),
+            "install-key" when keyring.Count >= KeyCountMax && !keyring.Has(key) =>
+                ("install key", $"keyring exceeds limit of {KeyCountMax} keys"),
             "install-key" =>
                 ("install key", keyring.Add(key) ? null : "key size must be 16, 24 or 32 bytes"),
             "use-key" =>

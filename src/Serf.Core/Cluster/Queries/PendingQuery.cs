@@ -11,7 +11,7 @@ namespace Serf.Cluster.Queries;
 internal sealed class PendingQuery : DeadlineEntry
 {
     /// <summary>Nodes outside the list of members from which one query accepts answers.</summary>
-    public const int QueryUnverifiedCountMax = 1024;
+    public const int UnverifiedCountMax = 1024;
 
     private readonly Dictionary<ByteString, Node> _nodes;
     private readonly Dictionary<ByteString, Node>.AlternateLookup<ReadOnlySpan<byte>> _lookup;
@@ -147,7 +147,7 @@ internal sealed class PendingQuery : DeadlineEntry
         Marks mark = isAck ? Marks.Acked : Marks.Answered;
         if (!_lookup.TryGetValue(name, out Node? node))
         {
-            if (!isMember && ++_unverifiedCount > QueryUnverifiedCountMax)
+            if (!isMember && ++_unverifiedCount > UnverifiedCountMax)
             {
                 return false;
             }

@@ -77,8 +77,8 @@ internal sealed class Reconnector(
             share += 1 / PauseOf(peer);
             if (!peer.IsPinged && !dialer.IsDialling(peer.Address))
             {
-                double dueness = DuenessOf(peer);
-                int position = _due.FindIndex(other => DuenessOf(other) < dueness);
+                double overdueRatio = OverdueRatioOf(peer);
+                int position = _due.FindIndex(other => OverdueRatioOf(other) < overdueRatio);
                 _due.Insert(position < 0 ? _due.Count : position, peer);
                 if (_due.Count > ReconnectCountMax)
                 {
@@ -89,7 +89,7 @@ internal sealed class Reconnector(
 
         return share;
 
-        double DuenessOf(ClusterMember peer) => (now - peer.TriedAt).TotalSeconds / PauseOf(peer);
+        double OverdueRatioOf(ClusterMember peer) => (now - peer.TriedAt).TotalSeconds / PauseOf(peer);
 
         // The cluster looks for a peer once in this many rounds. The number grows the longer the peer is
         // gone.

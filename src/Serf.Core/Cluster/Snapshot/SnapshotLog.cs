@@ -20,12 +20,12 @@ internal sealed class SnapshotLog
     /// <summary>
     /// A snapshot file is rewritten above this size, or above a multiple of its live content.
     /// </summary>
-    public const int SnapshotCompactionSizeMin = 128 * 1024;
+    public const int CompactionSizeMin = 128 * 1024;
 
     /// <summary>
     /// Bytes of gathered lines above which they go to the disk, even if the next write is not yet due.
     /// </summary>
-    private const int SnapshotBatchSize = 4096;
+    private const int BatchSize = 4096;
 
     private const int BytesPerPeer = 2 * 128;
 
@@ -68,7 +68,7 @@ internal sealed class SnapshotLog
         ISnapshotStore store,
         SnapshotState state,
         ILog log,
-        long compactionSizeMin = SnapshotCompactionSizeMin,
+        long compactionSizeMin = CompactionSizeMin,
         bool keepsFailed = true)
     {
         _store = store;
@@ -464,7 +464,7 @@ internal sealed class SnapshotLog
         {
             Compact(now);
         }
-        else if (_batch.Length >= SnapshotBatchSize)
+        else if (_batch.Length >= BatchSize)
         {
             Flush(now);
         }

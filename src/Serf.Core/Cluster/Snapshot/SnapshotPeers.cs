@@ -10,12 +10,12 @@ namespace Serf.Cluster.Snapshot;
 internal sealed class SnapshotPeers
 {
     /// <summary>Names and addresses of all nodes in a snapshot: those of a full table, and more.</summary>
-    public const int SnapshotPeersSizeMax = 2 * Limits.MemberTableSizeMax;
+    public const int SizeMax = 2 * Limits.MemberTableSizeMax;
 
     /// <summary>
     /// Failed nodes that a snapshot remembers: after a total outage one of them that answers is enough.
     /// </summary>
-    public const int SnapshotFailedCountMax = 1024;
+    public const int FailedCountMax = 1024;
 
     private readonly Dictionary<ByteString, SnapshotPeer> _byName = new(ByteString.Comparer);
     private readonly Dictionary<ByteString, SnapshotPeer>.AlternateLookup<ReadOnlySpan<byte>> _lookup;
@@ -76,7 +76,7 @@ internal sealed class SnapshotPeers
         }
 
         Remove(name.Span);
-        if (_failed.Count == SnapshotFailedCountMax)
+        if (_failed.Count == FailedCountMax)
         {
             // Evict the oldest.
             Remove(_failed[0].Name.Span);
@@ -118,7 +118,7 @@ internal sealed class SnapshotPeers
 
     private bool Add(SnapshotPeer peer)
     {
-        if (_byName.Count >= Limits.MemberCountMax || _size + peer.Size > SnapshotPeersSizeMax)
+        if (_byName.Count >= Limits.MemberCountMax || _size + peer.Size > SizeMax)
         {
             return false;
         }

@@ -16,10 +16,10 @@ namespace Serf.Cluster.Snapshot;
 internal sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
 {
     /// <summary>One line of a snapshot. It contains a name that arrived in a packet.</summary>
-    public const int SnapshotLineSizeMax = Limits.PacketSizeMax;
+    public const int LineSizeMax = Limits.PacketSizeMax;
 
     /// <summary>Unusable lines of one snapshot that get a warning each.</summary>
-    public const int SnapshotWarningCountMax = 100;
+    public const int WarningCountMax = 100;
 
     private readonly SnapshotState _state = new();
     private readonly ByteBuffer _line = new();
@@ -67,7 +67,7 @@ internal sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
 
         // New lines are appended in plain UTF-8 with newlines. The lines before them must have the same form.
         _state.MustRewrite |= _decoder.HasConverted || _hasReturns;
-        if (_state.WarningCount > SnapshotWarningCountMax)
+        if (_state.WarningCount > WarningCountMax)
         {
             log.Write(
                 LogLevel.Warn,
@@ -140,7 +140,7 @@ internal sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
 
     private void Keep(ReadOnlySpan<byte> bytes)
     {
-        if (_isTooLong || _line.Length + bytes.Length > SnapshotLineSizeMax)
+        if (_isTooLong || _line.Length + bytes.Length > LineSizeMax)
         {
             _isTooLong = true;
             _line.Clear();
@@ -257,7 +257,7 @@ internal sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
         _isQueryTimeFresh = true;
         if (rejoinAfterLeave)
         {
-            if (++_leaveCount <= SnapshotWarningCountMax)
+            if (++_leaveCount <= WarningCountMax)
             {
                 log.Write(LogLevel.Info, "serf: Ignoring previous leave in snapshot");
             }
@@ -270,7 +270,7 @@ internal sealed class SnapshotReader(bool rejoinAfterLeave, ILog log)
 
     private void Warn(string text)
     {
-        if (++_state.WarningCount <= SnapshotWarningCountMax)
+        if (++_state.WarningCount <= WarningCountMax)
         {
             log.Write(LogLevel.Warn, "serf: " + text);
         }

@@ -11,13 +11,13 @@ namespace Serf.Primitives.RegularExpressions;
 internal sealed class RegexParser
 {
     /// <summary>The nesting depth of groups in an expression, as in the original.</summary>
-    private const int ExpressionDepthMax = 1000;
+    private const int DepthMax = 1000;
 
     /// <summary>
     /// Steps of an expression with repetitions. One character of a value may visit all of them. A list of
     /// names may be longer, because most of its names are ruled out after a few characters.
     /// </summary>
-    private const int ExpressionRepeatedSizeMax = 100_000;
+    private const int RepeatedSizeMax = 100_000;
 
     // The maximum number of repetitions, as in the original. The counts of nested repetitions are multiplied.
     private const int RepeatCountMax = 1000;
@@ -41,7 +41,7 @@ internal sealed class RegexParser
         while (!_text.IsAtEnd)
         {
             ReadOne();
-            if (_hasRepeats && _size > ExpressionRepeatedSizeMax)
+            if (_hasRepeats && _size > RepeatedSizeMax)
             {
                 _text.Fail("expression too large");
             }
@@ -247,7 +247,7 @@ internal sealed class RegexParser
 
     private void Push(Flags flags)
     {
-        if (_outer.Count == ExpressionDepthMax)
+        if (_outer.Count == DepthMax)
         {
             _text.Fail("expression nests too deeply");
         }

@@ -13,25 +13,25 @@ namespace Serf.Rpc.Protocol;
 /// <param name="At">Milliseconds since 1970; 0 if unknown.</param>
 internal sealed record JobEnd(EventId Id, string State, string Node, long At)
 {
-    public static JobEnd Of(JobCompletion mark, IReadOnlyList<MemberInfo> members)
+    public static JobEnd Of(JobCompletion completion, IReadOnlyList<MemberInfo> members)
     {
-        if (mark.Node == 0)
+        if (completion.Node == 0)
         {
-            return new JobEnd(mark.Id, "ended", "", 0);
+            return new JobEnd(completion.Id, "ended", "", 0);
         }
 
-        string node = $"{mark.Node:x8}";
+        string node = $"{completion.Node:x8}";
         foreach (MemberInfo member in members)
         {
-            node = EventOrigin.HashOf(member.Name.Span) == mark.Node ? member.Name.ToString() : node;
+            node = EventOrigin.HashOf(member.Name.Span) == completion.Node ? member.Name.ToString() : node;
         }
 
-        string state = mark.Outcome switch
+        string state = completion.Outcome switch
         {
             JobOutcome.Ok => "succeeded",
             JobOutcome.Skipped => "cancelled",
-            _ => mark.OutcomeText,
+            _ => completion.OutcomeText,
         };
-        return new JobEnd(mark.Id, state, node, mark.At);
+        return new JobEnd(completion.Id, state, node, completion.At);
     }
 }

@@ -12,7 +12,7 @@ namespace Serf.Rpc.Server;
 internal sealed partial class RpcSession
 {
     /// <summary>Bytes of names and payloads after which a list of jobs is cut.</summary>
-    private const int RpcJobsSizeMax = Limits.RpcPendingSizeMax / 2;
+    private const int JobsSizeMax = Limits.RpcPendingSizeMax / 2;
 
     private IJobQueues Jobs => _agent.Jobs;
 
@@ -46,7 +46,7 @@ internal sealed partial class RpcSession
         int limit = request.Limit is > 0 and < Limits.RpcJobCountMax ? request.Limit : Limits.RpcJobCountMax;
         List<JobInfo> found = Jobs.List(request.Name, phase, limit + 1);
         List<RpcJob> jobs = [];
-        for (int size = 0; jobs.Count < Math.Min(found.Count, limit) && size < RpcJobsSizeMax;)
+        for (int size = 0; jobs.Count < Math.Min(found.Count, limit) && size < JobsSizeMax;)
         {
             RpcJob job = RpcJob.Of(found[jobs.Count]);
             job.Payload = request.IsBrief ? null : job.Payload;
@@ -66,7 +66,7 @@ internal sealed partial class RpcSession
         }
 
         List<RpcJob> jobs = Jobs.Find(id) is { } job ? [RpcJob.Of(job)]
-            : Jobs.FindEnd(id) is { } mark ? [RpcJob.Of(JobEnd.Of(mark, _agent.Members()))]
+            : Jobs.FindEnd(id) is { } completion ? [RpcJob.Of(JobEnd.Of(completion, _agent.Members()))]
             : [];
         Reply("", new JobList(jobs, HasMore: false, JoinNotReadyReason));
     }

@@ -22,22 +22,22 @@ internal sealed partial class RpcSession
     /// Queries that one RPC connection has open: it must leave some of <see cref="Limits.PendingQueryCountMax"/> for
     /// other connections.
     /// </summary>
-    public const int RpcOpenQueryCountMax = Limits.PendingQueryCountMax / 2;
+    public const int OpenQueryCountMax = Limits.PendingQueryCountMax / 2;
 
     /// <summary>
     /// Events whose handlers one RPC connection follows: it must leave some of <see cref="Limits.RunWatchCountMax"/>
     /// for other connections.
     /// </summary>
-    public const int RpcRunsCountMax = Limits.RunWatchCountMax / 2;
+    public const int RunWatchCountMax = Limits.RunWatchCountMax / 2;
 
     /// <summary>Histories that one RPC connection reads or follows.</summary>
-    public const int RpcHistoryCountMax = 16;
+    public const int HistoryStreamCountMax = 16;
 
     // Time between the last answer and the end. When the original's client reads the end, it drops answers
     // that it has not handled yet. The original's agent sends the end seconds later.
     private static readonly TimeSpan _endDelay = TimeSpan.FromMilliseconds(100);
 
-    private static readonly TimeSpan _lookTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _pollTimeout = TimeSpan.FromSeconds(2);
 
     private void StartQuery(QueryRequest request)
     {
@@ -47,7 +47,7 @@ internal sealed partial class RpcSession
             return;
         }
 
-        if (_openQueries.Count >= RpcOpenQueryCountMax)
+        if (_openQueries.Count >= OpenQueryCountMax)
         {
             Reply("too many queries are open");
             return;
@@ -105,7 +105,7 @@ internal sealed partial class RpcSession
             return;
         }
 
-        if (CountOpen(isHistory: false) >= RpcRunsCountMax)
+        if (CountOpen(isHistory: false) >= RunWatchCountMax)
         {
             Reply("too many events are waited for");
             return;
@@ -114,13 +114,13 @@ internal sealed partial class RpcSession
         request.IsReadOnly = Access != ClientAccess.Full;
         request.OutputSize = Math.Clamp(request.OutputSize, 0, Limits.RunOutputSizeMax);
         RecordStream stream = new(this, _header.Sequence);
-        TimeSpan limit = request.Timeout == 0 ? _lookTimeout : Duration(request.Timeout);
+        TimeSpan limit = request.Timeout == 0 ? _pollTimeout : Duration(request.Timeout);
         Open(stream, _agent.FollowRuns(id, request, limit, stream));
     }
 
     private void ReadHistory(HistoryRequest request)
     {
-        if (CountOpen(isHistory: true) >= RpcHistoryCountMax)
+        if (CountOpen(isHistory: true) >= HistoryStreamCountMax)
         {
             Reply("too many histories are open");
             return;

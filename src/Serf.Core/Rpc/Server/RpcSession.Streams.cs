@@ -15,19 +15,19 @@ namespace Serf.Rpc.Server;
 internal sealed partial class RpcSession
 {
     /// <summary>The filter list of one RPC stream; it is kept as long as the stream.</summary>
-    public const int RpcFilterSizeMax = 16 * 1024;
+    public const int FilterSizeMax = 16 * 1024;
 
     /// <summary>Query events one RPC connection may still answer; the oldest is evicted.</summary>
-    public const int RpcQueryCountMax = 1024;
+    public const int QueryCountMax = 1024;
 
     /// <summary>
     /// Records waiting in one RPC stream before new ones are dropped, if they take more bytes than
     /// <see cref="Limits.RpcStreamSizeKept"/>.
     /// </summary>
-    public const int RpcStreamDepthMax = 512;
+    public const int StreamDepthMax = 512;
 
     /// <summary>Streams on one RPC connection.</summary>
-    public const int RpcStreamCountMax = 256;
+    public const int StreamCountMax = 256;
 
     // By the number of the level.
     private static readonly string[] _levelNames = ["TRACE", "DEBUG", "INFO", "WARN", "ERR"];
@@ -162,7 +162,7 @@ internal sealed partial class RpcSession
     private void OpenStream(StreamRequest request)
     {
         ByteString text = request.Filters;
-        bool isShort = text.Length <= RpcFilterSizeMax;
+        bool isShort = text.Length <= FilterSizeMax;
         List<EventFilter> filters = isShort ? [.. EventFilter.ParseList(text.Span)] : [];
         if (!isShort || filters.Exists(static filter => !filter.IsValid))
         {
@@ -172,7 +172,7 @@ internal sealed partial class RpcSession
         {
             Reply("Stream with given sequence exists");
         }
-        else if (_streams.Count >= RpcStreamCountMax)
+        else if (_streams.Count >= StreamCountMax)
         {
             Reply("Too many streams");
         }
@@ -247,7 +247,7 @@ internal sealed partial class RpcSession
     private ulong Register(QueryEvent query, Instant now)
     {
         Expire(now);
-        if (_queries.Count >= RpcQueryCountMax)
+        if (_queries.Count >= QueryCountMax)
         {
             _queries.RemoveAt(0);
         }
@@ -264,7 +264,7 @@ internal sealed partial class RpcSession
     private bool HasRoom()
     {
         int streams = Math.Max(_streams.Count + _openQueries.Count + (_monitor is null ? 0 : 1), 1);
-        bool isShort = _output.PendingRecordCount < RpcStreamDepthMax * streams
+        bool isShort = _output.PendingRecordCount < StreamDepthMax * streams
             || _output.PendingSize < Limits.RpcStreamSizeKept;
         return isShort && _output.HasRoom;
     }

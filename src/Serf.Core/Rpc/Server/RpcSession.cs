@@ -22,7 +22,7 @@ internal sealed partial class RpcSession : IClientSession
     /// <summary>
     /// The same limit before the handshake, and before authentication if a token is required.
     /// </summary>
-    public const int RpcEarlyRequestSizeMax = 64 * 1024;
+    public const int EarlyRequestSizeMax = 64 * 1024;
 
     private readonly IClientAgent _agent;
     private readonly IRpcOutput _output;
@@ -166,7 +166,7 @@ internal sealed partial class RpcSession : IClientSession
 
     private bool TryTakeObject(out ReadOnlySpan<byte> value)
     {
-        int limit = IsGreeted ? Limits.RpcRequestSizeMax : RpcEarlyRequestSizeMax;
+        int limit = IsGreeted ? Limits.RpcRequestSizeMax : EarlyRequestSizeMax;
         ReadStatus status = _input.Take(limit - _requestSize, out value);
         _requestSize += value.Length;
         if (status is not (ReadStatus.Ok or ReadStatus.NeedMore))

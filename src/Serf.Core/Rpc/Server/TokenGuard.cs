@@ -23,17 +23,17 @@ internal sealed class TokenGuard
     /// <summary>
     /// Wrong tokens from all clients together within a short time, after which each token check is delayed.
     /// </summary>
-    public const int RpcTokenMissCountMax = 16;
+    public const int MissCountMax = 16;
 
     /// <summary>Wrong tokens that are remembered, so that their repetitions do not count.</summary>
-    private const int RpcWrongTokenCountMax = 64;
+    private const int WrongTokenCountMax = 64;
 
     private static readonly TimeSpan Delay = TimeSpan.FromSeconds(1);
 
     // Time after which one wrong token is forgotten.
     private static readonly TimeSpan _forgetInterval = TimeSpan.FromSeconds(1);
 
-    private readonly RecentSet<string> _wrongTokens = new(RpcWrongTokenCountMax);
+    private readonly RecentSet<string> _wrongTokens = new(WrongTokenCountMax);
     private int _missCount;
     private Instant _forgottenNext = Instant.Never;
 
@@ -41,7 +41,7 @@ internal sealed class TokenGuard
     public Instant Admission(Instant now)
     {
         Forget(now);
-        return _missCount < RpcTokenMissCountMax ? now : now + Delay;
+        return _missCount < MissCountMax ? now : now + Delay;
     }
 
     /// <summary>
@@ -64,9 +64,9 @@ internal sealed class TokenGuard
 
         // The count stops at the limit. When the guesser has gone, tokens are therefore soon checked without
         // delay again.
-        bool hadRoom = _missCount < RpcTokenMissCountMax;
+        bool hadRoom = _missCount < MissCountMax;
         _missCount += hadRoom ? 1 : 0;
-        return hadRoom && _missCount == RpcTokenMissCountMax;
+        return hadRoom && _missCount == MissCountMax;
     }
 
     /// <param name="readOnly">Empty for none.</param>

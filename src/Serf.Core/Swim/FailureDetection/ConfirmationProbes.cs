@@ -14,70 +14,70 @@ namespace Serf.Swim.FailureDetection;
 internal sealed class ConfirmationProbes(SwimContext node, Prober probes) : SwimPart(node), IProbeOwner
 {
     /// <summary>Members whose hosts have refused a packet, and that are checked a second time.</summary>
-    private const int SecondLookCountMax = 1024;
+    private const int ConfirmationCountMax = 1024;
 
     // A restart that takes less than this time goes unnoticed.
     private static readonly TimeSpan _restartTime = TimeSpan.FromSeconds(1);
 
     // Probe intervals for which refusals are ignored for a member that other members can reach.
-    private const int WallTime = 10;
+    private const int FirewallIntervalCount = 10;
 
-    private readonly Dictionary<ByteString, Look> _looks = new(ByteString.Comparer);
-    private readonly DeadlineIndex<Look> _deadlines = new();
+    private readonly Dictionary<ByteString, Confirmation> _confirmations = new(ByteString.Comparer);
+    private readonly DeadlineIndex<Confirmation> _deadlines = new();
 
     public override Instant Deadline => _deadlines.Earliest;
 
     /// <summary>The host at the address has refused a packet.</summary>
     public void HandleRefusal(in NodeAddress address, Instant now)
     {
-        bool isLookedAt = false;
+        bool isConfirming = false;
         if (Node.Members.FindAt(address) is { } member && !ReferenceEquals(member, Node.Self))
         {
             member = Node.Members.EnsureWritable(member);
             member.RefusedAt = now;
-            isLookedAt = IsLookedAt(member, now);
+            isConfirming = IsConfirming(member, now);
         }
 
-        probes.HandleRefusal(address, isLookedAt, now);
+        probes.HandleRefusal(address, isConfirming, now);
     }
 
     public override void Advance(Instant now)
     {
-        while (_deadlines.First is { } look && look.Deadline <= now)
+        while (_deadlines.First is { } confirmation && confirmation.Deadline <= now)
         {
-            if (look.IsFirewalled || Node.Members.Find(look.Name.Span) is not { IsGone: false } member)
+            if (confirmation.IsFirewalled || Node.Members.Find(confirmation.Name.Span) is not { IsGone: false } member)
             {
-                Forget(look);
+                Forget(confirmation);
             }
             else if (member.State == MemberState.Suspect && now < DecisionEnd(member, now))
             {
                 // Another member has already checked, and will decide in a moment.
-                _deadlines.Set(look, DecisionEnd(member, now));
+                _deadlines.Set(confirmation, DecisionEnd(member, now));
             }
             else if (probes.HasRoom)
             {
-                _deadlines.Remove(look);
-                probes.Begin(this, member, now, isSecondLook: true);
+                _deadlines.Remove(confirmation);
+                probes.Begin(this, member, now, isConfirmation: true);
             }
             else
             {
-                _deadlines.Set(look, now + (Node.Options.ProbeTimeout / 10));
+                _deadlines.Set(confirmation, now + (Node.Options.ProbeTimeout / 10));
             }
         }
     }
 
     void IProbeOwner.Ended(Probe probe, ProbeEnd end, Instant now)
     {
-        if (_looks.TryGetValue(probe.Name, out Look? look))
+        if (_confirmations.TryGetValue(probe.Name, out Confirmation? confirmation))
         {
-            look.IsFirewalled = end == ProbeEnd.Answered && probe.IsRefused;
-            if (look.IsFirewalled)
+            confirmation.IsFirewalled = end == ProbeEnd.Answered && probe.IsRefused;
+            if (confirmation.IsFirewalled)
             {
-                _deadlines.Set(look, now + (Node.Options.ProbeInterval * WallTime));
+                _deadlines.Set(confirmation, now + (Node.Options.ProbeInterval * FirewallIntervalCount));
             }
             else
             {
-                Forget(look);
+                Forget(confirmation);
             }
         }
     }
@@ -86,33 +86,33 @@ internal sealed class ConfirmationProbes(SwimContext node, Prober probes) : Swim
     private Instant DecisionEnd(SwimMember suspect, Instant now) =>
         suspect.StateChange + Node.Options.ProbeTimeout + Node.Lag.Pause(now);
 
-    private bool IsLookedAt(SwimMember member, Instant now)
+    private bool IsConfirming(SwimMember member, Instant now)
     {
-        if (_looks.TryGetValue(member.Name, out Look? known))
+        if (_confirmations.TryGetValue(member.Name, out Confirmation? known))
         {
             return !known.IsFirewalled;
         }
 
         // Many nodes send gossip to a dead member before they hear of its death. Only the nodes that probe it
         // take a second look; otherwise all of them would do so at once.
-        if (!probes.IsUnderWay(member) || _looks.Count >= SecondLookCountMax)
+        if (!probes.IsUnderWay(member) || _confirmations.Count >= ConfirmationCountMax)
         {
             return false;
         }
 
-        Look look = new(member.Name);
-        _looks.Add(member.Name, look);
-        _deadlines.Set(look, now + _restartTime);
+        Confirmation confirmation = new(member.Name);
+        _confirmations.Add(member.Name, confirmation);
+        _deadlines.Set(confirmation, now + _restartTime);
         return true;
     }
 
-    private void Forget(Look look)
+    private void Forget(Confirmation confirmation)
     {
-        _looks.Remove(look.Name);
-        _deadlines.Remove(look);
+        _confirmations.Remove(confirmation.Name);
+        _deadlines.Remove(confirmation);
     }
 
-    private sealed class Look(ByteString name) : DeadlineEntry
+    private sealed class Confirmation(ByteString name) : DeadlineEntry
     {
         public ByteString Name => name;
 

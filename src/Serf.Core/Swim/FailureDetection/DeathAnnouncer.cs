@@ -19,7 +19,7 @@ internal sealed class DeathAnnouncer(SwimContext node, OutgoingPacket packet, Go
     /// Members that the announcer notifies directly that another member is dead because its host refuses
     /// packets.
     /// </summary>
-    private const int VerdictTellCount = 1000;
+    private const int NotifiedMemberCountMax = 1000;
 
     // Deaths that the announcer hears of in this time share packets.
     private static readonly TimeSpan _interval = TimeSpan.FromMilliseconds(200);
@@ -55,8 +55,8 @@ internal sealed class DeathAnnouncer(SwimContext node, OutgoingPacket packet, Go
     /// <returns>False if the caller must gossip the claim now.</returns>
     public bool TryDelay(SwimMember dead, Instant now)
     {
-        bool isDelayed = Node.Members.IsLargeEagerCluster && Node.Members.AliveCount <= VerdictTellCount + 1
-            && _delayed.Count < VerdictTellCount;
+        bool isDelayed = Node.Members.IsLargeEagerCluster && Node.Members.AliveCount <= NotifiedMemberCountMax + 1
+            && _delayed.Count < NotifiedMemberCountMax;
         if (isDelayed)
         {
             _delayed.Enqueue((dead.Name, now + _gossipDelay));
@@ -105,7 +105,7 @@ internal sealed class DeathAnnouncer(SwimContext node, OutgoingPacket packet, Go
         {
             _nextAt = now + _interval;
             _unverifiedMembers.Clear();
-            List<SwimMember> others = Node.Sampler.Pick([], VerdictTellCount, PickRule.Alive, now);
+            List<SwimMember> others = Node.Sampler.Pick([], NotifiedMemberCountMax, PickRule.Alive, now);
             others.RemoveAll(IsOneTooMany);
             Send(others, _own, isRequest: false, now);
             _own.Clear();

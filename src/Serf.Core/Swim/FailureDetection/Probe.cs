@@ -59,7 +59,7 @@ internal sealed class Probe : DeadlineEntry
     public Instant BegunAt { get; private set; }
 
     /// <summary>All paths are tried at once, because the host has refused a packet before.</summary>
-    public bool IsSecondLook { get; private set; }
+    public bool IsConfirmation { get; private set; }
 
     public Step Phase { get; set; }
 
@@ -102,7 +102,7 @@ internal sealed class Probe : DeadlineEntry
     /// because hosts limit the rate of ICMP. If this node cannot send, its own firewall may be refusing.
     /// </summary>
     public bool IsPortClosed =>
-        IsSecondLook && !WasSendRefused && (NeedsStream ? IsStreamRefused : IsRefused);
+        IsConfirmation && !WasSendRefused && (NeedsStream ? IsStreamRefused : IsRefused);
 
     /// <summary>The relay whose packet the host refused too; empty for none.</summary>
     public ByteString Witness { get; set; }
@@ -111,7 +111,7 @@ internal sealed class Probe : DeadlineEntry
     public bool HasAccused { get; set; }
 
     public void Begin(
-        IProbeOwner user, SwimMember target, uint number, bool isSecondLook, LagExtension allowance, Instant now)
+        IProbeOwner user, SwimMember target, uint number, bool isConfirmation, LagExtension allowance, Instant now)
     {
         _allowance = allowance;
         User = user;
@@ -120,7 +120,7 @@ internal sealed class Probe : DeadlineEntry
         Versions = target.Versions;
         Incarnation = target.Incarnation;
         Number = number;
-        IsSecondLook = isSecondLook;
+        IsConfirmation = isConfirmation;
         BegunAt = now;
         Phase = Step.Direct;
         WasSendRefused = false;

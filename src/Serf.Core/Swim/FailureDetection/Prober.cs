@@ -32,7 +32,7 @@ internal sealed class Prober(
     /// Members that are asked in turn whether a host refuses their packets too. Nine tenths of a cluster may
     /// have died at once, and those members do not answer.
     /// </summary>
-    private const int ProbeRelayCountMax = 64;
+    private const int RelayCountMax = 64;
 
     // Protocol versions that introduced pings over streams, and nacks.
     private const byte ProtocolStreamPing = 3;
@@ -71,14 +71,14 @@ internal sealed class Prober(
         return false;
     }
 
-    /// <param name="isSecondLook">The host has refused a packet.</param>
-    public void Begin(IProbeOwner user, SwimMember target, Instant now, bool isSecondLook = false)
+    /// <param name="isConfirmation">The host has refused a packet.</param>
+    public void Begin(IProbeOwner user, SwimMember target, Instant now, bool isConfirmation = false)
     {
         Probe probe = _pool.Get();
         LagExtension allowance = new(
             Node.Lag, Node.Options.ProbeInterval * Math.Max(1, Node.Options.AwarenessMaxMultiplier));
-        probe.Begin(user, target, sender.NextNumber(), isSecondLook, allowance, now);
-        probe.End = now + health.Scale(isSecondLook ? Node.Options.ProbeTimeout : Node.Options.ProbeInterval);
+        probe.Begin(user, target, sender.NextNumber(), isConfirmation, allowance, now);
+        probe.End = now + health.Scale(isConfirmation ? Node.Options.ProbeTimeout : Node.Options.ProbeInterval);
         probe.DirectEnd = Instant.Min(now + Node.Options.ProbeTimeout, probe.End);
         _all.Add(probe);
         if (health.Score > 0)
@@ -94,7 +94,7 @@ internal sealed class Prober(
             Node.ThrottledLog.Write(now, LogLevel.Err, $"memberlist: Failed to send UDP ping: {probe.Name}");
         }
 
-        if (probe.WasSendRefused || isSecondLook)
+        if (probe.WasSendRefused || isConfirmation)
         {
             BeginIndirect(probe, now);
         }
@@ -149,17 +149,17 @@ internal sealed class Prober(
     }
 
     /// <summary>The host at the address has refused a packet of this node.</summary>
-    /// <param name="isLookedAt">
+    /// <param name="isConfirming">
     /// The member at the address gets a second look, so the first probe can end.
     /// </param>
-    public void HandleRefusal(in NodeAddress address, bool isLookedAt, Instant now)
+    public void HandleRefusal(in NodeAddress address, bool isConfirming, Instant now)
     {
         for (int index = _all.Count - 1; index >= 0; index--)
         {
             Probe probe = _all[index];
             if (probe.Address != address)
             {
-                if (probe.IsSecondLook && probe.Witnesses.Remove(address))
+                if (probe.IsConfirmation && probe.Witnesses.Remove(address))
                 {
                     if (probe.Witnesses.Count == 0 && probe.Phase == Probe.Step.Indirect)
                     {
@@ -169,12 +169,12 @@ internal sealed class Prober(
                     Judge(probe, now);
                 }
             }
-            else if (probe.IsSecondLook)
+            else if (probe.IsConfirmation)
             {
                 probe.IsRefused = true;
                 Judge(probe, now);
             }
-            else if (isLookedAt)
+            else if (isConfirming)
             {
                 End(probe, ProbeEnd.Refused, now);
             }
@@ -230,7 +230,7 @@ internal sealed class Prober(
         }
 
         streams.Close(stream, error, now);
-        if (probe is { IsSecondLook: true, HasStreamContact: true })
+        if (probe is { IsConfirmation: true, HasStreamContact: true })
         {
             Succeed(probe, now);
         }
@@ -275,7 +275,7 @@ internal sealed class Prober(
             Ask(probe, relay);
         }
 
-        if (probe.IsSecondLook && probe.Witnesses.Count == 0)
+        if (probe.IsConfirmation && probe.Witnesses.Count == 0)
         {
             AskAnother(probe, now);
         }
@@ -308,7 +308,7 @@ internal sealed class Prober(
     // until a live relay is found.
     private void AskAnother(Probe probe, Instant now)
     {
-        if (probe.Asked.Count >= ProbeRelayCountMax)
+        if (probe.Asked.Count >= RelayCountMax)
         {
             return;
         }
@@ -340,7 +340,7 @@ internal sealed class Prober(
                 _deadlines.Set(probe, probe.PhaseEnd);
                 break;
             case Probe.Step.Verdict:
-                bool isDead = failureClaims.Condemn(probe, now);
+                bool isDead = failureClaims.DeclareDead(probe, now);
                 End(probe, isDead ? ProbeEnd.Failed : ProbeEnd.Answered, now);
                 break;
             case Probe.Step.Indirect when probe.HasStreamContact:
@@ -418,7 +418,7 @@ internal sealed class Prober(
     {
         streams.Drop(probe.Stream);
         Node.Metrics.Add(Metric.ProbeTime, (now - probe.BegunAt).TotalMilliseconds);
-        if (end != ProbeEnd.Answered || (probe.Phase != Probe.Step.Direct && !probe.IsSecondLook))
+        if (end != ProbeEnd.Answered || (probe.Phase != Probe.Step.Direct && !probe.IsConfirmation))
         {
             Node.Metrics.Add(Metric.PingLost, 1);
         }

@@ -26,8 +26,8 @@ internal sealed class ClaimVerifier(
     /// </summary>
     private const uint IncarnationStepMax = 16;
 
-    private readonly OncePerWindow _asked = new(Limits.DoubtCountMax);
-    private readonly OncePerWindow _synced = new(Limits.DoubtCountMax);
+    private readonly OncePerWindow _asked = new(Limits.VerificationCountMax);
+    private readonly OncePerWindow _synced = new(Limits.VerificationCountMax);
 
     /// <summary>
     /// Sends a member two different claims with the same incarnation, as after a restart. It refutes the

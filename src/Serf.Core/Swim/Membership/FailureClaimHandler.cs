@@ -17,7 +17,7 @@ internal sealed class FailureClaimHandler(
     : SwimPart(node)
 {
     /// <summary>Members that pass a suspicion on to the suspect itself: all of a small cluster.</summary>
-    private const int SuspicionInformantCount = 32;
+    private const int NotifierCount = 32;
 
     private readonly DeadlineIndex<Suspicion> _suspicions = new();
 
@@ -113,7 +113,7 @@ internal sealed class FailureClaimHandler(
 
     /// <summary>Declares a member dead because its host refuses packets.</summary>
     /// <returns>False if the member has refuted the suspicion.</returns>
-    public bool Condemn(Probe probe, Instant now)
+    public bool DeclareDead(Probe probe, Instant now)
     {
         (ByteString name, uint incarnation, ByteString witness) =
             (probe.Name, probe.Incarnation, probe.Witness);
@@ -158,7 +158,7 @@ internal sealed class FailureClaimHandler(
         {
             if (suspicion.NoticeEnd is null)
             {
-                GiveNotice(suspicion, now);
+                NotifySuspect(suspicion, now);
             }
             else if (suspicion.Extend())
             {
@@ -215,7 +215,7 @@ internal sealed class FailureClaimHandler(
 
             // The accuser may not reach the member, and gossip is slow to find a member that does.
             if (!suspect.From.SequenceEqual(Node.Self.Name.Span)
-                && Node.Random.Next(Node.Members.Count) < SuspicionInformantCount)
+                && Node.Random.Next(Node.Members.Count) < NotifierCount)
             {
                 packet.Send(member, Node.Encode(suspect));
             }
@@ -243,7 +243,7 @@ internal sealed class FailureClaimHandler(
     }
 
     // The suspect or this node may have been cut off while the suspicion was gossiped.
-    private void GiveNotice(Suspicion suspicion, Instant now)
+    private void NotifySuspect(Suspicion suspicion, Instant now)
     {
         suspicion.BeginNotice(now);
         _suspicions.Set(suspicion, suspicion.NextAt);

@@ -15,7 +15,7 @@ internal sealed class RejoinSync(
     /// cluster all nodes do. If all did in a large one, the packets for each member would grow with the
     /// cluster.
     /// </summary>
-    public const int ReturnInformantCount = 32;
+    public const int NotifierCount = 32;
 
     /// <summary>
     /// Claims in the packet for a returned member: about as many as a gossip packet can carry.
@@ -37,7 +37,7 @@ internal sealed class RejoinSync(
     public void SendMembers(SwimMember member, Instant now)
     {
         MemberTable members = node.Members;
-        if (node.Random.Next(members.Count) >= ReturnInformantCount
+        if (node.Random.Next(members.Count) >= NotifierCount
             || !_informed.Allows(member.Name, now))
         {
             return;

@@ -23,7 +23,7 @@ internal sealed class DeltaExchange(
     /// Member records of a state exchange by difference. They are in memory twice while they are compressed,
     /// which a whole state is not.
     /// </summary>
-    private const int DifferenceSizeMax = 4 * 1024 * 1024;
+    private const int DeltaSizeMax = 4 * 1024 * 1024;
 
     private readonly ByteBuffer _content = new();
     private readonly ByteBuffer _expanded = new();
@@ -149,7 +149,7 @@ internal sealed class DeltaExchange(
     // A longer state takes less memory in an exchange of whole states, which compresses it while writing.
     private bool IsShort(ulong buckets) =>
         node.Members.RecordSize / BucketChecksums.Count * BitOperations.PopCount(buckets)
-            <= DifferenceSizeMax;
+            <= DeltaSizeMax;
 
     /// <summary>
     /// Sends the records that a peer wants. This node still has its state from before the merge.

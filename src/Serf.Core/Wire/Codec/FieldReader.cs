@@ -14,7 +14,7 @@ namespace Serf.Wire.Codec;
 internal ref struct FieldReader : IFields
 {
     /// <summary>A key of a MessagePack structure; the longest known one has 12.</summary>
-    private const int MsgpackKeySizeMax = 1024;
+    private const int KeySizeMax = 1024;
 
     private const int NoPlace = -1;
 
@@ -269,7 +269,7 @@ internal ref struct FieldReader : IFields
                 return;
             }
 
-            _status = _reader.ReadKey(MsgpackKeySizeMax, out _name);
+            _status = _reader.ReadKey(KeySizeMax, out _name);
             if (_status == ReadStatus.Ok)
             {
                 return;

@@ -42,8 +42,8 @@ internal sealed class Keyring
 
         HashCode hash = default;
         hash.AddBytes(key);
-        ByteString mark = ByteString.Copy(BitConverter.GetBytes(hash.ToHashCode()));
-        if (_hashes.Add(mark) || IndexOf(key) < 0)
+        ByteString digest = ByteString.Copy(BitConverter.GetBytes(hash.ToHashCode()));
+        if (_hashes.Add(digest) || IndexOf(key) < 0)
         {
             _keys.Add(new GcmCipher(key));
         }

@@ -23,7 +23,7 @@ internal sealed class AddressWait(TimeSpan limit, Action<string> report, Service
 
     // Longest wait for an address that other hosts can reach. After that, an address that only local
     // containers can reach is accepted: a host without a network will never have a better one.
-    private static readonly TimeSpan _secludedLimit = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _hostOnlyTimeout = TimeSpan.FromSeconds(10);
 
     private string _reported = "";
 
@@ -37,7 +37,7 @@ internal sealed class AddressWait(TimeSpan limit, Action<string> report, Service
     public void ForAny()
     {
         const string Missing = "this host does not have a reachable address yet";
-        Until(_secludedLimit, Missing, () => OwnAddress.Choose().Kind > OwnAddressKind.HostOnly);
+        Until(_hostOnlyTimeout, Missing, () => OwnAddress.Choose().Kind > OwnAddressKind.HostOnly);
         Until(limit, Missing, () => OwnAddress.Choose().Kind != OwnAddressKind.None);
     }
 

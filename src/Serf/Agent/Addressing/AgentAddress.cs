@@ -25,9 +25,9 @@ internal sealed class AgentAddress(
     {
         if (network.FollowsHost)
         {
-            bool isSecluded = network.Bind.IsUnspecified
+            bool isHostOnly = network.Bind.IsUnspecified
                 && OwnAddress.Choose().Kind == OwnAddressKind.HostOnly;
-            loop.Add(new AddressWatch(this, advertised, network.Interface, isSecluded));
+            loop.Add(new AddressWatch(this, advertised, network.Interface, isHostOnly));
         }
     }
 
@@ -117,11 +117,11 @@ internal sealed class AgentAddress(
 /// </remarks>
 /// <param name="advertised">The address that other members know.</param>
 /// <param name="onlyInterface">The only interface to consider; empty for every interface.</param>
-/// <param name="isSecluded">
+/// <param name="isHostOnly">
 /// Whether other hosts cannot reach the address. It is then replaced even while the host has it.
 /// </param>
 internal sealed class AddressWatch(
-    AddressWatch.IHost host, NodeAddress advertised, string onlyInterface, bool isSecluded)
+    AddressWatch.IHost host, NodeAddress advertised, string onlyInterface, bool isHostOnly)
     : ILoopTimer
 {
     private static readonly TimeSpan _period = TimeSpan.FromSeconds(1);
@@ -134,7 +134,7 @@ internal sealed class AddressWatch(
 
     private Instant _goneSince = Instant.Never;
     private bool _isReported;
-    private bool _isSecluded = isSecluded;
+    private bool _isHostOnly = isHostOnly;
 
     /// <summary>The addresses of the host, and the node that follows them.</summary>
     internal interface IHost
@@ -165,7 +165,7 @@ internal sealed class AddressWatch(
         }
 
         NextDeadline = now + _period;
-        if (!_isSecluded && host.IsHere(_advertised))
+        if (!_isHostOnly && host.IsHere(_advertised))
         {
             _goneSince = Instant.Never;
             _isReported = false;
@@ -179,7 +179,7 @@ internal sealed class AddressWatch(
 
         TimeSpan gone = now - _goneSince;
         bool isLost = !TryFollow(now, gone) && gone >= _otherInterfaceDelay;
-        if (isLost && !_isReported && !_isSecluded)
+        if (isLost && !_isReported && !_isHostOnly)
         {
             _isReported = true;
             host.AddressGone(_advertised);
@@ -215,7 +215,7 @@ internal sealed class AddressWatch(
 
         _advertised = address;
         _interface = next.Name;
-        _isSecluded = false;
+        _isHostOnly = false;
         _goneSince = Instant.Never;
         _isReported = false;
         return true;

@@ -88,8 +88,8 @@ internal sealed class ClientApi(
 
     void IClientAgent.ForceLeave(CallCompleted onCompleted, ReadOnlySpan<byte> node, bool prune)
     {
-        string mark = prune ? " (prune)" : "";
-        log.Write(LogLevel.Info, $"agent: Force leaving node{mark}: {ByteString.Copy(node)}");
+        string suffix = prune ? " (prune)" : "";
+        log.Write(LogLevel.Info, $"agent: Force leaving node{suffix}: {ByteString.Copy(node)}");
         _node.BeginForceLeave(
             node,
             prune,
@@ -97,7 +97,7 @@ internal sealed class ClientApi(
             {
                 if (error is not null)
                 {
-                    log.Write(LogLevel.Warn, $"agent: failed to remove node{mark}: {error}");
+                    log.Write(LogLevel.Warn, $"agent: failed to remove node{suffix}: {error}");
                 }
 
                 onCompleted(error, count, now);
@@ -184,12 +184,12 @@ internal sealed class ClientApi(
     {
         if (request.Target is { } target)
         {
-            EventRejection? unfit = router.Joins.NotReadyReason is { } notReadyReason
+            EventRejection? invalid = router.Joins.NotReadyReason is { } notReadyReason
                 ? new EventRejection(EventRejectionKind.Overload, RpcNames.NotJoined + notReadyReason)
                 : EventRejection.Invalid(target.Check(_node.MembersOfCluster(MonotonicClock.Now)));
-            if (unfit is not null)
+            if (invalid is not null)
             {
-                sent(default, unfit);
+                sent(default, invalid);
                 return;
             }
 

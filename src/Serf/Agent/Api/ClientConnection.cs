@@ -10,7 +10,7 @@ namespace Serf.Agent.Api;
 /// The socket of a client's session. Bytes are read from it only while the session wants more. Sending never
 /// blocks. If a client does not read, it loses records at first. It loses its connection when its unread
 /// output exceeds <see cref="StreamDriver.StreamPendingSizeMax"/>, or the total for all clients exceeds
-/// <see cref="ClientServer.RpcPendingTotalSizeEnd"/>. Node thread only.
+/// <see cref="ClientServer.PendingTotalSizeEnd"/>. Node thread only.
 /// </summary>
 internal sealed class ClientConnection : IRpcOutput, IStreamOwner
 {
@@ -18,11 +18,11 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
     /// Bytes that may always wait for one client, however many wait for other clients. With the maximum
     /// number of connections they add up to <see cref="Limits.RpcPendingTotalSizeMax"/>.
     /// </summary>
-    public const int RpcPendingSizeKept = 256 * 1024;
+    public const int PendingSizeKept = 256 * 1024;
 
     private readonly ClientServer _server;
     private readonly StreamDriver _driver;
-    private bool _resting;
+    private bool _isPaused;
     private bool _isAwaitingRoom;
     private bool _isWatched;
     private bool _isUnsent;
@@ -50,7 +50,7 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
         get
         {
             long size = _driver.PendingSize;
-            return size <= RpcPendingSizeKept
+            return size <= PendingSizeKept
                 || (size <= Limits.RpcPendingSizeMax
                     && _server.Pending.Size <= Limits.RpcPendingTotalSizeMax);
         }
@@ -133,18 +133,18 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
             _isAwaitingRoom = false;
         }
 
-        if (!_closed && _resting && Session.WantsInput)
+        if (!_closed && _isPaused && Session.WantsInput)
         {
             // The session first consumes the input that arrived together with the last command.
             Session.Receive([], now);
             if (!_closed && Session.WantsInput)
             {
-                _resting = false;
+                _isPaused = false;
                 Start();
             }
         }
 
-        _isWatched = !_closed && (_resting || _isAwaitingRoom);
+        _isWatched = !_closed && (_isPaused || _isAwaitingRoom);
         return !_isWatched;
     }
 
@@ -153,11 +153,11 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
         Session.Receive(bytes, now);
         if (!_closed && !Session.WantsInput)
         {
-            _resting = true;
+            _isPaused = true;
             Watch();
         }
 
-        return !_resting;
+        return !_isPaused;
     }
 
     void IStreamOwner.Ended(StreamDriver stream, Instant now)

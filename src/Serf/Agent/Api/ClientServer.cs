@@ -20,7 +20,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     /// Bytes that wait for all clients together, above which a client that would get more is disconnected.
     /// There is no room for its answers.
     /// </summary>
-    public const long RpcPendingTotalSizeEnd = 2 * Limits.RpcPendingTotalSizeMax;
+    public const long PendingTotalSizeEnd = 2 * Limits.RpcPendingTotalSizeMax;
 
     /// <summary>RPC connections open at the same time.</summary>
     private const int RpcConnectionCountMax = 1024;
@@ -29,7 +29,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     /// Seconds after which a connection without a handshake, or without the required token, is closed if
     /// there is no room for a new client.
     /// </summary>
-    private const int RpcGreetingSecondsMax = 10;
+    private const int HandshakeSecondsMax = 10;
 
     // Records that are sent within this time share one write to the socket.
     private static readonly TimeSpan _gathering = TimeSpan.FromMilliseconds(1);
@@ -39,11 +39,11 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     private readonly AcceptLoop _acceptLoop;
     private readonly ClosingStreams _closing = new();
     private readonly HashSet<ClientConnection> _connections = [];
-    private readonly List<ClientConnection> _resting = [];
+    private readonly List<ClientConnection> _paused = [];
     private readonly List<ClientConnection> _ended = [];
     private readonly List<ClientConnection> _unsent = [];
     private readonly ManualResetEventSlim _allClosed = new();
-    private Instant _restingEnd = Instant.Never;
+    private Instant _pausedUntil = Instant.Never;
     private Instant _sendAt;
     private Instant _sweepAt = Instant.Never;
     private bool _stopped;
@@ -61,7 +61,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     public NodeMailbox Mailbox { get; }
 
     /// <summary>Output of all connections that clients have not read yet.</summary>
-    public StreamTotal Pending { get; } = new(RpcPendingTotalSizeEnd);
+    public StreamTotal Pending { get; } = new(PendingTotalSizeEnd);
 
     /// <summary>The bound address; none for a socket file.</summary>
     public NodeAddress Address { get; }
@@ -74,12 +74,12 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     /// <summary>
     /// Time for the greeting. After that, a silent client is disconnected if a new client needs its slot.
     /// </summary>
-    public TimeSpan GreetingTime { get; init; } = TimeSpan.FromSeconds(RpcGreetingSecondsMax);
+    public TimeSpan HandshakeTime { get; init; } = TimeSpan.FromSeconds(HandshakeSecondsMax);
 
     public Instant NextDeadline => Instant.Min(
         _unsent.Count == 0 ? Instant.Never : _sendAt,
         Instant.Min(
-            Instant.Min(_restingEnd, _sweepAt),
+            Instant.Min(_pausedUntil, _sweepAt),
             Instant.Min(_acceptLoop.NextDeadline, _closing.NextDeadline)));
 
     /// <summary>Prefix of log lines about clients: <c>agent.ipc: </c></summary>
@@ -123,16 +123,16 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
 
         SendUnsent(now);
         ReleaseEnded();
-        _restingEnd = Instant.Never;
-        for (int index = _resting.Count - 1; index >= 0; index--)
+        _pausedUntil = Instant.Never;
+        for (int index = _paused.Count - 1; index >= 0; index--)
         {
-            if (_resting[index].TryReadOn(now))
+            if (_paused[index].TryReadOn(now))
             {
-                _resting.RemoveAt(index);
+                _paused.RemoveAt(index);
             }
             else
             {
-                _restingEnd = Instant.Min(_restingEnd, _resting[index].Session.NextDeadline);
+                _pausedUntil = Instant.Min(_pausedUntil, _paused[index].Session.NextDeadline);
             }
         }
 
@@ -173,8 +173,8 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
     /// <summary>Resumes the connection when its session is ready.</summary>
     internal void Watch(ClientConnection connection)
     {
-        _resting.Add(connection);
-        _restingEnd = Instant.Min(_restingEnd, connection.Session.NextDeadline);
+        _paused.Add(connection);
+        _pausedUntil = Instant.Min(_pausedUntil, connection.Session.NextDeadline);
     }
 
     /// <summary>Flushes the connection within <see cref="_gathering"/>.</summary>
@@ -258,7 +258,7 @@ internal abstract class ClientServer : IAcceptOwner, ILoopTimer
             }
         }
 
-        if (silent is null || accepted + GreetingTime > now)
+        if (silent is null || accepted + HandshakeTime > now)
         {
             return false;
         }

@@ -74,8 +74,8 @@ internal sealed class AgentConfig
     public string? Hint(Setting setting, string item, string? meant)
     {
         string see = _places.TryGetValue((setting, item), out string? place) ? $"See {place}" : "";
-        string question = meant is null ? "" : $"Did you mean {GoText.Quote(meant)}?";
-        string hint = see + (see.Length > 0 && question.Length > 0 ? ". " : "") + question;
+        string suggestion = meant is null ? "" : $"Did you mean {GoText.Quote(meant)}?";
+        string hint = see + (see.Length > 0 && suggestion.Length > 0 ? ". " : "") + suggestion;
         return hint.Length > 0 ? hint : null;
     }
 

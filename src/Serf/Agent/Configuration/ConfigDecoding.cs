@@ -55,8 +55,8 @@ internal sealed class ConfigDecoding(ConfigWarnings warnings)
     {
         if (_errors.Count < Limits.ConfigErrorCountMax)
         {
-            string question = meant is null ? "" : $"; did you mean {meant}?";
-            _errors.Add($"{error} (line {line}{question})");
+            string suggestion = meant is null ? "" : $"; did you mean {meant}?";
+            _errors.Add($"{error} (line {line}{suggestion})");
         }
         else
         {
@@ -89,8 +89,8 @@ internal sealed class ConfigDecoding(ConfigWarnings warnings)
     /// <summary>Reports only the first bad duration, and only if the file has no other fault.</summary>
     public void AddDurationError(Setting setting, JsonValue value, string error)
     {
-        string question = DurationHint.Of(value.Text) is { } text ? $"; did you mean \"{text}\"?" : "";
-        _durationError ??= $"{error} (line {value.Line}: '{setting.Key}'{question})";
+        string suggestion = DurationHint.Of(value.Text) is { } text ? $"; did you mean \"{text}\"?" : "";
+        _durationError ??= $"{error} (line {value.Line}: '{setting.Key}'{suggestion})";
     }
 
     /// <summary>Warns, in a check, of a value that is accepted but is probably a mistake.</summary>
@@ -187,8 +187,8 @@ internal sealed class ConfigDecoding(ConfigWarnings warnings)
         {
             string? meant = (key.Length == 0 ? Settings.Find(name)?.Key : null)
                 ?? NearestName.Of(name, Settings.KeysIn(key));
-            string question = meant is null ? "" : $"; did you mean \"{meant}\"?";
-            _unknown.Add($"line {members[name].Line}: {GoText.Quote(name)} is unknown{question}");
+            string suggestion = meant is null ? "" : $"; did you mean \"{meant}\"?";
+            _unknown.Add($"line {members[name].Line}: {GoText.Quote(name)} is unknown{suggestion}");
         }
     }
 }

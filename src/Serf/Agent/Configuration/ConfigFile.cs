@@ -118,7 +118,7 @@ internal static class ConfigFile
         }
 
         List<string> found = names.FindAll(name => name.EndsWith(".json", StringComparison.Ordinal)
-            && !IsDirectory(path + "/" + name) && !IsByproduct(path, name));
+            && !IsDirectory(path + "/" + name) && !IsMetadataFile(path, name));
         if (found.Count == 0)
         {
             WarnOfUnread(path, names, warnings);
@@ -131,7 +131,7 @@ internal static class ConfigFile
 
     // Emacs marks an open file with a broken link, ".#NAME". On foreign file systems macOS keeps the
     // attributes of a file in "._NAME".
-    private static bool IsByproduct(string path, string name) =>
+    private static bool IsMetadataFile(string path, string name) =>
         (name.StartsWith(".#", StringComparison.Ordinal) && Libc.CheckAccess(path + "/" + name) != 0)
         || (name.StartsWith("._", StringComparison.Ordinal) && IsAppleDouble(path + "/" + name));
 

@@ -26,7 +26,7 @@ internal sealed class MdnsDiscovery(
     /// Messages of multicast DNS that wait for the node's thread: enough for a large network's answers to one
     /// question, and few compared with the packets of gossip.
     /// </summary>
-    private const int MdnsWaitingCountMax = 256;
+    private const int WaitingCountMax = 256;
 
     private static readonly TimeSpan _pollInterval = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan _pollTime = TimeSpan.FromSeconds(1);
@@ -157,7 +157,7 @@ internal sealed class MdnsDiscovery(
         int waitingCount = 0;
         socket.Start((in NodeAddress source, uint scope, ReadOnlySpan<byte> packet) =>
         {
-            if (Volatile.Read(ref waitingCount) < MdnsWaitingCountMax
+            if (Volatile.Read(ref waitingCount) < WaitingCountMax
                 && (_isPolling || MdnsResponder.IsQuestion(packet)))
             {
                 Interlocked.Increment(ref waitingCount);

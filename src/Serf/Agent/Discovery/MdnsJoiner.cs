@@ -19,12 +19,12 @@ internal sealed class MdnsJoiner(MdnsJoiner.IHost host, NodeAddress own)
     /// Addresses found by multicast DNS that one join contacts. One address of a cluster is enough, and a
     /// later poll finds the other addresses again.
     /// </summary>
-    public const int MdnsBatchCountMax = 64;
+    public const int BatchCountMax = 64;
 
     /// <summary>
     /// Addresses for which the agent remembers that it has joined them, or when to try again.
     /// </summary>
-    private const int MdnsPeerCountMax = 4096;
+    private const int PeerCountMax = 4096;
 
     private const int RetryShiftMax = 5;
     private static readonly TimeSpan _quietTime = TimeSpan.FromMilliseconds(100);
@@ -57,7 +57,7 @@ internal sealed class MdnsJoiner(MdnsJoiner.IHost host, NodeAddress own)
     /// <summary>Accepts an address that a poll has found, possibly a duplicate.</summary>
     public void Found(in NodeAddress address, Instant now)
     {
-        if (address == own || _batch.Count >= MdnsBatchCountMax
+        if (address == own || _batch.Count >= BatchCountMax
             || _batch.Contains(address) || _joining.Contains(address)
             || (_peers.TryGetValue(address, out Peer peer) && peer.NextPoll > _pollCount))
         {
@@ -139,7 +139,7 @@ internal sealed class MdnsJoiner(MdnsJoiner.IHost host, NodeAddress own)
 
     private void Remember(NodeAddress address, Peer peer)
     {
-        if (_peers.Count >= MdnsPeerCountMax)
+        if (_peers.Count >= PeerCountMax)
         {
             // Somebody floods the network with addresses. Joining a real node twice does no harm.
             _peers.Clear();

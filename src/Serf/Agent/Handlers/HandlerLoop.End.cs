@@ -17,7 +17,7 @@ internal sealed partial class HandlerLoop
 
     // How long workers have to exit at shutdown, and how often they are checked.
     private const int WorkerEndMilliseconds = 2000;
-    private const int WorkerLookMilliseconds = 10;
+    private const int WorkerPollMilliseconds = 10;
 
     private volatile IReadOnlyList<HandlerState> _states = [];
     private volatile bool _isStopping;
@@ -234,7 +234,7 @@ internal sealed partial class HandlerLoop
 
             if (left.Count > 0)
             {
-                Thread.Sleep(WorkerLookMilliseconds);
+                Thread.Sleep(WorkerPollMilliseconds);
             }
         }
     }

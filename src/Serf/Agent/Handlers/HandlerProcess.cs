@@ -78,7 +78,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         _status = default;
         _output.Clear(invocation.Event is QueryEvent { WantsReport: true }
             ? Limits.LongResponseSizeMax
-            : OutputTail.HandlerOutputSizeMax);
+            : OutputTail.SizeMax);
         string? mistake = !environment.TryBuild(invocation) ? "exec: environment variable contains NUL"
             // A shell would run only the part before the NUL byte.
             : queue.Command.Contains('\0', StringComparison.Ordinal)

@@ -7,7 +7,7 @@ namespace Serf.Agent.Handlers;
 internal sealed class OutputTail
 {
     /// <summary>Bytes kept of one handler's output: the last ones.</summary>
-    public const int HandlerOutputSizeMax = 8192;
+    public const int SizeMax = 8192;
 
     // Sized at twice the limit, so that each byte moves once at most.
     private readonly ByteBuffer _kept = new();
@@ -16,7 +16,7 @@ internal sealed class OutputTail
     public long TotalSize { get; private set; }
 
     /// <summary>Maximum number of bytes that are kept.</summary>
-    public int Limit { get; private set; } = HandlerOutputSizeMax;
+    public int Limit { get; private set; } = SizeMax;
 
     public void Append(ReadOnlySpan<byte> bytes)
     {
@@ -32,7 +32,7 @@ internal sealed class OutputTail
     public byte[] ToArray() => _kept.Written[Math.Max(_kept.Length - Limit, 0)..].ToArray();
 
     /// <param name="limit">How many bytes of the next output to keep.</param>
-    public void Clear(int limit = HandlerOutputSizeMax)
+    public void Clear(int limit = SizeMax)
     {
         TotalSize = 0;
         Limit = limit;

@@ -134,7 +134,7 @@ internal sealed unsafe class WorkerProcess
                 return true;
             }
 
-            if (size == 0 || _response.Length + size > OutputTail.HandlerOutputSizeMax)
+            if (size == 0 || _response.Length + size > OutputTail.SizeMax)
             {
                 return false;
             }

@@ -71,7 +71,7 @@ internal sealed record JsonError(string Text, string Where);
 internal ref struct JsonParser
 {
     /// <summary>Nesting in a configuration file; no key needs more than two levels.</summary>
-    public const int ConfigDepthMax = 64;
+    public const int DepthMax = 64;
 
     public const string AtKey = "looking for beginning of object key string";
     public const string AtValue = "looking for beginning of value";
@@ -162,7 +162,7 @@ internal ref struct JsonParser
 
     private List<JsonValue> ReadItems(char end)
     {
-        if (_depth == ConfigDepthMax)
+        if (_depth == DepthMax)
         {
             throw new SerfException("exceeded max depth");
         }

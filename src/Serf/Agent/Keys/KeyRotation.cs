@@ -26,7 +26,7 @@ internal sealed class KeyRotation(
     private readonly List<string> _lines = [];
 
     // Members that have saved the current step's change, and members that have not, with the reason.
-    private readonly HashSet<ByteString> _savers = [];
+    private readonly HashSet<ByteString> _saved = [];
     private readonly SortedDictionary<ByteString, ByteString> _losers = [];
 
     private List<string> _old = [];
@@ -162,7 +162,7 @@ internal sealed class KeyRotation(
             List<string>? held = report.Holders.GetValueOrDefault(member.Name);
             bool isRejected = _losers.TryGetValue(member.Name, out ByteString reason);
             string name = isRejected ? $"{member.Name} ({reason})" : member.Name.ToString();
-            if (held is null || !isDone(held) || !(isRejected || _savers.Contains(member.Name)))
+            if (held is null || !isDone(held) || !(isRejected || _saved.Contains(member.Name)))
             {
                 open.Add(name);
             }
@@ -207,7 +207,7 @@ internal sealed class KeyRotation(
         }
 
         _tryCount = 0;
-        _savers.Clear();
+        _saved.Clear();
         _losers.Clear();
     }
 
@@ -241,7 +241,7 @@ internal sealed class KeyRotation(
     {
         foreach (ByteString name in changed.Succeeded)
         {
-            _savers.Add(name);
+            _saved.Add(name);
             _losers.Remove(name);
         }
 

@@ -26,13 +26,13 @@ internal sealed class HandlerResultStore(
     : IHandlerResultStore
 {
     /// <summary>Characters of a command or a failure in the result of a run.</summary>
-    private const int RunTextSizeMax = 4096;
+    private const int TextSizeMax = 4096;
 
     /// <summary>
     /// Events whose results are kept in memory: those that wait for a handler, and the last ones that have
     /// ended.
     /// </summary>
-    public const int RunEventCountMax = Limits.HandlerQueueDepthMax + Limits.HistoryCountMax;
+    public const int EventCountMax = Limits.HandlerQueueDepthMax + Limits.HistoryCountMax;
 
     // A node that waits for results asks about once a second, and some of its packets get lost.
     private const int AskedMilliseconds = 10_000;
@@ -192,7 +192,7 @@ internal sealed class HandlerResultStore(
 
     // A command may be a script of many lines. The results name it by its beginning.
     private static string NameOf(string command) =>
-        command.Length > RunTextSizeMax ? command[..RunTextSizeMax] : command;
+        command.Length > TextSizeMax ? command[..TextSizeMax] : command;
 
     // Only the handler thread knows which of them still have to run.
     private void Report(Entry entry, RetryRequest retry, Action<EventReport> found) => handlers.Do(scheduler =>
@@ -351,7 +351,7 @@ internal sealed class HandlerResultStore(
         if (!_entries.TryGetValue(userEvent.Id, out Entry? entry))
         {
             entry = new Entry(userEvent);
-            if (_entries.Count < RunEventCountMax)
+            if (_entries.Count < EventCountMax)
             {
                 _entries.Add(userEvent.Id, entry);
             }

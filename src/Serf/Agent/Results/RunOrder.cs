@@ -13,7 +13,7 @@ namespace Serf.Agent.Results;
 internal sealed class RunOrder
 {
     /// <summary>The latest events of one name that are compared with an event that arrives late.</summary>
-    private const int RunOrderCountMax = 16;
+    private const int EventsPerNameMax = 16;
 
     // The latest events of each name, in the right order.
     private readonly Dictionary<ByteString, List<Place>> _byName = new(ByteString.Comparer);
@@ -35,7 +35,7 @@ internal sealed class RunOrder
 
         place.OutOfOrderWith = index < places.Count ? MarkNewer(userEvent) : null;
         places.Insert(index, place);
-        if (places.Count > RunOrderCountMax)
+        if (places.Count > EventsPerNameMax)
         {
             places.RemoveAt(0);
         }

@@ -11,7 +11,7 @@ namespace Serf.Cli.Decode;
 /// <summary>The messages of the work queue (<c>docs/protocol/queue.md#messages</c>).</summary>
 internal static class JobMessageDecoder
 {
-    private static readonly string[] _wishes = ["take", "claim", "keep"];
+    private static readonly string[] _requestKinds = ["take", "claim", "keep"];
     private static readonly string[] _states = ["free", "yours", "taken", "done", "open"];
 
     /// <returns>The name of the message, and null or the reason why it cannot be read.</returns>
@@ -45,13 +45,13 @@ internal static class JobMessageDecoder
 
     private static List<DecodedField> Fields(JobMessage message) => message switch
     {
-        LeaseRequest question =>
+        LeaseRequest request =>
         [
-            new("Token", question.Token),
-            new("Wish", ByteString.FromText(_wishes[(int)question.Kind])),
-            new("Count", (long)question.Count),
-            new("NameHash", (long)question.Name),
-            new("Items", question.Ids.ConvertAll<object>(static id => ByteString.FromText(id.ToString()))),
+            new("Token", request.Token),
+            new("Wish", ByteString.FromText(_requestKinds[(int)request.Kind])),
+            new("Count", (long)request.Count),
+            new("NameHash", (long)request.Name),
+            new("Items", request.Ids.ConvertAll<object>(static id => ByteString.FromText(id.ToString()))),
         ],
         LeaseResponse response =>
         [
@@ -61,7 +61,8 @@ internal static class JobMessageDecoder
                 static item => ByteString.FromText(_states[(int)item.State]))),
         ],
         JobNotification call => [new("NameHash", (long)call.Name), new("LTime", call.Time)],
-        JobCompletions done => [new("Token", done.Token), new("Marks", done.Completions.ConvertAll(ReadMark))],
+        JobCompletions done =>
+            [new("Token", done.Token), new("Marks", done.Completions.ConvertAll(DescribeCompletion))],
         StreamedMessage streamed => Fields(streamed.Inner),
         JobHello hello =>
         [
@@ -84,7 +85,7 @@ internal static class JobMessageDecoder
     };
 
     private static DecodedObject ReadUpdate(JobUpdate update) => update.State is not { } state
-        ? ReadMark(update.Completion!.Value)
+        ? DescribeCompletion(update.Completion!.Value)
         : new(
             null,
             [
@@ -95,12 +96,12 @@ internal static class JobMessageDecoder
                 new("Reason", state.Reason),
             ]);
 
-    private static DecodedObject ReadMark(JobCompletion mark) => new(
+    private static DecodedObject DescribeCompletion(JobCompletion completion) => new(
         null,
         [
-            new("Item", ByteString.FromText(mark.Id.ToString())),
-            new("Outcome", ByteString.FromText(mark.OutcomeText)),
-            new("NodeHash", (long)mark.Node),
-            new("At", mark.At),
+            new("Item", ByteString.FromText(completion.Id.ToString())),
+            new("Outcome", ByteString.FromText(completion.OutcomeText)),
+            new("NodeHash", (long)completion.Node),
+            new("At", completion.At),
         ]);
 }

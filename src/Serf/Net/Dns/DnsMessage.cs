@@ -13,7 +13,7 @@ namespace Serf.Net.Dns;
 internal static class DnsMessage
 {
     /// <summary>Addresses of one name. A join contacts each of them, which takes time.</summary>
-    public const int NameAddressCountMax = 1024;
+    public const int AddressCountMax = 1024;
 
     public const ushort TypeA = 1;
     public const ushort TypePtr = 12;
@@ -65,7 +65,7 @@ internal static class DnsMessage
     /// <summary>Adds the addresses of an answer to those found so far, each once.</summary>
     /// <param name="id">The identifier of the question.</param>
     /// <param name="port">The port to use for every address.</param>
-    /// <param name="found">Contains at most <see cref="NameAddressCountMax"/> addresses; further ones
+    /// <param name="found">Contains at most <see cref="AddressCountMax"/> addresses; further ones
     /// are dropped.</param>
     /// <param name="code">The error code of the server, such as that of an unknown name, or 0.</param>
     /// <returns>False if the message is malformed, or answers another question. Nothing is added then.
@@ -127,7 +127,7 @@ internal static class DnsMessage
                 return false;
             }
 
-            if (found.Count < NameAddressCountMax && !found.Contains(address))
+            if (found.Count < AddressCountMax && !found.Contains(address))
             {
                 found.Add(address);
             }

@@ -28,7 +28,7 @@ internal static class HostsFile
                 if (Array.FindIndex(
                     words, word => word.Equals(wanted, StringComparison.OrdinalIgnoreCase)) > 0
                     && JoinAddress.TryParseLiteral(words[0], port, out NodeAddress address)
-                    && found.Count < DnsMessage.NameAddressCountMax && !found.Contains(address))
+                    && found.Count < DnsMessage.AddressCountMax && !found.Contains(address))
                 {
                     found.Add(address);
                 }

@@ -24,7 +24,7 @@ namespace Serf.Net.Dns;
 internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeSpan stepLimit) : IDisposable
 {
     /// <summary>Joins that wait for addresses of names, some of them after their client has gone.</summary>
-    public const int ResolverRequestCountMax = 256;
+    public const int RequestCountMax = 256;
 
     /// <summary>
     /// Time limit for each step of a lookup of one name over TCP: to connect to the name server, to send the
@@ -56,7 +56,7 @@ internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeS
         IReadOnlyList<string> texts, ushort defaultPort, Action<IReadOnlyList<JoinTarget>> completed)
     {
         if (_stop.IsCancellationRequested
-            || Interlocked.Increment(ref _requestCount) > ResolverRequestCountMax)
+            || Interlocked.Increment(ref _requestCount) > RequestCountMax)
         {
             Interlocked.Decrement(ref _requestCount);
             return false;

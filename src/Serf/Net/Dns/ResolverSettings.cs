@@ -28,7 +28,7 @@ internal sealed record ResolverFiles
 internal sealed class ResolverSettings
 {
     /// <summary>Bytes that are read from the file that lists the name servers. The rest is ignored.</summary>
-    private const int ResolverFileSizeMax = 64 * 1024;
+    private const int FileSizeMax = 64 * 1024;
 
     private const ushort DefaultPort = 53;
     private const int ServerCountMax = 3;
@@ -61,7 +61,7 @@ internal sealed class ResolverSettings
         {
             using FileStream file = new(
                 files.Resolver, FileMode.Open, FileAccess.Read, FileShare.ReadWrite, 0);
-            byte[] bytes = new byte[ResolverFileSizeMax];
+            byte[] bytes = new byte[FileSizeMax];
             int size = file.ReadAtLeast(bytes, bytes.Length, throwOnEndOfStream: false);
             text = Encoding.UTF8.GetString(bytes, 0, size);
         }

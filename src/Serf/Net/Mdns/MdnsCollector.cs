@@ -18,10 +18,10 @@ internal sealed class MdnsCollector(MdnsService service)
     /// <summary>
     /// Nodes in one poll of which some records have arrived and others are missing. A peer sends all at once.
     /// </summary>
-    public const int MdnsEntryCountMax = 128;
+    public const int EntryCountMax = 128;
 
     /// <summary>Questions about the missing records of incomplete nodes in one poll.</summary>
-    public const int MdnsFollowUpCountMax = 16;
+    public const int FollowUpCountMax = 16;
 
     private readonly List<Entry> _incomplete = [];
     private int _messageCount;
@@ -62,12 +62,12 @@ internal sealed class MdnsCollector(MdnsService service)
     }
 
     /// <summary>Returns the name of an incomplete node, to ask for it. Each name comes once, and a poll has
-    /// at most <see cref="MdnsFollowUpCountMax"/> of them.</summary>
+    /// at most <see cref="FollowUpCountMax"/> of them.</summary>
     /// <param name="name">In wire form.</param>
     public bool TryTakeQuestion(out ReadOnlySpan<byte> name)
     {
         name = default;
-        if (_questionCount >= MdnsFollowUpCountMax
+        if (_questionCount >= FollowUpCountMax
             || _incomplete.Find(static entry => !entry.IsAskedFor) is not { } entry)
         {
             return false;
@@ -196,7 +196,7 @@ internal sealed class MdnsCollector(MdnsService service)
     private Entry? Find(ReadOnlySpan<byte> name)
     {
         Entry? entry = FindKnown(name);
-        if (entry is null && _incomplete.Count < MdnsEntryCountMax && IsInstance(name))
+        if (entry is null && _incomplete.Count < EntryCountMax && IsInstance(name))
         {
             entry = new(name.ToArray());
             _incomplete.Add(entry);

@@ -12,10 +12,10 @@ namespace Serf.Net.Mdns;
 internal sealed class MdnsResponder(MdnsService service)
 {
     /// <summary>One answer by multicast DNS: what a network carries without fragmentation.</summary>
-    public const int MdnsResponseSizeMax = Limits.PacketBudget;
+    public const int ResponseSizeMax = Limits.PacketBudget;
 
     /// <summary>Questions of one message that are answered; peers send one.</summary>
-    public const int MdnsQuestionCountMax = 16;
+    public const int QuestionCountMax = 16;
 
     private const uint TimeToLive = 120;
     private const byte Priority = 10;
@@ -23,8 +23,8 @@ internal sealed class MdnsResponder(MdnsService service)
     private const ushort FlagsAnswer = 0x8400;
     private const ushort ClassUnicastMark = 0x8000;
 
-    private readonly DnsWriter _plain = new(MdnsResponseSizeMax);
-    private readonly DnsWriter _echoing = new(MdnsResponseSizeMax);
+    private readonly DnsWriter _plain = new(ResponseSizeMax);
+    private readonly DnsWriter _echoing = new(ResponseSizeMax);
 
     /// <summary>The answer to multicast questions, with identifier 0. Empty if there is none.</summary>
     public ReadOnlySpan<byte> Plain => _plain.RecordCount == 0 ? default : _plain.Message;
@@ -49,7 +49,7 @@ internal sealed class MdnsResponder(MdnsService service)
         _plain.Begin(0, FlagsAnswer);
         _echoing.Begin(isQuestion ? reader.Id : (ushort)0, FlagsAnswer);
         Span<byte> name = stackalloc byte[DnsName.SizeMax];
-        int left = isQuestion ? Math.Min(reader.QuestionCount, MdnsQuestionCountMax) : 0;
+        int left = isQuestion ? Math.Min(reader.QuestionCount, QuestionCountMax) : 0;
         for (; left > 0; left--)
         {
             if (!reader.TryReadQuestion(name, out int size, out ushort type, out ushort @class))
@@ -146,22 +146,22 @@ internal sealed class MdnsReplyLimit
     /// <summary>
     /// Answers by multicast DNS in one second: each node of a large network asks once a minute.
     /// </summary>
-    public const int MdnsResponseCountMax = 1024;
+    public const int ResponseCountMax = 1024;
 
     /// <summary>
     /// The same limit for one address: many nodes may run on one host. The victim of a forged sender address
     /// receives no more than this.
     /// </summary>
-    public const int MdnsResponsesToOneCountMax = 64;
+    public const int ResponsesToOneCountMax = 64;
 
-    private readonly RateLimiter _answers = new(MdnsResponseCountMax);
+    private readonly RateLimiter _answers = new(ResponseCountMax);
     private readonly Dictionary<NodeAddress, int> _counts = [];
 
     /// <summary>Counts an answer and returns whether it may be sent.</summary>
     public bool Allows(in NodeAddress source, Instant now)
     {
         ref long left = ref _answers.Left(now);
-        if (left == MdnsResponseCountMax)
+        if (left == ResponseCountMax)
         {
             // A new second has begun.
             _counts.Clear();
@@ -169,7 +169,7 @@ internal sealed class MdnsReplyLimit
 
         NodeAddress host = source.WithPort(0);
         int toHost = _counts.GetValueOrDefault(host);
-        if (left == 0 || toHost >= MdnsResponsesToOneCountMax)
+        if (left == 0 || toHost >= ResponsesToOneCountMax)
         {
             return false;
         }

@@ -23,7 +23,7 @@ internal delegate void PacketHandler(in NodeAddress source, uint scope, ReadOnly
 internal sealed class MdnsSocket : IDisposable
 {
     /// <summary>A message of multicast DNS (RFC 6762, section 17).</summary>
-    public const int MdnsMessageSizeMax = 9000;
+    public const int MessageSizeMax = 9000;
 
     private const ushort Port = 5353;
     private const int ReuseAddress = 2;
@@ -188,7 +188,7 @@ internal sealed class MdnsSocket : IDisposable
         public void Start()
         {
             RemoteEndPoint = _source;
-            SetBuffer(new byte[MdnsMessageSizeMax], 0, MdnsMessageSizeMax);
+            SetBuffer(new byte[MessageSizeMax], 0, MessageSizeMax);
             if (CompletesAtOnce())
             {
                 OnCompleted(this);

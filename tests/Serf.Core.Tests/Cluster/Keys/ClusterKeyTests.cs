@@ -262,7 +262,7 @@ public sealed class ClusterKeyTests
     {
         ClusterWorld world = Sealed(1, 9);
         Keyring ring = world.Hosts[0].Serf.Swim.Options.Encryption!.Keyring;
-        for (int number = 0; ring.Count < InternalQueries.KeyringCountMax; number++)
+        for (int number = 0; ring.Count < InternalQueries.KeyCountMax; number++)
         {
             byte[] key = new byte[24];
             BinaryPrimitives.WriteInt32LittleEndian(key, number);

@@ -359,12 +359,12 @@ public sealed class ClusterOwnQueryTests
         SerfHost host = world.Hosts[0];
         RecordingSink sink = Ask(host, Load with { RequestAck = false });
         QueryEvent query = (QueryEvent)host.Delivered[0];
-        for (int number = 0; number < 2 * PendingQuery.QueryUnverifiedCountMax; number++)
+        for (int number = 0; number < 2 * PendingQuery.UnverifiedCountMax; number++)
         {
             host.Hear(Response(query.LamportTime, query.Id, "s" + number, "x"));
         }
 
-        Assert.Equal(PendingQuery.QueryUnverifiedCountMax, sink.Lines.Count);
+        Assert.Equal(PendingQuery.UnverifiedCountMax, sink.Lines.Count);
         Assert.Contains(host.Lines, line => line.Contains("from s0, which is not a member"));
         Assert.Equal(ThrottledLog.RefusalLogCountMax, host.Lines.Count(line => line.Contains("not a member")));
         world.Run(1);

@@ -95,7 +95,7 @@ internal sealed class MemorySnapshot : ISnapshotStore
     public SnapshotLog Open(
         ILog? told = null,
         bool rejoinAfterLeave = false,
-        long compactionSizeMin = SnapshotLog.SnapshotCompactionSizeMin,
+        long compactionSizeMin = SnapshotLog.CompactionSizeMin,
         bool keepsFailed = true)
     {
         ILog log = told ?? new RecordingEffects();

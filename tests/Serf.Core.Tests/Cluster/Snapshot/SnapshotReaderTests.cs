@@ -171,7 +171,7 @@ public sealed class SnapshotReaderTests
         }
 
         long allocated = GC.GetAllocatedBytesForCurrentThread() - before;
-        Assert.True(allocated < 4 * SnapshotReader.SnapshotLineSizeMax, $"{allocated} bytes");
+        Assert.True(allocated < 4 * SnapshotReader.LineSizeMax, $"{allocated} bytes");
         Assert.True(reader.Finish().HasTornTail);
     }
 
@@ -181,7 +181,7 @@ public sealed class SnapshotReaderTests
         SnapshotState state = Read(string.Concat(Enumerable.Repeat("rubbish\n", 100_000)));
 
         Assert.Equal(100_000, state.WarningCount);
-        Assert.Equal(SnapshotReader.SnapshotWarningCountMax + 1, _told.Lines.Count);
+        Assert.Equal(SnapshotReader.WarningCountMax + 1, _told.Lines.Count);
         Assert.Equal(
             "Warn serf: 100000 snapshot lines could not be used; see the warnings above", _told.Lines[^1]);
     }
@@ -189,16 +189,16 @@ public sealed class SnapshotReaderTests
     [Fact]
     public void Names_without_end_are_refused_above_the_limit()
     {
-        string name = new('n', SnapshotReader.SnapshotLineSizeMax - 100);
+        string name = new('n', SnapshotReader.LineSizeMax - 100);
         StringBuilder text = new();
-        for (int number = 0; number < 2 * SnapshotPeers.SnapshotPeersSizeMax / name.Length; number++)
+        for (int number = 0; number < 2 * SnapshotPeers.SizeMax / name.Length; number++)
         {
             text.Append(CultureInfo.InvariantCulture, $"alive: {number}{name} 10.0.0.1:1\n");
         }
 
         SnapshotState state = Read(text.ToString());
 
-        Assert.InRange(state.Peers.Alive.Sum(peer => (long)peer.Name.Length), 1, SnapshotPeers.SnapshotPeersSizeMax);
+        Assert.InRange(state.Peers.Alive.Sum(peer => (long)peer.Name.Length), 1, SnapshotPeers.SizeMax);
         Assert.True(state.WarningCount > 100);
     }
 
@@ -229,9 +229,9 @@ public sealed class SnapshotReaderTests
 
         SnapshotState state = Read(text);
 
-        Assert.Equal(SnapshotPeers.SnapshotFailedCountMax, state.Peers.Failed.Count);
+        Assert.Equal(SnapshotPeers.FailedCountMax, state.Peers.Failed.Count);
         Assert.Equal("n2999", state.Peers.Failed[^1].Name.ToString());
-        Assert.Equal(SnapshotPeers.SnapshotFailedCountMax, state.Peers.Count);
+        Assert.Equal(SnapshotPeers.FailedCountMax, state.Peers.Count);
     }
 
     private SnapshotState Read(string text, bool rejoins = false)

@@ -91,10 +91,10 @@ public sealed class ClaimVerifierTests
             host.Node.Receive(Stranger, SwimMessage.Alive("n" + number, Nobody, 1, [2]), world.Now);
         }
 
-        Assert.Equal(2 * Limits.DoubtCountMax, host.Sent.Count);
+        Assert.Equal(2 * Limits.VerificationCountMax, host.Sent.Count);
         host.Node.Receive(
             Stranger, SwimMessage.Alive("n0", Nobody, 1, [2]), world.Now + TimeSpan.FromSeconds(1));
-        Assert.Equal(2 * (Limits.DoubtCountMax + 1), host.Sent.Count);
+        Assert.Equal(2 * (Limits.VerificationCountMax + 1), host.Sent.Count);
     }
 
     private static SwimHost Recorder(out SwimWorld world)

@@ -74,7 +74,7 @@ public sealed class SwimReturnTests
             host.Node.SendMembersTo(member, world.Now + TimeSpan.FromSeconds(second));
         }
 
-        Assert.InRange(host.Sent.Count, RejoinSync.ReturnInformantCount / 2, RejoinSync.ReturnInformantCount * 2);
+        Assert.InRange(host.Sent.Count, RejoinSync.NotifierCount / 2, RejoinSync.NotifierCount * 2);
     }
 
     private static SwimHost Recorder(int count, out SwimWorld world, int metaSize = 1)

@@ -91,11 +91,11 @@ public sealed class SwimReflectionTests
                 ? SwimMessage.Ping((uint)number)
                 : SwimMessage.IndirectPing((uint)number, "peer", Victim, nack: true))];
         host.Node.Receive(Stranger, SwimMessage.Compound(pings), world.Now);
-        Assert.Equal(IncomingPacket.PacketReplyCountMax, host.Sent.Count);
+        Assert.Equal(IncomingPacket.ReplyCountMax, host.Sent.Count);
         Assert.Contains(host.Lines, line => line.Contains("Too many pings in one packet"));
 
         host.Node.Receive(Stranger, SwimMessage.Ping(101), world.Now);
-        Assert.Equal(IncomingPacket.PacketReplyCountMax + 1, host.Sent.Count);
+        Assert.Equal(IncomingPacket.ReplyCountMax + 1, host.Sent.Count);
     }
 
     private static SwimHost Recorder(out SwimWorld world)

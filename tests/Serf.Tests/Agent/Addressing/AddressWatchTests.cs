@@ -63,7 +63,7 @@ public sealed class AddressWatchTests : AddressWatch.IHost
     public void An_address_that_others_cannot_reach_gives_way_to_that_of_the_network()
     {
         Set("docker0 172.17.0.1");
-        AddressWatch watch = new(this, _addresses[0].Address.WithPort(7946), "", isSecluded: true);
+        AddressWatch watch = new(this, _addresses[0].Address.WithPort(7946), "", isHostOnly: true);
         _route = "";
         Run(watch, 60);
         Assert.Empty(_told);
@@ -149,7 +149,7 @@ public sealed class AddressWatchTests : AddressWatch.IHost
     {
         string only = addresses[0].Contains(' ', StringComparison.Ordinal) ? "" : addresses[0];
         Set(only.Length > 0 ? addresses[1..] : addresses);
-        return new AddressWatch(this, _addresses[0].Address.WithPort(7946), only, isSecluded: false);
+        return new AddressWatch(this, _addresses[0].Address.WithPort(7946), only, isHostOnly: false);
     }
 
     private void Set(params string[] addresses) => _addresses = [.. Array.ConvertAll(addresses, Parse)];

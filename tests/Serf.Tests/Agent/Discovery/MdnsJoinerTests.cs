@@ -125,7 +125,7 @@ public sealed class MdnsJoinerTests
             }
 
             Pass(100);
-            Assert.Equal(MdnsJoiner.MdnsBatchCountMax, _host.Joins[^1].Split(' ').Length);
+            Assert.Equal(MdnsJoiner.BatchCountMax, _host.Joins[^1].Split(' ').Length);
             _host.Ended("refused", 0);
         }
 

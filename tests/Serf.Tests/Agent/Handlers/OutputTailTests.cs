@@ -31,7 +31,7 @@ public sealed class OutputTailTests
         }
 
         Assert.Equal(size, tail.TotalSize);
-        Assert.Equal(output.TakeLast(OutputTail.HandlerOutputSizeMax), tail.ToArray());
+        Assert.Equal(output.TakeLast(OutputTail.SizeMax), tail.ToArray());
 
         tail.Clear();
         Assert.Empty(tail.ToArray());

@@ -102,7 +102,7 @@ public sealed class HandlerResultStoreTests
         HandlerResultStore book = BookOf(bed);
         HandlerInvocation first = HandlerFixture.User("first");
         book.Delivered((UserEvent)first.Event, runCount: 1);
-        for (int number = 1; number < HandlerResultStore.RunEventCountMax; number++)
+        for (int number = 1; number < HandlerResultStore.EventCountMax; number++)
         {
             book.Delivered((UserEvent)HandlerFixture.User($"waiting {number}").Event, runCount: 1);
         }

@@ -189,7 +189,7 @@ public sealed class DnsMessageTests
         byte[] message = answer.ToArray();
 
         Assert.InRange(message.Length, 59_000, ushort.MaxValue);
-        Assert.Equal(DnsMessage.NameAddressCountMax, Accepted(message).Count);
+        Assert.Equal(DnsMessage.AddressCountMax, Accepted(message).Count);
     }
 
     private static bool Read(byte[] message) => DnsMessage.TryRead(message, Id, 7, [], out _);

@@ -86,7 +86,7 @@ public sealed class NameServerTests
             ? TestReply.Of(DnsBytes.Answer(question, ips))
             : TestReply.Of(DnsBytes.Answer(question)));
 
-        Assert.Equal(DnsMessage.NameAddressCountMax, Found(server).Split(' ').Length);
+        Assert.Equal(DnsMessage.AddressCountMax, Found(server).Split(' ').Length);
     }
 
     [Theory]

@@ -135,8 +135,8 @@ public sealed class ResolverTests : IDisposable
     {
         Resolver resolver = new(Assert.Fail);
         using ManualResetEventSlim release = new(false);
-        using CountdownEvent told = new(Resolver.ResolverRequestCountMax);
-        for (int number = 0; number < Resolver.ResolverRequestCountMax; number++)
+        using CountdownEvent told = new(Resolver.RequestCountMax);
+        for (int number = 0; number < Resolver.RequestCountMax; number++)
         {
             Assert.True(resolver.TryBegin(["127.0.0.1"], 1, _ =>
             {

@@ -155,7 +155,7 @@ public sealed class MdnsCollectorTests
             questionCount++;
         }
 
-        Assert.Equal(MdnsCollector.MdnsFollowUpCountMax, questionCount);
+        Assert.Equal(MdnsCollector.FollowUpCountMax, questionCount);
         _collector.Clear();
         Hear(Answer(MdnsFixture.Service, MdnsFixture.Instance, "10.0.0.1"));
         Assert.Single(_found);

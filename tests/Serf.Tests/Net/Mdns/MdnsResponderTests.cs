@@ -57,8 +57,8 @@ public sealed class MdnsResponderTests
         byte[] answer = Assert.Single(MdnsFixture.Answers(_responder, message.ToArray()));
 
         int recordCount = BinaryPrimitives.ReadUInt16BigEndian(answer.AsSpan(6));
-        Assert.InRange(answer.Length, 500, MdnsResponder.MdnsResponseSizeMax);
-        Assert.InRange(recordCount, 16, 4 * MdnsResponder.MdnsQuestionCountMax);
+        Assert.InRange(answer.Length, 500, MdnsResponder.ResponseSizeMax);
+        Assert.InRange(recordCount, 16, 4 * MdnsResponder.QuestionCountMax);
         Assert.True(DnsReader.TryOpen(answer, out DnsReader reader));
         for (int index = 0; index < recordCount; index++)
         {
@@ -131,8 +131,8 @@ public sealed class MdnsResponderTests
         int toOthers = Enumerable.Range(0, 5000)
             .Count(number => limit.Allows(NodeAddress.FromIPv4(0x0B000000 + (uint)number, 1), now));
 
-        Assert.Equal(MdnsReplyLimit.MdnsResponsesToOneCountMax, toVictim);
-        Assert.Equal(MdnsReplyLimit.MdnsResponseCountMax - MdnsReplyLimit.MdnsResponsesToOneCountMax, toOthers);
+        Assert.Equal(MdnsReplyLimit.ResponsesToOneCountMax, toVictim);
+        Assert.Equal(MdnsReplyLimit.ResponseCountMax - MdnsReplyLimit.ResponsesToOneCountMax, toOthers);
         Assert.True(limit.Allows(victim, now + TimeSpan.FromSeconds(1)));
     }
 }

@@ -13,10 +13,10 @@ namespace Serf.Agent.Api.Http;
 internal ref struct HttpHead
 {
     /// <summary>The request line and headers of an HTTP request, as in other servers.</summary>
-    public const int HttpHeadSizeMax = 16 * 1024;
+    public const int SizeMax = 16 * 1024;
 
     /// <summary>The body of an HTTP request: the largest payload of the RPC port.</summary>
-    public const int HttpBodySizeMax = Limits.RpcRequestSizeMax;
+    public const int BodySizeMax = Limits.RpcRequestSizeMax;
 
     private static readonly SearchValues<byte> _nameBytes = SearchValues.Create(
         "!#$%&'*+-.^_`|~0123456789ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz"u8);
@@ -76,7 +76,7 @@ internal ref struct HttpHead
         head = default;
         error = ErrorInBeginning(input);
         int end = input.IndexOf("\r\n\r\n"u8);
-        bool isTooLong = (end < 0 ? input.Length - 3 : end) > HttpHeadSizeMax;
+        bool isTooLong = (end < 0 ? input.Length - 3 : end) > SizeMax;
         if (error is not null || end < 0 || isTooLong)
         {
             error ??= isTooLong ? new HttpError(431, "the headers are too long") : null;
@@ -243,7 +243,7 @@ internal ref struct HttpHead
         }
 
         _hasLength = true;
-        bool fits = Utf8Parser.TryParse(value, out int size, out _) && size <= HttpBodySizeMax;
+        bool fits = Utf8Parser.TryParse(value, out int size, out _) && size <= BodySizeMax;
         BodySize = fits ? size : 0;
         return fits ? null : new HttpError(413, "the body is too long");
     }

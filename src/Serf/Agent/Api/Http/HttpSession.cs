@@ -15,10 +15,10 @@ namespace Serf.Agent.Api.Http;
 internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant now) : IClientSession
 {
     /// <summary>Empty lines that are ignored before an HTTP request.</summary>
-    private const int HttpEmptyLineCountMax = 4;
+    private const int EmptyLineCountMax = 4;
 
     /// <summary>Requests of one connection that are answered before the node does something else.</summary>
-    public const int HttpTurnCountMax = 8;
+    public const int TurnCountMax = 8;
 
     private static readonly TimeSpan _requestTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan _idleTime = TimeSpan.FromMinutes(2);
@@ -50,7 +50,7 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
     private bool _isClosed;
 
     public bool WantsInput => !IsOver && _admission == Instant.Never && !IsTurnOver && output.HasRoom
-        && _input.Length <= (_feed is null ? HttpHead.HttpHeadSizeMax + HttpHead.HttpBodySizeMax : 0);
+        && _input.Length <= (_feed is null ? HttpHead.SizeMax + HttpHead.BodySizeMax : 0);
 
     public Instant NextDeadline => IsTurnOver ? default : _admission;
 
@@ -65,7 +65,7 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
     private bool IsOver => _isEnding || _isClosed;
 
     // Many requests that arrive together must not stall the node.
-    private bool IsTurnOver => _turnCount >= HttpTurnCountMax;
+    private bool IsTurnOver => _turnCount >= TurnCountMax;
 
     public void Receive(ReadOnlySpan<byte> bytes, Instant now)
     {
@@ -253,7 +253,7 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
     // RFC 9112, 2.2: some clients end a body with an extra line ending. Returns whether a request has begun.
     private bool SkipEmptyLines()
     {
-        while (_emptyLineCount < HttpEmptyLineCountMax && _input.Written.StartsWith("\r\n"u8))
+        while (_emptyLineCount < EmptyLineCountMax && _input.Written.StartsWith("\r\n"u8))
         {
             _input.Consume(2);
             _emptyLineCount++;

@@ -93,7 +93,7 @@ public sealed class EventFeedTests
     public void The_name_that_was_used_least_recently_is_forgotten()
     {
         HttpFixture bed = new();
-        string[] others = [.. Enumerable.Range(1, LastEventsByName.HttpEventNameCountMax).Select(number => $"e{number}")];
+        string[] others = [.. Enumerable.Range(1, LastEventsByName.NameCountMax).Select(number => $"e{number}")];
         string[] names = ["deploy", .. others[..^1], "deploy", others[^1]];
         for (int index = 0; index < names.Length; index++)
         {

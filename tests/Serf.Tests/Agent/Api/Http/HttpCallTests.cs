@@ -221,7 +221,7 @@ public sealed class HttpCallTests
     {
         HttpFixture first = new();
         first.Get(path);
-        for (int number = 1; number < EventFeeds.HttpFeedCountMax; number++)
+        for (int number = 1; number < EventFeeds.FeedCountMax; number++)
         {
             Assert.Equal(200, new HttpFixture(first).Get("/v1/events").Status);
         }

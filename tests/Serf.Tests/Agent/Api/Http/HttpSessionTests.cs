@@ -88,7 +88,7 @@ public sealed class HttpSessionTests
     {
         HttpFixture bed = new();
         Assert.StartsWith(
-            "HTTP/1.1 431 ", bed.Send("GET /" + new string('a', HttpHead.HttpHeadSizeMax)), StringComparison.Ordinal);
+            "HTTP/1.1 431 ", bed.Send("GET /" + new string('a', HttpHead.SizeMax)), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -192,7 +192,7 @@ public sealed class HttpSessionTests
     public void A_token_waits_after_many_wrong_ones()
     {
         HttpFixture bed = new("secret");
-        for (int number = 0; number < TokenGuard.RpcTokenMissCountMax; number++)
+        for (int number = 0; number < TokenGuard.MissCountMax; number++)
         {
             Assert.Equal(401, bed.Get("/v1/members", $"Authorization: Bearer no{number}\n").Status);
         }
@@ -351,15 +351,15 @@ public sealed class HttpSessionTests
     public void Many_requests_at_once_leave_the_node_time_in_between()
     {
         HttpFixture bed = new();
-        string first = bed.Send(string.Concat(Enumerable.Repeat(Health, 3 * HttpSession.HttpTurnCountMax)));
-        Assert.Equal(HttpSession.HttpTurnCountMax, Count(first));
+        string first = bed.Send(string.Concat(Enumerable.Repeat(Health, 3 * HttpSession.TurnCountMax)));
+        Assert.Equal(HttpSession.TurnCountMax, Count(first));
         Assert.False(bed.Session.WantsInput);
         Assert.Equal(default, bed.Session.NextDeadline);
         bed.Pass(TimeSpan.Zero);
         bed.Session.Receive([], bed.Now);
         bed.Pass(TimeSpan.Zero);
         bed.Session.Receive([], bed.Now);
-        Assert.Equal(2 * HttpSession.HttpTurnCountMax, Count(bed.Take()));
+        Assert.Equal(2 * HttpSession.TurnCountMax, Count(bed.Take()));
 
         static int Count(string answers) => answers.Split("HTTP/1.1 200").Length - 1;
     }
@@ -369,13 +369,13 @@ public sealed class HttpSessionTests
     {
         HttpFixture first = new();
         first.Get("/v1/events");
-        for (int number = 1; number < EventFeeds.HttpFeedCountMax; number++)
+        for (int number = 1; number < EventFeeds.FeedCountMax; number++)
         {
             new HttpFixture(first).Get("/v1/events");
         }
 
         Assert.Equal(503, new HttpFixture(first).Get("/v1/events").Status);
-        Assert.True(EventFeeds.HttpFeedCountMax < HttpServer.HttpConnectionCountMax);
+        Assert.True(EventFeeds.FeedCountMax < HttpServer.HttpConnectionCountMax);
         first.Session.Closed();
         Assert.Equal(200, new HttpFixture(first).Get("/v1/events").Status);
     }

@@ -331,7 +331,7 @@ public sealed class RpcServerTests : IDisposable
                 return held > 0;
             },
             Patience));
-        Assert.InRange(held, 1, ClientConnection.RpcPendingSizeKept + 8192);
+        Assert.InRange(held, 1, ClientConnection.PendingSizeKept + 8192);
         using Client other = new(_server.Address);
         other.Calls.Send(RpcCommands.Handshake, new(RpcNames.Version));
         other.Flush();
@@ -351,7 +351,7 @@ public sealed class RpcServerTests : IDisposable
         RpcServer small = new(ClientListener.Open("127.0.0.1:0"), _agent, _server.Mailbox)
         {
             ConnectionCountMax = 3,
-            GreetingTime = TimeSpan.Zero,
+            HandshakeTime = TimeSpan.Zero,
         };
         OnNode(_ =>
         {
@@ -387,7 +387,7 @@ public sealed class RpcServerTests : IDisposable
         guesser.Calls.Send(RpcCommands.Handshake, new(RpcNames.Version));
         guesser.Flush();
         Assert.Equal("", guesser.Next().Error);
-        for (int index = 0; index < TokenGuard.RpcTokenMissCountMax; index++)
+        for (int index = 0; index < TokenGuard.MissCountMax; index++)
         {
             guesser.Calls.Send(RpcCommands.Auth, new(ByteString.FromText("guess")));
             guesser.Flush();

@@ -19,7 +19,7 @@ namespace Serf.Agent.Api.Http.Endpoints;
 internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
 {
     /// <summary>The events that stay in memory for each of these names.</summary>
-    public const int HttpEventsPerNameMax = 10;
+    public const int EventsPerNameMax = 10;
 
     private const string EventStreamType = "text/event-stream";
 
@@ -36,7 +36,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
         int perNameCount = 0;
         HttpError? error = parameters.Take("members", ref withMembers)
             ?? parameters.Take("recent", Limits.HistoryCountMax, ref recentCount)
-            ?? parameters.Take("per_name", HttpEventsPerNameMax, ref perNameCount)
+            ?? parameters.Take("per_name", EventsPerNameMax, ref perNameCount)
             ?? parameters.Rest();
         List<EventFilter> filters = [.. EventFilter.ParseList(types.Span)];
         List<string> results = [HistoryEntry.Run, HistoryEntry.Done];

@@ -22,7 +22,7 @@ internal sealed class EventFeed(
     // before the client's last one are therefore checked again.
     private const ulong OrderDepth = 64;
 
-    private static readonly TimeSpan _beat = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan _heartbeatInterval = TimeSpan.FromSeconds(15);
 
     // Position of the next event. Older ones were sent, or are not wanted.
     private ulong _next;
@@ -32,7 +32,7 @@ internal sealed class EventFeed(
     private bool _isReading;
     private bool _needsMembers;
     private bool _isGone;
-    private Instant _beatAt;
+    private Instant _heartbeatAt;
 
     // Records of runs and finished items that the client was too slow for, and has not been told of.
     private ulong _lostResultCount;
@@ -145,12 +145,12 @@ internal sealed class EventFeed(
 
     public void Advance(Instant now)
     {
-        if (now >= _beatAt)
+        if (now >= _heartbeatAt)
         {
             // Proxies end connections that are idle for too long. This record has no data. With its ID the
             // client can resume after the newest event, even if its filters have left that event out.
             session.Send(SeenId is { } seen ? Encoding.ASCII.GetBytes($"id: {seen}\n\n") : ": \n\n"u8);
-            _beatAt = now + _beat;
+            _heartbeatAt = now + _heartbeatInterval;
         }
     }
 

@@ -25,7 +25,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
     /// HTTP connections that follow events, read the history or wait for members. The remaining connections
     /// stay free for health checks and metrics.
     /// </summary>
-    public const int HttpFeedCountMax = 192;
+    public const int FeedCountMax = 192;
 
     private readonly List<EventFeed> _feeds = [];
     private readonly Dictionary<uint, ByteString> _senders = [];
@@ -50,7 +50,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
     public EventId? LastId { get; private set; }
 
     /// <summary>Some connections are left for other requests, such as health checks.</summary>
-    public bool HasRoom => _feeds.Count + Others.Count < HttpFeedCountMax;
+    public bool HasRoom => _feeds.Count + Others.Count < FeedCountMax;
 
     /// <summary>Looks for the newest event. Call this before the first client comes.</summary>
     public void Begin() => past.FindLast(1, position => past.Read(position, (events, _, _) =>

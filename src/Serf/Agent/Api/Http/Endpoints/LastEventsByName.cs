@@ -13,7 +13,7 @@ namespace Serf.Agent.Api.Http.Endpoints;
 internal sealed class LastEventsByName(IPastEvents past)
 {
     /// <summary>Names whose last events stay in memory for new clients of the event stream.</summary>
-    public const int HttpEventNameCountMax = 100;
+    public const int NameCountMax = 100;
 
     private readonly Dictionary<ByteString, List<Entry>> _names = new(ByteString.Comparer);
 
@@ -80,12 +80,12 @@ internal sealed class LastEventsByName(IPastEvents past)
         }
 
         entries.Add(entry);
-        entries.RemoveRange(0, Math.Max(entries.Count - EventEndpoints.HttpEventsPerNameMax, 0));
+        entries.RemoveRange(0, Math.Max(entries.Count - EventEndpoints.EventsPerNameMax, 0));
     }
 
     private void MakeRoom()
     {
-        if (_names.Count < HttpEventNameCountMax)
+        if (_names.Count < NameCountMax)
         {
             return;
         }

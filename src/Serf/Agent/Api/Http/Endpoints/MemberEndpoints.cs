@@ -33,9 +33,9 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
         ByteString near = parameters.Take("near");
         string version = parameters.Take("version").ToString();
         HttpError? rejection = parameters.Take("wait", ref wait);
-        HttpError? unfit =
+        HttpError? invalid =
             Select(parameters, "", out MembersFilteredRequest filter, out List<MemberInfo> found);
-        rejection ??= unfit ?? (near.IsEmpty || Find(agent, near) is not null ? null : Unknown(400, near));
+        rejection ??= invalid ?? (near.IsEmpty || Find(agent, near) is not null ? null : Unknown(400, near));
         if (rejection is not null)
         {
             return rejection;
@@ -93,10 +93,10 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
         HttpError? error = request.Parameters.Take("port", ushort.MaxValue, ref port);
 
         // A failed member stays a target: otherwise no alert could detect that it is down.
-        HttpError? unfit = Select(request.Parameters, "(alive|failed)", out _, out List<MemberInfo> found);
+        HttpError? invalid = Select(request.Parameters, "(alive|failed)", out _, out List<MemberInfo> found);
 
         // After an error Prometheus keeps its targets. An agent that is not ready knows only itself.
-        error ??= unfit ?? (port == 0 ? new HttpError(400, "the parameter port is missing")
+        error ??= invalid ?? (port == 0 ? new HttpError(400, "the parameter port is missing")
             : agent.NotReadyReason is { } notReadyReason ? new HttpError(503, RpcNames.NotJoined + notReadyReason)
             : null);
         if (error is not null)
@@ -232,9 +232,9 @@ internal sealed class MemberEndpoints(IClientAgent agent, EventFeeds feeds)
 }
 
 /// <summary>One client that waits for a change of a list of members.</summary>
-/// <param name="look">Returns the response, or null if nothing has changed. Its argument is true after the
+/// <param name="poll">Returns the response, or null if nothing has changed. Its argument is true after the
 /// timeout.</param>
-internal sealed class MemberLongPoll(HttpSession session, Func<bool, JsonWriter?> look) : IHttpFeed
+internal sealed class MemberLongPoll(HttpSession session, Func<bool, JsonWriter?> poll) : IHttpFeed
 {
     // Each check scans all members. Frequent changes to unrelated members must not keep the node busy.
     private static readonly TimeSpan _delay = TimeSpan.FromSeconds(1);
@@ -265,7 +265,7 @@ internal sealed class MemberLongPoll(HttpSession session, Func<bool, JsonWriter?
         }
 
         (_isChanged, _nextAt) = (false, now + _delay);
-        using JsonWriter? response = look(now >= _end);
+        using JsonWriter? response = poll(now >= _end);
         if (response is not null)
         {
             Abandoned();

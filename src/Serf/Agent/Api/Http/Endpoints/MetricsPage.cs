@@ -23,7 +23,7 @@ internal sealed class MetricsPage(
     IClientAgent agent, ByteString node, AgentMetrics metrics, RunTotals runs)
 {
     /// <summary>Failed members that the metrics name. Every node reports each of them.</summary>
-    private const int MetricMemberCountMax = 20;
+    private const int MemberCountMax = 20;
 
     private const string Counter = "counter";
     private const string Gauge = "gauge";
@@ -98,7 +98,7 @@ internal sealed class MetricsPage(
             left.Since == right.Since ? left.Name.CompareTo(right.Name) : right.Since.CompareTo(left.Since));
         Begin("serf_member_failed", Gauge, "1 for each of the most recently failed members.");
         HashSet<string> names = [];
-        for (int index = 0; index < failed.Count && names.Count < MetricMemberCountMax; index++)
+        for (int index = 0; index < failed.Count && names.Count < MemberCountMax; index++)
         {
             // Two names may look alike.
             string name = VisibleText.Of(failed[index].Name.ToString());

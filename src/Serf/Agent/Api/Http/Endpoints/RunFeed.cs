@@ -23,10 +23,10 @@ internal sealed class RunFeed(
     : IResultSink, IHttpFeed
 {
     // Time that nodes have to report their present state.
-    private static readonly TimeSpan _lookTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _pollTimeout = TimeSpan.FromSeconds(2);
 
     private readonly EventOutcome _outcome = new(expectation ?? Expectation.All);
-    private Instant _lookEnd = Instant.Never;
+    private Instant _pollEnd = Instant.Never;
     private bool _hasBegun;
     private bool _isOver;
 
@@ -53,10 +53,10 @@ internal sealed class RunFeed(
             new("", follows, IsRetry, Timeout: 0, Limits.RunOutputSizeMax, Signature?.Bytes.ToArray());
         request.IsReadOnly = IsReadOnly;
         session.Hold(this);
-        _lookEnd = agent.Clock + _lookTime;
+        _pollEnd = agent.Clock + _pollTimeout;
 
         // The first report comes after this call.
-        if (agent.FollowRuns(id, request, follows ? wait : _lookTime, this) is { } rejection)
+        if (agent.FollowRuns(id, request, follows ? wait : _pollTimeout, this) is { } rejection)
         {
             session.Reject(new HttpError(503, rejection));
         }
@@ -101,7 +101,7 @@ internal sealed class RunFeed(
     // A wrong ID must not use up the whole timeout.
     public void Advance(Instant now)
     {
-        if (!_hasBegun && now >= _lookEnd && new List<MemberInfo>(agent.Members()).TrueForAll(
+        if (!_hasBegun && now >= _pollEnd && new List<MemberInfo>(agent.Members()).TrueForAll(
             member => member.Status != MemberStatus.Alive || _outcome.Reports.ContainsKey($"{member.Name}")))
         {
             agent.AbandonRecords(this);
