@@ -78,7 +78,7 @@ internal interface ISerfEffects
     {
     }
 
-    /// <summary>The node has learned that an item has ended, here or elsewhere. The event store has the
+    /// <summary>The node has learned that a job has ended, here or elsewhere. The event store has the
     /// entry already.</summary>
     void JobEnded(HistoryEntry done)
     {

@@ -32,7 +32,7 @@ internal sealed class HandlerProgress
     private const int EntriesStart = 40;
 
     // A byte for each entry: 255 for a run in progress, 254 for one that the agent has left behind, or else
-    // its CutAge. The first releases wrote zeros here, without the marker that makes these bytes valid.
+    // its InterruptedAge. The first releases wrote zeros here, without the marker that makes these bytes valid.
     private const int MarksStart = EntriesStart + (StoredOpenMax * EntrySize);
     private const byte RunningMark = 255;
     private const byte LeftMark = 254;

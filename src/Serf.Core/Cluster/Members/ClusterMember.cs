@@ -61,7 +61,7 @@ internal sealed class ClusterMember(ByteString name)
 
     /// <summary>
     /// The member has an event store, or may have one because it runs Serf.Native. A node without the eager
-    /// mark does not show its release.
+    /// flag does not show its release.
     /// </summary>
     public bool MayKeepEvents => KeepsEvents || Release != default;
 

@@ -8,7 +8,7 @@ namespace Serf.Cluster.Members;
 
 /// <summary>
 /// The release of Serf.Native that a node runs. It travels in the metadata, between the tags and the eager
-/// mark, as a MessagePack array of three small numbers. The original reads neither and passes both on.
+/// flag, as a MessagePack array of three small numbers. The original reads neither and passes both on.
 /// </summary>
 internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patch)
 {
@@ -66,7 +66,7 @@ internal readonly record struct ProgramRelease(byte Major, byte Minor, byte Patc
 
     /// <returns>
     /// The metadata with the release appended. It is unchanged if it has no room for the release and the
-    /// eager mark.
+    /// eager flag.
     /// </returns>
     public byte[] AddTo(byte[] meta) => IsKnown && meta.Length + Size < Limits.MetaSizeMax
         ? [.. meta, ArrayOfThree, Major, Minor, Patch]

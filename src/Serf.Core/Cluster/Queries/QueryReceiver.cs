@@ -52,7 +52,7 @@ internal sealed class QueryReceiver(
 
     public void EndRollout(QueryRollout rollout) => _rollouts.Remove(rollout);
 
-    /// <returns>Whether the query is news, and must be gossiped further.</returns>
+    /// <returns>Whether the query is new, and must be gossiped further.</returns>
     public bool HandleQuery(in QueryMessage query, Instant now)
     {
         if (!IsNew(query, now))

@@ -7,9 +7,8 @@ namespace Serf.Swim.FailureDetection;
 
 /// <summary>
 /// A host whose agent is gone refuses packets and connections. A refused packet is evidence, but no proof:
-/// the agent may be restarting, or the host's firewall may reject UDP. The member therefore gets a second
-/// look (another probe, over TCP too) one second later
-/// (<c>docs/protocol/extensions.md#refused-packets</c>).
+/// the agent may be restarting, or the host's firewall may reject UDP. The member is therefore probed again
+/// one second later, over TCP too (<c>docs/protocol/extensions.md#refused-packets</c>).
 /// </summary>
 internal sealed class ConfirmationProbes(SwimContext node, Prober probes) : SwimPart(node), IProbeOwner
 {
@@ -94,7 +93,7 @@ internal sealed class ConfirmationProbes(SwimContext node, Prober probes) : Swim
         }
 
         // Many nodes send gossip to a dead member before they hear of its death. Only the nodes that probe it
-        // take a second look; otherwise all of them would do so at once.
+        // probe it again; otherwise all of them would do so at once.
         if (!probes.IsUnderWay(member) || _confirmations.Count >= ConfirmationCountMax)
         {
             return false;

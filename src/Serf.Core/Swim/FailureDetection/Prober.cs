@@ -150,7 +150,7 @@ internal sealed class Prober(
 
     /// <summary>The host at the address has refused a packet of this node.</summary>
     /// <param name="isConfirming">
-    /// The member at the address gets a second look, so the first probe can end.
+    /// The member at the address gets a confirmation probe, so the first probe can end.
     /// </param>
     public void HandleRefusal(in NodeAddress address, bool isConfirming, Instant now)
     {

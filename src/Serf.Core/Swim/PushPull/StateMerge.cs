@@ -49,7 +49,7 @@ internal sealed class StateMerge(
         return error;
     }
 
-    // FindFault has read all records before.
+    // FindError has read all records before.
     private static NodeRecord Next(ref MsgpackReader reader)
     {
         Invariant.Holds(WireCodec.Read(ref reader, out NodeRecord record) == ReadStatus.Ok);

@@ -243,7 +243,7 @@ internal sealed record AgentOptions
 
         if (Get(Settings.EventStore).Length == 0)
         {
-            // Without a store, a rolling restart would lose the queued items.
+            // Without a store, a rolling restart would lose the queued jobs.
             throw new SerfException(Start + "needs an event store")
             {
                 Hint = "Set event_store to a directory, such as -event-store=/var/lib/serf/events",

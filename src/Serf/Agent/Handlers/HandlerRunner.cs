@@ -153,7 +153,7 @@ internal sealed class HandlerRunner : IDisposable
     public void LeaveStored() => _inbox.Post(() => Loop.Scheduler.LeavesStored = true);
 
     /// <summary>
-    /// Ends the runs of items as their timeout would, so that no run overlaps with its retry on another node.
+    /// Ends the runs of jobs as their timeout would, so that no run overlaps with its retry on another node.
     /// Any thread.
     /// </summary>
     public void EndJobs() => _inbox.Post(Loop.EndJobs);

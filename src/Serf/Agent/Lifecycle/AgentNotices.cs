@@ -31,7 +31,7 @@ internal enum AgentNoticeKind : byte
     /// </summary>
     HandlersDrained,
 
-    /// <summary>No handler has an item of the work queue, or the wait for that has timed out.</summary>
+    /// <summary>No handler has a job, or the wait for that has timed out.</summary>
     JobsFinished,
 }
 

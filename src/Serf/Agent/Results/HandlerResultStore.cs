@@ -257,7 +257,7 @@ internal sealed class HandlerResultStore(
             result => result.IsSuccess ? result : result with { Failure = rejection, Output = [] }),
     };
 
-    // An item is never replaced, so the newer event counts only for the other handlers.
+    // A job is never replaced, so the newer event counts only for the other handlers.
     private void FindReplacement(
         Entry entry, EventReport own, EventHandling handling, RetryRequest retry, Action<EventReport> found) =>
         Find(entry.ReplacedBy, handling.JobCount == 0 ? retry : default, newer => found(newer with
@@ -338,7 +338,7 @@ internal sealed class HandlerResultStore(
             AllowsAnyOrder = disorder is not null && !entry.Event.Coalesce,
         };
 
-        // The item of a replaced event is waited for, and its failure stands.
+        // The job of a replaced event is waited for, and its failure stands.
         return state != RunState.Merged || handling.JobCount == 0 ? report
             : isWaiting ? report with { State = RunState.Waiting }
             : report.LastResults.Exists(static run => !run.IsSuccess) ? report with { State = RunState.Ended }

@@ -269,7 +269,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
             }
         }
 
-        // Done marks, and runs in the store, name their event by its ID only.
+        // Completions, and runs in the store, name their event by its ID only.
         private bool IsNamed(HistoryEntry entry) => Request.Name.Length == 0
             || ((entry.IsOfQuery || entry.Kind is HistoryEntry.Event or HistoryEntry.Run)
                 && entry.Name == Request.Name)

@@ -12,7 +12,7 @@ namespace Serf.Agent.Results;
 /// <summary>The history as the command <c>history</c> and the HTTP port show it to one reader.</summary>
 internal sealed class HistoryView
 {
-    // Names of members by their hashes, for done marks and for events of earlier releases.
+    // Names of members by their hashes, for completions and for events of earlier releases.
     private readonly Dictionary<uint, string> _names = [];
     private readonly string _node;
     private readonly bool _isOwn;
@@ -65,7 +65,7 @@ internal sealed class HistoryView
         return isShown;
     }
 
-    /// <summary>The sender of an event or a query, or the node that has ended an item; may be
+    /// <summary>The sender of an event or a query, or the node that has ended a job; may be
     /// empty.</summary>
     public string NodeOf(HistoryEntry entry) =>
         entry.SenderName.Length > 0 ? entry.SenderName : _names.GetValueOrDefault(entry.Sender, "");

@@ -237,7 +237,7 @@ internal sealed class AgentLifecycle(
         agent.StopNode();
         bool isFirst = reaper is { IsFirst: true };
 
-        // The other handlers were also running during the wait for items, so that time counts.
+        // The other handlers were also running during the wait for jobs, so that time counts.
         Instant end = Instant.Max(
             Instant.Min(_handlersEndAt, MonotonicClock.Now + HandlerEndTime(agent)),
             MonotonicClock.Now + TimeSpan.FromMilliseconds(HandlerDrainMillisecondsMax));
@@ -253,7 +253,7 @@ internal sealed class AgentLifecycle(
 
     /// <summary>
     /// Waits for running <c>one:</c> handlers while the node is still a member. Once it has left, other nodes
-    /// would restart their items.
+    /// would restart their jobs.
     /// </summary>
     /// <returns>False if another signal has ended the wait.</returns>
     private bool TryFinishJobs(SerfAgent agent)

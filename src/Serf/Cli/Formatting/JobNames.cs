@@ -6,7 +6,7 @@ using Serf.Primitives.Text;
 
 namespace Serf.Cli.Formatting;
 
-/// <summary>Names the work queue items in a history. A <c>done</c> entry has only the item's ID.</summary>
+/// <summary>Names the jobs in a history. A <c>done</c> entry has only the job's ID.</summary>
 internal sealed class JobNames
 {
     private const int ColumnCountMax = 80;

@@ -34,7 +34,7 @@ internal sealed class EventFeed(
     private bool _isGone;
     private Instant _heartbeatAt;
 
-    // Records of runs and finished items that the client was too slow for, and has not been told of.
+    // Records of runs and finished jobs that the client was too slow for, and has not been told of.
     private ulong _lostResultCount;
 
     // The last event that the client received before it disconnected, and its position; null where it is not

@@ -121,7 +121,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
     }
 
     /// <summary>
-    /// A record with the run of a handler, or the end of an item. Valid until the next call.
+    /// A record with the run of a handler, or the end of a job. Valid until the next call.
     /// </summary>
     public ReadOnlySpan<byte> PieceOf(HistoryEntry run)
     {
@@ -158,7 +158,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         return EndPiece(default);
     }
 
-    /// <summary>A record about dropped records of runs and items. Valid until the next call.</summary>
+    /// <summary>A record about dropped records of runs and jobs. Valid until the next call.</summary>
     public ReadOnlySpan<byte> ResultGap(ulong lostCount)
     {
         BeginPiece("gap", 0);
@@ -222,7 +222,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         return _piece.Written;
     }
 
-    // Done marks, and events of earlier releases, have the hash of a node's name only.
+    // Completions, and events of earlier releases, have the hash of a node's name only.
     private ByteString NameOf(uint hash)
     {
         if (_senders.TryGetValue(hash, out ByteString name) || hash == 0)
