@@ -10,7 +10,7 @@ macro() {
     printf '#include %s\n%s\n' "$1" "$2" | "$LINKER" -E -P - | tail -n 1 | tr -d '" '
 }
 
-# license_of FOLDER: prints the license of a NuGet package. Some packages only specify a URL.
+# license_of DIRECTORY: prints the license of a NuGet package. Some packages only specify a URL.
 license_of() {
     license=$(sed -n 's:.*<license type="expression">\(.*\)</license>.*:\1:p' "$1"/*.nuspec)
     case ${license:-$1} in
@@ -24,12 +24,12 @@ license_of() {
 }
 
 # The directory of each NuGet package whose libraries the compiler has read.
-folders=$(sed -n 's:^-r\:\(.*/[^/]*/[0-9][^/]*\)/\(lib\|runtimes\)/.*:\1:p' \
+directories=$(sed -n 's:^-r\:\(.*/[^/]*/[0-9][^/]*\)/\(lib\|runtimes\)/.*:\1:p' \
     "artifacts/obj/Serf/release_linux-$processor/native/serf.ilc.rsp" | sort -u)
-for folder in $folders; do
-    name=$(sed -n 's:.*<id>\(.*\)</id>.*:\1:p' "$folder"/*.nuspec)
-    version=$(basename "$folder")
-    license=$(license_of "$folder")
+for directory in $directories; do
+    name=$(sed -n 's:.*<id>\(.*\)</id>.*:\1:p' "$directory"/*.nuspec)
+    version=$(basename "$directory")
+    license=$(license_of "$directory")
     echo "$name $version pkg:nuget/$name@$version $license"
 done
 openssl=$(macro '<openssl/opensslv.h>' OPENSSL_FULL_VERSION_STR)

@@ -4,10 +4,10 @@
 set -eu
 
 SERF_REPORT=$2
-folder=${SERF_REPORT%.md}
-rm -rf "$folder" "$SERF_REPORT"
-mkdir -p "$folder"
-: >"$folder/progress"
+directory=${SERF_REPORT%.md}
+rm -rf "$directory" "$SERF_REPORT"
+mkdir -p "$directory"
+: >"$directory/progress"
 export SERF_REPORT
 
 # The shell is PID 1 of the namespace, and reaps handlers whose agent has exited.
@@ -15,10 +15,10 @@ status=0
 sh build/isolated.sh sh -c '
     tail -n +1 -f "$1/progress" &
     dotnet test "${SERF_TESTS:-artifacts/bin/Serf.Blackbox.Tests/debug/Serf.Blackbox.Tests.dll}" --nologo --filter "$2" >"$1/output" 2>&1
-    exit $?' sh "$folder" "$1" || status=$?
+    exit $?' sh "$directory" "$1" || status=$?
 if [ -s "$SERF_REPORT" ]; then
     head -n 100 "$SERF_REPORT"
 else
-    cat "$folder/output"
+    cat "$directory/output"
 fi
 exit "$status"

@@ -1,16 +1,16 @@
 #!/bin/sh
-# order.sh FOLDER: finds the functions that agents and commands usually call, and writes them to build/order.txt in
-# order of first call. FOLDER contains the program with symbols. Run it through `make order`.
+# order.sh DIRECTORY: finds the functions that agents and commands usually call, and writes them to build/order.txt in
+# order of first call. DIRECTORY contains the program with symbols. Run it through `make order`.
 # The compiler places these functions together, so an agent keeps a third less of the program in memory. The functions
 # of an idle agent come first, because it wakes up only briefly and with cold CPU caches. A function that is missing
 # from the list costs a little memory. check-order.sh detects a stale list.
 set -eu
 
-folder=$1
-serf=$folder/serf
-gcc -O2 -Wall -o "$folder/calls" build/calls.c
-objdump -t -j __managedcode "$serf" | awk '$NF != "__managedcode" && /^[0-9a-f]+ / { print $1, $NF }' | sort -u >"$folder/names"
-cut -d' ' -f1 "$folder/names" | sort -u >"$folder/addresses"
+directory=$1
+serf=$directory/serf
+gcc -O2 -Wall -o "$directory/calls" build/calls.c
+objdump -t -j __managedcode "$serf" | awk '$NF != "__managedcode" && /^[0-9a-f]+ / { print $1, $NF }' | sort -u >"$directory/names"
+cut -d' ' -f1 "$directory/names" | sort -u >"$directory/addresses"
 
 # calls NUMBER WAIT SECONDS ARGUMENTS...: lists the functions called during SECONDS, after a delay of WAIT
 calls() {
@@ -18,7 +18,7 @@ calls() {
     wait=$2
     seconds=$3
     shift 3
-    "$folder/calls" "$folder/addresses" "$wait" "$seconds" "$serf" "$@" >"$folder/calls.$number"
+    "$directory/calls" "$directory/addresses" "$wait" "$seconds" "$serf" "$@" >"$directory/calls.$number"
 }
 
 # agent NUMBER FLAGS...: the arguments of an agent
@@ -28,33 +28,33 @@ agent() {
     echo "agent -node=n$number -bind=127.0.0.$number:17946 -rpc-addr=127.0.0.$number:17373 -log-level=err $*"
 }
 
-"$serf" $(agent 1) >"$folder/log" &
+"$serf" $(agent 1) >"$directory/log" &
 first=$!
-"$serf" $(agent 2 -retry-join=127.0.0.1:17946) >"$folder/log" &
+"$serf" $(agent 2 -retry-join=127.0.0.1:17946) >"$directory/log" &
 second=$!
 trap 'kill $first $second' EXIT
 sleep 1
-echo "[\"$("$serf" keygen)\"]" >"$folder/keyring"
-rm -f "$folder/snapshot"
+echo "[\"$("$serf" keygen)\"]" >"$directory/keyring"
+rm -f "$directory/snapshot"
 
 # Ten idle seconds, then an event from another agent and an event from this agent.
 calls 0 10 16 $(agent 5 -join=127.0.0.1:17946) &
 rest=$!
 sleep 20
-"$serf" event -rpc-addr=127.0.0.1:17373 deploy now >"$folder/log"
+"$serf" event -rpc-addr=127.0.0.1:17373 deploy now >"$directory/log"
 sleep 2
-"$serf" event -rpc-addr=127.0.0.5:17373 deploy again >"$folder/log"
+"$serf" event -rpc-addr=127.0.0.5:17373 deploy again >"$directory/log"
 wait $rest
 
 # Long enough for a state exchange, and for memory to be released after many events.
 calls 1 0 80 $(agent 3 -join=127.0.0.1:17946 -event-handler=/bin/true) &
 plain=$!
-calls 2 0 20 $(agent 4 "-keyring-file=$folder/keyring" "-snapshot=$folder/snapshot") &
+calls 2 0 20 $(agent 4 "-keyring-file=$directory/keyring" "-snapshot=$directory/snapshot") &
 secret=$!
 sleep 8
 for address in 127.0.0.3:17373 127.0.0.4:17373; do
-    "$serf" event -rpc-addr=$address deploy now >"$folder/log"
-    "$serf" query -rpc-addr=$address -timeout=1s uptime >"$folder/log" 2>&1
+    "$serf" event -rpc-addr=$address deploy now >"$directory/log"
+    "$serf" query -rpc-addr=$address -timeout=1s uptime >"$directory/log" 2>&1
 done
 
 payload=$(printf '%0400d' 0)
@@ -62,15 +62,15 @@ count=0
 while [ $count -lt 3000 ]; do
     "$serf" event -rpc-addr=127.0.0.3:17373 -coalesce=false load "$payload"
     count=$((count + 1))
-done >"$folder/log"
+done >"$directory/log"
 
 calls 3 0 5 members -rpc-addr=127.0.0.3:17373
 calls 4 0 5 event -rpc-addr=127.0.0.3:17373 deploy again
 wait $plain $secret
 for number in 0 1 2 3 4; do
-    [ -s "$folder/calls.$number" ] || { echo "order.sh: no calls were seen, and build/order.txt stays as it is" >&2; exit 1; }
+    [ -s "$directory/calls.$number" ] || { echo "order.sh: no calls were seen, and build/order.txt stays as it is" >&2; exit 1; }
 done
 
 awk 'NR == FNR { names[$1] = names[$1] $2 "\n"; next } !seen[$1]++ { printf "%s", names[$1] }' \
-    "$folder/names" "$folder/calls.0" "$folder/calls.1" "$folder/calls.2" "$folder/calls.3" "$folder/calls.4" >build/order.txt
+    "$directory/names" "$directory/calls.0" "$directory/calls.1" "$directory/calls.2" "$directory/calls.3" "$directory/calls.4" >build/order.txt
 wc -l build/order.txt

@@ -30,8 +30,8 @@ need() {
 
 # has_library libssl.so: the file itself, or one with a version after its name
 has_library() {
-    for folder in /lib /lib64 /usr/lib /usr/lib64 /usr/local/lib /lib/*-linux-gnu* /usr/lib/*-linux-gnu*; do
-        for file in "$folder/$1" "$folder/$1".*; do
+    for directory in /lib /lib64 /usr/lib /usr/lib64 /usr/local/lib /lib/*-linux-gnu* /usr/lib/*-linux-gnu*; do
+        for file in "$directory/$1" "$directory/$1".*; do
             if [ -e "$file" ]; then
                 return 0
             fi
@@ -71,8 +71,8 @@ check_tls() {
 
 # The tests load libsodium.so, and only the development package has that name.
 check_sodium() {
-    for folder in /lib /lib64 /usr/lib /usr/lib64 /usr/local/lib "/usr/lib/$(uname -m)-linux-gnu"; do
-        if [ -e "$folder/libsodium.so" ]; then
+    for directory in /lib /lib64 /usr/lib /usr/lib64 /usr/local/lib "/usr/lib/$(uname -m)-linux-gnu"; do
+        if [ -e "$directory/libsodium.so" ]; then
             return
         fi
     done

@@ -14,9 +14,9 @@ newer=${2:+$(realpath "$2")}
 suite=${SUITE:-bookworm}
 here=$(dirname "$(realpath "$0")")
 name=serf-native
-folder=$(mktemp -d)
-root=$folder/root
-base=${ROOT:-$folder/base}
+directory=$(mktemp -d)
+root=$directory/root
+base=${ROOT:-$directory/base}
 seconds_max=60
 first=
 boot=
@@ -26,7 +26,7 @@ finish() {
     trap - EXIT INT TERM
     [ -z "$first" ] || kill -KILL "$first" 2>/dev/null || :
     [ -z "$boot" ] || wait "$boot" 2>/dev/null || :
-    rm -rf "$folder"
+    rm -rf "$directory"
     exit "$status"
 }
 trap finish EXIT INT TERM
@@ -48,8 +48,8 @@ inside() {
 }
 
 check() {
-    inside "$2" >"$folder/out" 2>&1 || {
-        cat "$folder/out" >&2
+    inside "$2" >"$directory/out" 2>&1 || {
+        cat "$directory/out" >&2
         fail "$1"
     }
     echo "ok: $1"
@@ -81,13 +81,13 @@ start_system() {
     if [ -n "$newer" ]; then
         cp "$newer" "$root/root/newer.deb"
     else
-        dpkg-deb -R "$package" "$folder/newer"
-        sed -i 's/^Version: .*/&.1/' "$folder/newer/DEBIAN/control"
-        dpkg-deb --root-owner-group -b "$folder/newer" "$root/root/newer.deb" >/dev/null
+        dpkg-deb -R "$package" "$directory/newer"
+        sed -i 's/^Version: .*/&.1/' "$directory/newer/DEBIAN/control"
+        dpkg-deb --root-owner-group -b "$directory/newer" "$root/root/newer.deb" >/dev/null
     fi
-    SOURCE_DATE_EPOCH=0 sh "$here/archive.sh" "$here/../out" "$folder" 0 any >&2
-    tar -C "$root/root" -xf "$folder/serf-native-0-linux-any.tar.gz"
-    cat >"$folder/boot.sh" <<'BOOT'
+    SOURCE_DATE_EPOCH=0 sh "$here/archive.sh" "$here/../out" "$directory" 0 any >&2
+    tar -C "$root/root" -xf "$directory/serf-native-0-linux-any.tar.gz"
+    cat >"$directory/boot.sh" <<'BOOT'
 set -eu
 cd "$1"
 mount --make-rprivate /
@@ -116,11 +116,11 @@ mount -t devpts -o newinstance,ptmxmode=0666 devpts dev/pts
 ln -s pts/ptmx dev/ptmx
 exec env -i container=other PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot . /lib/systemd/systemd
 BOOT
-    unshare --pid --fork --kill-child --mount --uts --ipc --cgroup --net sh "$folder/boot.sh" "$root" \
-        >"$folder/boot.log" 2>&1 &
+    unshare --pid --fork --kill-child --mount --uts --ipc --cgroup --net sh "$directory/boot.sh" "$root" \
+        >"$directory/boot.log" 2>&1 &
     boot=$!
     until first=$(cat "/proc/$boot/task/$boot/children" | tr -d ' ') && [ -n "$first" ]; do
-        kill -0 "$boot" || fail "$(cat "$folder/boot.log")"
+        kill -0 "$boot" || fail "$(cat "$directory/boot.log")"
         sleep 0.1
     done
     await 'the system is up' 'systemctl is-system-running | grep -Eq "running|degraded"'

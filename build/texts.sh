@@ -8,21 +8,21 @@ from=$1
 version=$2
 processor=$3
 to=$4
-folder=$(mktemp -d)
-trap 'rm -rf "$folder"' EXIT
-cp "$from"/*.dll "$folder"
-cat >"$folder/serf.runtimeconfig.json" <<'JSON'
+directory=$(mktemp -d)
+trap 'rm -rf "$directory"' EXIT
+cp "$from"/*.dll "$directory"
+cat >"$directory/serf.runtimeconfig.json" <<'JSON'
 { "runtimeOptions": {
     "framework": { "name": "Microsoft.NETCore.App", "version": "10.0.0" },
     "configProperties": { "System.Globalization.Invariant": true } } }
 JSON
-printf '#!/bin/sh\nexec dotnet "%s/serf.dll" "$@"\n' "$folder" >"$folder/serf"
-chmod +x "$folder/serf"
+printf '#!/bin/sh\nexec dotnet "%s/serf.dll" "$@"\n' "$directory" >"$directory/serf"
+chmod +x "$directory/serf"
 
 mkdir -p "$to"
 for shell in bash zsh fish; do
-    "$folder/serf" completion "$shell" >"$to/serf.$shell"
+    "$directory/serf" completion "$shell" >"$to/serf.$shell"
 done
 sh "$(dirname "$0")/components.sh" "$processor" >"$to/components"
-sh "$(dirname "$0")/man.sh" "$folder/serf" "$version" >"$folder/serf.1"
-cp "$folder/serf.1" "$to/serf.1"
+sh "$(dirname "$0")/man.sh" "$directory/serf" "$version" >"$directory/serf.1"
+cp "$directory/serf.1" "$to/serf.1"
