@@ -63,7 +63,7 @@ The key of the agent's gossip, where no setting gives one.
 The token that the agent asks for, likewise.
 .TP
 .B SERF_EVENT_STORE
-The folder of the agent's event store, where no setting gives one.
+The directory of the agent's event store, where no setting gives one.
 .TP
 .B NOTIFY_SOCKET, WATCHDOG_USEC, WATCHDOG_PID
 How the agent tells a service manager that it is ready, and alive.

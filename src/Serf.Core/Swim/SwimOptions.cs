@@ -81,7 +81,7 @@ internal sealed record SwimOptions
     public TimeSpan ProbeTimeout { get; init; } = TimeSpan.FromMilliseconds(500);
 
     /// <summary>
-    /// Probes the next member of a ring in addition to random members, surveys silent members, and gives
+    /// Probes the next member of a ring in addition to random members, pings silent members, and gives
     /// suspects a last chance. Without it, failure detection has the timing of the original.
     /// </summary>
     public bool WatchesNeighbour { get; init; } = true;

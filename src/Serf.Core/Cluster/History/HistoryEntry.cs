@@ -54,8 +54,10 @@ internal sealed record HistoryEntry(
     public bool IsOfQuery => Kind is Query or QueryRun;
 
     public static HistoryEntry Of(JobCompletion completion, bool isAgain) =>
-        new(completion.At, Done, "", completion.Id, Sender: completion.Node, Detail: completion.OutcomeText) { IsAgain =
-            isAgain };
+        new(completion.At, Done, "", completion.Id, Sender: completion.Node, Detail: completion.OutcomeText)
+        {
+            IsAgain = isAgain,
+        };
 
     public static HistoryEntry Of(UserEvent userEvent, long now) => new(
         userEvent.AcceptedAt != 0 ? userEvent.AcceptedAt : now,

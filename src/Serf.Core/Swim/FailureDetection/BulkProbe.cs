@@ -6,7 +6,7 @@ namespace Serf.Swim.FailureDetection;
 
 /// <summary>
 /// Probes many members at the same time. Probing one member at a time would take minutes when most members
-/// are silent. A survey follows a probe that has failed, if relays did not answer either: they may be dead,
+/// are silent. A bulk probe follows a probe that has failed, if relays did not answer either: they may be dead,
 /// or this node may not be receiving packets.
 /// </summary>
 internal sealed class BulkProbe(SwimContext node, Prober probes, LocalHealth health, OutgoingPacket packet)
@@ -19,7 +19,7 @@ internal sealed class BulkProbe(SwimContext node, Prober probes, LocalHealth hea
 
     private const int SuspectCountMin = 3;
 
-    // Probe intervals between two surveys. When many packets are lost, probes fail all the time.
+    // Probe intervals between two bulk probes. When many packets are lost, probes fail all the time.
     private const int Pause = 5;
 
     // Relays that sent no nack. Whether that lowers this node's health depends on their own answers.
@@ -31,7 +31,7 @@ internal sealed class BulkProbe(SwimContext node, Prober probes, LocalHealth hea
     private int _unverifiedCount;
 
     /// <param name="failed">The probe that has failed.</param>
-    /// <returns>True if the survey also judges this node's health.</returns>
+    /// <returns>True if the bulk probe also judges this node's health.</returns>
     public bool Begin(Probe failed, Instant now)
     {
         if (now < _nextAt || _openCount > 0 || !node.Options.WatchesNeighbour)

@@ -92,8 +92,8 @@ internal sealed class ConfirmationProbes(SwimContext node, Prober probes) : Swim
             return !known.IsFirewalled;
         }
 
-        // Many nodes send gossip to a dead member before they hear of its death. Only the nodes that probe it
-        // probe it again; otherwise all of them would do so at once.
+        // Many nodes send gossip to a dead member before they hear of its death. Only the nodes that are
+        // probing it send a confirmation probe; otherwise all of them would do so at once.
         if (!probes.IsUnderWay(member) || _confirmations.Count >= ConfirmationCountMax)
         {
             return false;
