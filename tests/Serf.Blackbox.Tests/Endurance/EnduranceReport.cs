@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using System.IO;
 using System.Linq;
 using System.Threading;
@@ -21,7 +20,7 @@ public sealed class EnduranceReport(ITestOutputHelper output) : IDisposable
     private const double SettleMax = 900;
     private const int FindingCountMax = 60;
 
-    private static readonly int _seed = (int)Number("SERF_SEED", 1);
+    private static readonly int _seed = (int)ReportSettings.Number("SERF_SEED", 1);
 
     private readonly List<Happening> _happenings = [];
     private readonly List<EnduranceNode> _nodes = [];
@@ -34,9 +33,9 @@ public sealed class EnduranceReport(ITestOutputHelper output) : IDisposable
         Assert.True(
             Environment.GetEnvironmentVariable("SERF_COMPARE_ISOLATED") == "1",
             "This test needs namespaces of its own: make endure");
-        string folder = Path.ChangeExtension(Report, null);
+        string folder = Path.ChangeExtension(ReportSettings.Report, null);
         _progress = new StreamWriter(Path.Combine(folder, "progress"), append: true) { AutoFlush = true };
-        int count = (int)Number("SERF_NODES", 5);
+        int count = (int)ReportSettings.Number("SERF_NODES", 5);
         _network = new EnduranceNetwork(count);
         for (int index = 0; index < count; index++)
         {
@@ -56,7 +55,7 @@ public sealed class EnduranceReport(ITestOutputHelper output) : IDisposable
         Settle(faults, senders, ledgers);
         EnduranceJudge judge = new(nodes, ledgers, [.. senders.Select(sender => sender.Sent)]);
         string[] text = [.. Text(faults, senders, ledgers, judge.Judge())];
-        File.WriteAllLines(Report, text);
+        File.WriteAllLines(ReportSettings.Report, text);
         output.WriteLine(text[0]);
         Assert.True(text[0].EndsWith(" 0 findings.", StringComparison.Ordinal), text[0]);
     }
@@ -66,7 +65,7 @@ public sealed class EnduranceReport(ITestOutputHelper output) : IDisposable
         foreach (EnduranceNode node in _nodes)
         {
             File.WriteAllLines(
-                Path.Combine(Path.ChangeExtension(Report, null), $"{node.Name}.log"),
+                Path.Combine(Path.ChangeExtension(ReportSettings.Report, null), $"{node.Name}.log"),
                 node.Lives.SelectMany(life => life.Log.Select(line => $"{line.At:0.00} {line.Text}")
                     .Prepend($"--- life {life.Number}")));
             node.Dispose();
@@ -75,8 +74,6 @@ public sealed class EnduranceReport(ITestOutputHelper output) : IDisposable
         _network?.Dispose();
         _progress?.Dispose();
     }
-
-    private static string Report => Environment.GetEnvironmentVariable("SERF_REPORT")!;
 
     private static string[] Kinds()
     {
@@ -103,7 +100,7 @@ public sealed class EnduranceReport(ITestOutputHelper output) : IDisposable
 
     private void Endure(EnduranceFaults faults, EnduranceSender[] senders, EnduranceLedger[] ledgers)
     {
-        double end = EnduranceClock.Now + (Number("SERF_MINUTES", 30) * 60);
+        double end = EnduranceClock.Now + (ReportSettings.Number("SERF_MINUTES", 30) * 60);
         for (double told = 0; EnduranceClock.Now < end; Thread.Sleep(50))
         {
             faults.Look();
@@ -202,11 +199,5 @@ public sealed class EnduranceReport(ITestOutputHelper output) : IDisposable
         {
             yield return line;
         }
-    }
-
-    internal static double Number(string variable, double otherwise)
-    {
-        string? text = Environment.GetEnvironmentVariable(variable);
-        return string.IsNullOrEmpty(text) ? otherwise : double.Parse(text, CultureInfo.InvariantCulture);
     }
 }

@@ -54,7 +54,7 @@ public sealed class PartitionReport : BlackboxTest
 
         (TimeSpan Noticed, TimeSpan Whole)[] times = await Task.WhenAll(rounds);
         string reaped = _reap > TimeSpan.Zero ? $", reconnect_timeout {_reap.TotalSeconds} s" : string.Empty;
-        File.WriteAllLines(Report,
+        File.WriteAllLines(ReportSettings.Report,
         [
             $"Cut for {_cut.TotalSeconds} s{reaped}; seconds, looked at for {_limit.TotalSeconds} s at most:",
             string.Empty,
@@ -71,8 +71,6 @@ public sealed class PartitionReport : BlackboxTest
         ]);
     }
 
-    private static string Report => Environment.GetEnvironmentVariable("SERF_REPORT")!;
-
     private (TimeSpan Noticed, TimeSpan Whole) Round(string name, string[] binaries)
     {
         string timeout = $$"""{ "reconnect_timeout": "{{_reap.TotalSeconds}}s" }""";
@@ -87,9 +85,9 @@ public sealed class PartitionReport : BlackboxTest
         cluster.Heal();
         string healed = Now();
         TimeSpan whole = TimeOf(() => cluster.AwaitWhole(_limit));
-        Directory.CreateDirectory(Path.ChangeExtension(Report, null));
+        Directory.CreateDirectory(Path.ChangeExtension(ReportSettings.Report, null));
         File.WriteAllLines(
-            Path.Combine(Path.ChangeExtension(Report, null), $"{name}.log"),
+            Path.Combine(Path.ChangeExtension(ReportSettings.Report, null), $"{name}.log"),
             [
                 $"cut at {cut}, noticed after {Text(noticed)}, healed at {healed}, whole after {Text(whole)}",
                 .. cluster.Agents.Select(agent => $"--- {agent.Process.Description}\n{agent.Process.Output}"),

@@ -18,8 +18,8 @@ public sealed class NetworkReport : IDisposable
     // Two regular state exchanges of the wan profile.
     private const double RecoveryMax = 120;
 
-    private static readonly int _seed = (int)EnduranceReport.Number("SERF_SEED", 1);
-    private static readonly double _minutes = EnduranceReport.Number("SERF_MINUTES", 0);
+    private static readonly int _seed = (int)ReportSettings.Number("SERF_SEED", 1);
+    private static readonly double _minutes = ReportSettings.Number("SERF_MINUTES", 0);
 
     private readonly List<NetworkCluster> _clusters = [];
     private readonly List<Outage> _outages = [];
@@ -27,9 +27,7 @@ public sealed class NetworkReport : IDisposable
     private NetworkTopology? _network;
     private NetworkMonitor? _monitor;
 
-    private static string Report => Environment.GetEnvironmentVariable("SERF_REPORT")!;
-
-    private static string Folder => Path.ChangeExtension(Report, null);
+    private static string Folder => Path.ChangeExtension(ReportSettings.Report, null);
 
     [ByHandFact("network")]
     public void No_agent_exits_no_reachable_member_fails_and_no_event_is_lost()
@@ -59,8 +57,8 @@ public sealed class NetworkReport : IDisposable
         AwaitWhole();
         File.WriteAllLines(Path.Combine(Folder, "events"), _clusters[0].Timeline);
         NetworkAccount account = new(_clusters, _outages, _splits, _monitor);
-        File.WriteAllLines(Report, account.Text(_seed));
-        Assert.True(account.FindingCount == 0, $"{account.FindingCount} findings: {Report}");
+        File.WriteAllLines(ReportSettings.Report, account.Text(_seed));
+        Assert.True(account.FindingCount == 0, $"{account.FindingCount} findings: {ReportSettings.Report}");
     }
 
     public void Dispose()

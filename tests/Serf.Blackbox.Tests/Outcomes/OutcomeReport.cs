@@ -19,12 +19,10 @@ public sealed class OutcomeReport
     // A program that always fails has no false success. The test gives up after this many commands for each success.
     private const int CallsPerSuccessMax = 5;
 
-    private static readonly int _seed = (int)EnduranceReport.Number("SERF_SEED", 1);
-    private static readonly int _count = (int)EnduranceReport.Number("SERF_COUNT", 500);
+    private static readonly int _seed = (int)ReportSettings.Number("SERF_SEED", 1);
+    private static readonly int _count = (int)ReportSettings.Number("SERF_COUNT", 500);
 
-    private static string Report => Environment.GetEnvironmentVariable("SERF_REPORT")!;
-
-    private static string Logs => Path.ChangeExtension(Report, null);
+    private static string Logs => Path.ChangeExtension(ReportSettings.Report, null);
 
     [ByHandFact("outcomes")]
     public async Task Exit_code_0_means_that_the_handlers_succeeded()
@@ -39,8 +37,8 @@ public sealed class OutcomeReport
             number => Task.Factory.StartNew(() => Run(network, number, account), TaskCreationOptions.LongRunning)));
         (_, int successes, int findings) = account.Counts;
         string[] shortfall = successes < _count ? ["", $"TOO FEW: {_count} commands should have succeeded."] : [];
-        await File.WriteAllLinesAsync(Report, [.. account.Text(_seed), .. shortfall]);
-        Assert.True(findings == 0 && successes >= _count, $"{findings} findings, {successes} successes: {Report}");
+        await File.WriteAllLinesAsync(ReportSettings.Report, [.. account.Text(_seed), .. shortfall]);
+        Assert.True(findings == 0 && successes >= _count, $"{findings} findings, {successes} successes: {ReportSettings.Report}");
     }
 
     private static void Run(EnduranceNetwork network, int number, OutcomeAccount account)

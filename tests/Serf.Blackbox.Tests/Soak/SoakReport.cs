@@ -31,13 +31,13 @@ public sealed class SoakReport(ITestOutputHelper output) : BlackboxTest
 
     // In the first minutes the agents fill their buffers, and no garbage has been collected yet.
     private static readonly TimeSpan _lengthMin = TimeSpan.FromMinutes(20);
-    private static readonly TimeSpan _length = TimeSpan.FromMinutes(Number("SERF_MINUTES", 30));
-    private static readonly int _seed = (int)Number("SERF_SEED", 1);
+    private static readonly TimeSpan _length = TimeSpan.FromMinutes(ReportSettings.Number("SERF_MINUTES", 30));
+    private static readonly int _seed = (int)ReportSettings.Number("SERF_SEED", 1);
 
     [ByHandFact("soak")]
     public void Nothing_grows_and_every_event_is_accounted_for()
     {
-        string logs = Directory.CreateDirectory(Path.ChangeExtension(Report, null)).FullName;
+        string logs = Directory.CreateDirectory(Path.ChangeExtension(ReportSettings.Report, null)).FullName;
         SoakNode[] nodes = Cluster(logs);
         SoakNode[] steady = [.. nodes.Where(node => node.Kind == SoakKind.Steady)];
         SoakLedger ledger = new();
@@ -91,13 +91,11 @@ public sealed class SoakReport(ITestOutputHelper output) : BlackboxTest
             .. load.Faults.Select(fault => $"\nFAULT: {fault}"),
             .. nodes.Zip(accounts, Complaint).Where(complaint => complaint.Length > 0),
         ];
-        File.WriteAllLines(Report, text);
+        File.WriteAllLines(ReportSettings.Report, text);
         output.WriteLine(string.Join('\n', text));
         Assert.Empty(load.Faults);
         Assert.True(isComplete && (isFlat || !isLong), text.Last(line => line.StartsWith("Memory", StringComparison.Ordinal)));
     }
-
-    private static string Report => Environment.GetEnvironmentVariable("SERF_REPORT")!;
 
     private SoakNode[] Cluster(string logs)
     {
@@ -166,11 +164,5 @@ public sealed class SoakReport(ITestOutputHelper output) : BlackboxTest
     private static string Some(string title, string[] items)
     {
         return items.Length == 0 ? string.Empty : title + string.Join("; ", items.Take(20));
-    }
-
-    private static double Number(string variable, double otherwise)
-    {
-        string? text = Environment.GetEnvironmentVariable(variable);
-        return string.IsNullOrEmpty(text) ? otherwise : double.Parse(text, CultureInfo.InvariantCulture);
     }
 }
