@@ -63,8 +63,11 @@ internal static class CommandTable
         // A version flag is recognized anywhere before a command's "--". HashiCorp Serf also recognizes it
         // after "--", which makes it impossible to send "-v" as a payload.
         ReadOnlySpan<string> flags = entry is null ? arguments : words;
+        bool isSkipped = false;
         if (flags.Contains("-v") || flags.Contains("--version"))
         {
+            isSkipped = entry is not null && name != VersionCommand && !wantsHelp
+                && arguments.Length > index + 2 && HasArguments(entry, [.. arguments[(index + 1)..]]);
             entry = Find(table, VersionCommand);
             unknownFlag = null;
             index = -1;
@@ -85,9 +88,19 @@ internal static class CommandTable
             return 0;
         }
 
-        return unknownFlag is null
+        int status = unknownFlag is null
             ? command.Run(arguments[(index + 1)..], context)
             : FlagSet.Reject(MisplacedFlags, command.Help, context);
+        if (isSkipped)
+        {
+            // HashiCorp Serf exits with 0, so a script would believe that its event was sent.
+            Hint.Write(
+                context,
+                $"\"serf {name}\" did not run, because -v and --version only print the version; "
+                + "to pass one as an argument, put -- before the arguments");
+        }
+
+        return isSkipped ? 1 : status;
     }
 
     /// <summary>The list of commands with their synopses. It ends with a newline.</summary>
@@ -106,6 +119,13 @@ internal static class CommandTable
         }
 
         return help.ToString();
+    }
+
+    private static bool HasArguments(CommandEntry entry, string[] words)
+    {
+        FlagSet flags = entry.Create(new FlagSet()).Flags;
+        return flags.Parse(Array.FindAll(words, static word => word is not ("-v" or "--version"))) is null
+            && !flags.Arguments.IsEmpty;
     }
 
     private static string Row(CommandEntry entry) =>

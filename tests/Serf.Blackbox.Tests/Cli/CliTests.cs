@@ -51,7 +51,6 @@ public sealed class CliTests : BlackboxTest
     [InlineData("version")]
     [InlineData("version", "and", "more")]
     [InlineData("event", "-v")]
-    [InlineData("event", "x", "-v")]
     [InlineData("--", "-v")]
     public void The_version_is_the_originals_two_lines_and_one_of_ours(params string[] arguments)
     {

@@ -103,7 +103,6 @@ public sealed class CommandTableTests : IDisposable
     [InlineData(new[] { "--", "-v" }, "version:--|-v")]
     [InlineData(new[] { "bogus", "--", "-h", "--version" }, "version:bogus|--|-h|--version")]
     [InlineData(new[] { "bogus", "-v" }, "version:bogus|-v")]
-    [InlineData(new[] { "event", "-v", "--", "x" }, "version:event|-v|--|x")]
     [InlineData(new[] { "event", "--", "x", "-v" }, "event:--|x|-v")]
     [InlineData(new[] { "event", "--", "--version" }, "event:--|--version")]
     [InlineData(new[] { "version" }, "version:")]

@@ -94,7 +94,25 @@ public sealed class SafeguardTests : IDisposable
             new CliRun(0, "Event 'x' dispatched! Coalescing enabled: true\n", ""),
             CliRun.Of(_server, "event", "--", "x", "-v"));
         Assert.Equal(["event x 2D76 True"], _server.Calls);
-        Assert.StartsWith("0.10", CliRun.Of(_server, "event", "x", "-v").Output, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(1, "event", "x", "-v")]
+    [InlineData(1, "event", "-v", "-wait", "x")]
+    [InlineData(1, "event", "-v", "--", "x")]
+    [InlineData(1, "query", "x", "--version")]
+    [InlineData(1, "once", "key", "rsync", "-v")]
+    [InlineData(0, "event", "-v")]
+    [InlineData(0, "members", "-name", "x", "-v")]
+    [InlineData(0, "agent", "-config-dir", "x", "-v")]
+    [InlineData(0, "version", "x", "-v")]
+    public void A_version_flag_fails_if_it_keeps_a_command_with_arguments_from_running(int status, params string[] words)
+    {
+        CliRun run = CliRun.Of(_server, words);
+
+        Assert.StartsWith("0.10", run.Output, StringComparison.Ordinal);
+        Assert.Equal((status, status == 1), (run.Status, run.Error.Contains("did not run", StringComparison.Ordinal)));
+        Assert.Empty(_server.Calls);
     }
 
     [Theory]
