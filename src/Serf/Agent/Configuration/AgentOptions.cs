@@ -214,6 +214,11 @@ internal sealed record AgentOptions
         }
 
         AgentSecrets.CheckPaths(config);
+        if (HandlerOverlap.Find(handlers, config.Has(Settings.EventStore)) is { } overlap)
+        {
+            warnings.Add(new(overlap));
+        }
+
         AgentOptions options = new()
         {
             Config = config,

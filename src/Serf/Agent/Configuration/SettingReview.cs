@@ -304,7 +304,8 @@ internal sealed class SettingReview(AgentConfig config)
             string? error = command.Length == 0 ? "has no command"
                 : HandlerHint.IsEventAlone(specification)
                     ? "has no command: add one after the event and \"=\""
-                : !seen.Add(specification) ? "is listed twice, " + EffectOfRepeating(specification)
+                : !seen.Add(specification) && RunsOnce(specification)
+                    ? "is listed twice, but runs only once for each event"
                 : Array.Exists(events.Split(','), HasLooseName)
                     ? "matches a name that begins or ends with whitespace"
                 : ErrorInCommand(command);
@@ -317,12 +318,10 @@ internal sealed class SettingReview(AgentConfig config)
     }
 
     // With an event store, a command runs once for each user event, however many of its filters match.
-    private string EffectOfRepeating(string specification) =>
-        !config.Has(Settings.EventStore) ? "so it runs twice for each event"
-        : new List<HandlerRule>(HandlerRule.Parse(specification))
-            .TrueForAll(static rule => rule.Filter.Type == "user" || rule.Filter.IsForJobs)
-            ? "but runs only once for each event"
-        : "so it runs twice for each query or member event that it matches";
+    // HandlerOverlap reports the other repetitions.
+    private bool RunsOnce(string specification) =>
+        config.Has(Settings.EventStore) && new List<HandlerRule>(HandlerRule.Parse(specification))
+            .TrueForAll(static rule => rule.Filter.Type == "user" || rule.Filter.IsForJobs);
 
     private void ReviewSigners()
     {

@@ -27,9 +27,7 @@ public sealed class SettingReviewTests : IDisposable
     [InlineData("\"event_handlers\": [\"/no/such x\"]", "cannot run: /no/such: no such file or directory")]
     [InlineData("\"event_handlers\": [\"/tmp\"]", "cannot run: /tmp: is a directory")]
     [InlineData("\"event_handlers\": [\"user: x=true\"]", "a name that begins or ends with whitespace")]
-    [InlineData("\"event_handlers\": [\"true\", \"true\"]", "is listed twice, so it runs twice for each event")]
     [InlineData("\"event_store\": \"@\", \"event_handlers\": [\"user:a=true\", \"user:a=true\"]", "but runs only once")]
-    [InlineData("\"event_store\": \"@\", \"event_handlers\": [\"true\", \"true\"]", "twice for each query or member event")]
     [InlineData("\"start_join\": [\"10.0.0.0/24\"]", "cannot join \"10.0.0.0/24\": it is a network")]
     [InlineData("\"retry_join\": [\"a:99999\"]", "cannot join \"a:99999\": address 99999: invalid port")]
     [InlineData("\"start_join\": [\"http://a\"]", "expected a host name or IP address, not a URL")]
@@ -61,6 +59,26 @@ public sealed class SettingReviewTests : IDisposable
         Assert.Contains(expected, warning, StringComparison.Ordinal);
         Assert.Contains("line 1", warning, StringComparison.Ordinal);
         Assert.Contains("c.json", warning, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("user,user:a=x", false, "\"user\" and \"user:a\"")]
+    [InlineData("query:a=x query=x", true, "\"query\" and \"query:a\"")]
+    [InlineData("member-join=x x", true, "\"*\" and \"member-join\"")]
+    [InlineData("x x", false, "\"*\" and \"*\"")]
+    [InlineData("user,user:a=x", true, null)]
+    [InlineData("user:a,user:b,query:a=x user=y", false, null)]
+    public void Filters_that_run_a_command_twice_are_warned_of(string handlers, bool hasStore, string? filters)
+    {
+        string[] flags = Array.ConvertAll(handlers.Split(' '), static handler => "-event-handler=" + handler);
+
+        Assert.Equal(
+            filters is null ? [] : (string[])
+            [
+                "Warning: The event handler \"x\" runs twice for an event that matches both of its filters "
+                + filters + ": remove one of them",
+            ],
+            Check([.. flags, "-event-store=" + (hasStore ? _folder : "")]).WarningLines);
     }
 
     [Fact]
