@@ -3,9 +3,11 @@ using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using Serf.Cluster.Events;
 using Serf.Cluster.Members;
+using Serf.Cluster.Snapshot;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Cluster.Store.Replication;
 using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
 using Serf.Wire.Codec;
 using Serf.Wire.Messages;
 
@@ -91,6 +93,7 @@ internal sealed class EventReplay(
         bool isFirst = !eventState.IsContacted;
         eventState.IsContacted = true;
         eventState.ContactedAt = isFirst ? eventState.Clock.Time : eventState.ContactedAt;
+        PreviousMembership? stay = isFirst ? eventState.LastStay : null;
         eventState.MissedFrom ??= FindReturn(isFirst, before, clusterTime, digest);
         bool isNewcomer = isFirst && eventState.MissedFrom is null && !HasPast;
         if (isNewcomer)
@@ -126,6 +129,7 @@ internal sealed class EventReplay(
             node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
         }
 
+        WarnOfRepeats(stay, view.Events);
         Replay(view.Events, ulong.MaxValue, now);
         stored?.CatchUp.EndReplay(isCaughtUp: true, now);
         eventState.MissedFrom = null;
@@ -137,6 +141,19 @@ internal sealed class EventReplay(
         }
 
         gaps.RecordReplay(EarliestIn(view.Events), before, now);
+    }
+
+    // As in the original, a leave resets the snapshot's event time, and a replay then includes known events.
+    private void WarnOfRepeats(PreviousMembership? stay, ReadOnlySpan<byte> events)
+    {
+        if (stay is not null && stored is null && Math.Max(eventState.TimeMin, eventState.Floor) <= stay.EventTime
+            && EarliestIn(events) <= stay.EventTime && stay.Shares(members, node.Name))
+        {
+            node.Log.Write(
+                LogLevel.Warn,
+                "serf: Replaying user events from before this node left, so their handlers may run again. "
+                + "To receive only missed events, turn off replay_on_join or set rejoin_after_leave");
+        }
     }
 
     // The node replaces a machine of the same name, which may have failed earlier events.

@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Primitives;
@@ -70,6 +71,30 @@ public sealed class PreviousMembershipTests
 
         Assert.Equal(512, UserEvents(again).Distinct().Count());
         Assert.Equal("user missed again2", UserEvents(again).Last());
+    }
+
+    [Theory]
+    [InlineData(End.Leave, false, 0, true)]
+    [InlineData(End.Leave, false, 2, true)]
+    [InlineData(End.Leave, true, 0, false)]
+    [InlineData(End.Leave, true, 2, false)]
+    [InlineData(End.LeaveToRejoin, false, 2, false)]
+    [InlineData(End.Crash, false, 2, false)]
+    public void A_replay_that_repeats_events_is_logged(End end, bool ignoreOld, int missedCount, bool repeats)
+    {
+        ClusterWorld world = ClusterWorld.Joined(3, seed: 6);
+        SerfHost first = Join(world, ignoreOld: true);
+        Send(world, "heard", 3);
+        Stop(world, first, end);
+        Send(world, "missed", missedCount);
+
+        SerfHost again =
+            world.Add("n", address: _own, snapshot: _file.Open(rejoinAfterLeave: end == End.LeaveToRejoin));
+        again.Join(world.Hosts.Take(1), ignoreOld);
+        world.Run(5);
+
+        Assert.Equal(repeats, UserEvents(again).Contains("user heard0"));
+        Assert.Equal(repeats ? 1 : 0, again.Lines.Count(line => line.Contains("Replaying", StringComparison.Ordinal)));
     }
 
     [Fact]
@@ -192,5 +217,5 @@ public sealed class PreviousMembershipTests
     }
 
     private static IEnumerable<string> UserEvents(SerfHost host) =>
-        host.Events.Where(line => line.StartsWith("user ", System.StringComparison.Ordinal));
+        host.Events.Where(line => line.StartsWith("user ", StringComparison.Ordinal));
 }
