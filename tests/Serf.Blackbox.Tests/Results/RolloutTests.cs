@@ -323,6 +323,7 @@ public sealed class RolloutTests : MixedTest
 
         Assert.Equal((0, 1), (batches.ExitCode, named.ExitCode));
         Assert.Contains("\nweb2: down", batches.Output, StringComparison.Ordinal);
+        Assert.Contains("on their return, all at once: web2\n", batches.Error, StringComparison.Ordinal);
         Assert.EndsWith("2 of 2 nodes succeeded\n", batches.Error, StringComparison.Ordinal);
         Assert.Matches(@"^Event \S+\nweb2: down.*\n0 of 1 nodes succeeded\n$", named.Output);
 
@@ -416,6 +417,7 @@ public sealed class RolloutTests : MixedTest
 
         Assert.Equal(1, rollout.WaitForExit(Patience));
         Assert.Contains("-after=web2 -also=web2 deploy\n", rollout.Error, StringComparison.Ordinal);
+        Assert.Contains("twice if you resume with them: web2\n", rollout.Error, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -7,6 +7,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Primitives;
+using Serf.Primitives.RegularExpressions;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Messages;
@@ -95,6 +96,30 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
                 context,
                 "the agent runs a release before 1.13, so members that were down before its start may not be "
                 + "counted. Restart it with this release");
+        }
+    }
+
+    /// <summary>Names the members that a tag filter without anchors selects by only a part of the value.</summary>
+    public void WarnOfPartialMatches(List<RpcMember> members)
+    {
+        foreach ((ByteString key, ByteString pattern) in target.Tags.Entries)
+        {
+            if (pattern.IsEmpty || pattern.Span.IndexOfAny("^$"u8) >= 0
+                || !Re2Regex.TryCreate(pattern.Span, anchored: true, out Re2Regex? whole, out _))
+            {
+                continue;
+            }
+
+            List<RpcMember> partial = members.FindAll(one => IsRequired(one)
+                && target.Selects(one.Name, one.Tags) && !whole.Matches(one.Tags[key.Span].Span));
+            if (partial.Count > 0)
+            {
+                string exact = pattern.Span.Contains((byte)'|') ? $"({pattern})" : $"{pattern}";
+                Hint.Write(context, VisibleText.Of(
+                    $"-tag={key}={pattern} also selects longer values such as '{partial[0].Tags[key.Span]}' "
+                    + $"({NameList.Of(partial.ConvertAll(static one => one.Name))}); "
+                    + $"to match whole values, use -tag='{key}=^{exact}$'"));
+            }
         }
     }
 

@@ -76,7 +76,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
 
           Deploy to three web servers at a time, stopping if one fails:
 
-          $ serf event -tag=role=web -batch=3 deploy 1a2b3c4
+          $ serf event -tag='role=^web$' -batch=3 deploy 1a2b3c4
 
           Add a job to a work queue, then one whose payload looks like a flag:
 
@@ -140,6 +140,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         List<RpcMember> members = selection.All();
         selection.WarnOfOldAgent(members);
         members = isRetry ? [] : members.FindAll(selection.Matches);
+        selection.WarnOfPartialMatches(members);
         MentionLeft(context, members.FindAll(member => !selection.IsRequired(member)));
         follow.Id = isRetry ? follow.Id : client.Publish(_sign.Sign(Request(target)));
         Failure = isRetry ? Failure : "Error waiting for event: ";
@@ -189,6 +190,11 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         {
             string id = VisibleText.Of(client.Publish(_sign.Sign(request)));
             context.Output.Write(_printsId.Value ? id + "\n" : "");
+            if (request.Target is { Tags.Count: > 0 } target && MemberHints.MembersOrNull(client) is { } members)
+            {
+                new ClusterSelection(context, client, target).WarnOfPartialMatches(members);
+            }
+
             return _printsId.Value || !context.IsTerminal ? null
                 : IsQueue(client, request.Name) ? $"to see the state of the job, run: serf queue -id={id}"
                 : $"to see the results, run: serf history -id={id}";

@@ -123,17 +123,19 @@ internal sealed class QueryCommand(FlagSet flags) : ClientCommand(flags)
         List<RpcMember> selected = [];
         try
         {
+            ClusterSelection selection = new(context, client, new(request.FilterNodes, tags));
             if (expectation is { IsShare: true })
             {
                 ClusterSelection.AwaitJoin(context, client, _timeout.Value, PollInterval);
-                ClusterSelection selection = new(context, client, new(request.FilterNodes, tags));
                 selected = selection.Select(request.Name, isQuery: true).FindAll(selection.IsRequired);
             }
 
             bool isFiltered = request.FilterNodes.Count + request.FilterTags.Count > 0;
-            List<string> hints = isFiltered ? MemberHints.OfQuery(request, client.Members()) : [];
+            List<RpcMember> members = isFiltered ? client.Members() : [];
+            List<string> hints = MemberHints.OfQuery(request, members);
             client.Call(RpcCommands.Query, _sign.Sign(request));
             hints.ForEach(hint => Hint.Write(context, hint));
+            selection.WarnOfPartialMatches(members);
         }
         catch (RpcClientException) when (client.IsInterrupted)
         {

@@ -85,6 +85,7 @@ internal sealed class Rollout(
             throw new CommandException("Error: no live member matches the filters");
         }
 
+        selection.WarnOfPartialMatches(_rest);
         List<RpcMember> down = _rest.FindAll(static member => !ClusterSelection.IsAlive(member));
         List<RpcMember> left =
             down.FindAll(member => !selection.IsRequired(member) && !flags.Also.Contains(NameOf(member)));
@@ -97,6 +98,10 @@ internal sealed class Rollout(
         {
             Warn("these members are down and will not receive the query", down.ConvertAll(NameOf));
             _rest.RemoveAll(left.Contains);
+        }
+        else if (down.Count > 0)
+        {
+            Warn("these members are down and may run the event on their return, all at once", down.ConvertAll(NameOf));
         }
 
         if (Divide(_size).Exists(batch => batch.IsCut))
@@ -281,6 +286,13 @@ internal sealed class Rollout(
         {
             List<string> also = [.. failed, .. _rest.FindAll(one => one.Name <= _after).ConvertAll(NameOf)];
             string line = flags.ResumeCommand(command, _after, also, _outcome);
+            List<string> open =
+                _outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down or NodeOutcome.Unknown);
+            if (open.Count > 0 && !sender.IsQuery)
+            {
+                Warn("these members have no result, and may run the handler twice if you resume with them", open);
+            }
+
             string retry = failed.Count > 0 ? " and retry the failed nodes" : "";
             context.Error.Write($"To resume{retry}:\n  {line}\n");
         }

@@ -47,12 +47,32 @@ public sealed class HintTests : IDisposable
     [InlineData("-node=m3", "Hint: there is no member named \"m3\"\n")]
     [InlineData("-node=m2", "Hint: \"m2\" is failed, and may not answer\n")]
     [InlineData("-tag=rolle=web", "Hint: no member has a tag \"rolle\"; did you mean \"role\"?\n")]
-    [InlineData("-tag=role=we", "")]
+    [InlineData("-tag=role=web", "")]
     public void A_query_that_concerns_nobody_says_it(string filter, string hint)
     {
         _server.Answers.Add(("m1", [1]));
 
         Assert.Equal((0, hint), (CliRun.Of(_server, "query", filter, "q").Status, CliRun.Of(_server, "query", filter, "q").Error));
+    }
+
+    [Theory]
+    [InlineData("query -tag=role=web", "web", "web")]
+    [InlineData("event -tag=role=web", "web", "web")]
+    [InlineData("event -wait -tag=role=db|web", "db|web", "(db|web)")]
+    [InlineData("event -batch=1 -tag=role=web", "web", "web")]
+    [InlineData("query -tag=role=^web", null, null)]
+    [InlineData("query -tag=role=web.*", null, null)]
+    [InlineData("query -tag=role=web -node=m1", null, null)]
+    public void A_tag_filter_that_selects_a_longer_value_says_it(string command, string? pattern, string? exact)
+    {
+        _server.AddMember("m3", 3, MemberStatus.Alive, ("role", "webmail"));
+
+        string[] lines = CliRun.Of(_server, [.. command.Split(' '), "x"]).Error.Split('\n');
+
+        Assert.Equal(
+            pattern is null ? null : $"Hint: -tag=role={pattern} also selects longer values such as 'webmail' (m3); "
+                + $"to match whole values, use -tag='role=^{exact}$'",
+            Array.Find(lines, static line => line.Contains("longer", StringComparison.Ordinal)));
     }
 
     [Fact]
