@@ -360,6 +360,7 @@ internal sealed class SerfAgent
         using ManualResetEventSlim done = new(false);
         _loop.Post(_ =>
         {
+            _tags.WarnOfUnsaved();
             _log.Write(LogLevel.Info, "agent: requesting serf shutdown");
             _node.Shutdown(MonotonicClock.Now);
             done.Set();

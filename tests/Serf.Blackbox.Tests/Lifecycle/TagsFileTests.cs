@@ -28,6 +28,22 @@ public sealed class TagsFileTests : BlackboxTest
         Assert.Equal([PathOf("tags")], Directory.GetFiles(Folder));
     }
 
+    [Theory]
+    [InlineData(false, "-set=drain=yes", "\"drain\"")]
+    [InlineData(false, "-delete=role", "\"role\"")]
+    [InlineData(false, "-set=role=web", null)]
+    [InlineData(true, "-set=drain=yes", null)]
+    public void An_agent_that_stops_names_the_changes_that_no_file_keeps(bool hasFile, string change, string? lost)
+    {
+        Agent agent = Start("t", hasFile ? $"-tags-file={PathOf("tags")}" : "-tag=role=web");
+        agent.Run("tags", change);
+
+        agent.Process.Send(Signal.Terminate);
+        agent.Process.WaitForExit();
+
+        Assert.Equal(lost, agent.Process.Output.Split("these tags are lost: ").ElementAtOrDefault(1)?.Split('\n')[0]);
+    }
+
     [Fact]
     public void A_reload_leaves_them_alone_unless_the_configuration_has_some()
     {

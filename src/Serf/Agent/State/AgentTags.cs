@@ -6,6 +6,7 @@ using Serf.Cluster;
 using Serf.Host;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 using Serf.Wire.Messages;
 
 namespace Serf.Agent.State;
@@ -70,6 +71,28 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
                 decided?.Invoke();
             },
             now);
+    }
+
+    /// <summary>The agent stops. Without a tags file, the next start has only the configured tags.</summary>
+    public void WarnOfUnsaved()
+    {
+        Dictionary<ByteString, ByteString> configured = Map(_configured);
+        Dictionary<ByteString, ByteString> current = Map(node.Tags);
+        HashSet<string> changed = [];
+        KeyValuePair<ByteString, ByteString>[] all = [.. node.Tags.Entries, .. _configured.Entries];
+        foreach ((ByteString key, _) in all)
+        {
+            if (!AreSame(configured, current, key))
+            {
+                changed.Add(GoText.Quote(key.Span));
+            }
+        }
+
+        if (_file.Length == 0 && changed.Count > 0)
+        {
+            string names = string.Join(", ", changed);
+            log.Write(LogLevel.Warn, "agent: No tags_file is set, so the changes to these tags are lost: " + names);
+        }
     }
 
     private Tags Reloaded(Tags configured)

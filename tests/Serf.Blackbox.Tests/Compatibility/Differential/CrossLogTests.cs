@@ -83,7 +83,10 @@ public sealed class CrossLogTests : CrossTest
             }),
             new("the log", Log, IsUnordered: true),
         ];
-        RunMatrix(corners, script, new DifferenceTable([AllowedDifference.QueryLines, .. _plain]));
+        AllowedDifference lostTags = new(
+            "the log", Side.Agent, @"(?m)^.*\[WARN\] agent: No tags_file is set.*\n", string.Empty,
+            "the original loses changed tags silently");
+        RunMatrix(corners, script, new DifferenceTable([AllowedDifference.QueryLines, lostTags, .. _plain]));
     }
 
     [PeerFact]
