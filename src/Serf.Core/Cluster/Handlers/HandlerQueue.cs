@@ -74,6 +74,21 @@ internal sealed class HandlerQueue
 
     public string FilterText => string.Join(',', Filters);
 
+    /// <summary>The filters with their options. Options follow the last of the filters that share them.</summary>
+    public string DescribeFilters()
+    {
+        string text = "";
+        for (int index = 0; index < Filters.Count; index++)
+        {
+            HandlerOptions options = Options.GetValueOrDefault(Filters[index]);
+            text += Filters[index] + (index + 1 == Filters.Count ? options.ToString()
+                : options == Options.GetValueOrDefault(Filters[index + 1]) ? ","
+                : options.ToString() + " ");
+        }
+
+        return text;
+    }
+
     public HandlerKey Key =>
         new($"{(IsWorker ? "worker " : "")}{FilterText}{(SlotNumber > 0 ? $",{SlotNumber}" : "")}", Command);
 

@@ -265,7 +265,7 @@ internal record struct HandlerList(IReadOnlyList<HandlerState> Handlers, long Ev
 }
 
 /// <summary>The state of one event handler (<c>docs/protocol/rpc.md#handlers</c>).</summary>
-/// <param name="Events">The filters as configured, separated by commas.</param>
+/// <param name="Events">The filters and their options, separated by commas.</param>
 /// <param name="Waiting">
 /// Events in memory, and those in the event store that the handler has not read yet. Some unread events may
 /// not concern the handler.

@@ -74,8 +74,8 @@ internal sealed partial class HandlerLoop
                 && queue is not { TakesJobs: true, Running: not null });
         return shown.ConvertAll(queue => new HandlerState(
             queue is { Filters.Count: 0, Running: UserEvent job } ? $"one:{job.Name}"
-                : queue.IsOnce ? $"{queue.FilterText},{HandlerRule.OnceWord}"
-                : queue.FilterText,
+                : queue.IsOnce ? $"{queue.DescribeFilters()},{HandlerRule.OnceWord}"
+                : queue.DescribeFilters(),
             queue.Command,
             queue.IsWorker,
             queue.Running is not null,

@@ -202,6 +202,16 @@ public sealed class StoredHandlerTests : StoredHandlerFixture
     }
 
     [Fact]
+    public void The_list_of_handlers_shows_their_options()
+    {
+        Configure("user:a,user:b,retries:2,timeout:5s=true", "user:c,timeout:0=true", "user:d,query=false");
+
+        Assert.Equal(
+            ["user:a,user:b,timeout:5s,retries:2 user:c,timeout:0s", "user:d,query"],
+            Runner.Ask().Select(static state => state.Events));
+    }
+
+    [Fact]
     public void A_backlog_can_be_passed_over_while_a_handler_runs()
     {
         string handler = Record("a") + "; sleep 0.3; exit 3";
