@@ -22,6 +22,19 @@ public sealed class SandboxTests : BlackboxTest
     private const string Replaceable = "eventfd2,ppoll,recvmmsg,madvise,fsync,flock,prctl,sched_getaffinity,get_mempolicy,"
         + "ioctl,fadvise64,statfs,sysinfo,readlink,fchmod,fchown";
 
+    [Theory]
+    [InlineData(500_000)]
+    [InlineData(2_200_000)]
+    public void An_agent_fits_into_a_limited_address_space(int kilobytes)
+    {
+        string limited = Write("limited", $"#!/bin/sh\nulimit -v {kilobytes}\nexec '{Binaries.Ours}' \"$@\"\n");
+        File.SetUnixFileMode(limited, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+
+        Agent agent = StartOf(limited, "limited", "-event-handler=query=echo \"<$DOTNET_GCRegionRange>\"");
+
+        Assert.Contains("'limited': <>\n", agent.Run("query", "range"), StringComparison.Ordinal);
+    }
+
     [ToolFact("strace")]
     public void Calls_that_old_kernels_lack_are_not_missed() => LivesWithout(Newer, "ENOSYS");
 
