@@ -106,8 +106,8 @@ public sealed class RootFactAttribute : FactAttribute
 [AttributeUsage(AttributeTargets.Method)]
 public sealed class MountFactAttribute : FactAttribute
 {
-    public MountFactAttribute(bool needsPeer = false) =>
-        Skip = (needsPeer ? Missing.Peer : null) ?? Missing.MountNamespaces;
+    public MountFactAttribute(bool needsPeer = false, string? tool = null) =>
+        Skip = (needsPeer ? Missing.Peer : null) ?? (tool is null ? null : Missing.Tool(tool)) ?? Missing.MountNamespaces;
 }
 
 [AttributeUsage(AttributeTargets.Method)]

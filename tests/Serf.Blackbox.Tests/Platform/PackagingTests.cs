@@ -88,6 +88,39 @@ public sealed partial class PackagingTests : BlackboxTest
         AssertLinksLeadSomewhere(Path.Combine(root, "usr/share/doc/serf-native"));
     }
 
+    [MountFact(tool: "deb-systemd-helper")]
+    public void Purging_one_of_the_two_Debian_packages_leaves_the_service_of_the_other_enabled()
+    {
+        // The purge of the original's package makes the same call as `theirs`.
+        string script = Write("packages", $$"""
+            set -e
+            for folder in /run /var/lib /etc/systemd /lib/systemd/system; do mount -t tmpfs none $folder; done
+            mkdir -p /run/systemd/system /run/bin /etc/systemd/system
+            for tool in deb-systemd-invoke deluser rmdir chgrp; do ln -s /bin/true /run/bin/$tool; done
+            printf '#!/bin/sh\ncase "$*" in *preset*) exec /bin/systemctl "$@";; esac\n' >/run/bin/systemctl
+            chmod +x /run/bin/systemctl
+            export PATH=/run/bin:$PATH DPKG_MAINTSCRIPT_PACKAGE=serf
+            cd '{{_repository}}/dist'
+            theirs() { deb-systemd-helper $1 serf.service; }
+            state() { [ -L /etc/systemd/system/multi-user.target.wants/serf.service ] && echo enabled || echo disabled; }
+            cp serf.service /lib/systemd/system
+            theirs enable
+            sh debian/postinst abort-remove
+            theirs purge
+            first=$(state)
+            sh debian/prerm remove
+            sh debian/postrm purge
+            second=$(state)
+            rm /lib/systemd/system/serf.service
+            sh debian/postrm purge
+            echo $first $second $(state)
+            """);
+
+        CliResult result = CliResult.Of("unshare", "-m", "sh", script);
+
+        Assert.True(result.Output == "enabled enabled disabled\n", result.Output + result.Error);
+    }
+
     [Fact]
     public void The_archive_installs_and_removes_itself()
     {
