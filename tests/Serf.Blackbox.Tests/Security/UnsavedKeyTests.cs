@@ -77,6 +77,22 @@ public sealed class UnsavedKeyTests : BlackboxTest
         Assert.Equal([Keys.First, Keys.Second], Stored("slow.d"));
     }
 
+    [Fact]
+    public void A_key_change_whose_agent_exits_says_that_it_may_have_happened()
+    {
+        Agent agent = Start("first", Keyring("first"));
+        Agent silent = Start("second", Keyring("second"), $"-join={agent.Gossip}");
+        agent.AwaitStatuses("first=alive second=alive", _patience);
+        silent.Process.Send(Signal.Stop);
+        using SerfProcess install = new(Binaries.Ours, ["keys", $"-rpc-addr={agent.Rpc}", $"-install={Keys.Second}"]);
+        agent.Process.WaitForOutput("Received install-key query", _patience);
+
+        agent.Process.Send(Signal.Terminate);
+
+        Assert.Equal(1, install.WaitForExit(_patience));
+        Assert.Contains("the keys may have changed", install.Error, StringComparison.Ordinal);
+    }
+
     private static string Listed(Agent agent) =>
         JsonNode.Parse(agent.Run("keys", "-list", "-format=json"))!["keys"]!.ToJsonString(new()
         {

@@ -164,6 +164,11 @@ internal sealed class KeysCommand(FlagSet flags) : ClientCommand(flags)
         catch (RpcClientException exception)
         {
             error = exception.Message;
+            if (exception.IsAway && operation != KeyOperation.List)
+            {
+                Hint.Write(
+                    context, "the agent did not report the result, but the keys may have changed; repeat the command");
+            }
         }
 
         context.Output.Write(isJson ? Json(operation, report, error) : Text(operation, report, error));
