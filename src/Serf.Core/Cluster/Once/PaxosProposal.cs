@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
 using Serf.Primitives;
 
 namespace Serf.Cluster.Once;
@@ -61,13 +62,12 @@ internal readonly record struct OnceClient(Func<bool> IsWaiting, Action<OnceResu
 /// <summary>One call on its way to a decision: the proposer of single-decree Paxos.</summary>
 /// <param name="proposal">The winner that the call proposes if no other may have been chosen.</param>
 internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, OnceClient client, Instant start)
+    : PendingRequest(_backoff, token: 0, start)
 {
     /// <summary>How long a call waits for the decision of another one, before it outbids it.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(1);
 
     private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(50), TimeSpan.FromMilliseconds(500));
-
-    private int _askCount;
 
     public Winner Proposal { get; } = proposal;
 
@@ -81,11 +81,6 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
 
     /// <summary>Called with the chosen change, for a call that changes the voters.</summary>
     public Action<Winner, Instant>? Decided { get; init; }
-
-    /// <summary>
-    /// The number in its ballots and answers. It changes with the instance and with the voters.
-    /// </summary>
-    public ulong Token { get; private set; }
 
     /// <summary>The voters that are asked; null while there is no agreed set.</summary>
     public VoterSet? Set { get; private set; }
@@ -110,17 +105,16 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
     /// <summary>Without an agreed set: the most voters that any answer has reported.</summary>
     public int RememberedCount { get; set; }
 
-    public Instant AskAt { get; private set; }
-
     /// <summary>When the call outbids another call that has not finished.</summary>
     public Instant OutbidAt { get; set; } = Instant.Never;
 
     /// <summary>An answer has come that is not counted yet.</summary>
     public bool HasUpdates { get; set; }
 
-    public Instant Deadline => HasUpdates ? default : Instant.Min(AskAt, End);
+    public Instant Deadline => HasUpdates ? default : Instant.Min(SendAt, End);
 
     /// <summary>Begins anew with a promise, or with the final winner if that is known.</summary>
+    /// <param name="token">Also the number in its ballots. It changes with the instance and with the voters.</param>
     public void Restart(VoterSet? set, ulong token, Instant now)
     {
         (Set, Token) = (set, token);
@@ -134,14 +128,14 @@ internal sealed class PaxosProposal(Winner proposal, OnceParameters parameters, 
     public Vote PromiseAfter(Ballot last) =>
         new(new Ballot(Math.Min(last.Round, ulong.MaxValue - 2) + 1, Token), default, default);
 
-    public void Want(in Vote vote, Instant now) =>
-        (Wanted, AskAt, OutbidAt, _askCount) = (vote, now, Instant.Never, 0);
-
-    public void Postpone(Instant now)
+    public void Want(in Vote vote, Instant now)
     {
-        Instant latest = now < Start + Timeout ? Start + Timeout : Instant.Never;
-        AskAt = Instant.Min(now + _backoff.DelayAfter(_askCount++), latest);
+        (Wanted, OutbidAt) = (vote, Instant.Never);
+        SendAnew(now);
     }
+
+    public void Postpone(Instant now) =>
+        ScheduleRepeat(now, now, now < Start + Timeout ? Start + Timeout : Instant.Never);
 
     public bool IsGranted(in Vote response) =>
         Wanted.Accepted == default ? response.Promised == Wanted.Promised : response.Accepted == Wanted.Accepted;

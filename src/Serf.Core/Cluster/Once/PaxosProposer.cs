@@ -97,7 +97,7 @@ internal sealed class PaxosProposer(
             {
                 End(call, new OnceResult(OnceOutcome.NoMajority, Explain(call)), now);
             }
-            else if (!(call.Wanted.IsFinal ? TryStart(call, now) : TryDecide(call, now)) && call.AskAt <= now)
+            else if (!(call.Wanted.IsFinal ? TryStart(call, now) : TryDecide(call, now)) && call.SendAt <= now)
             {
                 call.Postpone(now);
                 Ask(call, call.Wanted, call.Token, now);
@@ -239,7 +239,7 @@ internal sealed class PaxosProposer(
         bool isKnown = true;
         foreach (OpenRun other in OpenRunsOf(call))
         {
-            bool? isRunning = runs.IsRunning(other, call.Start, asks: call.AskAt <= now, now);
+            bool? isRunning = runs.IsRunning(other, call.Start, asks: call.SendAt <= now, now);
             isKnown &= isRunning is not null;
             if (isRunning == true)
             {

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
 using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
@@ -7,7 +8,8 @@ using Serf.Primitives;
 namespace Serf.Cluster.Results;
 
 /// <summary>One event whose handlers are followed on all nodes.</summary>
-internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
+internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, Instant begunAt)
+    : PendingRequest(_backoff, token, begunAt)
 {
     private static readonly Backoff _backoff = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(1));
 
@@ -24,12 +26,9 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
     // Nodes whose last report has come, and nodes that turned out not to be selected.
     private readonly HashSet<ByteString> _finished = new(ByteString.Comparer);
     private readonly HashSet<ByteString> _dismissed = new(ByteString.Comparer);
-    private int _roundCount;
     private bool _isVerifying;
 
     public EventId Id { get; private set; } = id;
-
-    public ulong Token { get; private set; } = token;
 
     public IResultSink Sink { get; } = sink;
 
@@ -41,9 +40,6 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
     public required int OutputSizeMax { get; init; }
 
     public required Instant End { get; set; }
-
-    /// <summary>When the nodes are asked next.</summary>
-    public required Instant NextAt { get; set; }
 
     /// <summary>Until then, a node that is not a member may become one.</summary>
     public Instant JoinsUntil { get; init; }
@@ -59,7 +55,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
 
     public Instant ComparesUntil { get; set; }
 
-    public Instant BegunAt { get; init; }
+    public Instant BegunAt { get; } = begunAt;
 
     /// <summary>Until then, events may arrive from a node that was out of reach.</summary>
     public Instant SettlesAt { get; set; }
@@ -89,7 +85,8 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
             Unverified.AddRange(_successes
                 .FindAll(one => one.At + _successLifetime < now)
                 .ConvertAll(static one => one.Name));
-            (_roundCount, NextAt, End) = (0, now, Instant.Min(End, now + _verifyTimeout));
+            End = Instant.Min(End, now + _verifyTimeout);
+            SendAnew(now);
         }
     }
 
@@ -122,7 +119,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
     public void Restart(EventId id, ulong token, Instant now)
     {
         (Id, Token) = (id, token);
-        (_roundCount, NextAt) = (0, now);
+        SendAnew(now);
         _finished.Clear();
         _successes.Clear();
         Unverified.Clear();
@@ -198,13 +195,13 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink)
     {
         if (Unasked.Count > 0 || !IsBegun)
         {
-            NextAt = now + (IsBegun ? _burstDelay : _backoff.First);
+            SendAt = now + (IsBegun ? _burstDelay : _backoff.First);
             IsBegun = true;
             return;
         }
 
         // In a large cluster a round costs more, and is needed only for lost packets and earlier releases.
         TimeSpan least = TimeSpan.FromMilliseconds(_reports.Count);
-        NextAt = Instant.Max(now + _backoff.DelayAfter(_roundCount++), now + least);
+        ScheduleRepeat(now, now + least, Instant.Never);
     }
 }

@@ -56,7 +56,7 @@ internal sealed class ResultCollector(
 
     public override Instant Deadline =>
         Instant.Min(
-            Responder.Deadline, Earliest(_watches, static pending => Instant.Min(pending.NextAt, pending.End)));
+            Responder.Deadline, Earliest(_watches, static pending => Instant.Min(pending.SendAt, pending.End)));
 
     /// <param name="id">The event.</param>
     /// <param name="follows">
@@ -79,7 +79,7 @@ internal sealed class ResultCollector(
             id = again;
         }
 
-        PendingResults pending = new(id, Node.Random.NextUInt64(), sink)
+        PendingResults pending = new(id, Node.Random.NextUInt64(), sink, now)
         {
             Follows = follows,
             Retry = retry,
@@ -89,8 +89,6 @@ internal sealed class ResultCollector(
                 ? Math.Min(outputSizeMax, Limits.RunBurstOutputSizeMax)
                 : outputSizeMax,
             End = now + limit,
-            NextAt = now,
-            BegunAt = now,
             SettlesAt = now,
             JoinsUntil = now + RecentIntents.JoinTime,
             Only = only,
@@ -173,7 +171,7 @@ internal sealed class ResultCollector(
             {
                 End(pending);
             }
-            else if (pending.NextAt <= now)
+            else if (pending.SendAt <= now)
             {
                 Ask(pending, now);
             }
@@ -235,7 +233,7 @@ internal sealed class ResultCollector(
         if (_watches.Find(pending => pending.Token == token) is { HasOwnReport: false } pending)
         {
             pending.HasOwnReport = true;
-            pending.NextAt = now;
+            pending.SendAt = now;
             pending.Target = report.Target;
             Selection.Apply(pending, now);
             bool isDecisive = pending.Follows || HandlerProbe.IsProbe(pending.Id);
@@ -319,7 +317,7 @@ internal sealed class ResultCollector(
 
         if (now < pending.SettlesAt)
         {
-            pending.NextAt = pending.SettlesAt;
+            pending.SendAt = pending.SettlesAt;
             return;
         }
 

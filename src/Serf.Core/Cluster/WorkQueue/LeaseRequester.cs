@@ -49,7 +49,7 @@ internal sealed class LeaseRequester(
     public int RoundCount => _rounds.Count;
 
     public override Instant Deadline =>
-        Instant.Min(Instant.Min(DueAt, _renewAt), Earliest(_rounds, static round => round.RepeatAt));
+        Instant.Min(Instant.Min(DueAt, _renewAt), Earliest(_rounds, static round => round.SendAt));
 
     private bool TakesJobs => !_isClosed && (registry.Traits & HelloTraits.Draining) == 0;
 
@@ -169,7 +169,7 @@ internal sealed class LeaseRequester(
 
     /// <returns>Null if the answer is late, repeated or wrong.</returns>
     public LeaseRound? RoundOf(LeaseResponse response, QueuePeer from, Instant now) =>
-        _rounds.Find(round => round.Request.Token == response.Token) is { } found && now < found.EndAt
+        _rounds.Find(round => round.Token == response.Token) is { } found && now < found.EndAt
         && found.Jobs.Count == response.Jobs.Count && found.Awaited.Contains(from)
             ? found
             : null;
@@ -256,7 +256,7 @@ internal sealed class LeaseRequester(
             }
         }
 
-        _rounds.FindAll(round => round.RepeatAt <= now).ForEach(round => Send(round, now));
+        _rounds.FindAll(round => round.SendAt <= now).ForEach(round => Send(round, now));
     }
 
     // Handlers that compete for too few processes take turns, in the order of the list.
@@ -441,7 +441,7 @@ internal sealed class LeaseRequester(
         {
             if (round.Awaited.Contains(peer))
             {
-                peer.RecordAsked(round.Request.Token, now);
+                peer.RecordAsked(round.Token, now);
                 peers.Send(peer, round.Request, now, round.SendCount - 1);
             }
         }

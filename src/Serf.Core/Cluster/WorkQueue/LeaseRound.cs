@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Gossip;
 using Serf.Primitives;
 
 namespace Serf.Cluster.WorkQueue;
@@ -11,6 +12,7 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="target">Null for all members.</param>
 internal sealed class LeaseRound(
     JobConsumer consumer, LeaseRequest request, List<Job> jobs, QueuePeer? target, Instant now)
+    : PendingRequest(_backoff, request.Token, now)
 {
     /// <summary>Later answers are ignored, because they may be stale.</summary>
     public static readonly TimeSpan Lifetime = TimeSpan.FromSeconds(1);
@@ -32,13 +34,8 @@ internal sealed class LeaseRound(
 
     public Instant EndAt => BegunAt + Lifetime;
 
-    /// <summary>How often the request was sent.</summary>
-    public int SendCount { get; private set; }
-
-    public Instant RepeatAt { get; private set; } = now;
-
     /// <summary>The jobs that the round still covers.</summary>
     public List<Job> Left => Jobs.FindAll(job => job.Round == this);
 
-    public void Postpone(Instant now) => RepeatAt = Instant.Min(now + _backoff.DelayAfter(SendCount++), EndAt);
+    public void Postpone(Instant now) => ScheduleRepeat(now, now, EndAt);
 }
