@@ -57,7 +57,7 @@ internal sealed class HandlerCallbacks(
                 HandlerResult result = HandlerResultStore.ResultOf(invocation, command, outcome, isOver);
                 HistoryEntry run = HistoryEntry.Of(user.Id, result, user.Name.ToString());
                 router.Loop.Post(
-                    _ => router.OnEventRunEnded(invocation, result, run), isPatient: !router.AreResultsAwaited);
+                    _ => router.OnEventRunEnded(invocation, result, run), canWait: !router.AreResultsAwaited);
                 if (invocation.IsStored || invocation.Lease is not null)
                 {
                     // On this thread, because runs also end after the node's. The store comes last: HandlerResultStore

@@ -71,11 +71,11 @@ internal sealed class NodeLoop
     public void Start() => _thread.Start();
 
     /// <summary>Runs an action on the node thread, after earlier items. Any other thread.</summary>
-    /// <param name="isPatient">Does not wake up the thread only for this.</param>
-    public void Post(Action<Instant> action, bool isPatient = false)
+    /// <param name="canWait">Does not wake up the thread only for this.</param>
+    public void Post(Action<Instant> action, bool canWait = false)
     {
         Invariant.Holds(Thread.CurrentThread != _thread);
-        Mailbox.Post(action, isPatient);
+        Mailbox.Post(action, canWait);
     }
 
     /// <summary>Adds a timer. Before <see cref="Start"/>, or on the node thread.</summary>

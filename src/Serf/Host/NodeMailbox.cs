@@ -18,7 +18,7 @@ internal sealed class NodeMailbox(int capacity = NodeMailbox.CapacityDefault)
     private const int CapacityDefault = 4096;
 
     // More items than this wake up the thread, even if each of them could wait.
-    private const int PatientCountMax = 64;
+    private const int UnsignalledCountMax = 64;
 
     private readonly ThreadQueue<Action<Instant>> _items = new();
 
@@ -34,8 +34,8 @@ internal sealed class NodeMailbox(int capacity = NodeMailbox.CapacityDefault)
 
     /// <summary>Posts an item that must not be lost, and waits for room if necessary. Never on the node
     /// thread. </summary>
-    /// <param name="isPatient">The item can wait until the thread wakes up for another reason.</param>
-    public void Post(Action<Instant> item, bool isPatient = false)
+    /// <param name="canWait">The item can wait until the thread wakes up for another reason.</param>
+    public void Post(Action<Instant> item, bool canWait = false)
     {
         if (_items.Count >= capacity)
         {
@@ -44,7 +44,7 @@ internal sealed class NodeMailbox(int capacity = NodeMailbox.CapacityDefault)
 
         if (!_isClosed)
         {
-            _items.Add(item, isPatient && _items.Count < Math.Min(PatientCountMax, capacity / 2));
+            _items.Add(item, canWait && _items.Count < Math.Min(UnsignalledCountMax, capacity / 2));
         }
     }
 

@@ -44,8 +44,8 @@ internal sealed class ThreadQueue<T> : IDisposable
     public int Descriptor => _wakeup.Descriptor;
 
     /// <summary>Any thread. Never blocks.</summary>
-    /// <param name="isPatient">The item can wait until the consumer wakes up for another reason.</param>
-    public void Add(T item, bool isPatient = false)
+    /// <param name="canWait">The item can wait until the consumer wakes up for another reason.</param>
+    public void Add(T item, bool canWait = false)
     {
         Link link = NewLink();
         link.Item = item;
@@ -54,7 +54,7 @@ internal sealed class ThreadQueue<T> : IDisposable
         Interlocked.Exchange(ref previous.Next, link);
 
         // Later items were out of the consumer's reach until now, and may have woken it in vain.
-        if (!isPatient || Volatile.Read(ref _last) != link)
+        if (!canWait || Volatile.Read(ref _last) != link)
         {
             Wake();
         }
@@ -65,7 +65,7 @@ internal sealed class ThreadQueue<T> : IDisposable
     {
         if (Interlocked.Exchange(ref _isAsleep, 0) != 0)
         {
-            _wakeup.Ring();
+            _wakeup.Signal();
         }
     }
 
@@ -91,7 +91,7 @@ internal sealed class ThreadQueue<T> : IDisposable
     public Readable Wait(TimeSpan timeout, int first = -1, int second = -1)
     {
         Readable readable = TrySleep() ? _wakeup.Wait(timeout, first, second) : Readable.Both;
-        Awake(isRung: false);
+        Awake(isSignalled: false);
         return readable;
     }
 
@@ -103,11 +103,11 @@ internal sealed class ThreadQueue<T> : IDisposable
         return IsEmpty;
     }
 
-    /// <param name="isRung"><see cref="Descriptor"/> is readable.</param>
-    public void Awake(bool isRung)
+    /// <param name="isSignalled"><see cref="Descriptor"/> is readable.</param>
+    public void Awake(bool isSignalled)
     {
         Volatile.Write(ref _isAsleep, 0);
-        if (isRung)
+        if (isSignalled)
         {
             _wakeup.Reset();
         }

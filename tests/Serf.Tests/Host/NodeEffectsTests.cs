@@ -126,7 +126,7 @@ public sealed class NodeEffectsTests
         Assert.Equal("accepted", far.Next());
         Assert.Equal("ended 1001", far.Next());
         farNode.Loop.Post(_ => farNode.Effects.CloseStream(RecordingPeer.NewId(1001)));
-        Assert.Empty(near.SerfEvent);
+        Assert.Empty(near.Calls);
     }
 
     [Fact]

@@ -7,38 +7,38 @@ using Xunit;
 
 namespace Serf.Tests.Host;
 
-public sealed class InboxTests
+public sealed class NodeMailboxTests
 {
-    private static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(30);
 
     [Fact]
     public void Items_come_out_in_the_order_they_went_in()
     {
-        NodeMailbox inbox = new(8);
+        NodeMailbox mailbox = new(8);
         for (int round = 0; round < 5; round++)
         {
             for (int number = 0; number < 8; number++)
             {
-                inbox.Post(NewItem(number));
+                mailbox.Post(NewItem(number));
             }
 
             for (int number = 0; number < 8; number++)
             {
-                Assert.True(inbox.TryTake(out Action<Instant>? item));
+                Assert.True(mailbox.TryTake(out Action<Instant>? item));
                 Assert.Equal(number, ((Item)item.Target!).Number);
             }
 
-            Assert.False(inbox.TryTake(out _));
+            Assert.False(mailbox.TryTake(out _));
         }
     }
 
     [Fact]
     public void A_wait_ends_with_its_time()
     {
-        NodeMailbox inbox = new(8);
+        NodeMailbox mailbox = new(8);
         long start = Stopwatch.GetTimestamp();
 
-        inbox.Wait(TimeSpan.FromMilliseconds(20));
+        mailbox.Wait(TimeSpan.FromMilliseconds(20));
 
         Assert.InRange(Stopwatch.GetElapsedTime(start).TotalMilliseconds, 15, 10_000);
     }
@@ -46,12 +46,12 @@ public sealed class InboxTests
     [Fact]
     public void A_wait_may_be_a_fraction_of_a_millisecond()
     {
-        NodeMailbox inbox = new(8);
+        NodeMailbox mailbox = new(8);
         double[] milliseconds = new double[100];
         for (int count = 0; count < milliseconds.Length; count++)
         {
             long start = Stopwatch.GetTimestamp();
-            inbox.Wait(TimeSpan.FromMilliseconds(0.2));
+            mailbox.Wait(TimeSpan.FromMilliseconds(0.2));
             milliseconds[count] = Stopwatch.GetElapsedTime(start).TotalMilliseconds;
         }
 
@@ -63,13 +63,13 @@ public sealed class InboxTests
     [Fact]
     public void A_wait_ends_at_once_when_an_item_is_there()
     {
-        NodeMailbox inbox = new(8);
-        inbox.Post(NewItem(0));
+        NodeMailbox mailbox = new(8);
+        mailbox.Post(NewItem(0));
         long start = Stopwatch.GetTimestamp();
 
-        inbox.Wait(Patience);
+        mailbox.Wait(_timeout);
 
-        Assert.True(Stopwatch.GetElapsedTime(start) < Patience / 2);
+        Assert.True(Stopwatch.GetElapsedTime(start) < _timeout / 2);
     }
 
     [Theory]
@@ -79,7 +79,7 @@ public sealed class InboxTests
     public void Several_producers_that_wait_for_room_lose_nothing_and_keep_their_order(int capacity, int producerCount)
     {
         const int Each = 100_000;
-        NodeMailbox inbox = new(capacity);
+        NodeMailbox mailbox = new(capacity);
         Thread[] producers = new Thread[producerCount];
         for (int producer = 0; producer < producerCount; producer++)
         {
@@ -88,7 +88,7 @@ public sealed class InboxTests
             {
                 for (int number = 0; number < Each; number++)
                 {
-                    inbox.Post(NewItem(number, index));
+                    mailbox.Post(NewItem(number, index));
                 }
             });
             producers[producer].Start();
@@ -99,11 +99,11 @@ public sealed class InboxTests
         long start = Stopwatch.GetTimestamp();
         while (taken < producerCount * Each)
         {
-            Assert.True(Stopwatch.GetElapsedTime(start) < Patience, "a wake-up was lost");
-            if (!inbox.TryTake(out Action<Instant>? item))
+            Assert.True(Stopwatch.GetElapsedTime(start) < _timeout, "a wake-up was lost");
+            if (!mailbox.TryTake(out Action<Instant>? item))
             {
                 // This wait is longer than the whole test may take, so a lost wake-up is noticed.
-                inbox.Wait(Patience);
+                mailbox.Wait(_timeout);
                 continue;
             }
 
@@ -114,10 +114,10 @@ public sealed class InboxTests
 
         foreach (Thread producer in producers)
         {
-            Assert.True(producer.Join(Patience));
+            Assert.True(producer.Join(_timeout));
         }
 
-        Assert.False(inbox.TryTake(out _));
+        Assert.False(mailbox.TryTake(out _));
     }
 
     [Fact]
@@ -139,56 +139,56 @@ public sealed class InboxTests
             Assert.Equal(number, TakeOne(back));
         }
 
-        Assert.True(echo.Join(Patience));
+        Assert.True(echo.Join(_timeout));
     }
 
     [Theory]
     [InlineData(2)]
     [InlineData(1024)]
-    public void Many_patient_items_wake_a_sleeping_consumer(int capacity)
+    public void Many_items_that_can_wait_wake_a_sleeping_consumer(int capacity)
     {
         const int Count = 1000;
-        NodeMailbox inbox = new(capacity);
+        NodeMailbox mailbox = new(capacity);
         Thread producer = new(() =>
         {
             for (int number = 0; number < Count; number++)
             {
-                inbox.Post(NewItem(number), isPatient: true);
+                mailbox.Post(NewItem(number), canWait: true);
             }
 
-            inbox.Post(NewItem(Count));
+            mailbox.Post(NewItem(Count));
         });
         producer.Start();
         for (int number = 0; number <= Count; number++)
         {
-            Assert.Equal(number, TakeOne(inbox));
+            Assert.Equal(number, TakeOne(mailbox));
         }
 
-        Assert.True(producer.Join(Patience));
+        Assert.True(producer.Join(_timeout));
     }
 
     [Fact]
     public void Closing_lets_a_waiting_producer_go()
     {
-        NodeMailbox inbox = new(2);
-        inbox.Post(NewItem(0));
-        inbox.Post(NewItem(1));
-        Thread producer = new(() => inbox.Post(NewItem(2)));
+        NodeMailbox mailbox = new(2);
+        mailbox.Post(NewItem(0));
+        mailbox.Post(NewItem(1));
+        Thread producer = new(() => mailbox.Post(NewItem(2)));
         producer.Start();
 
-        inbox.Close();
+        mailbox.Close();
 
-        Assert.True(producer.Join(Patience));
+        Assert.True(producer.Join(_timeout));
     }
 
-    private static int TakeOne(NodeMailbox inbox)
+    private static int TakeOne(NodeMailbox mailbox)
     {
         long start = Stopwatch.GetTimestamp();
         Action<Instant>? item;
-        while (!inbox.TryTake(out item))
+        while (!mailbox.TryTake(out item))
         {
-            Assert.True(Stopwatch.GetElapsedTime(start) < Patience, "a wake-up was lost");
-            inbox.Wait(Patience);
+            Assert.True(Stopwatch.GetElapsedTime(start) < _timeout, "a wake-up was lost");
+            mailbox.Wait(_timeout);
         }
 
         return ((Item)item.Target!).Number;

@@ -45,7 +45,7 @@ internal sealed class TestNode : IDisposable, ILoopTimer, ILog
     {
     }
 
-    public void Write(LogLevel level, string text) => Peer.SerfEvent.Add("log " + text);
+    public void Write(LogLevel level, string text) => Peer.Calls.Add("log " + text);
 
     public void Dispose()
     {
@@ -59,42 +59,42 @@ internal class RecordingPeer : IGossipNode
 {
     private ulong _acceptedCount;
 
-    public BlockingCollection<string> SerfEvent { get; } = [];
+    public BlockingCollection<string> Calls { get; } = [];
 
     public TestNode Node { get; set; } = null!;
 
     /// <summary>Waits for the next call.</summary>
     public string Next()
     {
-        Assert.True(SerfEvent.TryTake(out string? serfEvent, TestNode.Patience), "nothing happened");
-        return serfEvent!;
+        Assert.True(Calls.TryTake(out string? call, TestNode.Patience), "nothing happened");
+        return call!;
     }
 
     public virtual void Receive(in NodeAddress source, ReadOnlySpan<byte> packet, Instant now) =>
-        SerfEvent.Add($"packet {source} {packet.Length}");
+        Calls.Add($"packet {source} {packet.Length}");
 
     /// <summary>The remote address of the last accepted connection.</summary>
     public NodeAddress StreamSource { get; private set; }
 
-    public virtual void Refused(in NodeAddress address, Instant now) => SerfEvent.Add($"refused {address}");
+    public virtual void Refused(in NodeAddress address, Instant now) => Calls.Add($"refused {address}");
 
     public virtual StreamId StreamAccepted(in NodeAddress source, Instant now)
     {
         StreamSource = source;
-        SerfEvent.Add("accepted");
+        Calls.Add("accepted");
         return NewId(1000 + Interlocked.Increment(ref _acceptedCount));
     }
 
     public virtual void StreamConnected(StreamId stream, Instant now, in NodeAddress local) =>
-        SerfEvent.Add($"connected {Number(stream)}");
+        Calls.Add($"connected {Number(stream)}");
 
     public virtual void StreamReceived(StreamId stream, ReadOnlySpan<byte> bytes, Instant now) =>
-        SerfEvent.Add($"received {Number(stream)} {bytes.Length}");
+        Calls.Add($"received {Number(stream)} {bytes.Length}");
 
-    public virtual void StreamEnded(StreamId stream, Instant now) => SerfEvent.Add($"ended {Number(stream)}");
+    public virtual void StreamEnded(StreamId stream, Instant now) => Calls.Add($"ended {Number(stream)}");
 
     public virtual void StreamFailed(StreamId stream, string reason, Instant now, bool isRefused) =>
-        SerfEvent.Add($"{(isRefused ? "refused" : "failed")} {Number(stream)} {reason}");
+        Calls.Add($"{(isRefused ? "refused" : "failed")} {Number(stream)} {reason}");
 
     public static StreamId NewId(ulong number) => new((long)number);
 

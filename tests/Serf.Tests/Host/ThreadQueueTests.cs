@@ -44,7 +44,7 @@ public sealed class ThreadQueueTests
         {
             for (int number = 0; number < 100 * Count; number++)
             {
-                queue.Add(-1, isPatient: true);
+                queue.Add(-1, canWait: true);
             }
         });
         Thread urgent = new(() =>

@@ -38,12 +38,12 @@ public sealed class UdpReceiveLoopTests : IDisposable
         Array.ForEach(sizes, size => _sender.Send(new byte[size]));
 
         Assert.True(_intake.Receive(_start));
-        Assert.Equal(UdpBatch.UdpBatchCountMax, _peer.SerfEvent.Count);
+        Assert.Equal(UdpBatch.UdpBatchCountMax, _peer.Calls.Count);
         TakeAll(_start);
 
-        Assert.Equal(sizes.Select(size => $"packet {_source} {size}"), _peer.SerfEvent);
+        Assert.Equal(sizes.Select(size => $"packet {_source} {size}"), _peer.Calls);
         Assert.False(_intake.Receive(_start));
-        Assert.Equal(sizes.Length, _peer.SerfEvent.Count);
+        Assert.Equal(sizes.Length, _peer.Calls.Count);
     }
 
     [Fact]
@@ -55,14 +55,14 @@ public sealed class UdpReceiveLoopTests : IDisposable
         }
 
         TakeAll(_start);
-        Assert.Equal(ThrottledLog.RefusalLogCountMax, _peer.SerfEvent.Count);
+        Assert.Equal(ThrottledLog.RefusalLogCountMax, _peer.Calls.Count);
         Assert.All(
-            _peer.SerfEvent,
+            _peer.Calls,
             line => Assert.Equal($"Err memberlist: UDP packet too short (0 bytes) from={_source}", line));
 
         _sender.Send(Array.Empty<byte>());
         TakeAll(_start + TimeSpan.FromSeconds(1));
-        Assert.Equal("Warn memberlist: 95 more lines about refused input were suppressed", _peer.SerfEvent[^2]);
+        Assert.Equal("Warn memberlist: 95 more lines about refused input were suppressed", _peer.Calls[^2]);
     }
 
     [Theory]
@@ -85,13 +85,13 @@ public sealed class UdpReceiveLoopTests : IDisposable
         sender.Send(gone, [2]);
         sender.Send(_sockets.Address, [3]);
         Assert.False(intake.Receive(_start));
-        Assert.Equal([$"refused {gone}"], _peer.SerfEvent);
+        Assert.Equal([$"refused {gone}"], _peer.Calls);
 
         intake.Receive(_start);
-        Assert.Single(_peer.SerfEvent);
+        Assert.Single(_peer.Calls);
         TakeAll(_start);
-        Assert.EndsWith(" 1", _peer.SerfEvent[^1]);
-        Assert.Equal(2, _peer.SerfEvent.Count);
+        Assert.EndsWith(" 1", _peer.Calls[^1]);
+        Assert.Equal(2, _peer.Calls.Count);
     }
 
     [Fact]
@@ -106,13 +106,13 @@ public sealed class UdpReceiveLoopTests : IDisposable
 
         TakeAll(_start);
 
-        int received = _peer.SerfEvent.Count(line => line.StartsWith("packet", StringComparison.Ordinal));
+        int received = _peer.Calls.Count(line => line.StartsWith("packet", StringComparison.Ordinal));
         Assert.InRange(received, 1, Sent - 1);
         Assert.Contains(
             $"Warn memberlist: dropped UDP packets because too many were waiting: {Sent - received}",
-            _peer.SerfEvent);
+            _peer.Calls);
         Assert.Equal((uint)(Sent - received), _batch.ReadDroppedCount());
-        Assert.Equal(received + 1, _peer.SerfEvent.Count);
+        Assert.Equal(received + 1, _peer.Calls.Count);
     }
 
     [Fact]
@@ -123,11 +123,11 @@ public sealed class UdpReceiveLoopTests : IDisposable
         UdpReceiveLoop intake = new(batch, _peer, _peer);
 
         intake.Receive(_start);
-        Assert.Equal(["Err memberlist: Error reading UDP packet: transport endpoint is not connected"], _peer.SerfEvent);
+        Assert.Equal(["Err memberlist: Error reading UDP packet: transport endpoint is not connected"], _peer.Calls);
         Assert.True(intake.ReadyAt > _start);
 
         intake.Receive(intake.ReadyAt);
-        Assert.Equal(2, _peer.SerfEvent.Count);
+        Assert.Equal(2, _peer.Calls.Count);
     }
 
     [Fact]
@@ -172,23 +172,23 @@ public sealed class UdpReceiveLoopTests : IDisposable
 
     private sealed class Peer : IGossipNode, ILog
     {
-        public List<string> SerfEvent { get; } = [];
+        public List<string> Calls { get; } = [];
 
-        public void Write(LogLevel level, string text) => SerfEvent.Add($"{level} {text}");
+        public void Write(LogLevel level, string text) => Calls.Add($"{level} {text}");
 
         public void Receive(in NodeAddress source, ReadOnlySpan<byte> packet, Instant now) =>
-            SerfEvent.Add($"packet {source} {packet.Length}");
+            Calls.Add($"packet {source} {packet.Length}");
 
-        public void Refused(in NodeAddress address, Instant now) => SerfEvent.Add($"refused {address}");
+        public void Refused(in NodeAddress address, Instant now) => Calls.Add($"refused {address}");
 
         public StreamId StreamAccepted(in NodeAddress source, Instant now) => StreamId.None;
 
-        public void StreamConnected(StreamId stream, Instant now, in NodeAddress local) => SerfEvent.Add("connected");
+        public void StreamConnected(StreamId stream, Instant now, in NodeAddress local) => Calls.Add("connected");
 
-        public void StreamReceived(StreamId stream, ReadOnlySpan<byte> bytes, Instant now) => SerfEvent.Add("received");
+        public void StreamReceived(StreamId stream, ReadOnlySpan<byte> bytes, Instant now) => Calls.Add("received");
 
-        public void StreamEnded(StreamId stream, Instant now) => SerfEvent.Add("ended");
+        public void StreamEnded(StreamId stream, Instant now) => Calls.Add("ended");
 
-        public void StreamFailed(StreamId stream, string reason, Instant now, bool isRefused) => SerfEvent.Add("failed");
+        public void StreamFailed(StreamId stream, string reason, Instant now, bool isRefused) => Calls.Add("failed");
     }
 }

@@ -116,8 +116,8 @@ internal sealed class HandlerInbox : IDisposable
     /// message.</returns>
     public bool TrySleep() => _messages.TrySleep() && Volatile.Read(ref _missed) == 0;
 
-    /// <param name="isRung"><see cref="Descriptor"/> was readable.</param>
-    public void Awake(bool isRung) => _messages.Awake(isRung);
+    /// <param name="isSignalled"><see cref="Descriptor"/> was readable.</param>
+    public void Awake(bool isSignalled) => _messages.Awake(isSignalled);
 
     public void Dispose() => _messages.Dispose();
 }

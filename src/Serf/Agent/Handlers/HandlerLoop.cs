@@ -341,7 +341,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
             }
         }
 
-        _inbox.Awake(isRung: entries[0].Returned != 0);
+        _inbox.Awake(isSignalled: entries[0].Returned != 0);
     }
 
     private void Serve(long now)

@@ -28,7 +28,7 @@ internal sealed class ConsoleWriter : IDisposable
     private const string InformationPrefix = "    ";
 
     private readonly Lock _lock = new();
-    private readonly BatchQueue<Line> _lines;
+    private readonly WorkerThread<Line> _lines;
     private readonly Stream _stream;
     private readonly Action<long>? _reportLoss;
     private readonly Func<DateTime> _localTime;
@@ -37,6 +37,9 @@ internal sealed class ConsoleWriter : IDisposable
     // Log lines buffered until startup is complete; null from then on.
     private List<string>? _held = [];
     private long _unkeptCount;
+
+    // Used by the thread only.
+    private bool _isOpen = true;
 
     /// <param name="reportLoss">Receives the number of lost lines when the queue has room again. On the
     /// writer's thread.</param>
@@ -48,8 +51,12 @@ internal sealed class ConsoleWriter : IDisposable
         _localTime = localTime ?? (static () => DateTime.Now);
         _stream = stream;
         _reportLoss = reportLoss;
-        _lines = new BatchQueue<Line>(lineCountMax);
-        new Thread(Run) { IsBackground = true, Name = "console" }.Start();
+        _lines = new WorkerThread<Line>("console", Handle)
+        {
+            CountMax = lineCountMax,
+            GatherTime = TimeSpan.FromMilliseconds(GatherMilliseconds),
+        };
+        _lines.Start();
     }
 
     /// <summary>The next lines are JSON objects. There are no empty lines then.</summary>
@@ -113,13 +120,14 @@ internal sealed class ConsoleWriter : IDisposable
 
     /// <summary>Waits until all lines are written, or until the timeout.</summary>
     /// <returns>Whether all lines are written.</returns>
-    public bool Flush(TimeSpan timeout) => _lines.Flush(timeout);
+    /// <remarks>The second wait is for the line about lost lines, which the first batch may add.</remarks>
+    public bool Flush(TimeSpan timeout) => _lines.Flush(timeout) && _lines.Flush(timeout);
 
     /// <summary>Flushes the queue, with a timeout, and ends the thread.</summary>
     public void Dispose()
     {
         Flush(TimeSpan.FromMilliseconds(Limits.ConsoleFlushMillisecondsMax));
-        _lines.End();
+        _ = _lines.Stop(TimeSpan.Zero);
     }
 
     private List<Line> TakeHeld()
@@ -152,22 +160,15 @@ internal sealed class ConsoleWriter : IDisposable
 
     private Line LineOf(string line) => new(IsJson || line.Length == 0 ? "" : InformationPrefix, line);
 
-    private void Run()
+    private Instant Handle(List<Line> lines)
     {
-        bool isOpen = true;
-        while (_lines.Take(GatherMilliseconds) is { } lines)
+        _isOpen = _isOpen && (lines.Count == 0 || Write(lines));
+        if (_isOpen && _lines.TakeLostCount() is > 0 and long lost)
         {
-            isOpen = isOpen && Write(lines);
-            if (!isOpen)
-            {
-                _lines.End();
-            }
-            else if (_lines.TakeLostCount() is > 0 and long lost)
-            {
-                // A flush waits for this line as well.
-                _reportLoss?.Invoke(lost);
-            }
+            _reportLoss?.Invoke(lost);
         }
+
+        return Instant.Never;
     }
 
     private bool Write(List<Line> lines)

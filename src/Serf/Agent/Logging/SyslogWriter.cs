@@ -1,7 +1,6 @@
 using System;
 using System.Collections.Generic;
 using System.Net.Sockets;
-using System.Threading;
 using Serf.Agent.Configuration;
 using Serf.Host;
 using Serf.Primitives;
@@ -31,11 +30,10 @@ internal sealed class SyslogWriter : IDisposable
     private const int CloseMillisecondsMax = 500;
     private const int StackSize = 128 * 1024;
 
-    private readonly BatchQueue<string> _records = new(SyslogLineCountMax);
+    private readonly WorkerThread<string> _records;
     private readonly IReadOnlyList<string> _paths;
     private readonly int _facility;
     private readonly Func<DateTime> _localTime;
-    private readonly Thread _thread;
 
     // Used by the thread only.
     private Socket? _socket;
@@ -49,8 +47,8 @@ internal sealed class SyslogWriter : IDisposable
         _socket = Connect(paths) ?? throw new SerfException("Unix syslog delivery error");
         _paths = paths;
         _localTime = localTime ?? (static () => DateTime.Now);
-        _thread = new Thread(Run, StackSize) { IsBackground = true, Name = "syslog" };
-        _thread.Start();
+        _records = new WorkerThread<string>("syslog", Send) { CountMax = SyslogLineCountMax, StackSize = StackSize };
+        _records.Start();
     }
 
     /// <summary>Never blocks. Lines that do not fit the queue are lost.</summary>
@@ -59,11 +57,7 @@ internal sealed class SyslogWriter : IDisposable
         _records.Add(Record(_facility, level, _localTime(), text));
 
     /// <summary>Sends the waiting lines, with a short timeout, and ends the thread.</summary>
-    public void Dispose()
-    {
-        _records.End();
-        _thread.Join(CloseMillisecondsMax);
-    }
+    public void Dispose() => _ = _records.Stop(TimeSpan.FromMilliseconds(CloseMillisecondsMax));
 
     /// <summary><c>&lt;133&gt;Nov  1 01:02:03 serf[1234]: TEXT</c> and a newline.</summary>
     internal static string Record(int facility, LogLevel level, DateTime time, string text)
@@ -102,23 +96,25 @@ internal sealed class SyslogWriter : IDisposable
         return null;
     }
 
-    private void Run()
+    private Instant Send(List<string> records)
     {
-        while (_records.Take() is { } records)
+        foreach (string record in records)
         {
-            foreach (string record in records)
+            byte[] bytes = ByteText.ToBytes(record);
+            if (!TrySend(bytes))
             {
-                byte[] bytes = ByteText.ToBytes(record);
-                if (!TrySend(bytes))
-                {
-                    _socket?.Dispose();
-                    _socket = Connect(_paths);
-                    _ = TrySend(bytes);
-                }
+                _socket?.Dispose();
+                _socket = Connect(_paths);
+                _ = TrySend(bytes);
             }
         }
 
-        _socket?.Dispose();
+        if (_records.IsLastBatch)
+        {
+            _socket?.Dispose();
+        }
+
+        return Instant.Never;
     }
 
     private bool TrySend(ReadOnlySpan<byte> bytes)

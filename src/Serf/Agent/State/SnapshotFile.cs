@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.Diagnostics;
 using System.Threading;
 using Serf.Agent.Configuration;
@@ -19,27 +20,19 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
     private const int SnapshotPendingSizeMax = 4 * 1024 * 1024;
 
     // Interval of checks whether the file still has its name.
-    private const int CheckMilliseconds = 2000;
+    private static readonly TimeSpan _checkInterval = TimeSpan.FromSeconds(2);
 
-    // A monitor, because a semaphore spins before it sleeps, which costs an idle node more at each check.
-    private readonly object _gate = new();
     private readonly SnapshotDisk _disk;
-    private readonly Thread _thread;
+    private readonly WorkerThread<Change> _thread;
     private readonly int _pendingSizeMax;
-
-    // Written in this order: lines for the current content, a new content, lines that follow it.
-    private ByteBuffer _lines = new();
-    private ByteBuffer? _content;
-    private ByteBuffer _later = new();
-    private bool _hasWork;
-    private bool _mustSync;
-    private bool _isClosing;
+    private int _pendingSize;
     private bool _hasGap;
     private Action<Action<SnapshotLog, Instant>>? _report;
 
     // Used by the thread only.
     private bool _keepsNothing;
     private bool _isMissing;
+    private Instant _checkAt = MonotonicClock.Now + _checkInterval;
 
     /// <param name="disk">This object owns it.</param>
     /// <param name="pendingSizeMax">Limit of the waiting lines in bytes.</param>
@@ -47,7 +40,7 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
     {
         _disk = disk;
         _pendingSizeMax = pendingSizeMax;
-        _thread = new Thread(Run) { Name = "snapshot", IsBackground = true };
+        _thread = new WorkerThread<Change>("snapshot", Handle);
     }
 
     /// <summary>Receives the duration of writes, on the writer's thread.</summary>
@@ -63,107 +56,67 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
 
     public bool Append(ReadOnlySpan<byte> lines)
     {
-        lock (_gate)
+        _hasGap |= Volatile.Read(ref _pendingSize) + lines.Length > _pendingSizeMax;
+        if (!_hasGap)
         {
-            _hasGap |= _lines.Length + _later.Length + lines.Length > _pendingSizeMax;
-            if (_hasGap)
-            {
-                return false;
-            }
-
-            (_content is null ? _lines : _later).Write(lines);
-            Wake();
+            Interlocked.Add(ref _pendingSize, lines.Length);
+            _thread.Add(new Change { Lines = lines.ToArray() });
         }
 
-        return true;
+        return !_hasGap;
     }
 
     public void Replace(ByteBuffer content)
     {
-        lock (_gate)
-        {
-            Invariant.Holds(_content is null);
-            _content = new ByteBuffer();
-            content.MoveTo(_content);
-            _hasGap = false;
-            Wake();
-        }
+        ByteBuffer taken = new();
+        content.MoveTo(taken);
+        _hasGap = false;
+        _thread.Add(new Change { Content = taken });
     }
 
-    public void Sync()
-    {
-        lock (_gate)
-        {
-            _mustSync = true;
-            Wake();
-        }
-    }
+    public void Sync() => _thread.Add(new Change { Syncs = true });
 
     /// <summary>Waits until everything is written, or until the timeout. Any thread, once.</summary>
     /// <returns>False after the timeout.</returns>
-    public bool Close(TimeSpan timeout)
-    {
-        lock (_gate)
-        {
-            _isClosing = true;
-            Wake();
-        }
-
-        return !_thread.IsAlive || _thread.Join(timeout);
-    }
+    public bool Close(TimeSpan timeout) => _thread.Stop(timeout);
 
     /// <summary>Closes the file if <see cref="Start"/> was never called.</summary>
     public void Dispose() => _disk.Dispose();
 
-    // Under the gate.
-    private void Wake()
+    private Instant Handle(List<Change> changes)
     {
-        _hasWork = true;
-        Monitor.Pulse(_gate);
-    }
-
-    private void Run()
-    {
-        bool isClosing = false;
-        long checkAt = Environment.TickCount64 + CheckMilliseconds;
-        while (!isClosing)
+        changes.ForEach(change => Interlocked.Add(ref _pendingSize, -change.Lines?.Length ?? 0));
+        using ByteBuffer lines = new();
+        foreach (Change change in changes)
         {
-            ByteBuffer lines;
-            ByteBuffer? content;
-            ByteBuffer later;
-            bool mustSync;
-            lock (_gate)
+            lines.Write(change.Lines);
+            if (change.Content is { } content)
             {
-                long left = checkAt - Environment.TickCount64;
-                if (!_hasWork && left > 0)
-                {
-                    _ = Monitor.Wait(_gate, (int)Math.Min(left, CheckMilliseconds));
-                }
-
-                _hasWork = false;
-                (lines, content, later, mustSync) = (_lines, _content, _later, _mustSync);
-                (_lines, _content, _later, _mustSync) = (new(), null, new(), false);
-                isClosing = _isClosing;
-            }
-
-            WriteLines(lines);
-            WriteContent(content);
-            WriteLines(later);
-
-            // By the clock, because a busy node always has lines to write.
-            if (Environment.TickCount64 >= checkAt)
-            {
-                Check();
-                checkAt = Environment.TickCount64 + CheckMilliseconds;
-            }
-
-            if (mustSync && !_keepsNothing && _disk.Sync() is { } error)
-            {
-                Lose(error, 0);
+                WriteLines(lines);
+                WriteContent(content);
             }
         }
 
-        _disk.Dispose();
+        WriteLines(lines);
+
+        // By the clock, because a busy node always has lines to write.
+        if (MonotonicClock.Now >= _checkAt)
+        {
+            Check();
+            _checkAt = MonotonicClock.Now + _checkInterval;
+        }
+
+        if (changes.Exists(static change => change.Syncs) && !_keepsNothing && _disk.Sync() is { } error)
+        {
+            Lose(error, 0);
+        }
+
+        if (_thread.IsLastBatch)
+        {
+            _disk.Dispose();
+        }
+
+        return _checkAt;
     }
 
     private void WriteLines(ByteBuffer lines)
@@ -180,7 +133,7 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
             }
         }
 
-        lines.Dispose();
+        lines.Clear();
     }
 
     // One write has many lines. The metric divides its time between them.
@@ -201,13 +154,8 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
         }
     }
 
-    private void WriteContent(ByteBuffer? content)
+    private void WriteContent(ByteBuffer content)
     {
-        if (content is null)
-        {
-            return;
-        }
-
         long start = Metrics.Start();
         string? error = _disk.Replace(content.Written);
         Metrics.Stop(Metric.SnapshotCompaction, start);
@@ -237,6 +185,16 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
             _isMissing = true;
             _report!(static (log, now) => log.WentMissing(now));
         }
+    }
+
+    /// <summary>Lines to append, a new content, or the request to sync.</summary>
+    private sealed class Change
+    {
+        public byte[]? Lines { get; init; }
+
+        public ByteBuffer? Content { get; init; }
+
+        public bool Syncs { get; init; }
     }
 }
 

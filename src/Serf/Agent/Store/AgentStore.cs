@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Threading;
 using Serf.Agent.Configuration;
 using Serf.Agent.Handlers;
 using Serf.Cluster;
@@ -27,9 +26,8 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     // Results that arrive within this time are batched into one write.
     private const int GatherMilliseconds = 2;
 
-    private readonly BatchQueue<StoreWork> _waiting = new(int.MaxValue);
     private readonly StoreDirectory _directory;
-    private readonly Thread _thread;
+    private readonly WorkerThread<StoreWork> _thread;
     private NodeLoop? _loop;
     private volatile bool _takesQueries = true;
 
@@ -41,7 +39,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     {
         _directory = directory;
         Events = store;
-        _thread = new Thread(Work) { Name = "events", IsBackground = true };
+        _thread = new WorkerThread<StoreWork>("events", Handle);
         Checkpoints = checkpoints;
         Votes = VoteFile.Open(directory.PathOf("votes"), this, log);
     }
@@ -101,7 +99,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
         _thread.Start();
     }
 
-    public void Run(StoreWork work) => _waiting.Add(work);
+    public void Run(StoreWork work) => _thread.Add(work);
 
     /// <summary>The node has written the event before it delivers it.</summary>
     public ulong Add(UserEvent userEvent, long now) => userEvent.Position;
@@ -161,24 +159,15 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     /// </summary>
     public bool Finish()
     {
-        ManualResetEventSlim done = new(false);
-        Run((store, wallTime) =>
-        {
-            _ = store.Sync();
-            done.Set();
-            return null;
-        });
-        return done.Wait(Limits.SnapshotCloseMillisecondsMax);
+        Run(static () => { });
+        return _thread.Flush(TimeSpan.FromMilliseconds(Limits.SnapshotCloseMillisecondsMax));
     }
 
     /// <summary>Ends the thread when all work is done, and waits for that. Any thread but the node's,
     /// once.</summary>
     /// <param name="millisecondsMax">The longest wait.</param>
-    public void Close(int millisecondsMax = Limits.SnapshotCloseMillisecondsMax)
-    {
-        _waiting.End();
-        _ = !_thread.IsAlive || _thread.Join(millisecondsMax);
-    }
+    public void Close(int millisecondsMax = Limits.SnapshotCloseMillisecondsMax) =>
+        _ = _thread.Stop(TimeSpan.FromMilliseconds(millisecondsMax));
 
     private void Record(Action<ByteBuffer> write)
     {
@@ -211,33 +200,27 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
         return records.Length > 0;
     }
 
-    private void Work()
+    private Instant Handle(List<StoreWork> batch)
     {
-        bool isGathering = false;
-        while (true)
+        // Notes come first: the work may read or sync them.
+        bool isGathering = WriteNotes();
+        foreach (StoreWork work in batch)
         {
-            List<StoreWork>? batch = isGathering
-                && !_waiting.Await(GatherMilliseconds) ? [] : _waiting.Take();
-
-            // Notes come first: the work may read or sync them.
-            isGathering = WriteNotes();
-            if (batch is null)
+            if (work(Events, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) is { } reply)
             {
-                break;
+                _loop!.Post(reply);
             }
 
-            foreach (StoreWork work in batch)
-            {
-                if (work(Events, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) is { } reply)
-                {
-                    _loop!.Post(reply);
-                }
-
-                _takesQueries = Events.HasRoomForQueries;
-            }
+            _takesQueries = Events.HasRoomForQueries;
         }
 
-        _ = Events.Sync();
-        _directory.Dispose();
+        if (_thread.IsLastBatch)
+        {
+            _ = WriteNotes();
+            _ = Events.Sync();
+            _directory.Dispose();
+        }
+
+        return isGathering ? MonotonicClock.Now + TimeSpan.FromMilliseconds(GatherMilliseconds) : Instant.Never;
     }
 }

@@ -1,6 +1,7 @@
 using System;
-using System.Threading;
+using System.Collections.Generic;
 using Serf.Host;
+using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
 namespace Serf.Agent.Telemetry;
@@ -26,15 +27,17 @@ internal sealed class MetricSink : IDisposable
     // Shortest time between two reports of the same failure.
     private const int SilenceMilliseconds = 10 * 60 * 1000;
 
-    private readonly BatchQueue<Value> _values;
+    private readonly WorkerThread<Value> _values;
     private readonly IMetricTransport _transport;
     private readonly Action<string> _report;
     private readonly int _delayMilliseconds;
-    private readonly Thread _thread;
+    private volatile bool _isPaused;
 
     // Used by the thread only.
     private readonly byte[] _packet = new byte[MetricPacketSizeMax];
     private int _packetSize;
+    private bool _isOpen;
+    private Instant _openAt;
     private string _reportedFailure = "";
     private long _reportedMilliseconds;
 
@@ -47,50 +50,63 @@ internal sealed class MetricSink : IDisposable
         _transport = transport;
         _report = report;
         _delayMilliseconds = delayMilliseconds;
-        _values = new BatchQueue<Value>(countMax);
-        _thread = new Thread(Run, StackSize) { IsBackground = true, Name = "metrics" };
-        _thread.Start();
+        _values = new WorkerThread<Value>("metrics", Handle)
+        {
+            CountMax = countMax,
+            GatherTime = TimeSpan.FromMilliseconds(FlushMilliseconds),
+            StackSize = StackSize,
+        };
+        _values.Start();
     }
 
     /// <summary>Any thread; never blocks.</summary>
     /// <param name="key">The beginning of a line. Must not change later.</param>
-    public void Offer(byte[] key, double value, MetricKind kind) => _values.Add(new Value(key, value, kind));
+    public void Offer(byte[] key, double value, MetricKind kind)
+    {
+        if (!_isPaused)
+        {
+            _values.Add(new Value(key, value, kind));
+        }
+    }
 
     /// <summary>Sends the waiting values, with a short timeout, and ends the thread.</summary>
-    public void Dispose()
-    {
-        _values.End();
-        _thread.Join(StopMilliseconds);
-    }
+    public void Dispose() => _ = _values.Stop(TimeSpan.FromMilliseconds(StopMilliseconds));
 
-    private void Run()
+    private Instant Handle(List<Value> values)
     {
-        while (!_values.HasEnded)
+        if (MonotonicClock.Now < _openAt)
         {
-            string? failure = _transport.Open() ?? Serve();
-            _transport.Close();
-            if (failure is not null && !_values.HasEnded)
-            {
-                Report(failure);
-                _values.Pause(_delayMilliseconds);
-            }
+            return _openAt;
         }
+
+        _isPaused = false;
+        string? failure = (_isOpen ? null : _transport.Open()) ?? Send(values);
+        _isOpen = failure is null && !_values.IsLastBatch;
+        if (!_isOpen)
+        {
+            _transport.Close();
+        }
+
+        if (failure is null || _values.IsLastBatch)
+        {
+            return Instant.Never;
+        }
+
+        _isPaused = true;
+        Report(failure);
+        return _openAt = MonotonicClock.Now + TimeSpan.FromMilliseconds(_delayMilliseconds);
     }
 
-    /// <returns>The failure, or null after <see cref="Dispose"/>.</returns>
-    private string? Serve()
+    /// <returns>The failure, or null.</returns>
+    private string? Send(List<Value> values)
     {
         string? failure = null;
-        while (failure is null && _values.Take(FlushMilliseconds) is { } values)
+        foreach (Value value in values)
         {
-            foreach (Value value in values)
-            {
-                failure ??= Append(value);
-            }
-
-            failure ??= Flush();
+            failure ??= Append(value);
         }
 
+        failure ??= Flush();
         _packetSize = 0;
         return failure;
     }

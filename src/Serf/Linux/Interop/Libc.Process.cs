@@ -76,13 +76,13 @@ internal static unsafe partial class Libc
     /// Neither of them blocks.
     /// </summary>
     /// <returns>0, or the error number. Both descriptors are -1 then.</returns>
-    public static int OpenWakeup(out int wakeup, out int button)
+    public static int OpenWakeup(out int readEnd, out int writeEnd)
     {
-        int error = Descriptors.CreatePipe(out wakeup, out button);
+        int error = Descriptors.CreatePipe(out readEnd, out writeEnd);
         if (error == 0)
         {
-            Descriptors.SetNonBlocking(wakeup);
-            Descriptors.SetNonBlocking(button);
+            Descriptors.SetNonBlocking(readEnd);
+            Descriptors.SetNonBlocking(writeEnd);
         }
 
         return error;

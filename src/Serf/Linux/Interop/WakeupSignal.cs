@@ -16,7 +16,7 @@ internal enum Readable : byte
 }
 
 /// <summary>
-/// Lets one thread sleep until another one rings, a descriptor becomes readable, or the time is up. The wait
+/// Lets one thread sleep until another one signals, a descriptor becomes readable, or the time is up. The wait
 /// counts fractions of a millisecond. The locks of the runtime do not, and they cannot wait for descriptors.
 /// </summary>
 internal sealed unsafe class WakeupSignal : IDisposable
@@ -24,54 +24,54 @@ internal sealed unsafe class WakeupSignal : IDisposable
     private const long NanosecondsPerSecond = 1_000_000_000;
     private const int EntryCount = 3;
 
-    // Rings that one read removes.
-    private const int RingsTaken = 32;
+    // Signals that one read removes.
+    private const int ReadSize = 32;
 
-    private readonly SafeFileHandle _wakeup;
-    private readonly SafeFileHandle _button;
+    private readonly SafeFileHandle _readEnd;
+    private readonly SafeFileHandle _writeEnd;
     private bool _isCoarse;
 
     /// <param name="errorPrefix">The start of the exception's message.</param>
     /// <exception cref="SerfException">The system is out of file descriptors.</exception>
     public WakeupSignal(string errorPrefix)
     {
-        int error = Libc.OpenWakeup(out int wakeup, out int button);
+        int error = Libc.OpenWakeup(out int readEnd, out int writeEnd);
         if (error != 0)
         {
             throw new SerfException(errorPrefix + Errno.Text(error));
         }
 
-        _wakeup = new SafeFileHandle(wakeup, ownsHandle: true);
-        _button = new SafeFileHandle(button, ownsHandle: true);
+        _readEnd = new SafeFileHandle(readEnd, ownsHandle: true);
+        _writeEnd = new SafeFileHandle(writeEnd, ownsHandle: true);
     }
 
-    /// <summary>Readable from <see cref="Ring"/> until <see cref="Reset"/>.</summary>
-    public int Descriptor => (int)_wakeup.DangerousGetHandle();
+    /// <summary>Readable from <see cref="Signal"/> until <see cref="Reset"/>.</summary>
+    public int Descriptor => (int)_readEnd.DangerousGetHandle();
 
     /// <summary>Ends the current wait, or else the next one. Any thread.</summary>
-    public void Ring()
+    public void Signal()
     {
-        byte ring = 0;
-        if (!_button.IsClosed)
+        byte signal = 0;
+        if (!_writeEnd.IsClosed)
         {
-            _ = Libc.WriteDescriptor((int)_button.DangerousGetHandle(), &ring, 1);
+            _ = Libc.WriteDescriptor((int)_writeEnd.DangerousGetHandle(), &signal, 1);
         }
 
-        GC.KeepAlive(_button);
+        GC.KeepAlive(_writeEnd);
     }
 
-    /// <summary>Forgets the rings so far.</summary>
+    /// <summary>Forgets the signals so far.</summary>
     public void Reset()
     {
-        byte* rings = stackalloc byte[RingsTaken];
-        _ = Libc.ReadDescriptor(Descriptor, rings, RingsTaken);
-        GC.KeepAlive(_wakeup);
+        byte* signals = stackalloc byte[ReadSize];
+        _ = Libc.ReadDescriptor(Descriptor, signals, ReadSize);
+        GC.KeepAlive(_readEnd);
     }
 
     public void Dispose()
     {
-        _button.Dispose();
-        _wakeup.Dispose();
+        _writeEnd.Dispose();
+        _readEnd.Dispose();
     }
 
     /// <summary>Waits. It may wake up spuriously.</summary>
@@ -89,7 +89,7 @@ internal sealed unsafe class WakeupSignal : IDisposable
             Reset();
         }
 
-        GC.KeepAlive(_wakeup);
+        GC.KeepAlive(_readEnd);
 
         // After an error nothing is known.
         return readyCount < 0 ? Readable.Both
@@ -101,7 +101,7 @@ internal sealed unsafe class WakeupSignal : IDisposable
     {
         if (!_isCoarse)
         {
-            long nanoseconds = timeout.Ticks * TimeSpan.NanosecondsPerTick;
+            long nanoseconds = Math.Min(timeout.Ticks, TimeSpan.TicksPerDay) * TimeSpan.NanosecondsPerTick;
             KernelTime time = new()
             {
                 Seconds = nanoseconds / NanosecondsPerSecond,
