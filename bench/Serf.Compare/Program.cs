@@ -21,7 +21,8 @@ internal static class Program
         new EventLatency(30), new EventLatency(10), new EventRate(), new EventCost(), new EventBurst(), new Handlers(),
         new IdleAgent(), new FortyAgents(), new Start(), new Formation(), new Query(), new Deaths(), new Pauses(),
         new FalseAlarms(), new Leave(), new DatagramCost(), new Flood(), new ManyMembers(),
-        new MixedCluster(), new FileSize(), new StoredEvents(), new WorkQueue(),
+        new MixedCluster(), new FileSize(), new StoredEvents(), new WorkQueue(), new QueueScaling(),
+        new EventLatency(30, isProduction: true), new EventRate(isProduction: true),
     ];
 
     private static int Main(string[] words)
@@ -40,8 +41,7 @@ internal static class Program
                 throw new ArgumentException($"No such measure. There are: {string.Join(' ', _measures.Select(m => m.Name))}");
             }
 
-            Compare(options, wanted);
-            return 0;
+            return Compare(options, wanted) ? 0 : 1;
         }
         catch (ArgumentException exception)
         {
@@ -55,11 +55,13 @@ internal static class Program
         }
     }
 
-    private static void Compare(Options options, IReadOnlyList<Measure> measures)
+    /// <returns>False if a measurement of the first program failed, or is worse than with another build.</returns>
+    private static bool Compare(Options options, IReadOnlyList<Measure> measures)
     {
         Binary first = new("ours", options.Binary);
         Binary second = new("original", options.Peer);
-        Table table = new(first.Label, second.Label);
+        Table table = new(first.Label, second.Label) { ComparesBuilds = second.IsNative };
+        List<string> failures = [];
         string load = Conditions.Load;
         string report = "";
         foreach (Measure measure in measures)
@@ -67,8 +69,11 @@ internal static class Program
             measure.Figures.ToList().ForEach(table.Introduce);
             for (int number = 1; number <= options.Rounds; number++)
             {
-                Run(measure, second, new Round(table, second, second, number, measure.Name));
-                Run(measure, first, new Round(table, first, second, number, measure.Name));
+                _ = Run(measure, second, new Round(table, second, second, number, measure.Name));
+                if (!Run(measure, first, new Round(table, first, second, number, measure.Name)))
+                {
+                    failures.Add($"Failed: {measure.Name}, round {number}");
+                }
             }
 
             // Saving after each measurement keeps the results of an interrupted run.
@@ -78,18 +83,23 @@ internal static class Program
         }
 
         Console.WriteLine(report);
+        failures.AddRange(table.Regressions.Select(figure => $"More than 10 % worse: {figure.Name}"));
+        failures.ForEach(Console.Error.WriteLine);
+        return failures.Count == 0;
     }
 
-    private static void Run(Measure measure, Binary binary, Round round)
+    private static bool Run(Measure measure, Binary binary, Round round)
     {
         Console.Error.WriteLine($"{measure.Name}, {binary.Label}, round {round.Number}");
         try
         {
             measure.Run(binary, round);
+            return true;
         }
         catch (Exception exception) when (exception is InvalidOperationException or TimeoutException or IOException)
         {
             round.Remark($"FAILED: {exception.Message}");
+            return false;
         }
     }
 

@@ -59,6 +59,9 @@ internal sealed class AgentCluster : IDisposable
     /// <summary>The time from the start of the last agent until all saw each other alive.</summary>
     public TimeSpan FormedAfter { get; }
 
+    /// <summary>The processor time of all agents so far.</summary>
+    public double ProcessorMicroseconds => _nodes.Sum(node => node.Process.ProcessorTime.TotalMicroseconds);
+
     public static AgentCluster Of(Binary binary, int count, params string[] flags) =>
         new([.. Enumerable.Repeat(binary, count)], flags);
 

@@ -24,7 +24,7 @@ internal sealed class Crowd(int nodeCount, int peerCount) : Measure
     // More would only wait for the processors.
     private const int GroupSize = 20;
 
-    private static readonly Figure _count = new("agents", "");
+    private static readonly Figure _count = new("agents", "") { IsContext = true };
     private static readonly Figure _formed = new("all know all, after the first start", "s", new Goal(GoalKind.AtMost, 180));
     private static readonly Figure _processor = new("processors that all take together at rest", "", new Goal(GoalKind.AtMost, 0.5));
     private static readonly Figure _memory = new("memory of each, shared pages in parts", "MiB", new Goal(GoalKind.AtMost, 5.5));

@@ -20,7 +20,7 @@ internal sealed class EventCost : Measure
     private const int Count = 4 * PerSecond;
 
     private static readonly Figure _agents = new("CPU of 5 agents for each event, at 30,000/s", "us");
-    private static readonly Figure _client = new("the same: CPU of the measuring client", "us");
+    private static readonly Figure _client = new("the same: CPU of the measuring client", "us") { IsContext = true };
     private static readonly Figure _datagrams = new("the same: datagrams for each event", "");
 
     public override string Name => "cost";
@@ -34,11 +34,11 @@ internal sealed class EventCost : Measure
 
         // The first second warms up the agents and the client.
         Offer(load, PerSecond);
-        TimeSpan agents = TimeOf(cluster);
+        double agents = cluster.ProcessorMicroseconds;
         TimeSpan client = Environment.CpuUsage.TotalTime;
         long datagrams = SentDatagrams();
         Offer(load, Count);
-        round.Add(_agents, (TimeOf(cluster) - agents).TotalMicroseconds / Count);
+        round.Add(_agents, (cluster.ProcessorMicroseconds - agents) / Count);
         round.Add(_client, (Environment.CpuUsage.TotalTime - client).TotalMicroseconds / Count);
         round.Add(_datagrams, (double)(SentDatagrams() - datagrams) / Count);
         round.RemarkLosses(load, Count);
@@ -53,9 +53,6 @@ internal sealed class EventCost : Measure
         // The agents repeat events for a while.
         load.Linger(TimeSpan.FromSeconds(1));
     }
-
-    private static TimeSpan TimeOf(AgentCluster cluster) =>
-        TimeSpan.FromTicks(cluster.Nodes.Sum(node => node.Process.ProcessorTime.Ticks));
 
     /// <summary>The datagrams that the network namespace has sent.</summary>
     private static long SentDatagrams()

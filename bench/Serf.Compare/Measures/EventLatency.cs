@@ -18,6 +18,7 @@ internal sealed class EventLatency : Measure
     private static readonly TimeSpan _quiet = TimeSpan.FromSeconds(5);
 
     private readonly int _nodeCount;
+    private readonly bool _isProduction;
     private readonly Figure _half;
     private readonly Figure _most;
     private readonly Figure _last;
@@ -26,29 +27,37 @@ internal sealed class EventLatency : Measure
     private readonly Figure _natsLast;
     private readonly Figure _natsRatio;
 
-    public EventLatency(int nodeCount)
+    public EventLatency(int nodeCount, bool isProduction = false)
     {
         _nodeCount = nodeCount;
-        _half = Figure.AtMost($"event to each of {nodeCount} nodes: p50", "ms", 0.05);
-        _most = Figure.AtMost($"event to each of {nodeCount} nodes: p90", "ms", 0.05);
-        _last = Figure.AtMost($"event to each of {nodeCount} nodes: maximum", "ms", 0.1);
-        _spread = new($"event to each of {nodeCount} nodes: maximum / p50", "", new Goal(GoalKind.AtMost, 3));
+        _isProduction = isProduction;
+        string nodes = $"{nodeCount} nodes{(isProduction ? ProductionSetup.Words : "")}";
+        _half = Figure.AtMost($"event to each of {nodes}: p50", "ms", 0.05);
+        _most = Figure.AtMost($"event to each of {nodes}: p90", "ms", 0.05);
+        _last = Figure.AtMost($"event to each of {nodes}: maximum", "ms", 0.1);
+        _spread = new($"event to each of {nodes}: maximum / p50", "", new Goal(GoalKind.AtMost, 3));
         _natsHalf = new($"NATS server to {nodeCount} subscribers: p50", "ms");
         _natsLast = new($"NATS server to {nodeCount} subscribers: maximum", "ms");
-        _natsRatio = new($"p50 of {nodeCount} nodes / p50 of NATS", "", new Goal(GoalKind.AtMost, 2));
+        _natsRatio = new($"p50 of {nodes} / p50 of NATS", "", new Goal(GoalKind.AtMost, 1.5));
     }
 
-    public override string Name => $"latency{_nodeCount}";
+    public override string Name => _isProduction ? "production-latency" : $"latency{_nodeCount}";
 
     public override IReadOnlyList<Figure> Figures =>
-        [_half, _most, _last, _spread, _natsHalf, _natsLast, _natsRatio];
+        _isProduction ? [_half, _most, _last] : [_half, _most, _last, _spread, _natsHalf, _natsLast, _natsRatio];
 
     public override void Run(Binary binary, Round round)
     {
-        Samples latencies;
-        using (AgentCluster cluster = AgentCluster.Of(binary, _nodeCount).Settled())
+        if (_isProduction && !binary.IsNative)
         {
-            using EventLoad load = new(cluster.Nodes);
+            return;
+        }
+
+        Samples latencies;
+        using (ProductionSetup? setup = _isProduction ? new() : null)
+        using (AgentCluster cluster = setup?.Start(binary, _nodeCount) ?? AgentCluster.Of(binary, _nodeCount))
+        {
+            using EventLoad load = new(cluster.Settled().Nodes);
             latencies = LatenciesOf(load, round);
             round.RemarkLosses(load, EventCount);
         }
@@ -56,6 +65,11 @@ internal sealed class EventLatency : Measure
         round.Add(_half, latencies.Median);
         round.Add(_most, latencies.Quantile(0.9));
         round.Add(_last, latencies.Most);
+        if (_isProduction)
+        {
+            return;
+        }
+
         round.Add(_spread, latencies.Most / latencies.Median);
         if (binary != round.Peer)
         {

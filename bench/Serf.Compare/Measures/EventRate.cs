@@ -11,41 +11,51 @@ namespace Serf.Compare.Measures;
 /// event is lost, and then halves the interval. An event that the agent refuses is sent again, so only accepted events
 /// count. A NATS server delivers as many messages as it can to five subscribers.
 /// </summary>
-internal sealed class EventRate : Measure
+internal sealed class EventRate(bool isProduction = false) : Measure
 {
     private const int NodeCount = 5;
     private const double Slowest = 25;
+    private const double FirstRateOfNative = 51_200;
     private const double Seconds = 4;
     private const int EventCountMax = 200_000;
 
     /// <summary>The search ends when the rate is known to a tenth.</summary>
     private const double Precision = 1.1;
 
-    private static readonly TimeSpan _patience = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(2);
 
     /// <summary>An event that arrives this long after the last one was accepted counts as lost.</summary>
     private static readonly TimeSpan _latencyMax = TimeSpan.FromSeconds(1);
 
-    private static readonly Figure _rate = Figure.AtLeast("events delivered to all of 5 nodes, none lost", "1/s", 100);
 
     private static readonly Figure _nats = new("messages of a NATS server to all of 5 subscribers", "1/s");
 
+    private static readonly Figure _ratio = new("events a second / those of NATS", "", new Goal(GoalKind.AtLeast, 0.2));
+
+    private readonly Figure _rate = Figure.AtLeast(
+        $"events delivered to all of 5 nodes{(isProduction ? ProductionSetup.Words : "")}, none lost", "1/s", 100);
+
     private readonly Dictionary<Binary, double> _found = [];
 
-    public override string Name => "rate";
+    public override string Name => isProduction ? "production-rate" : "rate";
 
-    public override IReadOnlyList<Figure> Figures => [_rate, _nats];
+    public override IReadOnlyList<Figure> Figures => isProduction ? [_rate] : [_rate, _nats, _ratio];
 
     public override void Run(Binary binary, Round round)
     {
-        Search(binary, round);
-        if (binary != round.Peer)
+        if (isProduction && !binary.IsNative)
         {
-            MeasureNats(round);
+            return;
+        }
+
+        Search(binary, round);
+        if (binary != round.Peer && !isProduction)
+        {
+            MeasureNats(_found[binary], round);
         }
     }
 
-    private static void MeasureNats(Round round)
+    private static void MeasureNats(double rate, Round round)
     {
         using NatsServer? server = NatsServer.TryStart();
         if (server is null)
@@ -61,18 +71,21 @@ internal sealed class EventRate : Measure
         if (load.Tally.ArrivedCount == EventCountMax * NodeCount)
         {
             round.Add(_nats, EventCountMax / taken.TotalSeconds);
+            round.Add(_ratio, rate / (EventCountMax / taken.TotalSeconds));
         }
     }
 
     private void Search(Binary binary, Round round)
     {
-        using AgentCluster cluster = AgentCluster.Of(binary, NodeCount).Settled(2);
-        using EventLoad load = new(cluster.Nodes);
+        using ProductionSetup? setup = isProduction ? new() : null;
+        using AgentCluster cluster = setup?.Start(binary, NodeCount) ?? AgentCluster.Of(binary, NodeCount);
+        using EventLoad load = new(cluster.Settled(2).Nodes);
         double good = 0;
         double bad = double.PositiveInfinity;
 
         // Later rounds begin near the result of the first one.
-        double rate = Math.Max(Slowest, _found.GetValueOrDefault(binary) / 1.5);
+        double rate = _found.GetValueOrDefault(binary) is > 0 and double found ? found / 1.5
+            : binary.IsNative ? FirstRateOfNative : Slowest;
         string refusal = "";
         while (bad > good * Precision && rate >= 1)
         {
@@ -107,7 +120,7 @@ internal sealed class EventRate : Measure
         int count = (int)Math.Min(EventCountMax, rate * Seconds);
         load.Begin(count);
         (TimeSpan taken, int accepted) = load.Offer(rate, TimeSpan.FromSeconds(3 * Seconds));
-        bool isWhole = load.Await(count * NodeCount, _patience) && accepted == count;
+        bool isWhole = load.Await(count * NodeCount, _timeout) && accepted == count;
 
         TimeSpan delivered = load.SinceBegin(load.Tally.LastArrivalAt) - _latencyMax;
         int missing = (count * NodeCount) - load.Tally.ArrivedCount;

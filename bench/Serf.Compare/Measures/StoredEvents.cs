@@ -47,29 +47,33 @@ internal sealed class StoredEvents : Measure
             return;
         }
 
-        DirectoryInfo folder = Directory.CreateTempSubdirectory("serf-compare-store-");
+        DirectoryInfo directory = Directory.CreateTempSubdirectory("serf-compare-store-");
         try
         {
-            MeasureHandled(binary, folder.CreateSubdirectory("worker"), round);
-            MeasureNats(folder.CreateSubdirectory("nats"), round);
-            MeasureMissed(binary, folder.CreateSubdirectory("missed"), round);
+            MeasureHandled(binary, directory.CreateSubdirectory("worker"), round);
+            if (binary != round.Peer)
+            {
+                MeasureNats(directory.CreateSubdirectory("nats"), round);
+            }
+
+            MeasureMissed(binary, directory.CreateSubdirectory("missed"), round);
         }
         finally
         {
-            folder.Delete(recursive: true);
+            directory.Delete(recursive: true);
         }
     }
 
-    private static void MeasureHandled(Binary binary, DirectoryInfo folder, Round round)
+    private static void MeasureHandled(Binary binary, DirectoryInfo directory, Round round)
     {
         const string Worker = """-event-worker=user=perl -ne 'BEGIN { $| = 1 } print "ok\n"'""";
-        using (Node plain = new(binary, 0, StoreFlag(folder, "published")))
+        using (Node plain = new(binary, 0, StoreFlag(directory, "published")))
         {
             round.Add(_published, PublishedCount / Publish(plain, PublishedCount).TotalSeconds);
             round.Add(_publishedCost, plain.Process.ProcessorTime.TotalMicroseconds / PublishedCount);
         }
 
-        using Node node = new(binary, 0, StoreFlag(folder, "handled"), Worker);
+        using Node node = new(binary, 0, StoreFlag(directory, "handled"), Worker);
         using RpcClient client = node.Open();
         long start = Stopwatch.GetTimestamp();
         Publish(node, HandledCount);
@@ -78,9 +82,9 @@ internal sealed class StoredEvents : Measure
         round.Add(_handledCost, node.Process.ProcessorTime.TotalMicroseconds / HandledCount);
     }
 
-    private static void MeasureNats(DirectoryInfo folder, Round round)
+    private static void MeasureNats(DirectoryInfo directory, Round round)
     {
-        using NatsServer? server = NatsServer.TryStart("-js", "-sd", folder.FullName);
+        using NatsServer? server = NatsServer.TryStart("-js", "-sd", directory.FullName);
         if (server is null)
         {
             round.Remark(NatsServer.Missing);
@@ -93,14 +97,14 @@ internal sealed class StoredEvents : Measure
         round.Add(_nats, PublishedCount / Stopwatch.GetElapsedTime(start).TotalSeconds);
     }
 
-    private static void MeasureMissed(Binary binary, DirectoryInfo folder, Round round)
+    private static void MeasureMissed(Binary binary, DirectoryInfo directory, Round round)
     {
-        string size = Path.Combine(folder.FullName, "size.json");
+        string size = Path.Combine(directory.FullName, "size.json");
         File.WriteAllText(size, """{"event_store_size": "256MiB"}""");
         string[] flags = [$"-config-file={size}"];
-        using Node first = new(binary, 0, [StoreFlag(folder, "first"), .. flags]);
+        using Node first = new(binary, 0, [StoreFlag(directory, "first"), .. flags]);
         using RpcClient sender = first.Open();
-        string[] second = [StoreFlag(folder, "second"), $"-join={first.Gossip}", .. flags];
+        string[] second = [StoreFlag(directory, "second"), $"-join={first.Gossip}", .. flags];
         long before;
         using (Node node = new(binary, 1, second))
         {
@@ -125,8 +129,8 @@ internal sealed class StoredEvents : Measure
         round.Add(_memory, (most - before) / Memory.Mebibyte);
     }
 
-    private static string StoreFlag(DirectoryInfo folder, string name) =>
-        $"-event-store={Path.Combine(folder.FullName, name)}";
+    private static string StoreFlag(DirectoryInfo directory, string name) =>
+        $"-event-store={Path.Combine(directory.FullName, name)}";
 
     private static TimeSpan Publish(Node node, int count)
     {

@@ -9,8 +9,8 @@ using Serf.Compare.Report;
 namespace Serf.Compare.Measures;
 
 /// <summary>
-/// Items for <c>one:</c> workers, which HashiCorp Serf lacks, from an agent without a handler: how soon and how many
-/// start, beside NATS, and how many packets an item takes in a large cluster.
+/// Jobs for <c>one:</c> workers, which HashiCorp Serf lacks, from an agent without a handler: how soon and how many
+/// start, beside NATS, and how many packets a job takes in a large cluster.
 /// </summary>
 internal sealed class WorkQueue : Measure
 {
@@ -22,7 +22,7 @@ internal sealed class WorkQueue : Measure
 
     private static readonly TimeSpan _limit = TimeSpan.FromMinutes(1);
 
-    // Longer than a sender waits for a node that has taken an item: a second start would come in this time.
+    // Longer than a sender waits for a node that has taken a job: a second start would come in this time.
     private static readonly TimeSpan _aftermath = TimeSpan.FromSeconds(5);
 
     private static readonly Speed _agents =
@@ -30,13 +30,14 @@ internal sealed class WorkQueue : Measure
 
     private static readonly Speed _group = new("NATS queue group of 5", Goal.None, Goal.None);
     private static readonly Speed _stream = new("JetStream work queue with 5", Goal.None, Goal.None);
-    private static readonly Packets _first = new("the first item", Goal.None);
-    private static readonly Packets _steady = new("each later item", new Goal(GoalKind.AtMost, 30));
+    private static readonly Figure _ratio = new("jobs a second / those of JetStream", "", new Goal(GoalKind.AtLeast, 0.5));
+    private static readonly Packets _first = new("the first job", Goal.None);
+    private static readonly Packets _steady = new("each later job", new Goal(GoalKind.AtMost, 30));
 
     public override string Name => "queue";
 
     public override IReadOnlyList<Figure> Figures =>
-        [.. _agents.Figures, .. _group.Figures, .. _stream.Figures, .. _first.Figures, .. _steady.Figures];
+        [.. _agents.Figures, .. _group.Figures, .. _stream.Figures, _ratio, .. _first.Figures, .. _steady.Figures];
 
     public override void Run(Binary binary, Round round)
     {
@@ -45,32 +46,37 @@ internal sealed class WorkQueue : Measure
             return;
         }
 
-        DirectoryInfo folder = Directory.CreateTempSubdirectory("serf-compare-queue-");
+        DirectoryInfo directory = Directory.CreateTempSubdirectory("serf-compare-queue-");
         try
         {
-            string pipe = Path.Combine(folder.FullName, "starts");
+            string pipe = Path.Combine(directory.FullName, "starts");
             _ = Command.Run(_limit, "mkfifo", pipe);
-            using (AgentCluster cluster = Start(binary, WorkerCount, folder, pipe))
+            double rate;
+            using (AgentCluster cluster = Start(binary, WorkerCount, directory, pipe))
             {
                 using AgentItems load = new(cluster.Nodes[0], pipe);
-                MeasureSpeed(
-                    load, () => cluster.Nodes.Sum(node => node.Process.ProcessorTime.TotalMicroseconds), _agents, round);
+                rate = MeasureSpeed(load, () => cluster.ProcessorMicroseconds, _agents, round);
             }
 
-            MeasureNats(_group, [], pipe, round);
-            MeasureNats(_stream, ["-js", "-sd", Path.Combine(folder.FullName, "nats")], pipe, round);
-            MeasurePackets(binary, folder, pipe, round);
+            string[] stored = ["-js", "-sd", Path.Combine(directory.FullName, "nats")];
+            if (binary != round.Peer && MeasureNats(_stream, stored, pipe, round) is { } natsRate)
+            {
+                round.Add(_ratio, rate / natsRate);
+                _ = MeasureNats(_group, [], pipe, round);
+            }
+
+            MeasurePackets(binary, directory, pipe, round);
         }
         finally
         {
-            folder.Delete(recursive: true);
+            directory.Delete(recursive: true);
         }
     }
 
     /// <summary>Starts the sender, and then the nodes with a worker.</summary>
-    private static AgentCluster Start(Binary binary, int workerCount, DirectoryInfo folder, string pipe)
+    private static AgentCluster Start(Binary binary, int workerCount, DirectoryInfo directory, string pipe)
     {
-        string place = folder.CreateSubdirectory($"{workerCount}").FullName;
+        string place = directory.CreateSubdirectory($"{workerCount}").FullName;
         string script = Path.Combine(place, "worker.pl");
         File.WriteAllText(script, AgentItems.Worker);
         string[] worker = [$"-event-worker=one:cmp=perl {script} {pipe}"];
@@ -82,22 +88,24 @@ internal sealed class WorkQueue : Measure
             number => [$"-event-store={Path.Combine(place, $"{number}")}", .. number == 0 ? [] : worker]).Settled();
     }
 
-    private static void MeasureNats(Speed figures, string[] flags, string pipe, Round round)
+    /// <returns>Jobs a second; null if NATS is not installed.</returns>
+    private static double? MeasureNats(Speed figures, string[] flags, string pipe, Round round)
     {
         using NatsServer? server = NatsServer.TryStart(flags);
         if (server is null)
         {
             round.Remark(NatsServer.Missing);
-            return;
+            return null;
         }
 
         using NatsItems load = new(server, isStored: figures == _stream, WorkerCount, pipe);
         load.Linger(TimeSpan.FromSeconds(2));
-        MeasureSpeed(load, () => server.ProcessorTime.TotalMicroseconds, figures, round);
+        return MeasureSpeed(load, () => server.ProcessorTime.TotalMicroseconds, figures, round);
     }
 
     /// <param name="spent">Microseconds of processor time so far, of all agents or of the server.</param>
-    private static void MeasureSpeed(ItemLoad load, Func<double> spent, Speed figures, Round round)
+    /// <returns>Jobs a second.</returns>
+    private static double MeasureSpeed(ItemLoad load, Func<double> spent, Speed figures, Round round)
     {
         Random random = new(round.Number);
         Samples delays = new();
@@ -108,7 +116,7 @@ internal sealed class WorkQueue : Measure
             delays.Add(load.Tally.LatencyOf(0, number).TotalMilliseconds);
         }
 
-        RequireOnce(load);
+        load.RequireOnce();
         round.Add(figures.Half, delays.Median);
         round.Add(figures.Most, delays.Quantile(0.9));
 
@@ -116,12 +124,13 @@ internal sealed class WorkQueue : Measure
         double before = spent();
         TimeSpan taken = load.SendAll(_limit);
         load.Linger(_aftermath);
-        RequireOnce(load);
+        load.RequireOnce();
         round.Add(figures.Rate, BulkCount / taken.TotalSeconds);
         round.Add(figures.Cost, (spent() - before) / BulkCount);
+        return BulkCount / taken.TotalSeconds;
     }
 
-    private static void MeasurePackets(Binary binary, DirectoryInfo folder, string pipe, Round round)
+    private static void MeasurePackets(Binary binary, DirectoryInfo directory, string pipe, Round round)
     {
         if (!Conditions.IsIsolated)
         {
@@ -129,26 +138,26 @@ internal sealed class WorkQueue : Measure
             return;
         }
 
-        using AgentCluster cluster = Start(binary, CrowdCount, folder, pipe);
+        using AgentCluster cluster = Start(binary, CrowdCount, directory, pipe);
         using AgentItems load = new(cluster.Nodes[0], pipe);
         CountPackets(load, 1, _aftermath, _first, round);
         CountPackets(load, SteadyCount, TimeSpan.FromSeconds(1), _steady, round);
     }
 
-    private static void CountPackets(ItemLoad load, int itemCount, TimeSpan pause, Packets figures, Round round)
+    private static void CountPackets(ItemLoad load, int jobCount, TimeSpan pause, Packets figures, Round round)
     {
         using PacketCount count = new();
-        load.Begin(itemCount);
-        for (int number = 0; number < itemCount; number++)
+        load.Begin(jobCount);
+        for (int number = 0; number < jobCount; number++)
         {
             SendOne(load, number, pause);
         }
 
         PacketKinds packets = count.End();
-        RequireOnce(load);
-        round.Add(figures.Questions, packets.Questions / (double)itemCount);
-        round.Add(figures.Marks, packets.Marks / (double)itemCount);
-        round.Add(figures.Events, packets.Events / (double)itemCount);
+        load.RequireOnce();
+        round.Add(figures.Leases, packets.Leases / (double)jobCount);
+        round.Add(figures.Completions, packets.Completions / (double)jobCount);
+        round.Add(figures.Events, packets.Events / (double)jobCount);
     }
 
     private static void SendOne(ItemLoad load, int number, TimeSpan pause)
@@ -156,25 +165,15 @@ internal sealed class WorkQueue : Measure
         load.Send(number);
         if (!load.Await(number + 1, _limit))
         {
-            throw new TimeoutException($"No worker has started item {number}.");
+            throw new TimeoutException($"No worker has started job {number}.");
         }
 
         load.Linger(pause);
     }
 
-    private static void RequireOnce(ItemLoad load)
-    {
-        if (load.Tally.ArrivedCount < load.Tally.EventCount || load.Tally.RepeatedCount > 0)
-        {
-            throw new InvalidOperationException(
-                $"{load.Tally.ArrivedCount} of {load.Tally.EventCount} items have started, "
-                + $"{load.Tally.RepeatedCount} of them again.");
-        }
-    }
-
     private sealed class Speed(string queue, Goal rate, Goal half)
     {
-        public Figure Rate { get; } = new($"{queue}: items, each done once", "1/s", rate);
+        public Figure Rate { get; } = new($"{queue}: jobs, each done once", "1/s", rate);
 
         public Figure Cost { get; } = new($"{queue}: processor time for each, without the workers", "µs");
 
@@ -185,15 +184,15 @@ internal sealed class WorkQueue : Measure
         public Figure[] Figures => [Rate, Cost, Half, Most];
     }
 
-    private sealed class Packets(string item, Goal questions)
+    private sealed class Packets(string job, Goal leases)
     {
-        public Figure Questions { get; } =
-            new($"{CrowdCount} nodes, {item}: questions, answers, calls", "packets", questions);
+        public Figure Leases { get; } =
+            new($"{CrowdCount} nodes, {job}: lease requests, responses, notifications", "packets", leases);
 
-        public Figure Marks { get; } = new($"{CrowdCount} nodes, {item}: done marks, receipts", "packets");
+        public Figure Completions { get; } = new($"{CrowdCount} nodes, {job}: completions, acks", "packets");
 
-        public Figure Events { get; } = new($"{CrowdCount} nodes, {item}: its event", "packets");
+        public Figure Events { get; } = new($"{CrowdCount} nodes, {job}: its event", "packets");
 
-        public Figure[] Figures => [Questions, Marks, Events];
+        public Figure[] Figures => [Leases, Completions, Events];
     }
 }

@@ -6,12 +6,13 @@ namespace Serf.Compare.Queue;
 /// <summary>Items that are sent to an agent, for the <c>one:</c> workers of its cluster.</summary>
 internal sealed class AgentItems(Node sender, string pipePath) : ItemLoad(pipePath)
 {
-    /// <summary>The worker, in Perl. Its argument is the named pipe.</summary>
+    /// <summary>The worker, in Perl. Its arguments are the named pipe, and the milliseconds of a job.</summary>
     public const string Worker = """
         open(my $pipe, '>', $ARGV[0]) or die "$ARGV[0]: $!";
         while (<STDIN>) {
             /"payload_base64":"([^"]*)"/ or die $_;
             syswrite $pipe, "$1\n";
+            select(undef, undef, undef, $ARGV[1] / 1000) if $ARGV[1];
             syswrite STDOUT, "ok\n";
         }
         """;

@@ -61,6 +61,16 @@ internal abstract unsafe class ItemLoad(string pipePath) : CountedLoad(1)
         return Stopwatch.GetElapsedTime(start);
     }
 
+    /// <exception cref="InvalidOperationException">A job has not started, or has started twice.</exception>
+    public void RequireOnce()
+    {
+        if (Tally.ArrivedCount < Tally.EventCount || Tally.RepeatedCount > 0)
+        {
+            throw new InvalidOperationException(
+                $"{Tally.ArrivedCount} of {Tally.EventCount} jobs have started, {Tally.RepeatedCount} of them again.");
+        }
+    }
+
     public override void Dispose() => _pipe.Dispose();
 
     protected abstract void Add(int number);

@@ -11,9 +11,9 @@ namespace Serf.Compare.Queue;
 
 /// <summary>Packets by the messages in them.</summary>
 /// <param name="Events">User events.</param>
-/// <param name="Questions">Questions about items, their answers, and calls.</param>
-/// <param name="Marks">Done marks and their receipts.</param>
-internal readonly record struct PacketKinds(int Events, int Questions, int Marks);
+/// <param name="Leases">Lease requests, their responses, and notifications.</param>
+/// <param name="Completions">Completions and their acks.</param>
+internal readonly record struct PacketKinds(int Events, int Leases, int Completions);
 
 /// <summary>Counts the datagrams to all gossip ports of this program's own network namespace.</summary>
 internal sealed class PacketCount : IPacketSink, IDisposable
@@ -62,8 +62,8 @@ internal sealed class PacketCount : IPacketSink, IDisposable
             _inPacket = (SerfMessageType)body[0] switch
             {
                 SerfMessageType.UserEvent => _inPacket with { Events = 1 },
-                >= SerfMessageType.LeaseRequest and <= SerfMessageType.JobNotification => _inPacket with { Questions = 1 },
-                SerfMessageType.JobCompletions or SerfMessageType.UpdateAck => _inPacket with { Marks = 1 },
+                >= SerfMessageType.LeaseRequest and <= SerfMessageType.JobNotification => _inPacket with { Leases = 1 },
+                SerfMessageType.JobCompletions or SerfMessageType.UpdateAck => _inPacket with { Completions = 1 },
                 _ => _inPacket,
             };
         }
@@ -97,8 +97,8 @@ internal sealed class PacketCount : IPacketSink, IDisposable
                 _reader.Read(datagram[UdpHeaderSize..], this);
                 _counts = new PacketKinds(
                     _counts.Events + _inPacket.Events,
-                    _counts.Questions + _inPacket.Questions,
-                    _counts.Marks + _inPacket.Marks);
+                    _counts.Leases + _inPacket.Leases,
+                    _counts.Completions + _inPacket.Completions);
             }
         }
     }

@@ -11,6 +11,11 @@ internal sealed record Figure(string Name, string Unit, Goal Goal)
     {
     }
 
+    /// <summary>It describes the test or another program, so a change is no regression.</summary>
+    public bool IsContext { get; init; }
+
+    public bool IsMoreBetter => Goal.Kind is GoalKind.AtLeast or GoalKind.RatioAtLeast || Unit == "1/s";
+
     public static Figure AtMost(string name, string unit, double ratio) =>
         new(name, unit, new Goal(GoalKind.RatioAtMost, ratio));
 

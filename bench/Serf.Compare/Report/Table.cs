@@ -12,6 +12,8 @@ namespace Serf.Compare.Report;
 /// </summary>
 internal sealed class Table
 {
+    private const double Tolerance = 0.1;
+
     private readonly string _first;
     private readonly string _second;
     private readonly List<Figure> _figures = [];
@@ -31,6 +33,12 @@ internal sealed class Table
         Introduce(figure);
         SamplesOf(figure, program).Add(value);
     }
+
+    /// <summary>The second program is another build of the first, which then must not be worse.</summary>
+    public bool ComparesBuilds { get; init; }
+
+    /// <summary>The figures that are worse than those of the other build.</summary>
+    public IEnumerable<Figure> Regressions => _figures.Where(IsRegression);
 
     /// <summary>Adds a line, which stays even if it gets no number.</summary>
     public void Introduce(Figure figure)
@@ -82,17 +90,34 @@ internal sealed class Table
         Samples second = SamplesOf(figure, _second);
         bool both = first.Count > 0 && second.Count > 0;
         bool decides = figure.Goal.Kind is GoalKind.AtMost or GoalKind.AtLeast ? first.Count > 0 : both;
+
+        // Relative goals are set by HashiCorp Serf.
+        bool hasGoal = ComparesBuilds
+            ? figure.Goal.Kind is GoalKind.AtMost or GoalKind.AtLeast
+            : figure.Goal.Kind != GoalKind.None;
         return
         [
             figure.Unit.Length > 0 ? $"{figure.Name}, {figure.Unit}" : figure.Name,
             Spread(second),
             Spread(first),
             both && second.Median != 0 ? Format(first.Median / second.Median) : "",
-            figure.Goal.Describe(figure.Unit),
-            figure.Goal.Kind == GoalKind.None ? ""
+            hasGoal ? figure.Goal.Describe(figure.Unit) : "",
+            IsRegression(figure) ? "worse"
+            : !hasGoal ? ""
                 : !decides ? "not measured"
                 : figure.Goal.IsReached(first.Median, both ? second.Median : 0, both ? second.Most : 0) ? "ok" : "missed",
         ];
+    }
+
+    // Even the best round is worse than the other build's worst one, by more than the tolerance.
+    private bool IsRegression(Figure figure)
+    {
+        Samples first = SamplesOf(figure, _first);
+        Samples second = SamplesOf(figure, _second);
+        return ComparesBuilds && !figure.IsContext && second.Count > 0
+            && (first.Count == 0 || (figure.IsMoreBetter
+                ? first.Most < second.Least * (1 - Tolerance)
+                : first.Least > second.Most + (Math.Abs(second.Most) * Tolerance)));
     }
 
     private static string Spread(Samples samples) => samples.Count switch

@@ -1,0 +1,31 @@
+using System;
+using System.IO;
+using System.Linq;
+using System.Security.Cryptography;
+
+namespace Serf.Compare.Agents;
+
+/// <summary>Starts clusters as the manual sets them up: encrypted, and with an event store on every node.</summary>
+internal sealed class ProductionSetup : IDisposable
+{
+    /// <summary>For the names of figures.</summary>
+    public const string Words = ", encrypted and stored";
+
+    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("serf-compare-production-");
+
+    public string PathOf(string name) => Path.Combine(_directory.FullName, name);
+
+    /// <param name="flags">More flags for the agent of each number.</param>
+    public AgentCluster Start(Binary binary, int count, Func<int, string[]>? flags = null)
+    {
+        string key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
+        return new AgentCluster(
+            [.. Enumerable.Repeat(binary, count)],
+            limitSeconds: 120,
+            "-join",
+            groupSize: 10,
+            number => [$"-encrypt={key}", $"-event-store={PathOf($"{number}")}", .. flags?.Invoke(number) ?? []]);
+    }
+
+    public void Dispose() => _directory.Delete(recursive: true);
+}
