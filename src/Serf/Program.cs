@@ -57,7 +57,7 @@ internal static class Program
     private static int Main(string[] arguments)
     {
         // The runtime reads this at the first use of a socket. Callbacks then run on its socket thread instead of
-        // the thread pool. Only mDNS and UDP sends that wait for buffer space use that thread.
+        // the thread pool. That saves a switch of threads for each datagram.
         Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
 
         // By default there is such a thread for each processor, and one is enough.

@@ -52,7 +52,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
     public void Start(IGossipNode node)
     {
         _node = node;
-        _mailbox.Packets = new UdpReceiveLoop(_packets, node, Log);
+        _mailbox.Packets = new UdpReceiveLoop(_packets, _sockets.Wakeups, node, Log);
         _acceptLoop.Start();
     }
 
@@ -64,6 +64,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
     {
         _droppedBefore = DroppedPacketCount;
         _acceptLoop.Stop();
+        _mailbox.Packets?.Stop();
         _packets.Dispose();
         _sockets.Dispose();
         Use(sockets);
@@ -122,6 +123,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
         }
 
         _streams.Clear();
+        _mailbox.Packets?.Stop();
         _mailbox.Packets = null;
         _packets.Dispose();
         _sockets.Dispose();
@@ -131,7 +133,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
     private void Use(GossipSockets sockets)
     {
         _sockets = sockets;
-        _sender = new UdpSender(sockets.Packets);
+        _sender = new UdpSender(sockets.Packets, sockets.Wakeups);
         _packets = new UdpBatch(sockets.Packets);
         _acceptLoop = new AcceptLoop(sockets.Listener, _mailbox, this);
     }

@@ -13,7 +13,7 @@ internal interface ILoopTimer
     /// <summary>When work is next due, or <see cref="Instant.Never"/>.</summary>
     Instant NextDeadline { get; }
 
-    /// <summary>Does the work that is due. Called after every batch of the inbox.</summary>
+    /// <summary>Does the work that is due. Called after every batch of items.</summary>
     void Advance(Instant now);
 
     /// <summary>
@@ -26,28 +26,32 @@ internal interface ILoopTimer
 }
 
 /// <summary>
-/// The node thread. It processes a limited batch of inbox items, then advances all timers, and so on. An
-/// exception on it ends the process.
+/// The node thread. It processes a limited batch of items and datagrams, then advances all timers, and so on.
+/// While it sleeps, the thread that receives a datagram takes its place for one turn (<see cref="TryRunTurn"/>).
+/// Code "on the node thread" runs on whichever holds the node. An exception there ends the process.
 /// </summary>
-internal sealed class NodeLoop
+internal sealed unsafe class NodeLoop
 {
     /// <summary>
     /// Items that the node thread handles before it checks the clock, so that a flood cannot delay failure
     /// detection.
     /// </summary>
-    private const int InboxBatchCountMax = 256;
-
-    private static readonly TimeSpan _longestWait = TimeSpan.FromHours(1);
+    private const int ItemCountMax = 256;
 
     // Minimum lateness that counts as lost time. An idle machine wakes the thread up sooner.
     private static readonly TimeSpan _lagMin = TimeSpan.FromMilliseconds(2);
 
     private readonly List<ILoopTimer> _timers = [];
     private readonly Thread _thread;
+    private readonly TimerDescriptor _alarm = new();
+
+    // Held by the thread that runs the node. Only the node thread ever waits for it.
+    private readonly Lock _owner = new();
     private volatile bool _stopping;
 
-    // Datagrams and other sockets that the last wait has found. If there was no wait, either may be ready.
-    private Readable _readable = Readable.Both;
+    // What the last wait has found. If there was no wait, streams may be ready, and so may polled datagrams.
+    private bool _areStreamsReady = true;
+    private bool? _isUdpReady;
 
     // The time by which the next call of Advance is due.
     private Instant _dueAt = Instant.Never;
@@ -74,7 +78,7 @@ internal sealed class NodeLoop
     /// <param name="canWait">Does not wake up the thread only for this.</param>
     public void Post(Action<Instant> action, bool canWait = false)
     {
-        Invariant.Holds(Thread.CurrentThread != _thread);
+        Invariant.Holds(!_owner.IsHeldByCurrentThread);
         Mailbox.Post(action, canWait);
     }
 
@@ -87,7 +91,7 @@ internal sealed class NodeLoop
     /// <summary>Ends the thread after the current batch, and waits for its end.</summary>
     public void Stop()
     {
-        Invariant.Holds(Thread.CurrentThread != _thread);
+        Invariant.Holds(!_owner.IsHeldByCurrentThread);
         _stopping = true;
         Mailbox.PostAtOnce(static _ => { });
         if (_thread.IsAlive)
@@ -96,8 +100,44 @@ internal sealed class NodeLoop
         }
     }
 
+    /// <summary>Runs the node on the calling thread, if the node thread sleeps. That saves waking it.</summary>
+    /// <param name="first">Runs before the timers.</param>
+    /// <returns>False if the node is busy or has stopped.</returns>
+    public bool TryRunTurn(Action<Instant> first)
+    {
+        if (!_owner.TryEnter())
+        {
+            return false;
+        }
+
+        bool isRunning = !_stopping;
+        bool needsThread = isRunning && RunTurn(first);
+        _owner.Exit();
+        if (needsThread)
+        {
+            Mailbox.Queue.Wake();
+        }
+
+        return isRunning;
+    }
+
+    /// <returns>Whether the node thread has work, or must wait for something else than before.</returns>
+    private bool RunTurn(Action<Instant> first)
+    {
+        UdpReceiveLoop? packets = Mailbox.Packets;
+        bool isBusy = TakeItems();
+        first(MonotonicClock.Now);
+        isBusy |= Mailbox.Packets?.Listen(this, MonotonicClock.Now) != true;
+
+        // One timer often makes another one due.
+        Instant deadline = Advance(MonotonicClock.Now);
+        _alarm.Set(deadline <= MonotonicClock.Now ? Advance(MonotonicClock.Now) : deadline);
+        return isBusy || packets != Mailbox.Packets;
+    }
+
     private void Run()
     {
+        _owner.Enter();
         while (!_stopping)
         {
             bool isBusy = TakeItems() | TakeReadable();
@@ -108,6 +148,7 @@ internal sealed class NodeLoop
             }
         }
 
+        _owner.Exit();
         Mailbox.Close();
     }
 
@@ -115,35 +156,44 @@ internal sealed class NodeLoop
     private bool TakeItems()
     {
         int taken = 0;
-        while (taken < InboxBatchCountMax && Mailbox.TryTake(out Action<Instant>? item))
+        while (taken < ItemCountMax && Mailbox.TryTake(out Action<Instant>? item))
         {
             item(MonotonicClock.Now);
             taken++;
         }
 
-        return taken == InboxBatchCountMax;
+        return taken == ItemCountMax;
     }
 
     /// <returns>Whether more datagrams may wait.</returns>
     private bool TakeReadable()
     {
-        Readable readable = _readable;
-        _readable = Readable.Both;
-        if ((readable & Readable.Second) != 0)
+        if (_areStreamsReady)
         {
             Mailbox.Sockets.Take(MonotonicClock.Now);
         }
 
+        bool? isUdpReady = _isUdpReady;
+        (_areStreamsReady, _isUdpReady) = (true, null);
+        if (Mailbox.Packets is not { } packets)
+        {
+            return false;
+        }
+
         // The clock is read again after the work on streams. Otherwise the round trip of a ping would be too
-        // short.
+        // short. After a pause of the process, acks must be read before their timeouts expire.
         Instant now = MonotonicClock.Now;
-        return (readable & Readable.First) != 0 && Mailbox.Packets is { } packets && packets.ReadyAt <= now
-            && packets.Receive(now);
+        bool mustRead = (isUdpReady ?? !packets.IsListening) || IsLate(now);
+        bool isFull = mustRead && packets.ReadyAt <= now && packets.Receive(now);
+        _ = packets.Listen(this, now);
+        return isFull;
     }
+
+    private bool IsLate(Instant now) => now > _dueAt && now - _dueAt > _lagMin;
 
     private Instant Advance(Instant now)
     {
-        if (now > _dueAt && now - _dueAt > _lagMin)
+        if (IsLate(now))
         {
             TimeSpan lateness = now - _dueAt;
             Mailbox.Packets?.RecordLag(lateness, now);
@@ -172,20 +222,36 @@ internal sealed class NodeLoop
     private void WaitUntil(Instant deadline)
     {
         Instant now = MonotonicClock.Now;
-        int descriptor = -1;
+        PollEntry udp = new() { Descriptor = -1 };
         if (Mailbox.Packets is { } packets)
         {
+            // Errors, such as refused datagrams, end the wait even if no event is asked for.
             bool isReady = packets.ReadyAt <= now;
-            descriptor = isReady ? packets.Descriptor : -1;
+            udp.Descriptor = isReady ? packets.Descriptor : -1;
+            udp.Events = packets.IsListening ? (short)0 : Libc.PollIn;
             deadline = isReady ? deadline : Instant.Min(deadline, packets.ReadyAt);
         }
 
-        if (deadline > now)
+        if (deadline <= now || !Mailbox.Queue.TrySleep())
         {
-            TimeSpan left = deadline == Instant.Never ? _longestWait : deadline - now;
-            _readable = Mailbox.Wait(left < _longestWait ? left : _longestWait, descriptor)
-                | (descriptor < 0 ? Readable.First : 0);
+            Mailbox.Queue.Awake(isSignalled: false);
+            return;
         }
+
+        _alarm.Set(deadline);
+        PollEntry* entries = stackalloc PollEntry[]
+        {
+            udp,
+            new() { Descriptor = Mailbox.Sockets.Descriptor, Events = Libc.PollIn },
+            new() { Descriptor = Mailbox.Queue.Descriptor, Events = Libc.PollIn },
+            new() { Descriptor = _alarm.Descriptor, Events = Libc.PollIn },
+        };
+        _owner.Exit();
+        bool isKnown = Libc.Poll(entries, 4, timeoutMilliseconds: -1) >= 0;
+        _owner.Enter();
+        _isUdpReady = isKnown && udp.Descriptor >= 0 ? entries[0].Returned != 0 : null;
+        _areStreamsReady = !isKnown || entries[1].Returned != 0;
+        Mailbox.Queue.Awake(isSignalled: entries[2].Returned != 0);
     }
 
     private sealed class NodeTimer(SerfNode node) : ILoopTimer

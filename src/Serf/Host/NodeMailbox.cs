@@ -26,6 +26,9 @@ internal sealed class NodeMailbox(int capacity = NodeMailbox.CapacityDefault)
     private readonly object _room = new();
     private volatile bool _isClosed;
 
+    /// <summary>For the node thread to wait on. Items are added and taken through this class.</summary>
+    public ThreadQueue<Action<Instant>> Queue => _items;
+
     /// <summary>The datagrams for the node, or null. Node thread, or before it starts.</summary>
     public UdpReceiveLoop? Packets { get; set; }
 
@@ -71,13 +74,6 @@ internal sealed class NodeMailbox(int capacity = NodeMailbox.CapacityDefault)
 
         return isTaken;
     }
-
-    /// <summary>Waits until an item may be there or the time is up. Node thread only.</summary>
-    /// <param name="descriptor">Also ends the wait when it becomes readable, as <see cref="Sockets"/> do;
-    /// negative for none.</param>
-    /// <returns><see cref="Readable.First"/> for the descriptor, <see cref="Readable.Second"/> for the
-    /// sockets.</returns>
-    public Readable Wait(TimeSpan timeout, int descriptor = -1) => _items.Wait(timeout, descriptor, Sockets.Descriptor);
 
     /// <summary>Releases the producers that wait. Further items are dropped.</summary>
     public void Close()

@@ -86,13 +86,15 @@ internal sealed class ThreadQueue<T> : IDisposable
         return true;
     }
 
-    /// <summary>Waits until an item may be there, a descriptor is readable, or the time is up.</summary>
-    /// <inheritdoc cref="WakeupSignal.Wait(TimeSpan, int, int)" path="/param"/>
-    public Readable Wait(TimeSpan timeout, int first = -1, int second = -1)
+    /// <summary>Waits until an item may be there, or the time is up.</summary>
+    public void Wait(TimeSpan timeout)
     {
-        Readable readable = TrySleep() ? _wakeup.Wait(timeout, first, second) : Readable.Both;
+        if (TrySleep())
+        {
+            _wakeup.Wait(timeout);
+        }
+
         Awake(isSignalled: false);
-        return readable;
     }
 
     /// <summary>Announces a wait. <see cref="Awake"/> must follow.</summary>

@@ -1,4 +1,6 @@
 using System;
+using System.Net.Sockets;
+using Microsoft.Extensions.ObjectPool;
 using Serf.Linux.Interop;
 using Serf.Net.Sockets;
 using Serf.Primitives;
@@ -8,16 +10,22 @@ using Serf.Swim;
 namespace Serf.Host;
 
 /// <summary>
-/// Passes datagrams to the node, on its thread. Dropped and empty datagrams and receive errors are logged, a
-/// few lines a second.
+/// Passes datagrams to the node. It listens with pooled <see cref="SocketAsyncEventArgs"/>, and the thread that
+/// completes a reception runs the node if that is idle. While many datagrams arrive, the node thread polls the
+/// socket instead and reads them in batches, as Linux does with a busy network card (NAPI). Dropped and empty
+/// datagrams and receive errors are logged, a few lines a second.
 /// </summary>
-internal sealed class UdpReceiveLoop(UdpBatch batch, IGossipNode node, ILog log)
+internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGossipNode node, ILog log)
 {
+    // Polling begins if this many datagrams wait at once, and ends when the socket was calm for this time.
+    private const int ListenCountMax = 8;
+    private static readonly TimeSpan _pollTime = TimeSpan.FromMilliseconds(5);
+
     // After a window with more datagrams than this, the socket is read only after a pause. Each wake-up then
     // reads several.
     private const int BusyCount = 3;
     private static readonly TimeSpan _window = TimeSpan.FromMilliseconds(1);
-    private static readonly TimeSpan Delay = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan _delay = TimeSpan.FromMilliseconds(1);
 
     // If the thread has lost LagMin or more in a window, the socket is left alone for a while after each read
     // of fewer than LagCount datagrams. The thread then wakes up for several, and no longer for each.
@@ -27,6 +35,12 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, IGossipNode node, ILog log)
     private static readonly TimeSpan _lagDelayMax = TimeSpan.FromMilliseconds(50);
 
     private readonly ThrottledLog _throttledLog = new(log, "memberlist");
+    private ObjectPool<UdpReception>? _pool;
+    private NodeLoop? _loop;
+    private Action<Instant>? _takeCompleted;
+    private UdpReception? _pending;
+    private volatile bool _isStopped;
+    private Instant _pollsUntil;
     private Instant _windowEnd;
     private int _windowCount;
     private bool _isBusy;
@@ -42,6 +56,38 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, IGossipNode node, ILog log)
 
     /// <summary>The socket is not read before this time, so that datagrams accumulate.</summary>
     public Instant ReadyAt { get; private set; }
+
+    /// <summary>A reception waits for the next datagram, so the socket need not be polled.</summary>
+    public bool IsListening => _pending is not null;
+
+    /// <summary>Handles the datagrams that wait, and begins a reception, unless it is time to poll.</summary>
+    /// <returns><see cref="IsListening"/></returns>
+    public bool Listen(NodeLoop loop, Instant now)
+    {
+        _loop = loop;
+        _takeCompleted ??= TakeCompleted;
+        _pool ??= UdpReception.NewPool(batch.Socket.AddressFamily, OnCompleted);
+        for (int count = 1; _pending is null && now >= _pollsUntil && !_isStopped; count++)
+        {
+            wakeups.Switch(EpollEvents.Input, isOn: true);
+            _pending = _pool.Get();
+            if (!batch.Socket.ReceiveFromAsync(_pending))
+            {
+                Take(MonotonicClock.Now);
+                _pollsUntil = count < ListenCountMax ? _pollsUntil : now + _pollTime;
+            }
+        }
+
+        if (_pending is null && !_isStopped)
+        {
+            wakeups.Switch(EpollEvents.Input, isOn: false);
+        }
+
+        return IsListening;
+    }
+
+    /// <summary>Call this before the socket is closed.</summary>
+    public void Stop() => _isStopped = true;
 
     /// <summary>Reads and handles a limited number of datagrams.</summary>
     /// <returns>Whether more may wait.</returns>
@@ -71,7 +117,7 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, IGossipNode node, ILog log)
         }
 
         _wasFull = batch.IsFull;
-        SetPace(now, error != 0);
+        SetPace(now, batch.Count, batch.IsFull, error != 0);
         return batch.IsFull;
     }
 
@@ -92,6 +138,42 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, IGossipNode node, ILog log)
         }
     }
 
+    // On the runtime's socket thread.
+    private void OnCompleted(UdpReception reception)
+    {
+        if (!_isStopped && !_loop!.TryRunTurn(_takeCompleted!))
+        {
+            _loop.Mailbox.PostAtOnce(_takeCompleted!);
+        }
+    }
+
+    private void TakeCompleted(Instant now)
+    {
+        if (!_isStopped)
+        {
+            wakeups.Attach();
+            Take(now);
+        }
+    }
+
+    private void Take(Instant now)
+    {
+        UdpReception reception = _pending!;
+        _pending = null;
+        if (reception.SocketError == SocketError.Success)
+        {
+            Receive(reception.Source, reception.Datagram, now);
+            SetPace(now, count: 1, isFull: false, hasFailed: false);
+        }
+        else
+        {
+            // This reads the refused datagrams, or reports the error if it persists.
+            _ = Receive(now);
+        }
+
+        _pool!.Return(reception);
+    }
+
     private void Receive(in NodeAddress source, ReadOnlySpan<byte> packet, Instant now)
     {
         if (!packet.IsEmpty)
@@ -104,7 +186,7 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, IGossipNode node, ILog log)
         }
     }
 
-    private void SetPace(Instant now, bool hasFailed)
+    private void SetPace(Instant now, int count, bool isFull, bool hasFailed)
     {
         if (now >= _windowEnd)
         {
@@ -113,14 +195,16 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, IGossipNode node, ILog log)
             _windowEnd = now + _window;
         }
 
-        _windowCount += batch.Count;
+        _windowCount += count;
 
         // After an error, retries at full speed would use a whole CPU.
-        ReadyAt = hasFailed || (_isBusy && !batch.IsFull) ? now + Delay : now;
-        if (now < _lagDelayEnd && batch.Count < LagCount)
+        ReadyAt = hasFailed || (_isBusy && !isFull) ? now + _delay : now;
+        if (now < _lagDelayEnd && count < LagCount)
         {
             ReadyAt = now + _lagDelay;
         }
+
+        _pollsUntil = isFull || ReadyAt > now ? ReadyAt + _pollTime : _pollsUntil;
     }
 
     private void ReportDropped(Instant now)

@@ -38,7 +38,7 @@ public sealed class NodeMailboxTests
         NodeMailbox mailbox = new(8);
         long start = Stopwatch.GetTimestamp();
 
-        mailbox.Wait(TimeSpan.FromMilliseconds(20));
+        mailbox.Queue.Wait(TimeSpan.FromMilliseconds(20));
 
         Assert.InRange(Stopwatch.GetElapsedTime(start).TotalMilliseconds, 15, 10_000);
     }
@@ -51,7 +51,7 @@ public sealed class NodeMailboxTests
         for (int count = 0; count < milliseconds.Length; count++)
         {
             long start = Stopwatch.GetTimestamp();
-            mailbox.Wait(TimeSpan.FromMilliseconds(0.2));
+            mailbox.Queue.Wait(TimeSpan.FromMilliseconds(0.2));
             milliseconds[count] = Stopwatch.GetElapsedTime(start).TotalMilliseconds;
         }
 
@@ -67,7 +67,7 @@ public sealed class NodeMailboxTests
         mailbox.Post(NewItem(0));
         long start = Stopwatch.GetTimestamp();
 
-        mailbox.Wait(_timeout);
+        mailbox.Queue.Wait(_timeout);
 
         Assert.True(Stopwatch.GetElapsedTime(start) < _timeout / 2);
     }
@@ -103,7 +103,7 @@ public sealed class NodeMailboxTests
             if (!mailbox.TryTake(out Action<Instant>? item))
             {
                 // This wait is longer than the whole test may take, so a lost wake-up is noticed.
-                mailbox.Wait(_timeout);
+                mailbox.Queue.Wait(_timeout);
                 continue;
             }
 
@@ -188,7 +188,7 @@ public sealed class NodeMailboxTests
         while (!mailbox.TryTake(out item))
         {
             Assert.True(Stopwatch.GetElapsedTime(start) < _timeout, "a wake-up was lost");
-            mailbox.Wait(_timeout);
+            mailbox.Queue.Wait(_timeout);
         }
 
         return ((Item)item.Target!).Number;

@@ -63,7 +63,7 @@ public sealed class ThreadQueueTests
             if (!queue.TryTake(out int number))
             {
                 long start = Stopwatch.GetTimestamp();
-                _ = queue.Wait(_timeout);
+                queue.Wait(_timeout);
                 Assert.True(Stopwatch.GetElapsedTime(start) < _timeout / 2, "a wake-up was lost");
             }
             else if (number >= 0)

@@ -26,7 +26,7 @@ public sealed class UdpReceiveLoopTests : IDisposable
     public UdpReceiveLoopTests()
     {
         _batch = new UdpBatch(_sockets.Packets);
-        _intake = new UdpReceiveLoop(_batch, _peer, _peer);
+        _intake = new UdpReceiveLoop(_batch, _sockets.Wakeups, _peer, _peer);
         _sender.Connect(SocketText.EndPoint(_sockets.Address));
         _source = _sender.LocalEndPoint!.ToString()!;
     }
@@ -72,7 +72,7 @@ public sealed class UdpReceiveLoopTests : IDisposable
     {
         using GossipSockets sockets = GossipSockets.Open(NodeAddress.FromIPv4(bind, 0));
         using UdpBatch batch = new(sockets.Packets);
-        UdpReceiveLoop intake = new(batch, _peer, _peer);
+        UdpReceiveLoop intake = new(batch, new SocketWakeups(batch.Socket), _peer, _peer);
         UdpSender sender = new(sockets.Packets);
         NodeAddress gone;
         using (GossipSockets closed = GossipSockets.Open(NodeAddress.FromIPv4(0x7F000054, 0)))
@@ -120,7 +120,7 @@ public sealed class UdpReceiveLoopTests : IDisposable
     {
         // A listener has no peer to receive from.
         using UdpBatch batch = new(_sockets.Listener);
-        UdpReceiveLoop intake = new(batch, _peer, _peer);
+        UdpReceiveLoop intake = new(batch, new SocketWakeups(batch.Socket), _peer, _peer);
 
         intake.Receive(_start);
         Assert.Equal(["Err memberlist: Error reading UDP packet: transport endpoint is not connected"], _peer.Calls);

@@ -47,9 +47,6 @@ internal sealed class AgentNotices
     /// <summary>Signals waiting for the main thread; the third one already ends the process.</summary>
     public const int SignalCountMax = 16;
 
-    // The leave timeout may be too long for one wait, which counts nanoseconds.
-    private static readonly TimeSpan _longestWait = TimeSpan.FromDays(1);
-
     private readonly ThreadQueue<AgentNotice> _waiting = new();
 
     /// <summary>
@@ -67,7 +64,7 @@ internal sealed class AgentNotices
     public AgentNotice Take()
     {
         AgentNotice notice;
-        while (!TryTake(_longestWait, out notice))
+        while (!TryTake(TimeSpan.MaxValue, out notice))
         {
         }
 
@@ -87,8 +84,7 @@ internal sealed class AgentNotices
                 return false;
             }
 
-            TimeSpan left = timeout - elapsed;
-            _ = _waiting.Wait(left < _longestWait ? left : _longestWait);
+            _waiting.Wait(timeout - elapsed);
         }
 
         return true;

@@ -15,6 +15,9 @@ internal enum EpollEvents : uint
 
     /// <summary>Room for output, or the end of a dial.</summary>
     Room = 4,
+
+    /// <summary>Reports each change, instead of the state.</summary>
+    EdgeTriggered = 0x80000000,
 }
 
 /// <summary>
@@ -23,11 +26,12 @@ internal enum EpollEvents : uint
 /// </summary>
 internal sealed unsafe class Epoll
 {
+    public const int ChangeEntry = 3;
+
     private const int CountMax = 32;
     private const int NumberSize = sizeof(ulong);
     private const int AddEntry = 1;
     private const int RemoveEntry = 2;
-    private const int ChangeEntry = 3;
 
     // struct epoll_event: the events, and a number of the caller's, which x86-64 alone does not align.
     private static readonly int _numberAt =
@@ -42,7 +46,7 @@ internal sealed unsafe class Epoll
     /// <exception cref="SerfException">The system is out of file descriptors.</exception>
     public Epoll()
     {
-        int list = Libc.OpenReadyList(Libc.OpenCloseOnExec);
+        int list = Libc.EpollCreate(Libc.OpenCloseOnExec);
         if (list < 0)
         {
             throw new SerfException("epoll_create: " + Errno.Text(Marshal.GetLastPInvokeError()));
@@ -51,15 +55,24 @@ internal sealed unsafe class Epoll
         _list = new SafeFileHandle(list, ownsHandle: true);
     }
 
-    /// <summary>Readable while a socket is ready; negative if none waits for anything.</summary>
-    public int Descriptor => _sockets.Count == 0 ? -1 : (int)_list.DangerousGetHandle();
+    /// <summary>Readable while a socket is ready.</summary>
+    public int Descriptor => (int)_list.DangerousGetHandle();
+
+    /// <summary><c>epoll_ctl</c>, for any list.</summary>
+    public static bool Control(int list, int change, SafeHandle socket, EpollEvents events, ulong number)
+    {
+        byte* entry = stackalloc byte[_numberAt + NumberSize];
+        *(uint*)entry = (uint)events;
+        *(ulong*)(entry + _numberAt) = number;
+        return Libc.EpollControl(list, change, socket, entry) == 0;
+    }
 
     /// <summary>Serves some of the sockets that are ready, have failed or have ended.</summary>
     public void Take(Instant now)
     {
         int size = _numberAt + NumberSize;
         byte* entries = stackalloc byte[CountMax * size];
-        int count = _sockets.Count == 0 ? 0 : Libc.TakeReady(_list, entries, CountMax, 0);
+        int count = _sockets.Count == 0 ? 0 : Libc.EpollWait(_list, entries, CountMax, 0);
         for (int index = 0; index < count; index++)
         {
             // The handler of another socket may have closed this one meanwhile.
@@ -78,10 +91,7 @@ internal sealed unsafe class Epoll
             : awaited == EpollEvents.Nothing ? RemoveEntry
             : ChangeEntry;
         socket.Number = change == AddEntry ? ++_lastNumber : socket.Number;
-        byte* entry = stackalloc byte[_numberAt + NumberSize];
-        *(uint*)entry = (uint)awaited;
-        *(ulong*)(entry + _numberAt) = socket.Number;
-        bool isDone = Libc.ChangeReadyList(_list, change, socket.Handle, entry) == 0;
+        bool isDone = Control(Descriptor, change, socket.Handle, awaited, socket.Number);
         if (isDone && change != RemoveEntry)
         {
             _sockets[socket.Number] = socket;

@@ -19,6 +19,9 @@ internal struct KernelTime
 {
     public long Seconds;
     public long Nanoseconds;
+
+    public static KernelTime Of(long nanoseconds) =>
+        new() { Seconds = nanoseconds / 1_000_000_000, Nanoseconds = nanoseconds % 1_000_000_000 };
 }
 
 // Processes, memory, pipes and waiting for descriptors.
@@ -107,7 +110,7 @@ internal static unsafe partial class Libc
             if (DescriptorControl(descriptor, DescriptorGetFlags, 0) < 0
                 && OpenFile("/dev/null", OpenReadWrite) < 0)
             {
-                _ = OpenReadyList(OpenCloseOnExec);
+                _ = EpollCreate(OpenCloseOnExec);
             }
         }
     }

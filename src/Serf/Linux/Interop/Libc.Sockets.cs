@@ -103,13 +103,13 @@ internal static unsafe partial class Libc
     public static partial int GetLocalAddress(SafeHandle socket, byte* address, uint* addressSize);
 
     [LibraryImport("libc", EntryPoint = "epoll_create1", SetLastError = true)]
-    public static partial int OpenReadyList(int flags);
+    public static partial int EpollCreate(int flags);
 
     [LibraryImport("libc", EntryPoint = "epoll_ctl", SetLastError = true)]
-    public static partial int ChangeReadyList(SafeHandle list, int change, SafeHandle socket, byte* entry);
+    public static partial int EpollControl(int list, int change, SafeHandle socket, byte* entry);
 
     [LibraryImport("libc", EntryPoint = "epoll_wait", SetLastError = true)]
-    public static partial int TakeReady(SafeHandle list, byte* entries, int count, int timeoutMilliseconds);
+    public static partial int EpollWait(SafeHandle list, byte* entries, int count, int timeoutMilliseconds);
 
     [LibraryImport("libc", EntryPoint = "setsockopt", SetLastError = true)]
     private static partial int SetSocketOption(

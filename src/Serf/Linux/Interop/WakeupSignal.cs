@@ -5,25 +5,12 @@ using Serf.Primitives;
 
 namespace Serf.Linux.Interop;
 
-/// <summary>The descriptors of a wait that may be readable after it.</summary>
-[Flags]
-internal enum Readable : byte
-{
-    None = 0,
-    First = 1,
-    Second = 2,
-    Both = First | Second,
-}
-
 /// <summary>
-/// Lets one thread sleep until another one signals, a descriptor becomes readable, or the time is up. The wait
-/// counts fractions of a millisecond. The locks of the runtime do not, and they cannot wait for descriptors.
+/// Lets one thread sleep until another one signals, or the time is up. The wait counts fractions of a
+/// millisecond. The locks of the runtime do not, and a thread cannot wait for them beside descriptors.
 /// </summary>
 internal sealed unsafe class WakeupSignal : IDisposable
 {
-    private const long NanosecondsPerSecond = 1_000_000_000;
-    private const int EntryCount = 3;
-
     // Signals that one read removes.
     private const int ReadSize = 32;
 
@@ -75,39 +62,23 @@ internal sealed unsafe class WakeupSignal : IDisposable
     }
 
     /// <summary>Waits. It may wake up spuriously.</summary>
-    /// <param name="first">Also ends the wait when it becomes readable; negative for none.</param>
-    /// <param name="second">The same.</param>
-    public Readable Wait(TimeSpan timeout, int first, int second)
+    public void Wait(TimeSpan timeout)
     {
-        PollEntry* entries = stackalloc PollEntry[EntryCount];
-        entries[0] = new() { Descriptor = Descriptor, Events = Libc.PollIn };
-        entries[1] = new() { Descriptor = first, Events = Libc.PollIn };
-        entries[2] = new() { Descriptor = second, Events = Libc.PollIn };
-        int readyCount = Wait(entries, timeout);
-        if (readyCount > 0 && entries[0].Returned != 0)
+        PollEntry entry = new() { Descriptor = Descriptor, Events = Libc.PollIn };
+        if (Poll(&entry, Math.Min(timeout.Ticks, TimeSpan.TicksPerDay) * TimeSpan.NanosecondsPerTick) > 0)
         {
             Reset();
         }
 
         GC.KeepAlive(_readEnd);
-
-        // After an error nothing is known.
-        return readyCount < 0 ? Readable.Both
-            : (entries[1].Returned == 0 ? 0 : Readable.First)
-                | (entries[2].Returned == 0 ? 0 : Readable.Second);
     }
 
-    private int Wait(PollEntry* entries, TimeSpan timeout)
+    private int Poll(PollEntry* entry, long nanoseconds)
     {
         if (!_isCoarse)
         {
-            long nanoseconds = Math.Min(timeout.Ticks, TimeSpan.TicksPerDay) * TimeSpan.NanosecondsPerTick;
-            KernelTime time = new()
-            {
-                Seconds = nanoseconds / NanosecondsPerSecond,
-                Nanoseconds = nanoseconds % NanosecondsPerSecond,
-            };
-            int result = Libc.Poll(entries, EntryCount, &time, null);
+            KernelTime time = KernelTime.Of(nanoseconds);
+            int result = Libc.Poll(entry, 1, &time, null);
             if (result >= 0 || !Libc.IsCallMissing(Marshal.GetLastPInvokeError()))
             {
                 return result;
@@ -116,7 +87,6 @@ internal sealed unsafe class WakeupSignal : IDisposable
             _isCoarse = true;
         }
 
-        double milliseconds = Math.Min(Math.Ceiling(timeout.TotalMilliseconds), int.MaxValue);
-        return Libc.Poll(entries, EntryCount, (int)milliseconds);
+        return Libc.Poll(entry, 1, (int)Math.Ceiling(nanoseconds / 1e6));
     }
 }

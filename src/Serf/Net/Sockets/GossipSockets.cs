@@ -28,6 +28,7 @@ internal sealed class GossipSockets : IDisposable
     {
         Listener = listener;
         Packets = packets;
+        Wakeups = new SocketWakeups(packets);
         Address = address;
         GrantedBufferSize = EnlargeReceiveBuffer(packets);
         _ = Libc.SetSocketOption(packets.SafeHandle, Libc.SocketLevel, Libc.SocketSendBuffer, SendBufferSize);
@@ -43,6 +44,9 @@ internal sealed class GossipSockets : IDisposable
     public Socket Listener { get; }
 
     public Socket Packets { get; }
+
+    /// <summary>For <see cref="Packets"/>.</summary>
+    public SocketWakeups Wakeups { get; }
 
     /// <summary>The requested address with the port that was bound.</summary>
     public NodeAddress Address { get; }

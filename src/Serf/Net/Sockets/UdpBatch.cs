@@ -56,6 +56,8 @@ internal sealed unsafe class UdpBatch : IDisposable
         }
     }
 
+    public Socket Socket => _socket;
+
     /// <summary>Becomes readable when a datagram waits.</summary>
     public int Descriptor => (int)_socket.SafeHandle.DangerousGetHandle();
 

@@ -20,13 +20,15 @@ internal sealed class UdpSender
     private const int AttemptCountMax = 4;
 
     private readonly Socket _socket;
+    private readonly SocketWakeups? _wakeups;
     private readonly RawEndPoint _target;
     private readonly UnresolvedHosts _unresolved;
     private readonly DefaultObjectPool<Transmission> _pool;
     private int _pendingCount;
 
-    public UdpSender(Socket socket)
+    public UdpSender(Socket socket, SocketWakeups? wakeups = null)
     {
+        _wakeups = wakeups;
         _socket = socket;
         _target = new RawEndPoint(socket.AddressFamily);
         _unresolved = new UnresolvedHosts(socket);
@@ -51,6 +53,7 @@ internal sealed class UdpSender
 
         int pendingCount = Volatile.Read(ref _pendingCount);
         int error = pendingCount > 0 ? Libc.ErrorTryAgain : Send(packet);
+        _wakeups?.Switch(EpollEvents.Room, isOn: error == Libc.ErrorTryAgain);
         if (error != Libc.ErrorTryAgain)
         {
             return error;
