@@ -247,7 +247,7 @@ internal sealed class SimEvents
 
     // Events from before a node had a past in common with others reach it in any order.
     private static ulong FloorOf(EventStore? store) => store is null ? 0
-        : Math.Max(store.Floor, store.Histories.Select(history => history.Since).DefaultIfEmpty().Max());
+        : Math.Max(store.Floor, store.Lineages.Select(history => history.Since).DefaultIfEmpty().Max());
 
     /// <summary>The same for the event on all nodes. Equal events differ by their times.</summary>
     public static int NumberOf(UserEvent userEvent) =>

@@ -87,7 +87,7 @@ internal sealed class NodeTarget : FuzzTarget
         foreach (ulong time in new ulong[] { 5, 1UL << 41, 1UL << 62, 1UL << 63, ulong.MaxValue })
         {
             StoreDigest digest = new() { Node = ByteString.FromText("a"), Floor = 0 };
-            digest.Histories.Add(new StoreLineage(7, 0));
+            digest.Lineages.Add(new StoreLineage(7, 0));
             digest.Sums.Add((0, 99));
             using ByteBuffer summary = new();
             digest.Write(summary);

@@ -39,7 +39,7 @@ internal sealed class StoreTarget : FuzzTarget
     {
         MemoryDirectory folder = new();
         EventStore store = Open(folder, 64);
-        _ = store.SetHistories([new StoreLineage(7, 1)]);
+        _ = store.SetLineages([new StoreLineage(7, 1)]);
         for (uint time = 1; time < 9; time++)
         {
             EventOrigin origin = new(1, 1_800_000_000_000, time - 1, time);
@@ -58,7 +58,7 @@ internal sealed class StoreTarget : FuzzTarget
 
         using ByteBuffer output = new();
         StoreDigest digest = new() { Node = ByteString.FromText("a"), Floor = 3 };
-        digest.Histories.Add(new StoreLineage(7, 1));
+        digest.Lineages.Add(new StoreLineage(7, 1));
         digest.Sums.Add((0, 99));
         digest.Write(output);
         yield return [3, .. output.Written];
@@ -200,7 +200,7 @@ internal sealed class StoreTarget : FuzzTarget
         StoreDigest? again = StoreDigest.Read(output.Written);
         FuzzException.Check(
             again is not null && again.Sums.SequenceEqual(digest.Sums)
-            && again.Histories.SequenceEqual(digest.Histories) && again.Floor == digest.Floor,
+            && again.Lineages.SequenceEqual(digest.Lineages) && again.Floor == digest.Floor,
             "a digest reads otherwise");
     }
 

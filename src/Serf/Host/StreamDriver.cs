@@ -48,12 +48,12 @@ internal sealed class StreamDriver
     /// <summary>
     /// Bytes read from a stream at a time. Other streams have their turn before the next read.
     /// </summary>
-    private const int StreamReadSize = 32 * 1024;
+    private const int ReadSize = 32 * 1024;
 
     /// <summary>
     /// Output one TCP connection may buffer for a peer that does not read: a full state and then some.
     /// </summary>
-    public const int StreamPendingSizeMax = 64 * 1024 * 1024;
+    public const int PendingSizeMax = 64 * 1024 * 1024;
 
     private const int SendingSide = 1;
     private const int PendingError = 4;
@@ -84,7 +84,7 @@ internal sealed class StreamDriver
     {
         _mailbox = mailbox;
         _owner = owner;
-        _total = total ?? new StreamTotal(StreamPendingSizeMax);
+        _total = total ?? new StreamTotal(PendingSizeMax);
         Remote = remote;
     }
 
@@ -305,7 +305,7 @@ internal sealed class StreamDriver
 
     private void Receive(Instant now)
     {
-        _input ??= GC.AllocateUninitializedArray<byte>(StreamReadSize);
+        _input ??= GC.AllocateUninitializedArray<byte>(ReadSize);
         int error = Libc.Read(Descriptor, _input, out int size);
         if (error == Libc.ErrorTryAgain)
         {
@@ -381,7 +381,7 @@ internal sealed class StreamDriver
     private bool HasRoom(int size)
     {
         bool isOpen = !_isClosing && !IsClosed;
-        if (isOpen && (PendingSize + size > StreamPendingSizeMax || !_total.HasRoom(size)))
+        if (isOpen && (PendingSize + size > PendingSizeMax || !_total.HasRoom(size)))
         {
             Fail($"write tcp {Remote}: output buffer is full");
             return false;

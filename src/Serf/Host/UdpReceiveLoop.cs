@@ -27,7 +27,7 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGos
     private static readonly TimeSpan _window = TimeSpan.FromMilliseconds(1);
     private static readonly TimeSpan _delay = TimeSpan.FromMilliseconds(1);
 
-    // If the thread has lost LagMin or more in a window, the socket is left alone for a while after each read
+    // If the thread has lost _lagMin or more in a window, the socket is left alone for a while after each read
     // of fewer than LagCount datagrams. The thread then wakes up for several, and no longer for each.
     private const int LagCount = 8;
     private static readonly TimeSpan _lagMin = TimeSpan.FromMilliseconds(100);

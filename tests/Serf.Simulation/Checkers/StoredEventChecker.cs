@@ -186,7 +186,7 @@ internal sealed class StoredEventChecker(bool isOrdered)
             from = Math.Max(from, full.Floor);
             foreach ((object node, EventStore store) in running)
             {
-                if (SharedSince(full.Histories, store.Histories) is { } since)
+                if (SharedSince(full.Lineages, store.Lineages) is { } since)
                 {
                     from = Math.Max(from, since);
                 }

@@ -287,7 +287,7 @@ internal sealed class JobWorld
             WorkQueueSizes tables = agent.Host.Serf.JobTables;
 
             // A node has up to four slots.
-            bool isLarge = tables.Held > 4 * LeaseRequest.JobsPerMessageMax || tables.Rounds > 4 * (_machines.Length + 1) || tables.Leases > LeaseGrantor.JobLeaseCountMax;
+            bool isLarge = tables.Held > 4 * LeaseRequest.JobsPerMessageMax || tables.Rounds > 4 * (_machines.Length + 1) || tables.Leases > LeaseGrantor.LeaseCountMax;
             agent.Host.Require(isLarge ? $"it keeps {tables}" : null);
             if (agent.Machine.SettledAt == Instant.Never && agent.Host is { HasJoined: true, IsPaused: false }
                 && agent.Host.Serf.Swim.AliveCount > 1 && !agent.IsEnding)

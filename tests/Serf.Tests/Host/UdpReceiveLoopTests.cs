@@ -34,11 +34,11 @@ public sealed class UdpReceiveLoopTests : IDisposable
     [Fact]
     public void Datagrams_come_in_order_and_whole_however_many_wait_and_however_large()
     {
-        int[] sizes = [1, 1400, 65507, 2, .. Enumerable.Range(3, 2 * UdpBatch.UdpBatchCountMax)];
+        int[] sizes = [1, 1400, 65507, 2, .. Enumerable.Range(3, 2 * UdpBatch.CountMax)];
         Array.ForEach(sizes, size => _sender.Send(new byte[size]));
 
         Assert.True(_intake.Receive(_start));
-        Assert.Equal(UdpBatch.UdpBatchCountMax, _peer.Calls.Count);
+        Assert.Equal(UdpBatch.CountMax, _peer.Calls.Count);
         TakeAll(_start);
 
         Assert.Equal(sizes.Select(size => $"packet {_source} {size}"), _peer.Calls);

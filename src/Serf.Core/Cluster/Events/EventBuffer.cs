@@ -17,10 +17,10 @@ internal sealed class EventBuffer(int timeCount, (ulong First, ulong Second) key
     /// <summary>
     /// All user events kept for duplicates and replay; one push/pull carries them along with the members.
     /// </summary>
-    public const int EventBufferSizeMax = 8 * 1024 * 1024;
+    public const int SizeMax = 8 * 1024 * 1024;
 
     /// <summary>Bytes that an event costs if only its hash is kept.</summary>
-    public const int EventHashOverhead = 24;
+    public const int HashOverhead = 24;
 
     private readonly SipHash _hash = new(key.First, key.Second);
     private readonly RecentMessages _events = new(timeCount);
@@ -63,7 +63,7 @@ internal sealed class EventBuffer(int timeCount, (ulong First, ulong Second) key
         }
 
         bool isWhole = time >= WholeFrom;
-        int size = isWhole ? name.Length + payload.Length + Limits.EventOverhead : EventHashOverhead;
+        int size = isWhole ? name.Length + payload.Length + Limits.EventOverhead : HashOverhead;
         if (!HasRoom(size, time, clock) || _events.CountOf(time) >= Limits.EventsPerTimeMax)
         {
             return EventVerdict.Full;
@@ -99,18 +99,18 @@ internal sealed class EventBuffer(int timeCount, (ulong First, ulong Second) key
     /// </summary>
     private bool HasRoom(int size, ulong time, ulong clock)
     {
-        if (_events.Size + size > EventBufferSizeMax)
+        if (_events.Size + size > SizeMax)
         {
             _events.DropBefore(Floor(clock));
         }
 
         ulong end = ulong.Min(time, clock - ulong.Min(clock, Limits.PeerEventTimeCount));
-        while (_events.Size + size > EventBufferSizeMax && _events.From < end)
+        while (_events.Size + size > SizeMax && _events.From < end)
         {
             _events.DropBefore(_events.From + 1);
             _floor = _events.From;
         }
 
-        return _events.Size + size <= EventBufferSizeMax;
+        return _events.Size + size <= SizeMax;
     }
 }

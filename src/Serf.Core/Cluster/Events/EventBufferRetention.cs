@@ -17,7 +17,7 @@ internal sealed class EventBufferRetention(
     // Probe intervals until some member suspects a node that has fallen silent.
     private const int ProbesUntilSuspicion = 15;
 
-    private ulong _mark;
+    private ulong _lastClockTime;
     private bool _areEventsWanted;
 
     /// <summary>A node is missing events, so keep all whole events for one more period.</summary>
@@ -28,7 +28,7 @@ internal sealed class EventBufferRetention(
     {
         if (DueAt == Instant.Never && eventState.PeerFloor > eventState.Buffer.WholeFrom)
         {
-            _mark = eventState.Clock.Time;
+            _lastClockTime = eventState.Clock.Time;
             DueAt = now + (ProbesUntilSuspicion * Node.Swim.Options.ProbeInterval);
         }
     }
@@ -38,7 +38,7 @@ internal sealed class EventBufferRetention(
         DueAt = Instant.Never;
         if (!_areEventsWanted && !IsMemberMissing())
         {
-            eventState.Buffer.Shrink(Math.Min(_mark, eventState.PeerFloor));
+            eventState.Buffer.Shrink(Math.Min(_lastClockTime, eventState.PeerFloor));
         }
 
         _areEventsWanted = false;

@@ -20,7 +20,7 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
     /// <summary>
     /// Recent events and their senders that are remembered to find equal events of several senders.
     /// </summary>
-    private const int EqualEventKeyCountMax = 8192;
+    private const int KeyCountMax = 8192;
 
     // Long enough for the messages of all senders to arrive.
     private static readonly TimeSpan _timeout = TimeSpan.FromMilliseconds(50);
@@ -31,8 +31,8 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
     private readonly uint _self = EventOrigin.HashOf(node.Name.Span);
 
     // Events, and events with a sender. An event is forgotten before its senders are.
-    private readonly RecentSet<ulong> _heard = new(EqualEventKeyCountMax);
-    private readonly RecentSet<ulong> _own = new(EqualEventKeyCountMax);
+    private readonly RecentSet<ulong> _heard = new(KeyCountMax);
+    private readonly RecentSet<ulong> _own = new(KeyCountMax);
     private readonly List<Resend> _resends = [];
 
     // The sender of the first event of each recent Lamport time. A node sends one event at each time, so most
@@ -137,10 +137,10 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
     {
         if (_firsts.Length == 0)
         {
-            _firsts = new First[EqualEventKeyCountMax / 2];
+            _firsts = new First[KeyCountMax / 2];
         }
 
-        return ref _firsts[time % (EqualEventKeyCountMax / 2)];
+        return ref _firsts[time % (KeyCountMax / 2)];
     }
 
     // Resending nodes pick different times: each node skips one time for every sender with a lower hash.
@@ -152,7 +152,7 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
             Resend last = _resends[index];
             _resends[index] = last with { Count = last.Count + 1, DueAt = last.DueAt + _interval };
         }
-        else if (_resends.Count < EqualEventKeyCountMax)
+        else if (_resends.Count < KeyCountMax)
         {
             byte[]? payload = message.Payload.IsNil() ? null : message.Payload.ToArray();
             UserEvent collision = new(id.Time, ByteString.Copy(message.Name), payload, message.Coalesce);

@@ -15,7 +15,7 @@ namespace Serf.Cluster.Events;
 /// While there is a gap, the node therefore asks other members for all events since the gap.
 /// </summary>
 internal sealed class EventGapDetector(
-    NodeContext node, UserEventState eventState, EventBufferRetention trim, IMemberView members)
+    NodeContext node, UserEventState eventState, EventBufferRetention retention, IMemberView members)
     : NodePart(node)
 {
     // How often missing events are asked for. Several members are asked before the timeout, and whole
@@ -25,7 +25,7 @@ internal sealed class EventGapDetector(
     // A missing event is considered lost after this time.
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(30);
 
-    private readonly Queue<(ulong Clock, Instant At)> _marks = new();
+    private readonly Queue<(ulong Clock, Instant At)> _clockSamples = new();
 
     // For every earlier time, an event has arrived, no event exists, or the loss has been counted.
     private ulong _completeTo = 1;
@@ -55,7 +55,7 @@ internal sealed class EventGapDetector(
         SkipComplete();
         if (DueAt == Instant.Never && _completeTo < eventState.Clock.Time)
         {
-            Mark(now);
+            SampleClock(now);
         }
     }
 
@@ -69,10 +69,10 @@ internal sealed class EventGapDetector(
     {
         DueAt = Instant.Never;
         SkipComplete();
-        while (_marks.TryPeek(out (ulong Clock, Instant At) oldest)
+        while (_clockSamples.TryPeek(out (ulong Clock, Instant At) oldest)
             && (oldest.Clock <= _completeTo || now - oldest.At >= _timeout))
         {
-            _marks.Dequeue();
+            _clockSamples.Dequeue();
             GiveUp(oldest.Clock, oldest.At + (_timeout / 2));
         }
 
@@ -81,12 +81,12 @@ internal sealed class EventGapDetector(
             return;
         }
 
-        if (_marks.Count > 0)
+        if (_clockSamples.Count > 0)
         {
             Ask(now);
         }
 
-        Mark(now);
+        SampleClock(now);
     }
 
     /// <summary>
@@ -96,7 +96,7 @@ internal sealed class EventGapDetector(
     /// <param name="carriedFrom">The earliest time that every state carries.</param>
     public void AddRequest(List<EventBucket?> buckets, ulong carriedFrom)
     {
-        if (_marks.Count > 0 && _completeTo < carriedFrom)
+        if (_clockSamples.Count > 0 && _completeTo < carriedFrom)
         {
             buckets.Add(new EventBucket(_completeTo));
         }
@@ -112,7 +112,7 @@ internal sealed class EventGapDetector(
             if (buckets.TryNext(out EventBucketElement bucket)
                 && !new ListReader<EventEntryElement>(bucket.Entries).TryNext(out _))
             {
-                trim.Postpone();
+                retention.Postpone();
                 return bucket.Time;
             }
         }
@@ -141,9 +141,9 @@ internal sealed class EventGapDetector(
         Check(now);
     }
 
-    private void Mark(Instant now)
+    private void SampleClock(Instant now)
     {
-        _marks.Enqueue((eventState.Clock.Time, now));
+        _clockSamples.Enqueue((eventState.Clock.Time, now));
         DueAt = now + _interval;
     }
 
@@ -194,7 +194,7 @@ internal sealed class EventGapDetector(
     // member.
     private void Ask(Instant now)
     {
-        trim.Postpone();
+        retention.Postpone();
         List<ClusterMember> others = members.FindOthers(static member => member.Status == MemberStatus.Alive);
         if (others.Count > 0)
         {

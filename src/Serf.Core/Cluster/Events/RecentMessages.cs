@@ -16,7 +16,7 @@ internal readonly record struct RecentMessage(ulong Hash, EventEntry Event = def
 {
     /// <summary>Bytes that the message takes, roughly.</summary>
     public long Size => Hash == 0 ? 0
-        : Event.Name.IsEmpty && Event.Payload is null ? EventBuffer.EventHashOverhead
+        : Event.Name.IsEmpty && Event.Payload is null ? EventBuffer.HashOverhead
         : Event.Name.Length + (Event.Payload?.Length ?? 0) + Limits.EventOverhead;
 
     /// <summary>The identity of a whole event.</summary>

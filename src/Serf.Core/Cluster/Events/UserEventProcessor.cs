@@ -16,7 +16,7 @@ namespace Serf.Cluster.Events;
 /// is a duplicate, and is dropped.
 /// </summary>
 internal sealed class UserEventProcessor(
-    NodeContext node, UserEventState eventState, EarlyEvents early, EventGapDetector gaps, EventBufferRetention trim,
+    NodeContext node, UserEventState eventState, EarlyEvents early, EventGapDetector gaps, EventBufferRetention retention,
     IMemberView members, BroadcastQueues broadcasts, EventDispatcher dispatcher, EventCollisionResolver collisions,
     StoredDelivery? stored)
 {
@@ -139,7 +139,7 @@ internal sealed class UserEventProcessor(
                 Sender = node.Name,
             };
             early.Hold(sent);
-            trim.Schedule(now);
+            retention.Schedule(now);
             dispatcher.Emit(sent, now);
             return null;
         }
@@ -230,7 +230,7 @@ internal sealed class UserEventProcessor(
             return false;
         }
 
-        trim.Schedule(now);
+        retention.Schedule(now);
         gaps.Check(now);
         eventState.LastAt = now;
         UserEvent accepted = new(message.LamportTime, kept.Name, kept.Payload, message.Coalesce)

@@ -18,7 +18,7 @@ internal sealed class BroadcastQueues : NodePart
     /// <summary>
     /// Events that stay queued for the first peer of a node that was alone: a few packets, no flood.
     /// </summary>
-    public const int LonelyEventCountMax = 64;
+    public const int KeptEventCountMax = 64;
 
     /// <summary>
     /// Sent events that wait until gossip repeats them. Above 25,000 events a second no event stays long
@@ -121,10 +121,10 @@ internal sealed class BroadcastQueues : NodePart
         else
         {
             _events.Queue.Add(message);
-            if (EventCount >= 2 * LonelyEventCountMax && !_members.HasOtherAlive)
+            if (EventCount >= 2 * KeptEventCountMax && !_members.HasOtherAlive)
             {
                 // A first peer would not get them.
-                _events.Queue.Prune(LonelyEventCountMax);
+                _events.Queue.Prune(KeptEventCountMax);
             }
         }
     }
@@ -171,12 +171,12 @@ internal sealed class BroadcastQueues : NodePart
     /// Drops old messages when a first peer comes to a node that was alone. Old queries have ended, and the
     /// state exchange replays old events, so gossip need not flood the peer with them.
     /// </summary>
-    public void DropLonelyMessages()
+    public void DropMessagesWhileAlone()
     {
         if (EventCount + QueryCount > 0 && !_members.HasOtherAlive)
         {
             _queries.Queue.Prune(0);
-            _events.Queue.Prune(LonelyEventCountMax);
+            _events.Queue.Prune(KeptEventCountMax);
         }
     }
 

@@ -18,13 +18,13 @@ namespace Serf.Cluster.Gossip;
 internal sealed class LongEventSender(NodeContext node, PeerClient peers, IMemberView members) : NodePart(node)
 {
     /// <summary>Events too long for a packet that wait for their turn: two megabytes at most.</summary>
-    public const int LongEventCountMax = 256;
+    public const int WaitingCountMax = 256;
 
     /// <summary>
     /// Members to which a node sends its own event that is too long for a packet: all in a cluster of this
     /// size, and at least this many at random in a larger one.
     /// </summary>
-    private const int LongEventTargetCount = 16;
+    private const int TargetCount = 16;
 
     private readonly LongEventPushPull _states = new(node, peers);
     private readonly Queue<LongEvent> _waiting = new();
@@ -34,9 +34,9 @@ internal sealed class LongEventSender(NodeContext node, PeerClient peers, IMembe
     // layer's work.
     public override Instant Deadline => IsReady ? default : _states.Deadline;
 
-    public bool IsFull => _waiting.Count >= LongEventCountMax;
+    public bool IsFull => _waiting.Count >= WaitingCountMax;
 
-    private bool IsReady => _waiting.Count > 0 && _streamCount < LongEventPushPull.LongEventStreamCountMax;
+    private bool IsReady => _waiting.Count > 0 && _streamCount < LongEventPushPull.StreamCountMax;
 
     /// <summary>Long events that were dropped for lack of room or of a connection.</summary>
     public long DroppedCount { get; private set; }
@@ -55,9 +55,9 @@ internal sealed class LongEventSender(NodeContext node, PeerClient peers, IMembe
         {
             // In a small cluster the sender reaches all members. Other nodes need not repeat its state
             // exchanges.
-            SendsStates = isOwn || members.Count > LongEventTargetCount,
+            SendsStates = isOwn || members.Count > TargetCount,
         };
-        Draw(added, isOwn ? Math.Max(count, LongEventTargetCount) : count);
+        Draw(added, isOwn ? Math.Max(count, TargetCount) : count);
         if (added.Targets.Count > 0)
         {
             _waiting.Enqueue(added);
@@ -166,7 +166,7 @@ internal sealed class LongEventSender(NodeContext node, PeerClient peers, IMembe
 internal sealed class LongEventPushPull(NodeContext node, PeerClient peers) : NodePart(node)
 {
     /// <summary>Connections over which long events are sent at the same time.</summary>
-    public const int LongEventStreamCountMax = 16;
+    public const int StreamCountMax = 16;
 
     // A state may have megabytes of events. While long events keep arriving, they are sent to a member in
     // batches.
@@ -176,7 +176,7 @@ internal sealed class LongEventPushPull(NodeContext node, PeerClient peers) : No
     private readonly List<Call> _calls = [];
     private int _streamCount;
 
-    public override Instant Deadline => _streamCount < LongEventStreamCountMax
+    public override Instant Deadline => _streamCount < StreamCountMax
         ? Earliest(_calls, static call => call.DueAt)
         : Instant.Never;
 
@@ -200,7 +200,7 @@ internal sealed class LongEventPushPull(NodeContext node, PeerClient peers) : No
         for (int index = _calls.Count - 1; index >= 0; index--)
         {
             Call call = _calls[index];
-            if (call.DueAt > now || _streamCount >= LongEventStreamCountMax)
+            if (call.DueAt > now || _streamCount >= StreamCountMax)
             {
                 continue;
             }

@@ -21,7 +21,7 @@ internal enum JobOutcome : byte
     Retimed = 4,
 }
 
-/// <summary>A job has ended, or is given up. The protocol calls this a done mark.</summary>
+/// <summary>A job has ended, or is given up.</summary>
 /// <param name="Node">The node that has ended it, see <see cref="EventOrigin.HashOf"/>.</param>
 /// <param name="At">Milliseconds since 1970. For <see cref="JobOutcome.Retimed"/>, the new Lamport
 /// time.</param>

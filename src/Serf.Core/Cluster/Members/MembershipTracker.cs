@@ -37,7 +37,7 @@ internal sealed class MembershipTracker(
         changes.Record(member.Name, now);
         Node.Metrics.Add(Metric.MemberJoined, 1);
         bool wasLost = lost.Forget(member.Name.Span);
-        broadcasts.DropLonelyMessages();
+        broadcasts.DropMessagesWhileAlone();
         ClusterMember? record = members.Find(member.Name.Span);
         MemberStatus before = record?.Status ?? (wasLost ? MemberStatus.Failed : MemberStatus.None);
         bool isKnown = record is not null;

@@ -13,13 +13,13 @@ namespace Serf.Cluster.Once;
 internal sealed class OnceCoordinator : NodePart
 {
     /// <summary>Winners that may give a key back. After them it stays taken.</summary>
-    public const int OnceInstanceCountMax = 255;
+    public const int InstanceCountMax = 255;
 
     /// <summary>Calls in progress on one node: all lines of a long crontab may start in one second.</summary>
     private const int CallCountMax = 256;
 
     /// <summary>Seconds for which a vote may be kept: ten years, which is as good as forever.</summary>
-    public const int OnceKeepSecondsMax = 3650 * 24 * 3600;
+    public const int KeepSecondsMax = 3650 * 24 * 3600;
 
     private const string NoStore = "the agent has nowhere to store votes: start it with -event-store";
 
@@ -191,7 +191,7 @@ internal sealed class OnceCoordinator : NodePart
         Instant now)
     {
         string? error = ErrorOf(parameters)
-            ?? (ticket.Instance is < 0 or > OnceInstanceCountMax ? "no such run" : null);
+            ?? (ticket.Instance is < 0 or > InstanceCountMax ? "no such run" : null);
         if (error is null && state == OnceRunState.Running)
         {
             _runs.Resume(parameters, ticket, isThere, now);
@@ -285,7 +285,7 @@ internal sealed class OnceCoordinator : NodePart
         : parameters.NameSize < 0 || parameters.NameSize > parameters.Key.Length ? "the name is not a part of the key"
         : parameters.Timeout <= TimeSpan.Zero || parameters.Timeout.TotalSeconds > Limits.OnceWaitSecondsMax
             ? "the timeout must be above 0 and at most 1h"
-        : parameters.Keep <= TimeSpan.Zero || parameters.Keep.TotalSeconds > OnceKeepSecondsMax
+        : parameters.Keep <= TimeSpan.Zero || parameters.Keep.TotalSeconds > KeepSecondsMax
             ? "a key is kept for more than 0 and at most 87600h"
         : null;
 

@@ -72,7 +72,7 @@ internal sealed record BallotRequest(
 
     internal static BallotRequest Read(ref VarintReader parts) => new(
         parts.Number(), new VoterStamp(parts.Number(), parts.Number()),
-        (int)parts.Number(OnceCoordinator.OnceKeepSecondsMax),
+        (int)parts.Number(OnceCoordinator.KeepSecondsMax),
         (int)parts.Number(Limits.OnceKeySizeMax), ReadKey(ref parts), Vote.Read(ref parts));
 
     private protected override void WriteBody(ByteBuffer output)

@@ -23,7 +23,7 @@ internal readonly record struct OnceParameters(ByteString Key, int VoterCountMin
     internal int KeepSeconds => (int)Math.Clamp(
         Math.Ceiling((Keep + Timeout).TotalSeconds),
         NameSize > 0 ? 4 * OnceRunTracker.RenewInterval.TotalSeconds : 0,
-        OnceCoordinator.OnceKeepSecondsMax);
+        OnceCoordinator.KeepSecondsMax);
 
     /// <summary>The key under which the voters decide, after this many winners have released it.</summary>
     internal ByteString KeyOf(int instance) => instance == 0 ? Key : new([.. Key.Span, 0, (byte)instance]);

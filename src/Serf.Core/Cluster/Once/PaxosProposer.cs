@@ -16,7 +16,7 @@ internal sealed class PaxosProposer(
     private const int ShownNameCountMax = 8;
 
     // After this time without a majority, the call's voters may have been replaced.
-    private static readonly TimeSpan _doubtTime = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan _staleSetTimeout = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _changeTimeout = TimeSpan.FromSeconds(5);
 
     private readonly List<PaxosProposal> _calls = [];
@@ -42,7 +42,7 @@ internal sealed class PaxosProposer(
 
         // This vote is dropped with its set, and must not expire before.
         OnceParameters parameters =
-            new(default, 0, TimeSpan.FromSeconds(OnceCoordinator.OnceKeepSecondsMax), _changeTimeout);
+            new(default, 0, TimeSpan.FromSeconds(OnceCoordinator.KeepSecondsMax), _changeTimeout);
         OnceClient client = new(() => store.Set == set, _ => Node.Later(onCompleted));
         Begin(new PaxosProposal(new Winner(change.Id, change.Name), parameters, client, now) { Decided = Apply }, now);
 
@@ -200,7 +200,7 @@ internal sealed class PaxosProposer(
             Ask(call, final, token: 0, now);
         }
 
-        if (isReleased && !hasWon && call is { Set: not null, Instance: OnceCoordinator.OnceInstanceCountMax })
+        if (isReleased && !hasWon && call is { Set: not null, Instance: OnceCoordinator.InstanceCountMax })
         {
             string detail = $"its command has failed to start {call.Instance + 1} times; use another key";
             End(call, new OnceResult(OnceOutcome.NoMajority, detail), now);
@@ -277,7 +277,7 @@ internal sealed class PaxosProposer(
             legacy.AskAll(call, wanted);
         }
 
-        if (token != 0 && now >= call.Start + _doubtTime && !HasMajority(call, static _ => true))
+        if (token != 0 && now >= call.Start + _staleSetTimeout && !HasMajority(call, static _ => true))
         {
             gossip.Sample(now);
         }

@@ -64,7 +64,7 @@ internal readonly record struct VoteRequest(ByteString Key, Vote Wanted, int Kee
         VoteRequest request = new(
             ByteString.Copy(parts.Text()),
             Vote.Read(ref parts),
-            (int)parts.Number(OnceCoordinator.OnceKeepSecondsMax),
+            (int)parts.Number(OnceCoordinator.KeepSecondsMax),
             ByteString.Copy(parts.Text()));
         return parts.IsDamaged || request.Key.Length is 0 or > Limits.OnceKeySizeMax ? null : request;
     }

@@ -219,7 +219,7 @@ internal sealed class VoteStore
             ByteString key = ByteString.Copy(parts.Text());
             KeptVote other = ReadDetails(Vote.Read(ref parts), ref parts);
             KeptVote old = _votes.Find(key, Now);
-            long until = Now + Math.Min(other.Until, OnceCoordinator.OnceKeepSecondsMax);
+            long until = Now + Math.Min(other.Until, OnceCoordinator.KeepSecondsMax);
             if (!parts.IsDamaged && key.Length is > 0 and <= OnceMessage.InstanceKeySizeMax
                 && (wantsOpen || other.Vote.IsFinal) && _votes.Count < ImportedKeyCountMax)
             {

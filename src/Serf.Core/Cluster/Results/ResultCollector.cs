@@ -21,7 +21,7 @@ internal sealed class ResultCollector(
     /// <summary>
     /// Nodes that are asked for results at one moment. Their answers fit into a small receive buffer.
     /// </summary>
-    public const int RunBurstCountMax = 64;
+    public const int BurstCountMax = 64;
 
     /// <summary>Events of this node that were sent again, and that a client may still ask for.</summary>
     private const int RenamedEventCountMax = 256;
@@ -85,7 +85,7 @@ internal sealed class ResultCollector(
             Retry = retry,
 
             // Longer answers would each need a connection.
-            OutputSizeMax = follows && members.Count > RunBurstCountMax
+            OutputSizeMax = follows && members.Count > BurstCountMax
                 ? Math.Min(outputSizeMax, Limits.RunBurstOutputSizeMax)
                 : outputSizeMax,
             End = now + limit,
@@ -194,7 +194,7 @@ internal sealed class ResultCollector(
             names.ForEach(pending.Unasked.Enqueue);
         }
 
-        for (int count = Math.Min(pending.Unasked.Count, RunBurstCountMax); count > 0; count--)
+        for (int count = Math.Min(pending.Unasked.Count, BurstCountMax); count > 0; count--)
         {
             ByteString name = pending.Unasked.Dequeue();
             if (members.Find(name.Span) is not { Status: MemberStatus.Alive } member)
@@ -277,14 +277,14 @@ internal sealed class ResultCollector(
             return;
         }
 
-        bool isVerified = pending.Unverified.Contains(name);
+        bool wasUnverified = pending.Unverified.Contains(name);
         bool isNew = pending.AddReport(name, report, isFinal, now);
         if (isNew)
         {
             pending.Sink.Reported(name, report);
         }
 
-        if (isNew || isVerified)
+        if (isNew || wasUnverified)
         {
             EndIfComplete(pending, now);
         }

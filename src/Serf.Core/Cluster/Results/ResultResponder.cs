@@ -20,7 +20,7 @@ internal sealed class ResultResponder(
     : NodePart(node)
 {
     /// <summary>Answers about runs that are looked up or sent at the same time.</summary>
-    private const int RunResponseCountMax = 64;
+    private const int ResponseCountMax = 64;
 
     // In a large cluster all handlers may end at one moment. Their answers are spread over this time for each
     // member, so that they do not overflow the receive buffer of the asking node.
@@ -53,7 +53,7 @@ internal sealed class ResultResponder(
         if (_requesters.TryGetValue(id, out Requester? requester) && !_due.Contains(requester))
         {
             _due.Add(requester);
-            bool isLarge = members.Count > ResultCollector.RunBurstCountMax;
+            bool isLarge = members.Count > ResultCollector.BurstCountMax;
             DueAt = Instant.Min(
                 DueAt, now + (isLarge ? Node.Random.NextDelay(_spread * members.Count) : default));
         }
@@ -69,7 +69,7 @@ internal sealed class ResultResponder(
     private void FindAndSend(Requester requester, RetryRequest retry, bool isAsked)
     {
         bool isSelf = requester.Member.Name == Node.Name;
-        if (Node.Effects.Runs is not { } runs || (!isSelf && _responseCount >= RunResponseCountMax))
+        if (Node.Effects.Runs is not { } runs || (!isSelf && _responseCount >= ResponseCountMax))
         {
             return;
         }

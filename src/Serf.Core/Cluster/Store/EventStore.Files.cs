@@ -42,7 +42,7 @@ internal sealed partial class EventStore
     public void GiveUpMissing() => EndRepair(givesUp: true);
 
     /// <summary>Accepts the events that belong to damaged files.</summary>
-    public void Mend(IReadOnlyList<UserEvent> events)
+    public void Repair(IReadOnlyList<UserEvent> events)
     {
         foreach (UserEvent userEvent in events)
         {

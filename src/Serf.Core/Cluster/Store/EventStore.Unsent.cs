@@ -11,7 +11,7 @@ internal sealed partial class EventStore
     /// Ranges of early events with new Lamport times that the head of a store keeps. Each start of the agent
     /// adds one at most.
     /// </summary>
-    private const int StoreRetimedCountMax = 64;
+    private const int RetimedCountMax = 64;
 
     /// <inheritdoc cref="StoreHeader.Unsent"/>
     internal UnsentRange? Unsent => _head.Unsent;
@@ -94,7 +94,7 @@ internal sealed partial class EventStore
     {
         if (_head.Unsent is { } place && sent.LamportTime < place.End && AsStored(sent) is null)
         {
-            if (_head.Retimed.Count >= StoreRetimedCountMax)
+            if (_head.Retimed.Count >= RetimedCountMax)
             {
                 _head.Retimed.RemoveAt(0);
             }

@@ -88,7 +88,7 @@ internal sealed partial class EventStore
     /// that.
     /// </summary>
     public bool HasPast =>
-        _head.Since > 0 || Histories.Count > 0 || (End > 0 && _head.Unsent?.From != 0);
+        _head.Since > 0 || Lineages.Count > 0 || (End > 0 && _head.Unsent?.From != 0);
 
     /// <inheritdoc cref="StoreHeader.Since"/>
     public ulong Since => _head.Since;
@@ -99,7 +99,7 @@ internal sealed partial class EventStore
     /// <summary>Earlier events are not accepted: they may have been dropped already.</summary>
     public ulong Floor => _head.Floor;
 
-    public IReadOnlyList<StoreLineage> Histories => _head.Histories;
+    public IReadOnlyList<StoreLineage> Lineages => _head.Lineages;
 
     /// <summary>Sums of all events, for comparison with other stores.</summary>
     public BlockChecksums Sums { get; } = new() { Changes = new BlockChecksums() };
@@ -320,12 +320,12 @@ internal sealed partial class EventStore
         return WriteHead();
     }
 
-    /// <summary>Replaces the histories that the store belongs to.</summary>
+    /// <summary>Replaces the lineages that the store belongs to.</summary>
     /// <returns>Null, or the reason why they were not written.</returns>
-    public string? SetHistories(IReadOnlyList<StoreLineage> histories)
+    public string? SetLineages(IReadOnlyList<StoreLineage> lineages)
     {
-        _head.Histories.Clear();
-        _head.Histories.AddRange(histories);
+        _head.Lineages.Clear();
+        _head.Lineages.AddRange(lineages);
         return WriteHead();
     }
 

@@ -15,10 +15,10 @@ internal sealed class CompletionIndex(long countMax)
     /// <summary>
     /// Jobs whose completions are in memory. Of older jobs, a node knows only that they ended.
     /// </summary>
-    public const int DoneJobCountMax = 32768;
+    public const int RecentJobCountMax = 32768;
 
     /// <summary>Blocks of Lamport times that have tombstones, and sums in one request.</summary>
-    public const int JobBlockCountMax = 16384;
+    public const int BlockCountMax = 16384;
 
     /// <summary>Tombstones in one block: sixty-four for each of its Lamport times.</summary>
     private const int CompletionsPerBlockMax = 65536;
@@ -110,7 +110,7 @@ internal sealed class CompletionIndex(long countMax)
 
         if (known.Length == 0)
         {
-            if (_completionOrder.Count >= DoneJobCountMax)
+            if (_completionOrder.Count >= RecentJobCountMax)
             {
                 _completions.Remove(_completionOrder.Dequeue());
             }
@@ -126,7 +126,7 @@ internal sealed class CompletionIndex(long countMax)
 
     private void Trim()
     {
-        while (_blockOrder.Count > 1 && (Count > countMax || _blockOrder.Count > JobBlockCountMax))
+        while (_blockOrder.Count > 1 && (Count > countMax || _blockOrder.Count > BlockCountMax))
         {
             ulong block = _blockOrder.Dequeue();
             _blocks.Remove(block, out List<ulong>? keys);

@@ -61,6 +61,6 @@ internal sealed class Job(EventId id, UserEvent userEvent, JobQueue queue)
     /// <summary>No request is sent for it before this time.</summary>
     public Instant AskAt { get; set; }
 
-    /// <summary>It is postponed only because this node waits for a call from its sender.</summary>
+    /// <summary>It is postponed only because this node waits for a notification from its sender.</summary>
     public bool AwaitsNotification { get; set; }
 }

@@ -22,7 +22,7 @@ internal sealed class JobAntiEntropy(
     : NodePart(node)
 {
     /// <summary>Members whose tables wait to be fetched. Any further table is much like theirs.</summary>
-    private const int JobFetchCandidateCountMax = 3;
+    private const int CandidateCountMax = 3;
 
     private static readonly TimeSpan _responseTimeout = TimeSpan.FromSeconds(3);
 
@@ -59,7 +59,7 @@ internal sealed class JobAntiEntropy(
         peer.HandsOver |= handsOver;
         _candidates.Remove(peer);
         _candidates.Insert(handsOver ? 0 : _candidates.Count, peer);
-        if (_candidates.Count > JobFetchCandidateCountMax)
+        if (_candidates.Count > CandidateCountMax)
         {
             _candidates.RemoveAt(_candidates.Count - 1);
         }
@@ -147,7 +147,7 @@ internal sealed class JobAntiEntropy(
         table.Journal is not null && hello.UnhandledSum != 0
         && hello.UnhandledSum != table.UnhandledSums.Total
         && (peer.BringsEvents == true
-            || (now < peers.MetAt + _arrivalTime && _unhandledFetchCount < JobFetchCandidateCountMax));
+            || (now < peers.MetAt + _arrivalTime && _unhandledFetchCount < CandidateCountMax));
 
     private List<QueueEntry> Entries() => table.Queues
         .FindAll(static queue => queue.Epoch > 0 || queue.HandledUntil > 0)
@@ -167,7 +167,7 @@ internal sealed class JobAntiEntropy(
         BlockChecksums own = SumsOf(transfer.Section);
         List<(ulong Block, ulong Sum)> sums = [];
         for (int index = own.IndexFrom(BlockChecksums.BlockOf(transfer.From.Time));
-            index < own.Count && sums.Count < CompletionIndex.JobBlockCountMax; index++)
+            index < own.Count && sums.Count < CompletionIndex.BlockCountMax; index++)
         {
             sums.Add(own.At(index));
         }

@@ -41,7 +41,7 @@ internal sealed class JobAttempts(
     private static readonly TimeSpan _announceDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly List<(Job Job, JobState State)> _unannounced = [];
-    private readonly List<JobUpdate> _untold = [];
+    private readonly List<JobUpdate> _unsentToWitness = [];
     private bool _hasSynced;
 
     /// <summary>The one that has waited longest for a job is first.</summary>
@@ -133,7 +133,7 @@ internal sealed class JobAttempts(
             JobOutcome end = outcome.IsSuccess ? JobOutcome.Ok : JobOutcome.Expired;
             JobCompletion completion = new(job.Id, end, Self, Node.WallTime);
             updater.Publish(completion, now);
-            TellWitness(job, new JobUpdate(job.Id, completion, null));
+            NotifyWitness(job, new JobUpdate(job.Id, completion, null));
         }
         else if (isOwn)
         {
@@ -199,21 +199,21 @@ internal sealed class JobAttempts(
         JobState running = last with { Turn = last.Turn + 1, Phase = JobPhase.Running, Node = Self };
         updater.Merge(job, running with { At = Node.WallTime, DelaySeconds = 0 }, now);
         _unannounced.Add((job, job.State));
-        TellWitness(job, new JobUpdate(job.Id, null, job.State));
+        NotifyWitness(job, new JobUpdate(job.Id, null, job.State));
         return new HandlerInvocation(job.Event, Node.Name, Node.Tags)
         {
             Attempt = last.RunCount + 1,
-            Lease = new GivenJob(job, last.FailureCount),
+            Lease = new HeldLease(job, last.FailureCount),
             Retry = Node.Effects.Gate?.AdmitJob(job.Event, last.Retry, Node.Effects.WallTime),
         };
     }
 
     // Updates for all members are batched. If the next job ends this agent at once, one member must already
     // know what it has begun and finished: whoever takes these jobs next asks all members.
-    private void TellWitness(Job job, JobUpdate update)
+    private void NotifyWitness(Job job, JobUpdate update)
     {
-        _untold.Add(update);
-        if (_untold.Count > 1)
+        _unsentToWitness.Add(update);
+        if (_unsentToWitness.Count > 1)
         {
             return;
         }
@@ -224,13 +224,13 @@ internal sealed class JobAttempts(
                 && sender.Hash != Self
                     ? sender
                     : peers.Others.Find(static peer => peer.ReplicatesJobs);
-            for (int start = 0; witness is not null && start < _untold.Count; start += WitnessCountMax)
+            for (int start = 0; witness is not null && start < _unsentToWitness.Count; start += WitnessCountMax)
             {
-                int count = Math.Min(WitnessCountMax, _untold.Count - start);
-                peers.Send(witness, new JobUpdates(Token: 0, _untold.GetRange(start, count)), now);
+                int count = Math.Min(WitnessCountMax, _unsentToWitness.Count - start);
+                peers.Send(witness, new JobUpdates(Token: 0, _unsentToWitness.GetRange(start, count)), now);
             }
 
-            _untold.Clear();
+            _unsentToWitness.Clear();
         });
     }
 
@@ -293,7 +293,7 @@ internal sealed class JobAttempts(
 }
 
 /// <summary>The lease that a handler gets with a job. Only the node's thread uses <see cref="Job"/>.</summary>
-internal sealed class GivenJob(Job job, int failureCount) : JobLease(failureCount)
+internal sealed class HeldLease(Job job, int failureCount) : JobLease(failureCount)
 {
     public Job Job { get; } = job;
 }

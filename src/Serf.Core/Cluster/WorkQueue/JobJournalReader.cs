@@ -14,7 +14,7 @@ namespace Serf.Cluster.WorkQueue;
 internal sealed class JobJournalReader(EventStore store, JobTable table, ILog log)
 {
     /// <summary>The journal of a table that holds twice its room, just before it is compacted.</summary>
-    private const int JobJournalSizeMax = 8 * Limits.JobRoomMax;
+    private const int SizeMax = 8 * Limits.JobRoomMax;
 
     private UserEvent? _lastEvent;
 
@@ -60,7 +60,7 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
     private long? Read(StoreFile file)
     {
         using ByteBuffer content = new();
-        int size = (int)Math.Min(file.Size, JobJournalSizeMax);
+        int size = (int)Math.Min(file.Size, SizeMax);
         if (store.Directory.Read(file.Name, 0, size, content) is not null)
         {
             content.Clear();

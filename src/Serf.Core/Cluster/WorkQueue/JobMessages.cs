@@ -205,7 +205,7 @@ internal sealed record JobTableRequest(
             parts.Number(), (TableSection)parts.Number((ulong)TableSection.Stored),
             JobCompletion.ReadId(ref parts),
             ReadQueues(ref parts), []);
-        while (!parts.Rest.IsEmpty && request.Sums.Count < CompletionIndex.JobBlockCountMax)
+        while (!parts.Rest.IsEmpty && request.Sums.Count < CompletionIndex.BlockCountMax)
         {
             request.Sums.Add((parts.Number(), parts.Fixed(sizeof(ulong))));
         }

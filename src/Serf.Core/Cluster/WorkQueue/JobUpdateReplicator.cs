@@ -67,13 +67,13 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
 
     /// <summary>There are other members, live or not, and none has confirmed the last update.</summary>
     public bool IsUnconfirmed =>
-        End > 0 && peers.All.Count > 1 && !peers.All.Exists(peer => peer.Completions?.Next >= End);
+        End > 0 && peers.All.Count > 1 && !peers.All.Exists(peer => peer.UpdateCursor?.Next >= End);
 
-    /// <summary>Other living members, and how many of them lack updates of this node.</summary>
+    /// <summary>Other live members, and how many of them lack updates of this node.</summary>
     public (int All, int Behind) CountPeers() => (peers.Others.Count, Lacking(End).Count);
 
     /// <summary>
-    /// The living members that have not confirmed the first <paramref name="end"/> updates.
+    /// The live members that have not confirmed the first <paramref name="end"/> updates.
     /// </summary>
     public List<QueuePeer> Lacking(long end) => peers.Others.FindAll(peer => CursorOf(peer).Next < end);
 
@@ -92,7 +92,7 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     /// <summary>
     /// A member has returned. What it has missed while it was down says nothing about it now.
     /// </summary>
-    public static void OnPeerReturned(QueuePeer peer) => peer.Completions?.SendCount = 0;
+    public static void OnPeerReturned(QueuePeer peer) => peer.UpdateCursor?.SendCount = 0;
 
     /// <summary>Schedules a check for members that lack updates.</summary>
     public void Schedule(Instant now) =>
@@ -100,7 +100,7 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
 
     public void HandleAck(UpdateAck ack, QueuePeer peer, Instant now)
     {
-        if (peer.Completions is not { SendCount: > 0 } cursor || ack.Token != TokenOf(cursor))
+        if (peer.UpdateCursor is not { SendCount: > 0 } cursor || ack.Token != TokenOf(cursor))
         {
             return;
         }
@@ -148,7 +148,7 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     }
 
     private ReplicationCursor CursorOf(QueuePeer peer) =>
-        peer.Completions ??= new ReplicationCursor(Math.Max(_sentEnd - PastCount, 0));
+        peer.UpdateCursor ??= new ReplicationCursor(Math.Max(_sentEnd - PastCount, 0));
 
     private ulong TokenOf(ReplicationCursor cursor) =>
         (_salt ??= (Node.Random.NextUInt64() >> 32) + 1) + (ulong)cursor.SentEnd;

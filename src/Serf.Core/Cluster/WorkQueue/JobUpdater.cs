@@ -101,7 +101,7 @@ internal sealed class JobUpdater(
     {
         foreach (Job job in table.End(block, keys))
         {
-            if (_awaitingCompletion.Count >= CompletionIndex.DoneJobCountMax)
+            if (_awaitingCompletion.Count >= CompletionIndex.RecentJobCountMax)
             {
                 _awaitingCompletion.Clear();
             }

@@ -15,7 +15,7 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
     /// Jobs that a sender has given out and that are not done. With more, it stops giving out what it has
     /// sent so far, and nodes claim these jobs from all members.
     /// </summary>
-    public const int JobLeaseCountMax = 16384;
+    public const int LeaseCountMax = 16384;
 
     /// <summary>
     /// How long a job is considered taken after it was given out, or after its holder last confirmed that
@@ -98,7 +98,7 @@ internal sealed class LeaseGrantor(NodeContext node, QueuePeers peers) : NodePar
     /// </summary>
     public void Lease(EventId id, QueuePeer? holder, Instant until)
     {
-        if (_leases.Count >= JobLeaseCountMax)
+        if (_leases.Count >= LeaseCountMax)
         {
             Forget();
         }

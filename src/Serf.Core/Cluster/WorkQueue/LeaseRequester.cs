@@ -31,10 +31,10 @@ internal sealed class LeaseRequester(
     private static readonly TimeSpan _senderTimeout = TimeSpan.FromSeconds(3);
 
     // Time for the members to hear of a node that has just joined, and for the node to hear of them.
-    private static readonly TimeSpan _meetingTime = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan _joinTime = TimeSpan.FromSeconds(2);
 
     // Jobs that are looked at to fill one request.
-    private const int LookCountMax = 256;
+    private const int ScanCountMax = 256;
 
     private readonly List<LeaseRound> _rounds = [];
 
@@ -298,7 +298,7 @@ internal sealed class LeaseRequester(
 
             // The node must know the members that it has to ask, and they must know that they have to ask it.
             Instant takesFrom = guard.TakesFrom(now);
-            guard.Report(isFelt: !eventState.IsCatchingUp && queue.Open.Min!.CameAt < takesFrom);
+            guard.Report(delaysJobs: !eventState.IsCatchingUp && queue.Open.Min!.CameAt < takesFrom);
             bool isReady = queue.IsDeclared && !eventState.IsCatchingUp && peers.Self.IsAlive;
             next = Instant.Min(next, isReady && guard.Pause.Length == 0 ? next : now + _timeout);
             if (now < queue.Backoff.Until)
@@ -329,7 +329,7 @@ internal sealed class LeaseRequester(
         int lookCount = 0;
         foreach (Job job in jobs)
         {
-            if (batch.Count == LeaseRequest.JobsPerMessageMax || (batch.Count > 0 && ++lookCount > LookCountMax))
+            if (batch.Count == LeaseRequest.JobsPerMessageMax || (batch.Count > 0 && ++lookCount > ScanCountMax))
             {
                 break;
             }
@@ -349,7 +349,7 @@ internal sealed class LeaseRequester(
             {
                 way = own;
                 batch.Add(job);
-                lookCount = RunsAlone(job) ? LookCountMax : lookCount;
+                lookCount = RunsAlone(job) ? ScanCountMax : lookCount;
             }
         }
 
@@ -406,7 +406,7 @@ internal sealed class LeaseRequester(
             Contest(job, now, needsClaim: true);
         }
 
-        at = Instant.Max(job.AskAt, peers.MetAt == Instant.Never ? now : peers.MetAt + _meetingTime);
+        at = Instant.Max(job.AskAt, peers.MetAt == Instant.Never ? now : peers.MetAt + _joinTime);
         return (null, LeaseRequestKind.Claim);
     }
 

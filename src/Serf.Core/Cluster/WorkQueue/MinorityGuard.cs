@@ -89,9 +89,9 @@ internal sealed class MinorityGuard(
     }
 
     /// <summary>Logs the pause once, when it has kept a handler from a job.</summary>
-    public void Report(bool isFelt)
+    public void Report(bool delaysJobs)
     {
-        if (Pause != _logged && (isFelt || Pause.Length == 0))
+        if (Pause != _logged && (delaysJobs || Pause.Length == 0))
         {
             _logged = Pause;
             node.Log.Write(

@@ -45,7 +45,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
     /// <summary>
     /// How far the member has received the completions of this node; null before the first ones.
     /// </summary>
-    public ReplicationCursor? Completions { get; set; }
+    public ReplicationCursor? UpdateCursor { get; set; }
 
     /// <summary>When this node first dealt with the member.</summary>
     public Instant MetAt { get; } = metAt;
@@ -95,7 +95,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
 
     /// <summary>The member answers no requests, or confirms no updates.</summary>
     public bool IsUnresponsive(Instant now) =>
-        IsSilent(now) || (Completions is { SendCount: > 0 } cursor && cursor.SentAt + _ackTimeout <= now);
+        IsSilent(now) || (UpdateCursor is { SendCount: > 0 } cursor && cursor.SentAt + _ackTimeout <= now);
 
     /// <summary>The member has sent a <see cref="StreamedMessage"/>.</summary>
     public void RecordStreamed(Instant now) => _streamUntil = now + _streamTime;
@@ -130,10 +130,10 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
 internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSender sender)
 {
     /// <summary>Connections for messages of the work queue, in total and to one member.</summary>
-    public const int JobStreamCountMax = 64;
+    public const int StreamCountMax = 64;
 
-    /// <inheritdoc cref="JobStreamCountMax"/>
-    private const int JobStreamsPerMemberMax = 8;
+    /// <inheritdoc cref="StreamCountMax"/>
+    private const int StreamsPerMemberMax = 8;
 
     // A message that was sent this often without an answer also goes over TCP.
     private const int PacketAttemptCount = 3;
@@ -216,7 +216,7 @@ internal sealed class QueuePeers(NodeContext node, IMemberView members, MemberSe
     /// <param name="failed">Runs if the message has not left this node.</param>
     public void Stream(QueuePeer peer, JobMessage message, Instant now, Action<Instant>? failed = null)
     {
-        bool hasRoom = peer.StreamCount < JobStreamsPerMemberMax && _streamCount < JobStreamCountMax;
+        bool hasRoom = peer.StreamCount < StreamsPerMemberMax && _streamCount < StreamCountMax;
         if (hasRoom && sender.TryStream(peer.Member, message, now, Ended))
         {
             (peer.StreamCount, _streamCount) = (peer.StreamCount + 1, _streamCount + 1);

@@ -239,13 +239,13 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
     public void Finish(JobLease lease, RunOutcome outcome, bool isOver, Instant now)
     {
-        _attempts.Finish(((GivenJob)lease).Job, outcome, isOver, now);
+        _attempts.Finish(((HeldLease)lease).Job, outcome, isOver, now);
         _requester.Wake(now);
     }
 
     public void Release(JobLease lease, Instant now)
     {
-        _attempts.Release(((GivenJob)lease).Job, now);
+        _attempts.Release(((HeldLease)lease).Job, now);
         _requester.Wake(now);
     }
 

@@ -13,7 +13,7 @@ internal sealed class Metric
     public const string Prefix = "serf-agent";
 
     /// <summary>
-    /// Replaces names beyond <c>MetricNameCountMax</c>, and of those that are too long to be
+    /// Replaces names beyond <c>NameCountMax</c>, and of those that are too long to be
     /// keys.
     /// </summary>
     public const string OtherName = "_other";

@@ -9,7 +9,7 @@ namespace Serf.Agent.Api;
 /// <summary>
 /// The socket of a client's session. Bytes are read from it only while the session wants more. Sending never
 /// blocks. If a client does not read, it loses records at first. It loses its connection when its unread
-/// output exceeds <see cref="StreamDriver.StreamPendingSizeMax"/>, or the total for all clients exceeds
+/// output exceeds <see cref="StreamDriver.PendingSizeMax"/>, or the total for all clients exceeds
 /// <see cref="ClientServer.PendingTotalSizeEnd"/>. Node thread only.
 /// </summary>
 internal sealed class ClientConnection : IRpcOutput, IStreamOwner

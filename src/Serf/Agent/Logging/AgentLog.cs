@@ -27,7 +27,7 @@ internal sealed class AgentLog : ILog
         System.IO.Stream output,
         LogLevel level,
         Func<DateTime>? localTime = null,
-        int consoleLineCountMax = ConsoleWriter.ConsoleLineCountMax)
+        int consoleLineCountMax = ConsoleWriter.LineCountMax)
     {
         Console = new ConsoleWriter(output, ReportLoss, consoleLineCountMax, localTime);
         _localTime = localTime ?? new CoarseTime().Read;

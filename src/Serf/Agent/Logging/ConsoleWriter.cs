@@ -18,7 +18,7 @@ namespace Serf.Agent.Logging;
 internal sealed class ConsoleWriter : IDisposable
 {
     /// <summary>Console lines waiting for a terminal that has stalled.</summary>
-    public const int ConsoleLineCountMax = 4096;
+    public const int LineCountMax = 4096;
 
     private const int BatchSizeMax = 64 * 1024;
 
@@ -45,7 +45,7 @@ internal sealed class ConsoleWriter : IDisposable
     /// writer's thread.</param>
     /// <param name="localTime">Returns the time for lines in JSON; null for the system's clock.</param>
     public ConsoleWriter(
-        Stream stream, Action<long>? reportLoss = null, int lineCountMax = ConsoleLineCountMax,
+        Stream stream, Action<long>? reportLoss = null, int lineCountMax = LineCountMax,
         Func<DateTime>? localTime = null)
     {
         _localTime = localTime ?? (static () => DateTime.Now);
@@ -85,7 +85,7 @@ internal sealed class ConsoleWriter : IDisposable
             {
                 _lines.Add(LineOf(line));
             }
-            else if (_held.Count < ConsoleLineCountMax / 2)
+            else if (_held.Count < LineCountMax / 2)
             {
                 // Half of the queue, so that it has room for all buffered lines at once.
                 _held.Add(line);

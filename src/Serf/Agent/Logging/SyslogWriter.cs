@@ -17,10 +17,10 @@ namespace Serf.Agent.Logging;
 internal sealed class SyslogWriter : IDisposable
 {
     /// <summary>Lines of the log waiting for syslog.</summary>
-    private const int SyslogLineCountMax = 1024;
+    private const int LineCountMax = 1024;
 
     /// <summary>One record to syslog, far above what daemons accept.</summary>
-    private const int SyslogRecordSizeMax = 64 * 1024;
+    private const int RecordSizeMax = 64 * 1024;
 
     /// <summary>Sockets of syslog daemons, the most common one first.</summary>
     public static readonly IReadOnlyList<string> Paths = ["/dev/log", "/var/run/syslog", "/var/run/log"];
@@ -47,7 +47,7 @@ internal sealed class SyslogWriter : IDisposable
         _socket = Connect(paths) ?? throw new SerfException("Unix syslog delivery error");
         _paths = paths;
         _localTime = localTime ?? (static () => DateTime.Now);
-        _records = new WorkerThread<string>("syslog", Send) { CountMax = SyslogLineCountMax, StackSize = StackSize };
+        _records = new WorkerThread<string>("syslog", Send) { CountMax = LineCountMax, StackSize = StackSize };
         _records.Start();
     }
 
@@ -64,7 +64,7 @@ internal sealed class SyslogWriter : IDisposable
     {
         // 7 is the number of debugging lines, and 3 that of errors.
         int severity = 7 - (int)level;
-        string shown = text.Length > SyslogRecordSizeMax ? text[..SyslogRecordSizeMax] : text;
+        string shown = text.Length > RecordSizeMax ? text[..RecordSizeMax] : text;
         string end = shown.EndsWith('\n') ? "" : "\n";
         return $"<{(8 * facility) + severity}>{time:MMM} {time.Day,2} {time:HH:mm:ss} "
             + $"{Program}[{Environment.ProcessId}]: {shown}{end}";

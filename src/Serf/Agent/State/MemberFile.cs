@@ -17,7 +17,7 @@ namespace Serf.Agent.State;
 internal static class MemberFile
 {
     /// <summary>Bytes of their file: enough for the longest names and tags.</summary>
-    private const int PersistedMemberSizeMax =
+    private const int SizeMax =
         (Limits.PersistedMemberCountMax + Limits.FormerTagsCountMax) * (Limits.NameSizeMax + (3 * Limits.MetaSizeMax));
 
     /// <param name="schedule">Does work soon, on a thread that may wait for the disk.</param>
@@ -53,7 +53,7 @@ internal static class MemberFile
     {
         try
         {
-            return RecordFile.Read(path, PersistedMemberSizeMax);
+            return RecordFile.Read(path, SizeMax);
         }
         catch (SerfException exception)
         {

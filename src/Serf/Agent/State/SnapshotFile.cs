@@ -17,7 +17,7 @@ namespace Serf.Agent.State;
 internal sealed class SnapshotFile : ISnapshotStore, IDisposable
 {
     /// <summary>Lines waiting for a disk that has stalled: minutes of heavy traffic.</summary>
-    private const int SnapshotPendingSizeMax = 4 * 1024 * 1024;
+    private const int PendingSizeMax = 4 * 1024 * 1024;
 
     // Interval of checks whether the file still has its name.
     private static readonly TimeSpan _checkInterval = TimeSpan.FromSeconds(2);
@@ -36,7 +36,7 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
 
     /// <param name="disk">This object owns it.</param>
     /// <param name="pendingSizeMax">Limit of the waiting lines in bytes.</param>
-    public SnapshotFile(SnapshotDisk disk, int pendingSizeMax = SnapshotPendingSizeMax)
+    public SnapshotFile(SnapshotDisk disk, int pendingSizeMax = PendingSizeMax)
     {
         _disk = disk;
         _pendingSizeMax = pendingSizeMax;

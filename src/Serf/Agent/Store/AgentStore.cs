@@ -106,7 +106,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
 
     public void Add(HistoryEntry entry)
     {
-        // Runs are written with their output, by the other method. The node writes done marks itself.
+        // Runs are written with their output, by the other method. The node writes completions itself.
         if (entry.IsOfQuery ? _takesQueries : entry.Kind is not (HistoryEntry.Run or HistoryEntry.Done))
         {
             Record(record => AuxiliaryRecords.Write(entry, record));

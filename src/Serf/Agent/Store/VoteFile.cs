@@ -10,8 +10,8 @@ namespace Serf.Agent.Store;
 /// <summary>The file of a <see cref="VoteStore"/>, in the directory of the event store.</summary>
 internal static class VoteFile
 {
-    /// <summary>The file of votes. With the counts above it stays smaller.</summary>
-    private const int OnceFileSizeMax = 512 << 20;
+    /// <summary>The limits of <see cref="VoteStore"/> keep the file smaller.</summary>
+    private const int SizeMax = 512 << 20;
 
     /// <param name="runner">Its thread waits for the disk.</param>
     /// <exception cref="Primitives.SerfException">The file cannot be read, or a later version wrote it.</exception>
@@ -19,7 +19,7 @@ internal static class VoteFile
     {
         string? lastError = null;
         return new VoteStore(
-            RecordFile.Read(path, OnceFileSizeMax),
+            RecordFile.Read(path, SizeMax),
             Write,
             static () => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(),
             static () => Environment.TickCount64,

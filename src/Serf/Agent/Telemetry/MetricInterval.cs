@@ -107,10 +107,10 @@ internal sealed class MetricNames
     /// Names of user events that have a metric of their own; the same for queries, and for commands. Peers
     /// can invent any number of names, too many for this node and for the receiver of the metrics.
     /// </summary>
-    public const int MetricNameCountMax = 256;
+    public const int NameCountMax = 256;
 
     /// <summary>A name in the key of a metric: one line for a sink must fit into a packet.</summary>
-    public const int MetricNameSizeMax = 256;
+    public const int NameSizeMax = 256;
 
     private readonly List<(Metric Metric, ByteString Name)> _places = [];
     private readonly Family?[] _families = new Family?[Metric.All.Count];
@@ -137,7 +137,7 @@ internal sealed class MetricNames
             return index;
         }
 
-        if (name.Length > MetricNameSizeMax || known.Places.Count >= MetricNameCountMax)
+        if (name.Length > NameSizeMax || known.Places.Count >= NameCountMax)
         {
             known.OtherPlace ??= Add(metric, ByteString.FromText(Metric.OtherName));
             return known.OtherPlace.Value;

@@ -14,10 +14,10 @@ namespace Serf.Agent.Telemetry;
 internal sealed class MetricSink : IDisposable
 {
     /// <summary>Values waiting for one sink of metrics, as in the original.</summary>
-    private const int MetricQueueCountMax = 4096;
+    private const int QueueCountMax = 4096;
 
     /// <summary>Bytes written to a sink at a time, as in the original: less than an Ethernet frame.</summary>
-    private const int MetricPacketSizeMax = 1400;
+    private const int PacketSizeMax = 1400;
 
     private const int FlushMilliseconds = 100;
     private const int DelayMilliseconds = 5000;
@@ -34,7 +34,7 @@ internal sealed class MetricSink : IDisposable
     private volatile bool _isPaused;
 
     // Used by the thread only.
-    private readonly byte[] _packet = new byte[MetricPacketSizeMax];
+    private readonly byte[] _packet = new byte[PacketSizeMax];
     private int _packetSize;
     private bool _isOpen;
     private Instant _openAt;
@@ -44,7 +44,7 @@ internal sealed class MetricSink : IDisposable
     /// <param name="transport">The sink owns it.</param>
     /// <param name="report">Receives failures, on the sink's thread.</param>
     public MetricSink(
-        IMetricTransport transport, Action<string> report, int countMax = MetricQueueCountMax,
+        IMetricTransport transport, Action<string> report, int countMax = QueueCountMax,
         int delayMilliseconds = DelayMilliseconds)
     {
         _transport = transport;

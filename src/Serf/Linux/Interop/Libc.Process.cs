@@ -75,7 +75,7 @@ internal static unsafe partial class Libc
     private const int PidfdOpenNumber = 434;
 
     /// <summary>
-    /// Opens a pipe to wake up a thread that polls: bytes written to the button make the bell readable.
+    /// Opens a pipe to wake up a thread that polls: bytes written to one end make the other readable.
     /// Neither of them blocks.
     /// </summary>
     /// <returns>0, or the error number. Both descriptors are -1 then.</returns>

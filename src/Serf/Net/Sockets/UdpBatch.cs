@@ -19,9 +19,8 @@ internal sealed unsafe class UdpBatch : IDisposable
     /// Datagrams read with one call before the node thread checks the clock. The most expensive ones take a
     /// millisecond each.
     /// </summary>
-    public const int UdpBatchCountMax = 64;
+    public const int CountMax = 64;
 
-    private const int CountMax = UdpBatchCountMax;
     private const int SlotSize = Limits.PacketSizeMax;
 
     // SO_MEMINFO: numbers about the memory of a socket. The last one counts dropped datagrams.

@@ -15,7 +15,7 @@ namespace Serf.Net.Sockets;
 internal sealed class UdpSender
 {
     /// <summary>UDP sends in flight; they pend only while the socket's send buffer is full.</summary>
-    private const int UdpSendCountMax = 64;
+    private const int SendCountMax = 64;
 
     private const int AttemptCountMax = 4;
 
@@ -32,7 +32,7 @@ internal sealed class UdpSender
         _socket = socket;
         _target = new RawEndPoint(socket.AddressFamily);
         _unresolved = new UnresolvedHosts(socket);
-        _pool = new DefaultObjectPool<Transmission>(new TransmissionPolicy(this), UdpSendCountMax);
+        _pool = new DefaultObjectPool<Transmission>(new TransmissionPolicy(this), SendCountMax);
     }
 
     /// <summary>Copies and sends a datagram. One thread at a time, and not after the socket's end.</summary>
@@ -59,7 +59,7 @@ internal sealed class UdpSender
             return error;
         }
 
-        if (pendingCount < UdpSendCountMax)
+        if (pendingCount < SendCountMax)
         {
             Transmission transmission = _pool.Get();
             transmission.Prepare(target, scope, packet);

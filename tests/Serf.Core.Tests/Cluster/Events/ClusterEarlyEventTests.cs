@@ -172,7 +172,7 @@ public sealed class ClusterEarlyEventTests
         SerfHost fresh = world.Add("fresh");
         fresh.Join([alone]);
         world.Run(0.01);
-        Assert.InRange(int.Parse(alone.Stat("event_queue")), 1, BroadcastQueues.LonelyEventCountMax);
+        Assert.InRange(int.Parse(alone.Stat("event_queue")), 1, BroadcastQueues.KeptEventCountMax);
         world.Run(60);
         Assert.Equal(0, fresh.CountOf("query: q"));
         Assert.Equal(1, fresh.CountOf("user e999"));

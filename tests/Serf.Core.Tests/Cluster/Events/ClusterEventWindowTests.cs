@@ -138,7 +138,7 @@ public sealed class ClusterEventWindowTests
         }
 
         int held = Enumerable.Range(1, (int)count).Count(time => events.Holds((ulong)time));
-        Assert.Equal(EventBuffer.EventBufferSizeMax / (1 + 448 + Limits.EventOverhead), held);
+        Assert.Equal(EventBuffer.SizeMax / (1 + 448 + Limits.EventOverhead), held);
         Assert.True(events.Holds(count - (ulong)held + 1));
 
         // A dropped event was seen before, and does not count as new.

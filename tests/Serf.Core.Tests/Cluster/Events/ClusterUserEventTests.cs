@@ -157,7 +157,7 @@ public sealed class ClusterUserEventTests
         }
 
         int kept = host.CountOf("user fat");
-        Assert.Equal(EventBuffer.EventBufferSizeMax / (9000 + 3 + Limits.EventOverhead), kept);
+        Assert.Equal(EventBuffer.SizeMax / (9000 + 3 + Limits.EventOverhead), kept);
         host.HearEvent("fat", 11, payload);
         Assert.Equal(kept, host.CountOf("user fat"));
         host.HearEvent("small", 12);

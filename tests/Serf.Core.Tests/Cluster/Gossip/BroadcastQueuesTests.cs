@@ -81,7 +81,7 @@ public sealed class BroadcastQueuesTests
         }
 
         int count = int.Parse(host.Stat("event_queue"), CultureInfo.InvariantCulture);
-        Assert.InRange(count, BroadcastQueues.LonelyEventCountMax, 2 * BroadcastQueues.LonelyEventCountMax);
+        Assert.InRange(count, BroadcastQueues.KeptEventCountMax, 2 * BroadcastQueues.KeptEventCountMax);
         Assert.Equal(1000, host.CountOf("user e"));
     }
 

@@ -155,7 +155,7 @@ public sealed class ClusterLongEventTests
             dials += from == sender ? 1 : 0;
             return true;
         };
-        for (int number = 0; number < LongEventSender.LongEventCountMax; number++)
+        for (int number = 0; number < LongEventSender.WaitingCountMax; number++)
         {
             Assert.Null(sender.SendEvent("e" + number, new byte[2000]));
         }
@@ -167,10 +167,10 @@ public sealed class ClusterLongEventTests
         Assert.Equal([new("broadcasts", "1")], sender.Serf.Losses());
         Assert.Equal(0, dials);
         world.Run(0.001);
-        Assert.Equal(LongEventPushPull.LongEventStreamCountMax, dials);
+        Assert.Equal(LongEventPushPull.StreamCountMax, dials);
         world.Run(10);
         Assert.Equal(
-            LongEventSender.LongEventCountMax,
+            LongEventSender.WaitingCountMax,
             world.Hosts[5].Delivered.OfType<UserEvent>().Count(one => one.Name.ToString() != "heard"));
     }
 

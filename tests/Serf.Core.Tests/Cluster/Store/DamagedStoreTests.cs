@@ -124,7 +124,7 @@ public class DamagedStoreTests
         Damage(which: 0, "empty");
         EventStore store = Open();
         Assert.True(store.HasDamage);
-        store.Mend(early);
+        store.Repair(early);
         Assert.Null(store.Merge([], []));
         Assert.False(store.HasDamage);
         Assert.Equal(_all, ReadAll(store).Select(Show));
@@ -180,8 +180,8 @@ public class DamagedStoreTests
     [InlineData(null)]
     public void A_damaged_head_is_taken_from_its_copy_or_from_the_other_files(string? head)
     {
-        StoreLineage[] histories = [new(7, 5)];
-        Assert.Null(Open().SetHistories(histories));
+        StoreLineage[] lineages = [new(7, 5)];
+        Assert.Null(Open().SetLineages(lineages));
         foreach (string name in (string[])["head", "head-copy"])
         {
             _folder.Files.Remove(name);
@@ -192,9 +192,9 @@ public class DamagedStoreTests
 
             EventStore store = Open();
             Assert.Equal(_all, ReadAll(store).Select(Show));
-            Assert.Equal(histories, store.Histories);
+            Assert.Equal(lineages, store.Lineages);
             Assert.Equal(head is not null, _lines.Exists(line => line.Contains("head", StringComparison.Ordinal)));
-            Assert.Null(store.SetHistories(histories));
+            Assert.Null(store.SetLineages(lineages));
             _lines.Clear();
         }
 

@@ -523,9 +523,9 @@ public class EventStoreTests
     [Fact]
     public void Histories_are_kept()
     {
-        StoreLineage[] histories = [new(0xABCDEF, 5), new(ulong.MaxValue, 77)];
-        Assert.Null(Open().SetHistories(histories));
-        Assert.Equal(histories, Open().Histories);
+        StoreLineage[] lineages = [new(0xABCDEF, 5), new(ulong.MaxValue, 77)];
+        Assert.Null(Open().SetLineages(lineages));
+        Assert.Equal(lineages, Open().Lineages);
     }
 
     [Fact]

@@ -37,7 +37,7 @@ public class KeptStoreTests
         List<UserEvent> events = EventsOf(store);
 
         Assert.Empty(lines);
-        Assert.Single(store.Histories);
+        Assert.Single(store.Lineages);
         Assert.Equal(Enumerable.Range(0, 471), events.Select(one => (int)one.Position));
         Assert.Equal(["deploy", "first", "größer"], events.Take(3).Select(one => one.Name.ToString()));
         Assert.Equal([false, true, false], events.Take(3).Select(one => one.Coalesce));
@@ -126,7 +126,7 @@ public class KeptStoreTests
         // Opening the store has rewritten the head, which must still contain the range.
         StoreHeader head = StoreHeader.Parse(folder.Files[StoreHeader.File])!;
         Assert.Equal(new RetimedRange(EventOrigin.HashOf("web1"u8), From: 6, End: 8, Shift: 5), Assert.Single(head.Retimed));
-        Assert.Equal((6UL, new StoreLineage(0x98ca78a4501b0211, 6)), (store.Since, Assert.Single(store.Histories)));
+        Assert.Equal((6UL, new StoreLineage(0x98ca78a4501b0211, 6)), (store.Since, Assert.Single(store.Lineages)));
         Assert.Equal([events[0].Id, events[1].Id], store.Withdrawn(0).OrderBy(id => id.Time));
         Assert.Equal(
             [(events[0].Id, JobOutcome.Retimed, 6L), (events[1].Id, JobOutcome.Retimed, 7L)],

@@ -131,7 +131,7 @@ public class PeerValueTests
     {
         SerfHost node = _world.Add("n1", _options, _swim, store: _folder);
         StoreDigest digest = new() { Node = ByteString.FromText("n0"), Floor = floor };
-        digest.Histories.Add(new StoreLineage(7, since));
+        digest.Lineages.Add(new StoreLineage(7, since));
         digest.Sums.Add((BlockChecksums.BlockOf(time), 99));
         using ByteBuffer summary = new();
         digest.Write(summary);
@@ -141,7 +141,7 @@ public class PeerValueTests
         ((ISwimObserver)node.Serf).MergeRemoteState(message, join: true, StreamId.None, _world.Now);
         _world.Run(10);
         Assert.Contains(node.Lines, line => line.Contains("Refusing a message with Lamport", StringComparison.Ordinal));
-        Assert.DoesNotContain(node.Store!.Histories, one => one.Id == 7);
+        Assert.DoesNotContain(node.Store!.Lineages, one => one.Id == 7);
         node.BeginEvent("later", "");
         _world.Run(1);
         Assert.Equal(["later"], UserEvents(node));

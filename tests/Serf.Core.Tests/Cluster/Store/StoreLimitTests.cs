@@ -171,12 +171,12 @@ public class StoreLimitTests
         _folder.Capacity = 0;
         EventStore store = Open();
         Assert.NotNull(Append(store, 0, 50, Now));
-        Assert.NotNull(store.SetHistories([new StoreLineage(7, 1)]));
+        Assert.NotNull(store.SetLineages([new StoreLineage(7, 1)]));
         _folder.Capacity = long.MaxValue;
         Assert.Null(Append(store, 0, 50, Now));
         Assert.Null(store.Sync());
         EventStore again = Open();
-        Assert.Equal((50UL, 1), (again.End, again.Histories.Count));
+        Assert.Equal((50UL, 1), (again.End, again.Lineages.Count));
         Assert.Contains(_lines, line => line.EndsWith("no space left on device", StringComparison.Ordinal));
     }
 

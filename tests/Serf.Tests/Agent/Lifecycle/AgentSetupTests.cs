@@ -92,7 +92,7 @@ public sealed class AgentSetupTests : IDisposable
     {
         AgentLog log = new(Stream.Null, LogLevel.Info);
         log.Console.IsJson = true;
-        for (int index = 0; index <= ConsoleWriter.ConsoleLineCountMax / 2; index++)
+        for (int index = 0; index <= ConsoleWriter.LineCountMax / 2; index++)
         {
             log.Write(LogLevel.Info, "agent: x");
         }

@@ -113,7 +113,7 @@ public sealed class AgentLogTests : IDisposable
     [Fact]
     public void A_start_that_logs_too_much_holds_the_first_lines_and_counts_the_rest()
     {
-        const int Held = ConsoleWriter.ConsoleLineCountMax / 2;
+        const int Held = ConsoleWriter.LineCountMax / 2;
         AgentLog log = Create(LogLevel.Info);
         for (int index = 0; index < Held + 3; index++)
         {

@@ -157,13 +157,13 @@ public sealed class AgentMetricsTests
         }
 
         _metrics.Add(Metric.UserEventsByName, "name0"u8, 1);
-        _metrics.Add(Metric.UserEventsByName, new byte[MetricNames.MetricNameSizeMax + 1], 1);
+        _metrics.Add(Metric.UserEventsByName, new byte[MetricNames.NameSizeMax + 1], 1);
         _metrics.Add(Metric.QueriesByName, "load"u8, 1);
         Pass(10_000);
 
         string dump = _metrics.Dump();
-        int others = 3000 - MetricNames.MetricNameCountMax + 1;
-        Assert.Equal(MetricNames.MetricNameCountMax + 1, Lines().Count(line => line.Contains("serf.events.", Utf16)));
+        int others = 3000 - MetricNames.NameCountMax + 1;
+        Assert.Equal(MetricNames.NameCountMax + 1, Lines().Count(line => line.Contains("serf.events.", Utf16)));
         Assert.Contains("'serf-agent.serf.events.name0': Count: 2 ", dump, Utf16);
         Assert.Contains("'serf-agent.serf.events.name255': Count: 1 ", dump, Utf16);
         Assert.Contains($"'serf-agent.serf.events._other': Count: {others} ", dump, Utf16);

@@ -15,7 +15,7 @@ internal static class SegmentPacker
     /// <summary>
     /// The table of a packed segment of the event store: a few hundred chunks take some kilobytes.
     /// </summary>
-    private const int StoreTableSizeMax = 1024 * 1024;
+    private const int TableSizeMax = 1024 * 1024;
 
     /// <summary>
     /// Bytes at the end of a file: size and CRC-32 of the table, and a mark with the version of the format.
@@ -98,7 +98,7 @@ internal static class SegmentPacker
         Varint.WriteFixed((ulong)size, sizeof(uint), output);
         Varint.WriteFixed(check, sizeof(uint), output);
         output.Write(Mark);
-        return size <= StoreTableSizeMax;
+        return size <= TableSizeMax;
     }
 
     /// <summary>Reads the size of the table out of the last bytes of a file.</summary>
@@ -108,7 +108,7 @@ internal static class SegmentPacker
         ulong tableSize = parts.Fixed(sizeof(uint));
         check = (uint)parts.Fixed(sizeof(uint));
         size = (int)Math.Min(tableSize, int.MaxValue);
-        return parts.Rest.SequenceEqual(Mark) && tableSize <= StoreTableSizeMax;
+        return parts.Rest.SequenceEqual(Mark) && tableSize <= TableSizeMax;
     }
 
     /// <returns>False if the table is damaged.</returns>

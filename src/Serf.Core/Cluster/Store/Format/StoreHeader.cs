@@ -13,12 +13,12 @@ namespace Serf.Cluster.Store.Format;
 
 /// <summary>
 /// The file <c>head</c> of an event store (<c>docs/protocol/event-store.md#head</c>): the version of the
-/// format, the node, the earliest Lamport time that is accepted, and the histories that the store belongs to.
+/// format, the node, the earliest Lamport time that is accepted, and the lineages that the store belongs to.
 /// </summary>
 internal sealed class StoreHeader
 {
     /// <summary>Bytes of the head of an event store: its few lines with the longest name of a node.</summary>
-    private const int StoreHeadSizeMax = 64 * 1024;
+    private const int SizeMax = 64 * 1024;
 
     public const string File = "head";
 
@@ -55,7 +55,7 @@ internal sealed class StoreHeader
     /// <summary>Oldest first.</summary>
     public List<RetimedRange> Retimed { get; } = [];
 
-    public List<StoreLineage> Histories { get; } = [];
+    public List<StoreLineage> Lineages { get; } = [];
 
     /// <summary>The file is out of date because the last write failed.</summary>
     public bool IsUnwritten { get; private set; }
@@ -72,7 +72,7 @@ internal sealed class StoreHeader
             StoreFile? file = StoreSalvage.Find(directory, name);
             using ByteBuffer content = new();
             bool isRead = file is { } found && directory.Read(
-                name, 0, (int)Math.Min(found.Size, StoreHeadSizeMax), content) is null;
+                name, 0, (int)Math.Min(found.Size, SizeMax), content) is null;
             StoreHeader? read = isRead ? Parse(content.Written) : null;
             if (read is null && file is not null)
             {
@@ -156,7 +156,7 @@ internal sealed class StoreHeader
 
         lines.AddRange(Retimed.ConvertAll(
             static range => $"retimed {range.Sender} {range.From} {range.End} {range.Shift}"));
-        lines.AddRange(Histories.ConvertAll(static lineage => $"history {lineage.Id:x16} {lineage.Since}"));
+        lines.AddRange(Lineages.ConvertAll(static lineage => $"history {lineage.Id:x16} {lineage.Since}"));
         string text = string.Join('\n', lines) + "\n";
         return Encoding.UTF8.GetBytes(text + CheckOf(Encoding.UTF8.GetBytes(text)) + "\n");
     }
@@ -201,7 +201,7 @@ internal sealed class StoreHeader
             case ["history", string id, string since]:
                 ulong number = ulong.Parse(
                     id, NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture);
-                Histories.Add(new StoreLineage(number, Time(since)));
+                Lineages.Add(new StoreLineage(number, Time(since)));
                 break;
             default:
                 // A later version may add lines that this one need not know.

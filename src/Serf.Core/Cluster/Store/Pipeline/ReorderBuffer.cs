@@ -12,7 +12,7 @@ namespace Serf.Cluster.Store.Pipeline;
 internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter writer)
 {
     /// <summary>Senders whose last event is remembered.</summary>
-    private const int StoreSenderCountMax = 16384;
+    private const int SenderCountMax = 16384;
 
     // The newest event of each sender that was kept.
     private readonly Dictionary<uint, ulong> _last = writer.LastTimes;
@@ -116,7 +116,7 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
         uint sender = userEvent.Origin.Sender;
         if (!userEvent.Origin.IsKnown)
         {
-            if (_nameless.Count >= StoreSenderCountMax)
+            if (_nameless.Count >= SenderCountMax)
             {
                 _nameless.Clear();
             }
@@ -126,7 +126,7 @@ internal sealed class ReorderBuffer(UserEventState eventState, StoreWriter write
         }
 
         Remove(userEvent);
-        if (_last.Count >= StoreSenderCountMax && !_last.ContainsKey(sender))
+        if (_last.Count >= SenderCountMax && !_last.ContainsKey(sender))
         {
             _last.Clear();
             _hasForgotten = true;

@@ -20,7 +20,7 @@ namespace Serf.Cluster.Store.Pipeline;
 internal sealed class StoreWriter : NodePart
 {
     /// <summary>Bytes of events that are written to the store in one step.</summary>
-    private const int StoreBatchSizeMax = 1024 * 1024;
+    private const int BatchSizeMax = 1024 * 1024;
 
     // How often the files are synced and tidied while events come.
     private static readonly TimeSpan _tidyInterval = TimeSpan.FromSeconds(1);
@@ -80,7 +80,7 @@ internal sealed class StoreWriter : NodePart
         TimeMax = store.TimeMax;
         HasPast = store.HasPast;
         KnowsAllSenders = store.End - store.Start <= Limits.EventTimeCount;
-        Histories = [.. store.Histories];
+        Lineages = [.. store.Lineages];
         Recall(store);
         store.RecordLastTimes(LastTimes);
 
@@ -113,10 +113,10 @@ internal sealed class StoreWriter : NodePart
     /// <summary>The node has been in a cluster before.</summary>
     public bool HasPast { get; }
 
-    public List<StoreLineage> Histories { get; private set; }
+    public List<StoreLineage> Lineages { get; private set; }
 
     /// <summary>The store does not accept events with an earlier Lamport time from other nodes.</summary>
-    public ulong Since => Histories.Count == 0 ? 0 : StoreLineage.FirstOf(Histories);
+    public ulong Since => Lineages.Count == 0 ? 0 : StoreLineage.FirstOf(Lineages);
 
     /// <summary>
     /// The Lamport time of each sender's last event. It is read from the store at the start, and
@@ -214,10 +214,10 @@ internal sealed class StoreWriter : NodePart
         Run(store => _ = store.AddNotes(records, areCompletions: true));
     }
 
-    public void SetHistories(List<StoreLineage> histories)
+    public void SetLineages(List<StoreLineage> lineages)
     {
-        Histories = histories;
-        Run((store, _) => store.SetHistories(histories) is { } error ? _ => Report(error) : null);
+        Lineages = lineages;
+        Run((store, _) => store.SetLineages(lineages) is { } error ? _ => Report(error) : null);
     }
 
     public override void Advance(Instant now)
@@ -284,7 +284,7 @@ internal sealed class StoreWriter : NodePart
     private List<Kept> TakeBatch()
     {
         int count = 0;
-        int sizeMax = _makesRoom ? StoreBatchSizeMax / 64 : StoreBatchSizeMax;
+        int sizeMax = _makesRoom ? BatchSizeMax / 64 : BatchSizeMax;
         for (int size = 0; count < _waiting.Count && size < sizeMax; count++)
         {
             UserEvent next = _waiting[count].Event;
@@ -397,10 +397,10 @@ internal sealed class StoreWriter : NodePart
     }
 
     // Events from before the node joined its cluster are not delivered after a restart either. Stores of the
-    // first release do not record that time: it is before their histories, or before their first event.
+    // first release do not record that time: it is before their lineages, or before their first event.
     private ulong ArrivalOf(EventStore store, ulong firstEvent) =>
         store.Since > 0 ? store.Since
-        : Histories.Count > 0 ? Since
+        : Lineages.Count > 0 ? Since
         : HasPast && firstEvent != ulong.MaxValue ? firstEvent
         : 0;
 

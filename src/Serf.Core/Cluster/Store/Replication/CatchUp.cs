@@ -31,10 +31,10 @@ internal sealed class CatchUp(
     /// Blocks of events that differ from a peer's permanently, for example because this node refuses some
     /// events.
     /// </summary>
-    private const int StoreSettledCountMax = 1024;
+    private const int SettledCountMax = 1024;
 
     /// <summary>Requests of peers for events that wait for the disk.</summary>
-    private const int StoreResponseCountMax = 64;
+    private const int ResponseCountMax = 64;
 
     // How long a node that is behind waits for a state exchange. After that it continues without the events
     // that it may have missed.
@@ -136,21 +136,21 @@ internal sealed class CatchUp(
     /// <summary>This node's summary of its store, for a state exchange.</summary>
     public ReadOnlySpan<byte> WriteDigest()
     {
-        if (writer.Histories.Count == 0 && Node.Swim.IsAnswering
+        if (writer.Lineages.Count == 0 && Node.Swim.IsAnswering
             && WireCodec.TryReadState(Node.Swim.AnsweredState, out SerfPushPullView view)
-            && StoreDigest.Read(view.Store) is not { Histories.Count: > 0 })
+            && StoreDigest.Read(view.Store) is not { Lineages.Count: > 0 })
         {
-            // Neither this store nor the store of the peer that contacts it has a history. This node
+            // Neither this store nor the store of the peer that contacts it has a lineage. This node
             // therefore begins one, from the earliest event that it accepts. If it has no past, it adopts the
             // peer's cluster.
             ulong since = eventState.IsContacted || eventState.HasPast
                 ? eventState.TimeMin
                 : UserEventState.ArrivalTime(LamportClock.Believed(view.EventTime), Node.Options.ReplaysOnJoin);
-            writer.SetHistories([new StoreLineage(Node.Random.NextUInt64(), since)]);
+            writer.SetLineages([new StoreLineage(Node.Random.NextUInt64(), since)]);
         }
 
         StoreDigest digest = new() { Node = Node.Name, Floor = writer.Floor };
-        digest.Histories.AddRange(writer.Histories);
+        digest.Lineages.AddRange(writer.Lineages);
         int count = writer.Sums.IndexFrom(BlockChecksums.BlockOf(unsent.HiddenFrom));
         for (int index = 0; index < count; index++)
         {
@@ -163,7 +163,7 @@ internal sealed class CatchUp(
     }
 
     public bool SharesPastWith(StoreDigest peer) =>
-        StoreLineages.SharedSince(writer.Histories, peer.Histories) is not null;
+        StoreLineages.SharedSince(writer.Lineages, peer.Lineages) is not null;
 
     /// <summary>Compares the store of a peer with this node's, and fetches what is missing.</summary>
     /// <param name="before">The event clock before the exchange.</param>
@@ -172,16 +172,16 @@ internal sealed class CatchUp(
     public void HandleDigest(StoreDigest peer, ulong before, ulong clusterTime, bool isArrival, Instant now)
     {
         ulong present = Math.Max(before, clusterTime);
-        bool isNew = writer.Histories.Count == 0 || isArrival;
-        ulong? common = StoreLineages.SharedSince(writer.Histories, peer.Histories);
+        bool isNew = writer.Lineages.Count == 0 || isArrival;
+        ulong? common = StoreLineages.SharedSince(writer.Lineages, peer.Lineages);
         ulong since = common ?? eventState.MissedFrom ?? (isNew ? eventState.TimeMin : present);
 
         // The past of another cluster is kept separate. On arrival a node has only events that it has sent
         // itself.
         ulong joinedSince = common is null && !isArrival && writer.TimeMax > 0 ? present : since;
-        if (StoreLineages.Join(writer.Histories, peer.Histories, joinedSince) is { } joined)
+        if (StoreLineages.Join(writer.Lineages, peer.Lineages, joinedSince) is { } joined)
         {
-            writer.SetHistories(joined);
+            writer.SetLineages(joined);
         }
 
         if (members.Find(peer.Node.Span) is { } member)
@@ -206,7 +206,7 @@ internal sealed class CatchUp(
         ulong from = Math.Max(since, floor);
 
         // A peer that joined the cluster later lacks events that other members have.
-        ulong wantedFrom = StoreLineages.OwnSince(writer.Histories, peer.Histories) ?? since;
+        ulong wantedFrom = StoreLineages.OwnSince(writer.Lineages, peer.Lineages) ?? since;
         ulong missingFrom = Math.Max(eventState.MissedFrom ?? (writer.TimeMax + 1), wantedFrom);
         if (IsBehind && writer.HasPast && from > missingFrom && AskAnother(now))
         {
@@ -272,7 +272,7 @@ internal sealed class CatchUp(
     /// <summary>Sends a peer the events that it asked for.</summary>
     public void Respond(in StoreRequest request)
     {
-        if (_responseCount >= StoreResponseCountMax || members.Find(request.Node) is not { } member)
+        if (_responseCount >= ResponseCountMax || members.Find(request.Node) is not { } member)
         {
             return;
         }
@@ -436,7 +436,7 @@ internal sealed class CatchUp(
         {
             // If too many events wait for earlier ones, they are dropped, and the peer must be asked again.
             if (sum != writer.Sums.SumOf(block) && reorderBuffer.Count == 0
-                && _settled.Count < StoreSettledCountMax)
+                && _settled.Count < SettledCountMax)
             {
                 _settled.Add((block, sum));
             }

@@ -75,7 +75,7 @@ internal sealed class EventFetcher(
         if (writer.HasDamage)
         {
             UserEvent[] all = [.. events];
-            writer.Run(store => store.Mend(all));
+            writer.Run(store => store.Repair(all));
         }
 
         events.RemoveAll(userEvent => userEvent.LamportTime < from);

@@ -54,8 +54,9 @@ internal sealed class GapRecovery(
     // Groups that one member is asked for in a row. Longer gaps are left to CatchUp.
     private const int FetchCountMax = 16;
 
-    // The alive members, and the senders of missing events by the hash of their names.
     private readonly Dictionary<ClusterMember, GapRequests> _requests = [];
+
+    // The live members, and the senders of missing events by the hash of their names.
     private List<ClusterMember> _reachable = [];
     private readonly Dictionary<uint, ClusterMember> _senders = [];
     private Instant _dueAt = new(long.MinValue);
@@ -63,7 +64,7 @@ internal sealed class GapRecovery(
     private Instant _searchingSince;
 
     // The requests so far use up the steady rate until this time.
-    private Instant _paidAt = Instant.LongAgo;
+    private Instant _rateUsedUntil = Instant.LongAgo;
 
     // The search begins after this time, because gossip repeats a lost message sooner.
     private readonly TimeSpan _askDelay =
@@ -96,7 +97,7 @@ internal sealed class GapRecovery(
         FindMembers(waiting);
         Instant answered = AnsweredAt();
         waiting.RemoveAll(one => TryGiveUp(one, answered, now));
-        if (_paidAt - now < ResponseCountMax * _steadyInterval)
+        if (_rateUsedUntil - now < ResponseCountMax * _steadyInterval)
         {
             Ask(waiting, answered, now);
         }
@@ -254,7 +255,7 @@ internal sealed class GapRecovery(
 
     private void Ask(ClusterMember member, Instant now)
     {
-        _paidAt = Instant.Max(_paidAt, now) + _steadyInterval;
+        _rateUsedUntil = Instant.Max(_rateUsedUntil, now) + _steadyInterval;
         GapRequests requests = _requests[member] = RequestsTo(member) ?? new GapRequests();
         requests.AskedAt = now;
         if (member.SharedSince is { } since && requests.Token is null)
@@ -283,7 +284,7 @@ internal sealed class GapRecovery(
     private ulong OwnSince()
     {
         ulong since = eventState.TimeMin;
-        foreach (StoreLineage one in writer.Histories)
+        foreach (StoreLineage one in writer.Lineages)
         {
             since = Math.Max(since, one.Since);
         }

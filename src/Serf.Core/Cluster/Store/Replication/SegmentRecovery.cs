@@ -71,8 +71,8 @@ internal sealed class SegmentRecovery(
         unasked.RemoveAll(static member => member.Status != MemberStatus.Alive);
         others = unasked.Count > 0 ? unasked : others;
 
-        // A node without a history has never met a member with a store.
-        bool isAlone = others.Count == 0 && writer.Histories.Count == 0 && !Node.Options.ExpectsPeers;
+        // A node without a lineage has never met a member with a store.
+        bool isAlone = others.Count == 0 && writer.Lineages.Count == 0 && !Node.Options.ExpectsPeers;
         if (isEnough || isAlone || now >= _giveUpAt)
         {
             Restart(now);

@@ -13,7 +13,7 @@ internal sealed class StoreDigest
     /// <summary>
     /// Pasts that one event store shares with other stores: each merge of clusters adds one.
     /// </summary>
-    public const int StoreHistoryCountMax = 16;
+    public const int LineageCountMax = 16;
 
     private const byte Version = 1;
 
@@ -22,7 +22,7 @@ internal sealed class StoreDigest
     /// <summary>The store has no events of earlier Lamport times.</summary>
     public required ulong Floor { get; init; }
 
-    public List<StoreLineage> Histories { get; } = [];
+    public List<StoreLineage> Lineages { get; } = [];
 
     /// <summary>The sums of all blocks that have events, in their order.</summary>
     public List<(ulong Block, ulong Sum)> Sums { get; } = [];
@@ -34,7 +34,7 @@ internal sealed class StoreDigest
         get
         {
             ulong time = Floor;
-            foreach (StoreLineage lineage in Histories)
+            foreach (StoreLineage lineage in Lineages)
             {
                 time = Math.Max(time, lineage.Since);
             }
@@ -44,15 +44,15 @@ internal sealed class StoreDigest
     }
 
     /// <summary>The store has all events of its cluster from this Lamport time on.</summary>
-    public ulong WholeFrom => Math.Max(StoreLineage.FirstOf(Histories), Floor);
+    public ulong WholeFrom => Math.Max(StoreLineage.FirstOf(Lineages), Floor);
 
     public void Write(ByteBuffer output)
     {
         output.WriteByte(Version);
         Varint.WriteText(Node.Span, output);
         Varint.Write(Floor, output);
-        Varint.Write((ulong)Histories.Count, output);
-        foreach (StoreLineage lineage in Histories)
+        Varint.Write((ulong)Lineages.Count, output);
+        foreach (StoreLineage lineage in Lineages)
         {
             Varint.WriteFixed(lineage.Id, sizeof(ulong), output);
             Varint.Write(lineage.Since, output);
@@ -78,10 +78,10 @@ internal sealed class StoreDigest
         }
 
         StoreDigest digest = new() { Node = ByteString.Copy(parts.Text()), Floor = parts.Number() };
-        ulong historyCount = parts.Number(StoreHistoryCountMax);
+        ulong historyCount = parts.Number(LineageCountMax);
         for (ulong index = 0; index < historyCount; index++)
         {
-            digest.Histories.Add(new StoreLineage(parts.Fixed(sizeof(ulong)), parts.Number()));
+            digest.Lineages.Add(new StoreLineage(parts.Fixed(sizeof(ulong)), parts.Number()));
         }
 
         // Each sum takes at least nine bytes, so the count cannot make this allocate more memory than the

@@ -12,11 +12,11 @@ namespace Serf.Cluster.Store.Replication;
 /// <param name="Since">The Lamport time from which the store has the events of this history.</param>
 internal readonly record struct StoreLineage(ulong Id, ulong Since)
 {
-    /// <returns>The earliest time of the histories; the highest number if there is none.</returns>
-    internal static ulong FirstOf(IReadOnlyList<StoreLineage> histories)
+    /// <returns>The earliest time of the lineages; the highest number if there is none.</returns>
+    internal static ulong FirstOf(IReadOnlyList<StoreLineage> lineages)
     {
         ulong first = ulong.MaxValue;
-        foreach (StoreLineage lineage in histories)
+        foreach (StoreLineage lineage in lineages)
         {
             first = Math.Min(first, lineage.Since);
         }

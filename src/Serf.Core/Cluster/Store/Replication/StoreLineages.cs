@@ -19,18 +19,18 @@ internal static class StoreLineages
     public static ulong? OwnSince(IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other) =>
         FirstOfCommon(own, other, static (mine, _) => mine.Since);
 
-    /// <summary>Adopts a peer's histories, starting at the time from which both stores share them.</summary>
+    /// <summary>Adopts a peer's lineages, starting at the time from which both stores share them.</summary>
     /// <param name="shared">
     /// The current time if the stores share no history: they have a common past from now on.
     /// </param>
-    /// <returns>The store's histories; null if there is nothing new.</returns>
+    /// <returns>The store's lineages; null if there is nothing new.</returns>
     public static List<StoreLineage>? Join(
         IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other, ulong shared)
     {
         List<StoreLineage> joined = [.. own];
         foreach (StoreLineage theirs in other)
         {
-            if (joined.Count < StoreDigest.StoreHistoryCountMax && !joined.Exists(mine => mine.Id == theirs.Id))
+            if (joined.Count < StoreDigest.LineageCountMax && !joined.Exists(mine => mine.Id == theirs.Id))
             {
                 joined.Add(theirs with { Since = Math.Max(theirs.Since, shared) });
             }

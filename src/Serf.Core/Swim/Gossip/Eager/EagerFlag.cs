@@ -15,6 +15,6 @@ internal static class EagerFlag
 
     public static bool IsIn(ReadOnlySpan<byte> meta) => !meta.IsEmpty && meta[^1] == Mark;
 
-    /// <returns>The metadata with the mark, or without it if there is no room.</returns>
+    /// <returns>The metadata with the flag, or without it if there is no room.</returns>
     public static byte[] AddTo(byte[] meta) => meta.Length < Limits.MetaSizeMax ? [.. meta, Mark] : meta;
 }

@@ -31,7 +31,7 @@ internal sealed class EagerSender(
     private bool _isPostponed;
     private Instant _nextAt;
 
-    // Until then no member can take any of the waiting messages, unless Audience.ReadyVersion has changed.
+    // Until then no member can take any of the waiting messages, unless GossipPeerSet.ReadyVersion has changed.
     private Instant _delayEnd;
     private long _delayVersion;
 

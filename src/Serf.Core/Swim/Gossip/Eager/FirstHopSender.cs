@@ -24,7 +24,7 @@ internal sealed class FirstHopSender(
     private readonly List<SwimMember> _picked = [];
     private Instant _nextAt;
 
-    // Until then the members that lack messages cannot accept any, unless Audience.ReadyVersion has changed.
+    // Until then the members that lack messages cannot accept any, unless GossipPeerSet.ReadyVersion has changed.
     private Instant _delayEnd;
     private long _delayVersion;
 

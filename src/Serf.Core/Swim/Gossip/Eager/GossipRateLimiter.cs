@@ -38,7 +38,7 @@ internal sealed class GossipRateLimiter(
     private const int UnverifiedAskSize = 16 * 1024;
 
     // Gossip intervals between two pings to strangers of a large cluster that are sent less than
-    // StrangerAskSize. A small one probes all of them soon.
+    // UnverifiedAskSize. A small one probes all of them soon.
     private const int UnverifiedAskDelay = 2;
 
     // Unanswered pings in a row after which strangers are considered forged.
