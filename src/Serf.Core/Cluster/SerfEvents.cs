@@ -63,6 +63,9 @@ internal sealed class UserEvent : SerfEvent
 {
     private bool _isSelected;
 
+    // 0 until it is needed. Threads that compute it at the same time get the same value.
+    private ulong _hash;
+
     /// <param name="lamportTime">The time of the event clock.</param>
     /// <param name="wireName">See <see cref="WireName"/>.</param>
     /// <param name="payload">Null for none.</param>
@@ -151,7 +154,7 @@ internal sealed class UserEvent : SerfEvent
         : (long)Math.Min((ulong)SentAt + (Origin.Lifetime * 1000UL), long.MaxValue);
 
     /// <summary>The same on every node.</summary>
-    public EventId Id => EventId.Of(LamportTime, WireName.Span, Payload);
+    public EventId Id => new(LamportTime, _hash != 0 ? _hash : _hash = EventId.Of(0, WireName.Span, Payload).Hash);
 
     /// <summary>Compares the target with this node, before other threads get the event.</summary>
     public void CheckTarget(ByteString node, Tags tags) => _isSelected = Target?.Selects(node, tags) == true;

@@ -1,6 +1,7 @@
 using System;
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Serf.Primitives;
 
@@ -40,6 +41,7 @@ internal readonly struct SipHash(ulong key0, ulong key1)
         return word;
     }
 
+    // Its methods are inlined, so that the fields stay in registers.
     private ref struct State(ulong key0, ulong key1)
     {
         private ulong _a = key0 ^ 0x736f6d6570736575;
@@ -48,6 +50,7 @@ internal readonly struct SipHash(ulong key0, ulong key1)
         private ulong _d = key1 ^ 0x7465646279746573;
 
         /// <summary>Adds a string, padded with zeros to a whole word.</summary>
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public void Add(ReadOnlySpan<byte> text)
         {
             for (; text.Length >= 8; text = text[8..])
@@ -61,33 +64,38 @@ internal readonly struct SipHash(ulong key0, ulong key1)
             }
         }
 
-        public void Add(ulong word, int roundCount = 2)
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public void Add(ulong word)
         {
-            // Local variables stay in registers during the rounds. Fields would not.
-            (ulong a, ulong b, ulong c, ulong d) = (_a, _b, _c, _d ^ word);
-            for (int round = 0; round < roundCount; round++)
-            {
-                a += b;
-                b = BitOperations.RotateLeft(b, 13) ^ a;
-                a = BitOperations.RotateLeft(a, 32);
-                c += d;
-                d = BitOperations.RotateLeft(d, 16) ^ c;
-                a += d;
-                d = BitOperations.RotateLeft(d, 21) ^ a;
-                c += b;
-                b = BitOperations.RotateLeft(b, 17) ^ c;
-                c = BitOperations.RotateLeft(c, 32);
-            }
-
-            (_a, _b, _c, _d) = (a ^ word, b, c, d);
+            _d ^= word;
+            Round();
+            Round();
+            _a ^= word;
         }
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public ulong End(ulong word)
         {
             Add(word);
             _c ^= 0xff;
-            Add(0, roundCount: 4);
+            Add(0UL);
+            Add(0UL);
             return _a ^ _b ^ _c ^ _d;
+        }
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        private void Round()
+        {
+            _a += _b;
+            _b = BitOperations.RotateLeft(_b, 13) ^ _a;
+            _a = BitOperations.RotateLeft(_a, 32);
+            _c += _d;
+            _d = BitOperations.RotateLeft(_d, 16) ^ _c;
+            _a += _d;
+            _d = BitOperations.RotateLeft(_d, 21) ^ _a;
+            _c += _b;
+            _b = BitOperations.RotateLeft(_b, 17) ^ _c;
+            _c = BitOperations.RotateLeft(_c, 32);
         }
     }
 }

@@ -1,4 +1,6 @@
 using System;
+using System.Buffers.Binary;
+using System.Numerics;
 
 namespace Serf.Primitives;
 
@@ -8,6 +10,8 @@ namespace Serf.Primitives;
 /// </summary>
 internal ref struct VarintReader(ReadOnlySpan<byte> source)
 {
+    private const ulong HighBits = 0x8080808080808080;
+
     /// <summary>The bytes that have not been read yet.</summary>
     public ReadOnlySpan<byte> Rest { get; private set; } = source;
 
@@ -18,6 +22,22 @@ internal ref struct VarintReader(ReadOnlySpan<byte> source)
     {
         ReadOnlySpan<byte> rest = Rest;
         ulong value = 0;
+
+        // With eight bytes at hand, the groups of seven bits are joined without a loop.
+        if (BinaryPrimitives.TryReadUInt64LittleEndian(rest, out ulong word)
+            && (~word & HighBits) is not 0 and ulong ends)
+        {
+            word &= (ends ^ (ends - 1)) & ~HighBits;
+            word = (word & 0x007F007F007F007F) | ((word & 0x7F007F007F007F00) >> 1);
+            word = (word & 0x00003FFF00003FFF) | ((word & 0x3FFF00003FFF0000) >> 2);
+            word = (word & 0x000000000FFFFFFF) | ((word & 0x0FFFFFFF00000000) >> 4);
+            if (word <= max)
+            {
+                Rest = rest[((BitOperations.TrailingZeroCount(ends) + 1) / 8)..];
+                return word;
+            }
+        }
+
         for (int index = 0; index < rest.Length; index++)
         {
             // The last byte has room for one bit.

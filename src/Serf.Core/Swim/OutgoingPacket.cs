@@ -116,14 +116,15 @@ internal sealed class OutgoingPacket(SwimContext node, PacketWriter writer, Goss
     }
 
     /// <returns>False if the packet is empty, or if the system refused it at once, for all members.</returns>
-    public bool Send()
+    /// <inheritdoc cref="PacketWriter.Finish" path="/param[@name='compresses']"/>
+    public bool Send(bool compresses = true)
     {
         if (PartCount == 0)
         {
             return false;
         }
 
-        ReadOnlySpan<byte> packet = writer.Finish(_hasChecksum);
+        ReadOnlySpan<byte> packet = writer.Finish(_hasChecksum, compresses);
         SentSize = packet.Length;
         node.Metrics.Add(Metric.PacketSent, packet.Length);
         bool isSent = node.Effects.SendPacket(_target, packet);

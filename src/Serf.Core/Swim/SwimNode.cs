@@ -354,15 +354,17 @@ internal sealed class SwimNode : IGossipNode
     /// <returns>
     /// False if the system refused the packet, or if the message does not fit into a packet.
     /// </returns>
-    public bool SendUserMessage(in NodeAddress target, ReadOnlySpan<byte> message, bool checksum) =>
-        IsRunning && _messages.SendPacket(target, message, checksum);
+    public bool SendUserMessage(
+        in NodeAddress target, ReadOnlySpan<byte> message, bool checksum, bool compresses = true) =>
+        IsRunning && _messages.SendPacket(target, message, checksum, compresses);
 
     /// <summary>Sends one user message over a connection.</summary>
     /// <returns>As <see cref="PushPull"/>; also if too many streams are open or the message is too
     /// long.</returns>
     public StreamId SendUserMessageStream(
-        in NodeAddress target, ReadOnlySpan<byte> message, Instant now, Action<PeerOutcome> onCompleted) =>
-        IsRunningAt(now) ? _messages.SendStream(target, message, now, onCompleted) : StreamId.None;
+        in NodeAddress target, ReadOnlySpan<byte> message, Instant now, Action<PeerOutcome> onCompleted,
+        bool isPacked = false) =>
+        IsRunningAt(now) ? _messages.SendStream(target, message, now, onCompleted, isPacked) : StreamId.None;
 
     /// <summary>Sends claims about living members to a member that has just returned.</summary>
     public void SendMembersTo(SwimMember member, Instant now)

@@ -64,7 +64,8 @@ internal sealed class MemberSender(
             return false;
         }
 
-        node.Swim.SendUserMessage(to.Address, bytes.Written, message.HasChecksum);
+        // These messages consist mostly of hashes and tokens, which do not compress.
+        node.Swim.SendUserMessage(to.Address, bytes.Written, message.HasChecksum, compresses: false);
         return true;
     }
 

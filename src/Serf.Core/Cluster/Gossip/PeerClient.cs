@@ -41,11 +41,12 @@ internal sealed class PeerClient(NodeContext node)
         node.Swim.ExchangeWithSome(count, isWhole, now, Later(onCompleted));
 
     /// <summary>Sends a message that is too long for a packet.</summary>
+    /// <param name="isPacked">The message is compressed already.</param>
     /// <returns>As <see cref="Join"/>.</returns>
     public StreamId Send(
         in NodeAddress address, ReadOnlySpan<byte> message, Instant now,
-        Action<PeerOutcome, Instant> onCompleted) =>
-        node.Swim.SendUserMessageStream(address, message, now, Later(onCompleted));
+        Action<PeerOutcome, Instant> onCompleted, bool isPacked = false) =>
+        node.Swim.SendUserMessageStream(address, message, now, Later(onCompleted), isPacked);
 
     private Action<PeerOutcome> Later(Action<PeerOutcome, Instant> onCompleted) =>
         outcome => node.Later(now => onCompleted(outcome, now));

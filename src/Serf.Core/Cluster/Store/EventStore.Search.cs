@@ -29,7 +29,7 @@ internal sealed partial class EventStore
             {
                 results.Add(result);
             }
-        });
+        }, countsPositions: true);
         return found;
     }
 

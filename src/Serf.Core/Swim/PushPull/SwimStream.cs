@@ -93,6 +93,9 @@ internal sealed class SwimStream : DeadlineEntry
     /// <summary>Own user message: its bytes.</summary>
     public byte[] Message { get; init; } = [];
 
+    /// <summary><see cref="Message"/> is compressed already.</summary>
+    public bool IsPacked { get; init; }
+
     /// <summary>Forgets the message that was read, and begins with the next one.</summary>
     public void ReadNext()
     {

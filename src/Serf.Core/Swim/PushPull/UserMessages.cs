@@ -11,7 +11,7 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
     /// <returns>
     /// False if the system refused the packet, or if the message does not fit into a packet.
     /// </returns>
-    public bool SendPacket(in NodeAddress target, ReadOnlySpan<byte> message, bool hasChecksum)
+    public bool SendPacket(in NodeAddress target, ReadOnlySpan<byte> message, bool hasChecksum, bool compresses)
     {
         if (message.Length >= ushort.MaxValue)
         {
@@ -20,13 +20,14 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
 
         packet.BeginAt(target, hasChecksum);
         packet.AddUserMessage(message);
-        return packet.Send();
+        return packet.Send(compresses);
     }
 
     /// <returns><see cref="StreamId.None"/> if peers would refuse the message, or too many streams are
     /// open.</returns>
     public StreamId SendStream(
-        in NodeAddress target, ReadOnlySpan<byte> message, Instant now, Action<PeerOutcome> onCompleted)
+        in NodeAddress target, ReadOnlySpan<byte> message, Instant now, Action<PeerOutcome> onCompleted,
+        bool isPacked)
     {
         if (message.Length > Limits.StreamSizeMax || !streams.CanDial)
         {
@@ -35,7 +36,7 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
 
         SwimStream stream = new(StreamKind.UserMessage, target, node.Options)
         {
-            Message = message.ToArray(), OnCompleted = onCompleted,
+            Message = message.ToArray(), OnCompleted = onCompleted, IsPacked = isPacked,
         };
         return streams.Dial(stream, now + node.Options.TcpTimeout);
     }
@@ -45,7 +46,7 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
         // No answer comes back. The message is considered sent when the host has its bytes, and the host
         // limits the time for writing them.
         using ByteBuffer output = new();
-        GossipStreamWriter writer = streams.BeginMessage(stream, output, stream.Message.Length);
+        GossipStreamWriter writer = streams.BeginMessage(stream, output, stream.Message.Length, stream.IsPacked);
         writer.Write([(byte)MessageType.User]);
         writer.Write(node.Encode(new UserStreamHeader { MessageSize = stream.Message.Length }));
         writer.Write(stream.Message);

@@ -88,8 +88,9 @@ internal sealed class PacketWriter
     /// <see cref="Begin"/> comes next.
     /// </summary>
     /// <param name="checksum">Whether the receiver understands checksums: its PMax is at least 5.</param>
+    /// <param name="compresses">False if compression is not worth its time.</param>
     /// <returns>The packet, valid until the next call.</returns>
-    public ReadOnlySpan<byte> Finish(bool checksum)
+    public ReadOnlySpan<byte> Finish(bool checksum, bool compresses = true)
     {
         Invariant.Holds(PartCount > 0);
         ByteBuffer buffer = _plain;
@@ -101,7 +102,7 @@ internal sealed class PacketWriter
             Compound.WriteHeader(_partSizes.AsSpan(0, PartCount), packet[start..]);
         }
 
-        if (_compress && TryCompress(packet[start..], out int compressedStart))
+        if (_compress && compresses && TryCompress(packet[start..], out int compressedStart))
         {
             buffer = _packed;
             packet = buffer.WrittenForUpdate;

@@ -65,7 +65,8 @@ internal sealed class ChunkReader(IStoreDirectory directory, List<StoreSegment> 
     /// Visits all records of every chunk that has records about events in a range of blocks.
     /// </summary>
     /// <param name="first">See <see cref="Replication.BlockChecksums.BlockOf"/>.</param>
-    public void Visit(ulong first, ulong last, Visitor visit)
+    /// <param name="countsPositions">False if the visitor ignores the position, which saves decoding.</param>
+    public void Visit(ulong first, ulong last, Visitor visit, bool countsPositions = false)
     {
         foreach (StoreSegment segment in segments)
         {
@@ -83,7 +84,7 @@ internal sealed class ChunkReader(IStoreDirectory directory, List<StoreSegment> 
                 while (StoreRecord.TryRead(ref records, out StoreRecord record))
                 {
                     visit(record, position);
-                    position += EventRecord.TryRead(record, out _) ? 1UL : 0;
+                    position += countsPositions && EventRecord.TryRead(record, out _) ? 1UL : 0;
                 }
             }
         }

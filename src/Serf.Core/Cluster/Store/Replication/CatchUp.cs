@@ -61,6 +61,9 @@ internal sealed class CatchUp(
     // compared at once.
     private const int StretchCountMin = 32;
 
+    // Pieces that may wait for the disk, which can be slower than the peer. With two, both work at the same time.
+    private const int UnwrittenCountMax = 2;
+
     // How many other members are asked if a peer is silent, or its events do not reach back far enough.
     private const int TryCountMax = 3;
 
@@ -291,7 +294,7 @@ internal sealed class CatchUp(
             return at =>
             {
                 _responseCount--;
-                peers.Send(address, message.Written, at, static (_, _) => { });
+                peers.Send(address, message.Written, at, static (_, _) => { }, isPacked: true);
                 message.Dispose();
             };
         });
@@ -306,11 +309,14 @@ internal sealed class CatchUp(
             return;
         }
 
-        // The next piece is asked for when this one is written. The disk may be slower than the peer.
+        (transfer.IsAsked, transfer.IsTaking) = (false, true);
         ulong next = piece.Next;
-        transfer.IsAsked = !fetcher.TryTake(piece, transfer.Peer.Node, transfer.TakenFrom, now, _ =>
-            writer.Follow((error, at) => EndPiece(transfer, next, error, at)));
-        _giveUpAt = transfer.IsAsked ? _giveUpAt : Instant.Never;
+        Instant giveUpAt = _giveUpAt;
+        _giveUpAt = Instant.Never;
+        if (!fetcher.TryTake(piece, transfer.Peer.Node, transfer.TakenFrom, now, at => EndPiece(transfer, next, at)))
+        {
+            (transfer.IsAsked, transfer.IsTaking, _giveUpAt) = (true, false, giveUpAt);
+        }
     }
 
     public override void Advance(Instant now)
@@ -383,7 +389,32 @@ internal sealed class CatchUp(
             member, transfer.Token, from, to, now, at => _giveUpAt = _transfer == transfer ? at : _giveUpAt);
     }
 
-    private void EndPiece(StoreTransfer transfer, ulong next, string? error, Instant now)
+    // The events of a piece wait for the disk.
+    private void EndPiece(StoreTransfer transfer, ulong next, Instant now)
+    {
+        if (_transfer != transfer)
+        {
+            return;
+        }
+
+        if (!transfer.TryAdvance(next))
+        {
+            // The peer is faulty, and would answer the next request in the same way.
+            _giveUpAt = now;
+            return;
+        }
+
+        transfer.IsTaking = false;
+        transfer.UnwrittenCount++;
+        writer.Follow((error, at) =>
+        {
+            transfer.UnwrittenCount--;
+            Continue(transfer, error, at);
+        });
+        Continue(transfer, error: null, now);
+    }
+
+    private void Continue(StoreTransfer transfer, string? error, Instant now)
     {
         if (_transfer != transfer)
         {
@@ -394,26 +425,15 @@ internal sealed class CatchUp(
         {
             // The disk may be full. The next state exchange starts over.
             Node.ThrottledLog.Write(now, LogLevel.Err, $"serf: Event store: missed events not written: {error}");
-            _transfer = null;
+            (_transfer, _giveUpAt) = (null, Instant.Never);
             Finish(now);
             return;
         }
 
-        (ulong from, ulong to) = transfer.Ranges[0];
-        if (next <= from)
+        int unwrittenCountMax = transfer.Ranges.Count > 0 ? UnwrittenCountMax : 1;
+        if (transfer.IsAsked || transfer.IsTaking || transfer.UnwrittenCount >= unwrittenCountMax)
         {
-            // The peer is faulty, and would answer the next request in the same way.
-            _giveUpAt = now;
             return;
-        }
-
-        if (next < to)
-        {
-            transfer.Ranges[0] = (next, to);
-        }
-        else
-        {
-            transfer.Ranges.RemoveAt(0);
         }
 
         if (transfer.Ranges.Count > 0)

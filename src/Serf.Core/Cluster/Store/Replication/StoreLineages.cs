@@ -7,21 +7,21 @@ namespace Serf.Cluster.Store.Replication;
 internal static class StoreLineages
 {
     /// <returns>
-    /// The first Lamport time from which both stores have the same events; null if they share no history.
+    /// The first Lamport time from which both stores have the same events; null if they share no lineage.
     /// </returns>
     public static ulong? SharedSince(IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other) =>
         FirstOfCommon(own, other, static (mine, theirs) => Math.Max(mine.Since, theirs.Since));
 
     /// <returns>
-    /// The first Lamport time from which this store has a common history; null if there is no common history.
-    /// The peer may have less of that history, while other members have as much as this store.
+    /// The first Lamport time from which this store has a common lineage; null if there is no common lineage.
+    /// The peer may have less of that lineage, while other members have as much as this store.
     /// </returns>
     public static ulong? OwnSince(IReadOnlyList<StoreLineage> own, IReadOnlyList<StoreLineage> other) =>
         FirstOfCommon(own, other, static (mine, _) => mine.Since);
 
     /// <summary>Adopts a peer's lineages, starting at the time from which both stores share them.</summary>
     /// <param name="shared">
-    /// The current time if the stores share no history: they have a common past from now on.
+    /// The current time if the stores share no lineage: they have a common past from now on.
     /// </param>
     /// <returns>The store's lineages; null if there is nothing new.</returns>
     public static List<StoreLineage>? Join(

@@ -23,4 +23,28 @@ internal sealed class StoreTransfer(StoreDigest peer, ulong token)
     public bool IsAsked { get; set; }
 
     public Instant AskedAt { get; set; }
+
+    /// <summary>The last answer has come, and its events are not yet queued for the disk.</summary>
+    public bool IsTaking { get; set; }
+
+    /// <summary>Pieces whose events wait for the disk.</summary>
+    public int UnwrittenCount { get; set; }
+
+    /// <summary>Takes the times of a piece out of the first range.</summary>
+    /// <param name="next">The first time that the piece does not cover.</param>
+    /// <returns>False if it covers none.</returns>
+    public bool TryAdvance(ulong next)
+    {
+        (ulong from, ulong to) = Ranges[0];
+        if (next >= to)
+        {
+            Ranges.RemoveAt(0);
+        }
+        else if (next > from)
+        {
+            Ranges[0] = (next, to);
+        }
+
+        return next > from;
+    }
 }
