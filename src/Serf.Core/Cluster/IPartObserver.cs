@@ -25,6 +25,9 @@ internal interface IPartObserver
     /// <returns>Null if this node may send a user event of this name.</returns>
     EventRejection? RejectionOf(ReadOnlySpan<byte> wireName);
 
+    /// <returns>Whether such an event is a job that this node can run, and no other kind of handler wants.</returns>
+    bool IsOwnJob(ReadOnlySpan<byte> wireName);
+
     /// <summary>A user event is about to be delivered. This comes first, because jobs are never coalesced.</summary>
     void OnEventAccepted(UserEvent userEvent, Instant now);
 

@@ -26,6 +26,8 @@ internal sealed partial class SerfNode : IPartObserver
 
     EventRejection? IPartObserver.RejectionOf(ReadOnlySpan<byte> wireName) => _workQueue.RejectionOf(wireName);
 
+    bool IPartObserver.IsOwnJob(ReadOnlySpan<byte> wireName) => _workQueue.IsOwnJob(wireName);
+
     void IPartObserver.OnEventAccepted(UserEvent userEvent, Instant now) => _workQueue.Accept(userEvent, now);
 
     void IPartObserver.OnEventSent(UserEvent userEvent, Instant now) => _workQueue.Grantor.RecordSent(userEvent, now);

@@ -94,7 +94,8 @@ internal sealed class BroadcastQueues : NodePart
     public void AddQuery(ReadOnlySpan<byte> message) => _queries.Queue.Add(message);
 
     /// <summary>Queues a query or event of another node, or notes that a member repeats one.</summary>
-    public void PassOn(ReadOnlySpan<byte> message, bool isNew)
+    /// <param name="endsAtEcho">For an event: see <see cref="BroadcastEntry.EndsAtEcho"/>.</param>
+    public void PassOn(ReadOnlySpan<byte> message, bool isNew, bool endsAtEcho = false)
     {
         bool isQuery = message[0] == (byte)SerfMessageType.Query;
         if (!isNew)
@@ -107,12 +108,12 @@ internal sealed class BroadcastQueues : NodePart
         }
         else
         {
-            AddEvent(message, isOwn: false);
+            AddEvent(message, isOwn: false, endsAtEcho);
         }
     }
 
     /// <param name="isOwn">This node is the sender of the event.</param>
-    private void AddEvent(ReadOnlySpan<byte> message, bool isOwn)
+    private void AddEvent(ReadOnlySpan<byte> message, bool isOwn, bool endsAtEcho = false)
     {
         if (message.Length > MessageSizeMax)
         {
@@ -120,7 +121,7 @@ internal sealed class BroadcastQueues : NodePart
         }
         else
         {
-            _events.Queue.Add(message);
+            _events.Queue.Add(message, endsAtEcho: endsAtEcho);
             if (EventCount >= 2 * KeptEventCountMax && !_members.HasOtherAlive)
             {
                 // A first peer would not get them.

@@ -7,7 +7,7 @@ namespace Serf.Cluster.WorkQueue;
 internal sealed class Job(EventId id, UserEvent userEvent, JobQueue queue)
 {
     /// <summary>The bytes that a job counts for, besides its name and payload.</summary>
-    private const int JobOverhead = 128;
+    public const int JobOverhead = 128;
 
     public static readonly Comparer<Job> ById =
         Comparer<Job>.Create(static (left, right) => EventId.Compare(left.Id, right.Id));

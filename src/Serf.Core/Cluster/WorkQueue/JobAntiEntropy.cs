@@ -122,7 +122,9 @@ internal sealed class JobAntiEntropy(
     public override void Advance(Instant now)
     {
         (_transfer, DueAt) = (null, Instant.Never);
-        if (_candidates.Count > 0 && !IsSettled)
+
+        // The events that a catch-up brings would be fetched twice. A member that stops cannot wait for that.
+        if (_candidates.Count > 0 && (!IsSettled || (eventState.IsCatchingUp && !_candidates[0].HandsOver)))
         {
             DueAt = now + _shortDelay;
             return;

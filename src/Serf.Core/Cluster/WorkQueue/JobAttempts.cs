@@ -18,6 +18,9 @@ internal sealed class JobConsumer(IJobHandler handler)
 
     /// <summary>How many jobs the handler wants now.</summary>
     public int WantedCount { get; set; }
+
+    /// <summary>When its queues were last searched for a job.</summary>
+    public Instant SearchedAt { get; set; }
 }
 
 /// <summary>

@@ -225,7 +225,8 @@ internal sealed class JobClassifier(
         else if ((isCertain || (hasStore && !(time <= queue?.HandledUntil)))
             && (queue ?? table.QueueOf(userEvent.Name)) is { } kept)
         {
-            Job? job = Add(kept, userEvent, now);
+            ulong laterCount = eventState.Clock.Time - Math.Min(time, eventState.Clock.Time);
+            Job? job = eventState.IsCatchingUp && table.TrySkip(kept, laterCount) ? null : Add(kept, userEvent, now);
             job?.IsCertain = isCertain;
         }
         else if (isOwn && !hasStore && !registry.HasLiveStore)

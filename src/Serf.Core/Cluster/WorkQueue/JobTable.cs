@@ -13,6 +13,12 @@ namespace Serf.Cluster.WorkQueue;
 /// <param name="room">The bytes of jobs beyond which senders are refused.</param>
 internal sealed class JobTable(long room)
 {
+    /// <summary>
+    /// Most events without a handler never become jobs, so a large event store does not give them more memory.
+    /// <see cref="JobScanner"/> finds the older ones in the store.
+    /// </summary>
+    private const int UnhandledSizeMax = 16 * 1024 * 1024;
+
     private readonly Dictionary<EventId, Job> _jobs = [];
     private readonly Dictionary<ByteString, JobQueue> _byName = new(ByteString.Comparer);
 
@@ -63,6 +69,9 @@ internal sealed class JobTable(long room)
 
     public JobQueue? Find(ByteString name) => _byName.GetValueOrDefault(name);
 
+    public JobQueue? Find(ReadOnlySpan<byte> name) =>
+        _byName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out JobQueue? queue) ? queue : null;
+
     /// <returns>Null if there are too many queues.</returns>
     public JobQueue? QueueOf(ByteString name)
     {
@@ -100,12 +109,31 @@ internal sealed class JobTable(long room)
     {
         bool isJob = job.Queue.IsDeclared || job.Queue.HasOwnHandler;
         Link(job);
-        while (!isJob && UnhandledSize > room / 2 && LongestUnhandled() is { Open.Min: { } oldest } longest)
+        while (!isJob && UnhandledSize > Math.Min(room / 2, UnhandledSizeMax)
+            && LongestUnhandled() is { Open.Min: { } oldest } longest)
         {
             Unlink(oldest);
             longest.DroppedCount++;
             OnChanged(longest);
         }
+    }
+
+    /// <summary>
+    /// Counts an event without a handler as dropped if its name has filled the room already, and more events
+    /// follow than fit. That spares a node that catches up the work of adding and dropping it.
+    /// </summary>
+    /// <param name="laterCount">The Lamport times after the event.</param>
+    public bool TrySkip(JobQueue queue, ulong laterCount)
+    {
+        bool isSkipped = queue is { IsDeclared: false, HasOwnHandler: false, DroppedCount: > 0 }
+            && laterCount > UnhandledSizeMax / Job.JobOverhead;
+        if (isSkipped)
+        {
+            queue.DroppedCount++;
+            OnChanged(queue);
+        }
+
+        return isSkipped;
     }
 
     public void SetState(Job job, JobState state)

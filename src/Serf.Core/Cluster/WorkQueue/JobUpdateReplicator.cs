@@ -48,10 +48,6 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     // State exchanges at once with members that may not know this node. Each of them gossips what it learns.
     private const int IntroductionCountMax = 8;
 
-    // Updates are batched for this long, plus a millisecond per member in a large cluster. The first update after
-    // a pause is sent at once.
-    private static readonly TimeSpan _gatherTime = TimeSpan.FromMilliseconds(50);
-
     private readonly List<JobUpdate> _updates = [];
 
     // The number of the first update in the list, and the end of those that have been sent.
@@ -120,7 +116,7 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
     public override void Advance(Instant now)
     {
         List<QueuePeer> others = peers.Others;
-        _nextAt = now + TimeSpan.FromMilliseconds(Math.Max(_gatherTime.TotalMilliseconds, others.Count));
+        _nextAt = now + GatherTime(others.Count);
         DueAt = Instant.Never;
         int introductionCount = 0;
         foreach (QueuePeer peer in others)
@@ -146,6 +142,11 @@ internal sealed class JobUpdateReplicator(NodeContext node, QueuePeers peers) : 
 
         _sentEnd = End;
     }
+
+    // Every worker sends to every member, so the packets of a busy cluster grow with the square of its size, and
+    // the pause does too. The first update after a pause is sent at once.
+    private static TimeSpan GatherTime(int memberCount) =>
+        TimeSpan.FromMilliseconds(Math.Max(Math.Clamp((long)memberCount * memberCount / 4, 50, 1000), memberCount));
 
     private ReplicationCursor CursorOf(QueuePeer peer) =>
         peer.UpdateCursor ??= new ReplicationCursor(Math.Max(_sentEnd - PastCount, 0));

@@ -283,11 +283,14 @@ internal sealed class LeaseRequester(
     private Instant Seek(JobConsumer consumer, Instant now)
     {
         List<LeaseRound> rounds = _rounds.FindAll(round => round.Consumer == consumer);
-        if (rounds is [.., { } last] && now < last.BegunAt + _timeout)
+
+        // While an answer is missing, a search mostly passes the whole queue in vain.
+        if (rounds.Count > 0 && now < consumer.SearchedAt + _timeout)
         {
-            return last.BegunAt + _timeout;
+            return consumer.SearchedAt + _timeout;
         }
 
+        consumer.SearchedAt = now;
         Instant next = Instant.Never;
         foreach (ByteString name in consumer.Names)
         {

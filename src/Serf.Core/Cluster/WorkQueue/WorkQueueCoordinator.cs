@@ -215,6 +215,11 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     /// <inheritdoc cref="JobClassifier.RejectionOf"/>
     public EventRejection? RejectionOf(ReadOnlySpan<byte> wireName) => _classifier.RejectionOf(wireName);
 
+    /// <inheritdoc cref="IPartObserver.IsOwnJob"/>
+    public bool IsOwnJob(ReadOnlySpan<byte> wireName) =>
+        _isUsed && _table.Find(wireName) is { IsDeclared: true, HasOwnHandler: true } queue
+        && !_registry.IsHandled(queue.Name, queue);
+
     /// <summary>Other nodes receive an early event of this node under another Lamport time.</summary>
     public void Retime(EventId stored, EventId sent, Instant now)
     {

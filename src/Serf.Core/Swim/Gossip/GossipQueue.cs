@@ -52,7 +52,10 @@ internal sealed class GossipQueue
     /// Called with true at the end if the message was sent often enough, and false if it was replaced or
     /// dropped. It is called in the middle of work, and must not call the node.
     /// </param>
-    public void Add(ReadOnlySpan<byte> message, ByteString name = default, Action<bool>? onCompleted = null)
+    /// <param name="endsAtEcho">See <see cref="BroadcastEntry.EndsAtEcho"/>.</param>
+    public void Add(
+        ReadOnlySpan<byte> message, ByteString name = default, Action<bool>? onCompleted = null,
+        bool endsAtEcho = false)
     {
         _mayHold = true;
 
@@ -64,7 +67,7 @@ internal sealed class GossipQueue
             _gossipPeers.ReadyVersion++;
             ulong source = _node.Packet.SourceBit;
             ulong firstHop = _isNew ? EagerRing.Anyone : _gossipPeers.Ring.FirstHopAfter(source);
-            Eager.Add(message, name, isEagerAwaited ? onCompleted : null, source, firstHop, _node.Now);
+            Eager.Add(message, name, isEagerAwaited ? onCompleted : null, source, firstHop, _node.Now, endsAtEcho);
         }
 
         if (_gossipPeers.HasOthers || _gossipPeers.ExpectsOthers || isAlone)

@@ -30,9 +30,9 @@ public class ResultResponseTests
     public void A_new_result_is_news_also_if_an_old_one_has_made_room_for_it()
     {
         ByteString node = ByteString.FromText("n1");
-        PendingResults watch = new(default, token: 1, sink: null!)
+        PendingResults watch = new(default, token: 1, sink: null!, default)
         {
-            Follows = true, Retry = default, OutputSizeMax = 0, End = Instant.Never, NextAt = default,
+            Follows = true, Retry = default, OutputSizeMax = 0, End = Instant.Never,
         };
         watch.Select([node]);
         HandlerResult first = new("command", 1, "exit status 1", TimeSpan.Zero, EndedAt: 1, [], IsOver: false);

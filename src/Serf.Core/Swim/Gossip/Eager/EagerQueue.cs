@@ -86,7 +86,7 @@ internal sealed class EagerQueue
     /// </param>
     public void Add(
         ReadOnlySpan<byte> message, ByteString name, Action<bool>? onCompleted, ulong sentTo,
-        ulong firstHop = EagerRing.Anyone, Instant now = default)
+        ulong firstHop = EagerRing.Anyone, Instant now = default, bool endsAtEcho = false)
     {
         if (message.Length > _sizeMax)
         {
@@ -119,6 +119,7 @@ internal sealed class EagerQueue
         BroadcastEntry entry = _entries.Create(message, name, onCompleted);
         entry.SentTo = sentTo;
         entry.FirstHop = firstHop;
+        entry.EndsAtEcho = endsAtEcho;
         if (firstHop == 0)
         {
             entry.Stage = 1;
@@ -159,9 +160,15 @@ internal sealed class EagerQueue
             BroadcastList line = _lines[stage];
             for (int index = 0; index < line.Count; index++)
             {
-                if (line[index].Message.SequenceEqual(message))
+                if (line[index] is { } entry && entry.Message.SequenceEqual(message))
                 {
-                    line[index].EchoCount++;
+                    entry.EchoCount++;
+                    if (entry.EndsAtEcho)
+                    {
+                        line.RemoveAt(index);
+                        _entries.End(entry, transmitted: true);
+                    }
+
                     return;
                 }
             }

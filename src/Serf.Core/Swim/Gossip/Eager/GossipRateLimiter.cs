@@ -105,7 +105,8 @@ internal sealed class GossipRateLimiter(
             }
 
             // A packet that the system refuses counts as lost. Stopping here would hold up the other members.
-            _ = areLost || packet.Send();
+            // While events fill several packets a round, the processor limits the rate, and not the network.
+            _ = areLost || packet.Send(compresses: count == 0 || areUnverified);
             for (int index = 0; index < targets.Count && !areLost; index++)
             {
                 SentCount++;
