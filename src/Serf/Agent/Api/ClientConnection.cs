@@ -22,6 +22,7 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
 
     private readonly ClientServer _server;
     private readonly StreamDriver _driver;
+    private int _unflushedSize;
     private bool _isPaused;
     private bool _isAwaitingRoom;
     private bool _isWatched;
@@ -71,6 +72,15 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
         }
 
         _driver.Add(unit, record);
+
+        // The store can release thousands of events at once. They must not count as unread before they are written.
+        _unflushedSize += unit.Length;
+        if (_unflushedSize >= PendingSizeKept)
+        {
+            _unflushedSize = 0;
+            _driver.Flush();
+        }
+
         if (!_isUnsent)
         {
             _isUnsent = true;
@@ -93,7 +103,7 @@ internal sealed class ClientConnection : IRpcOutput, IStreamOwner
     /// <summary>Writes all buffered output to the socket.</summary>
     public void Flush()
     {
-        _isUnsent = false;
+        (_isUnsent, _unflushedSize) = (false, 0);
         _driver.Flush();
     }
 

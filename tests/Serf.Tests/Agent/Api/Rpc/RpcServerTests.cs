@@ -223,6 +223,28 @@ public sealed class RpcServerTests : IDisposable
     }
 
     [Fact]
+    public void Many_records_of_one_turn_are_written_before_it_ends()
+    {
+        using Client client = new(_server.Address);
+        client.Calls.Send(RpcCommands.Handshake, new(RpcNames.Version));
+        ulong monitor = client.Calls.Send(RpcCommands.Monitor, new("DEBUG"));
+        client.Flush();
+        Assert.Equal("", client.Next().Error);
+        Assert.Equal("", client.Next().Error);
+        Assert.True(_agent.Attached.WaitOne(Patience));
+
+        OnNode(_ =>
+        {
+            for (int size = 0; size <= ClientConnection.PendingSizeKept; size += 1000)
+            {
+                _agent.LogSession!.DeliverLog(LogLevel.Info, new string('x', 1000));
+            }
+
+            Assert.Equal(monitor, client.Next().Sequence);
+        });
+    }
+
+    [Fact]
     public void Stopping_writes_what_is_queued_and_closes()
     {
         using Client client = new(_server.Address);
