@@ -79,7 +79,9 @@ internal sealed class EventRate(bool isProduction = false) : Measure
     {
         using ProductionSetup? setup = isProduction ? new() : null;
         using AgentCluster cluster = setup?.Start(binary, NodeCount) ?? AgentCluster.Of(binary, NodeCount);
-        using EventLoad load = new(cluster.Settled(2).Nodes);
+
+        // A member gets the full rate only when it has answered a ping.
+        using EventLoad load = new(cluster.Settled(NodeCount).Nodes);
         double good = 0;
         double bad = double.PositiveInfinity;
 

@@ -14,8 +14,8 @@ namespace Serf.Compare.Measures;
 /// </summary>
 internal sealed class QueueScaling : Measure
 {
-    private const int JobMilliseconds = 20;
-    private const int JobsPerWorker = 150;
+    private const int JobMilliseconds = 200;
+    private const int JobsPerWorker = 20;
 
     private static readonly TimeSpan _limit = TimeSpan.FromMinutes(1);
     private static readonly Size[] _sizes = [new(5), new(20), new(100)];

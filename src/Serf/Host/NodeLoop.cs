@@ -127,12 +127,13 @@ internal sealed unsafe class NodeLoop
         UdpReceiveLoop? packets = Mailbox.Packets;
         bool isBusy = TakeItems();
         first(MonotonicClock.Now);
-        isBusy |= Mailbox.Packets?.Listen(this, MonotonicClock.Now) != true;
 
-        // One timer often makes another one due.
+        // Peers and clients get what the datagram has caused before the next one is asked for.
         Instant deadline = Advance(MonotonicClock.Now);
-        _alarm.Set(deadline <= MonotonicClock.Now ? Advance(MonotonicClock.Now) : deadline);
-        return isBusy || packets != Mailbox.Packets;
+        Instant now = MonotonicClock.Now;
+        bool hasMore = Mailbox.Packets?.Listen(this, now) == true;
+        _alarm.Set(hasMore || deadline <= now ? Advance(MonotonicClock.Now) : deadline);
+        return isBusy || packets != Mailbox.Packets || packets?.IsListening != true;
     }
 
     private void Run()

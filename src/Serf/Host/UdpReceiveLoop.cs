@@ -61,20 +61,21 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGos
     public bool IsListening => _pending is not null;
 
     /// <summary>Handles the datagrams that wait, and begins a reception, unless it is time to poll.</summary>
-    /// <returns><see cref="IsListening"/></returns>
+    /// <returns>Whether any datagram was waiting.</returns>
     public bool Listen(NodeLoop loop, Instant now)
     {
         _loop = loop;
         _takeCompleted ??= TakeCompleted;
         _pool ??= UdpReception.NewPool(batch.Socket.AddressFamily, OnCompleted);
-        for (int count = 1; _pending is null && now >= _pollsUntil && !_isStopped; count++)
+        int count = 0;
+        while (_pending is null && now >= _pollsUntil && !_isStopped)
         {
             wakeups.Switch(EpollEvents.Input, isOn: true);
             _pending = _pool.Get();
             if (!batch.Socket.ReceiveFromAsync(_pending))
             {
                 Take(MonotonicClock.Now);
-                _pollsUntil = count < ListenCountMax ? _pollsUntil : now + _pollTime;
+                _pollsUntil = ++count < ListenCountMax ? _pollsUntil : now + _pollTime;
             }
         }
 
@@ -83,7 +84,7 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGos
             wakeups.Switch(EpollEvents.Input, isOn: false);
         }
 
-        return IsListening;
+        return count > 0;
     }
 
     /// <summary>Call this before the socket is closed.</summary>

@@ -48,6 +48,28 @@ public sealed class TableTests
         Assert.Equal("not measured", Row(3)[5]);
     }
 
+    [Theory]
+    [InlineData("ms", 121, false)]
+    [InlineData("ms", 122, true)]
+    [InlineData("ms", 10, false)]
+    [InlineData("1/s", 90, false)]
+    [InlineData("1/s", 89, true)]
+    [InlineData("1/s", 1000, false)]
+    public void Beside_another_build_a_tenth_beyond_the_spread_is_a_regression(string unit, double value, bool isWorse)
+    {
+        Table table = new("ours", "original") { ComparesBuilds = true };
+        Figure figure = new("figure", unit);
+        Figure context = new("context", unit) { IsContext = true };
+        foreach (Figure one in new[] { figure, context })
+        {
+            table.Add(one, "original", 100);
+            table.Add(one, "original", 110);
+            table.Add(one, "ours", value);
+        }
+
+        Assert.Equal(isWorse ? [figure] : [], table.Regressions);
+    }
+
     [Fact]
     public void Remarks_stand_below()
     {

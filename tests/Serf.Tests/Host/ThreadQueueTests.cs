@@ -35,7 +35,7 @@ public sealed class ThreadQueueTests
     }
 
     [Fact]
-    public void A_patient_producer_does_not_hold_back_the_items_of_another()
+    public void A_producer_that_can_wait_does_not_hold_back_the_items_of_another()
     {
         const int Count = 5000;
         using ThreadQueue<int> queue = new();
