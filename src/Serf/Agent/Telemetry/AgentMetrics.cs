@@ -83,7 +83,7 @@ internal sealed class AgentMetrics : IMetrics
         (Metric Metric, ByteString Name)[] names;
         lock (_lock)
         {
-            PersistedMember();
+            RollInterval();
             names = _names.ToArray();
             intervals = [.. _finished];
         }
@@ -103,7 +103,7 @@ internal sealed class AgentMetrics : IMetrics
     {
         lock (_lock)
         {
-            PersistedMember();
+            RollInterval();
             names = _names.ToArray();
             MetricInterval totals = new();
             totals.Add(_past);
@@ -113,7 +113,7 @@ internal sealed class AgentMetrics : IMetrics
     }
 
     // Begins a new interval if it is time, and returns the time.
-    private long PersistedMember()
+    private long RollInterval()
     {
         long now = _clock.Now;
         if (now >= _current.EndMilliseconds)
@@ -156,7 +156,7 @@ internal sealed class AgentMetrics : IMetrics
 
     private void Add(int index, double value)
     {
-        long now = PersistedMember();
+        long now = RollInterval();
         _current.Add(index, value, now);
         foreach (MetricSink sink in _sinks)
         {

@@ -20,7 +20,7 @@ public sealed class EventFeedTests
     {
         HttpFixture all = new();
         all.Get("/v1/events?type=*,run");
-        UserEvent deploy = SerfEvent(1, "deploy", "v1");
+        UserEvent deploy = NewEvent(1, "deploy", "v1");
         all.Deliver(deploy);
         all.Feeds.Publish(SerfEventKind.MemberFailed, Member("db1"));
         all.Feeds.Publish(new HistoryEntry(5, HistoryEntry.Run, "", deploy.Id, Command: "./deploy.sh"));
@@ -28,8 +28,8 @@ public sealed class EventFeedTests
 
         HttpFixture some = new();
         some.Get("/v1/events?type=user:deploy,member-join");
-        some.Deliver(SerfEvent(1, "deploy"));
-        some.Deliver(SerfEvent(2, "other"));
+        some.Deliver(NewEvent(1, "deploy"));
+        some.Deliver(NewEvent(2, "other"));
         some.Feeds.Publish(SerfEventKind.MemberFailed, Member("db1"));
         some.Feeds.Publish(SerfEventKind.MemberJoin, Member("db1"));
         some.Feeds.Publish(new HistoryEntry(5, HistoryEntry.Run, "", deploy.Id, Command: "./deploy.sh"));
@@ -40,10 +40,10 @@ public sealed class EventFeedTests
     public void A_client_that_was_away_goes_on_behind_its_last_event()
     {
         HttpFixture bed = new();
-        UserEvent[] events = [.. Enumerable.Range(1, 4).Select(time => SerfEvent((ulong)time, $"e{time}"))];
+        UserEvent[] events = [.. Enumerable.Range(1, 4).Select(time => NewEvent((ulong)time, $"e{time}"))];
         Array.ForEach(events, bed.Deliver);
         string begun = bed.Get("/v1/events", $"Last-Event-ID: {events[1].Id}\n").Body;
-        bed.Deliver(SerfEvent(5, "e5"));
+        bed.Deliver(NewEvent(5, "e5"));
         Assert.Equal(["members", "user e3", "user e4", "user e5"], Read(bed, begun));
     }
 
@@ -51,9 +51,9 @@ public sealed class EventFeedTests
     public void A_new_client_may_begin_with_the_last_events()
     {
         HttpFixture bed = new();
-        Array.ForEach([1, 2, 3], time => bed.Deliver(SerfEvent((ulong)time, $"e{time}")));
+        Array.ForEach([1, 2, 3], time => bed.Deliver(NewEvent((ulong)time, $"e{time}")));
         string begun = bed.Get("/v1/events?members=true&recent=2").Body;
-        bed.Deliver(SerfEvent(4, "e4"));
+        bed.Deliver(NewEvent(4, "e4"));
         Assert.Equal(["members", "user e2", "user e3", "user e4"], Read(bed, begun));
         Assert.Equal(400, new HttpFixture().Get("/v1/events?recent=1001").Status);
     }
@@ -66,9 +66,9 @@ public sealed class EventFeedTests
     public void Recent_counts_only_the_events_that_pass_the_filter(string name, int count, string expected)
     {
         HttpFixture bed = new();
-        Array.ForEach([1, 2, 3, 4, 5, 6], time => bed.Deliver(SerfEvent((ulong)time, time % 2 == 1 ? "deploy" : "other")));
+        Array.ForEach([1, 2, 3, 4, 5, 6], time => bed.Deliver(NewEvent((ulong)time, time % 2 == 1 ? "deploy" : "other")));
         string begun = bed.Get($"/v1/events?type=user:{name}&recent={count}").Body;
-        bed.Deliver(SerfEvent(7, name));
+        bed.Deliver(NewEvent(7, name));
         Assert.Equal([.. expected.Split(',', StringSplitOptions.RemoveEmptyEntries), $"user {name}"], Read(bed, begun));
     }
 
@@ -81,11 +81,11 @@ public sealed class EventFeedTests
         HttpFixture bed = new();
         for (ulong time = 1; time <= 3 * Limits.HistoryCountMax; time++)
         {
-            bed.Deliver(SerfEvent(time, time <= 3 ? "deploy" : "job"));
+            bed.Deliver(NewEvent(time, time <= 3 ? "deploy" : "job"));
         }
 
         string begun = bed.Get("/v1/events?" + query).Body;
-        bed.Deliver(SerfEvent(9000, "deploy"));
+        bed.Deliver(NewEvent(9000, "deploy"));
         Assert.Equal([.. expected.Split(',').Select(name => "user " + name), "user deploy"], Read(bed, begun));
     }
 
@@ -97,7 +97,7 @@ public sealed class EventFeedTests
         string[] names = ["deploy", .. others[..^1], "deploy", others[^1]];
         for (int index = 0; index < names.Length; index++)
         {
-            bed.Deliver(SerfEvent((ulong)index + 1, names[index]));
+            bed.Deliver(NewEvent((ulong)index + 1, names[index]));
         }
 
         Assert.Equal(names[2..].Select(name => "user " + name), Read(bed, bed.Get("/v1/events?per_name=1").Body));
@@ -107,7 +107,7 @@ public sealed class EventFeedTests
     public void A_past_event_has_the_time_at_which_it_came()
     {
         HttpFixture bed = new();
-        bed.Deliver(SerfEvent(1, "deploy"));
+        bed.Deliver(NewEvent(1, "deploy"));
         string begun = bed.Get("/v1/events?recent=1").Body;
         Assert.Contains("\"time\":\"1970-01-01T00:00:00.005Z\"", begun, StringComparison.Ordinal);
     }
@@ -118,13 +118,13 @@ public sealed class EventFeedTests
     public void A_client_that_has_got_no_event_goes_on_where_it_was(int earlierCount)
     {
         HttpFixture bed = new();
-        Array.ForEach([.. Enumerable.Range(1, earlierCount)], time => bed.Deliver(SerfEvent((ulong)time, "old")));
+        Array.ForEach([.. Enumerable.Range(1, earlierCount)], time => bed.Deliver(NewEvent((ulong)time, "old")));
         string begun = bed.Get("/v1/events?type=user&members=true").Body;
         string id = begun.Split("id: ")[1].Split('\n')[0];
         bed.Session.Closed();
 
         HttpFixture again = new(bed);
-        again.Deliver(SerfEvent(7, "missed"));
+        again.Deliver(NewEvent(7, "missed"));
         Assert.Equal(["user missed"], Read(again, again.Get("/v1/events?type=user", $"Last-Event-ID: {id}\n").Body));
     }
 
@@ -133,7 +133,7 @@ public sealed class EventFeedTests
     {
         HttpFixture bed = new();
         bed.Get("/v1/events?type=user:deploy");
-        UserEvent other = SerfEvent(3, "other");
+        UserEvent other = NewEvent(3, "other");
         bed.Deliver(other);
         bed.Pass(TimeSpan.FromSeconds(1));
         Assert.Contains($"\r\nid: {other.Id}\n\n\r\n", bed.Take(), StringComparison.Ordinal);
@@ -145,10 +145,10 @@ public sealed class EventFeedTests
         HttpFixture bed = new();
         for (ulong time = 10; time < 10 + Limits.HistoryCountMax; time++)
         {
-            bed.Deliver(SerfEvent(time, $"e{time}"));
+            bed.Deliver(NewEvent(time, $"e{time}"));
         }
 
-        string begun = bed.Get("/v1/events?type=user", $"Last-Event-ID: {SerfEvent(5, "old").Id}\n").Body;
+        string begun = bed.Get("/v1/events?type=user", $"Last-Event-ID: {NewEvent(5, "old").Id}\n").Body;
         List<string> found = Read(bed, begun);
         Assert.Equal(["gap", "user e10"], found[..2]);
         Assert.Equal(Limits.HistoryCountMax + 1, found.Count);
@@ -161,10 +161,10 @@ public sealed class EventFeedTests
     {
         const int Count = Limits.HistoryCountMax + 3;
         HttpFixture bed = new();
-        UserEvent last = SerfEvent(5, "old");
+        UserEvent last = NewEvent(5, "old");
         for (ulong time = 10; time < 10 + Count; time++)
         {
-            UserEvent userEvent = SerfEvent(time, "before");
+            UserEvent userEvent = NewEvent(time, "before");
             bed.Deliver(userEvent);
             last = isLastKnown ? userEvent : last;
         }
@@ -174,7 +174,7 @@ public sealed class EventFeedTests
         Assert.Equal(isLastKnown ? 0 : 1, begun.Count(record => record == "gap"));
         for (ulong time = 2000; time < 2000 + Count; time++)
         {
-            bed.Deliver(SerfEvent(time, "after"));
+            bed.Deliver(NewEvent(time, "after"));
         }
 
         bed.Output.PendingSize = 0;
@@ -203,9 +203,9 @@ public sealed class EventFeedTests
     public void An_event_that_came_in_another_order_elsewhere_is_sent_again()
     {
         HttpFixture bed = new();
-        UserEvent last = SerfEvent(7, "last");
-        bed.Deliver(SerfEvent(6, "before"));
-        bed.Deliver(SerfEvent(7, "beside"));
+        UserEvent last = NewEvent(7, "last");
+        bed.Deliver(NewEvent(6, "before"));
+        bed.Deliver(NewEvent(7, "beside"));
         bed.Deliver(last);
         string begun = bed.Get("/v1/events?type=user", $"Last-Event-ID: {last.Id}\n").Body;
         Assert.Equal(["user beside"], Read(bed, begun));
@@ -217,16 +217,16 @@ public sealed class EventFeedTests
         HttpFixture bed = new();
         bed.Get("/v1/events");
         bed.Output.PendingSize = Limits.RpcStreamSizeKept;
-        bed.Deliver(SerfEvent(1, "a"));
+        bed.Deliver(NewEvent(1, "a"));
         bed.Feeds.Publish(SerfEventKind.MemberJoin, Member("db1"));
         bed.Feeds.Publish(SerfEventKind.MemberFailed, Member("db1"));
-        bed.Deliver(SerfEvent(2, "b"));
+        bed.Deliver(NewEvent(2, "b"));
         Assert.False(bed.Session.SendLate(bed.Now));
         Assert.Equal("", bed.Take());
 
         bed.Output.PendingSize = 0;
         Assert.True(bed.Session.SendLate(bed.Now));
-        bed.Deliver(SerfEvent(3, "c"));
+        bed.Deliver(NewEvent(3, "c"));
         Assert.Equal(["members", "user a", "user b", "user c"], Read(bed));
     }
 
@@ -287,7 +287,7 @@ public sealed class EventFeedTests
         return found;
     }
 
-    private static UserEvent SerfEvent(ulong time, string name, string payload = "") =>
+    private static UserEvent NewEvent(ulong time, string name, string payload = "") =>
         new(time, ByteString.FromText(name), payload.Length == 0 ? null : ByteText.ToBytes(payload), coalesce: false);
 
     private static MemberInfo Member(string name) => new(
