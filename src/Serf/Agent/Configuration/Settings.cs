@@ -320,8 +320,7 @@ internal static class Settings
     {
         Flag = "event-worker=SPEC",
         Help = "Long-running event handler. It reads one JSON event per line from stdin, and replies to "
-            + "each with a line: `ok` or `error REASON`. A worker can handle thousands of events per "
-            + "second.",
+            + "each with a line: `ok` or `error REASON`.",
         IsReloaded = true,
     };
 
@@ -382,18 +381,16 @@ internal static class Settings
     public static readonly NumberSetting SuspicionMultiplier = new("suspicion_mult", Failures)
     {
         ComputedDefault = "4",
-        Help = "Scales how long to wait before marking an unresponsive member as failed. In a 10-node "
-            + "cluster, detection takes 5.4 s with a value of 4, 4.3 s with 3, and 3.3 s with 2. Lower "
-            + "values cause more false alarms. At 40% packet loss, expect none with a value of 4, two per "
-            + "hour with 3, and four per hour with 2. With 2, a node that pauses for 4 s is also marked "
-            + "as failed. The default depends on `profile`.",
+        Help = "Scales how long to wait before marking an unresponsive member as failed. Lower values "
+            + "detect failures sooner, but cause more false alarms when packets are lost or a node pauses. "
+            + "The default depends on `profile`.",
         IsPositive = true,
     };
 
     public static readonly BoolSetting DisableFastDetection = new("disable_fast_detection", Failures)
     {
         Help = "Treat a member whose host refuses UDP and TCP like an unresponsive one, as HashiCorp Serf "
-            + "does. By default it is marked as failed after about 2 s, because its agent has usually "
+            + "does. By default it is marked as failed sooner, because its agent has usually "
             + "exited. Set this on all nodes if firewalls or container engines refuse the port for a "
             + "moment. The wan profile and a `suspicion_mult` above 4 also turn fast detection off.",
     };
