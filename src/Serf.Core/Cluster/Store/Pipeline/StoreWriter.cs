@@ -380,6 +380,11 @@ internal sealed class StoreWriter : NodePart
                     first = Math.Min(first, userEvent.LamportTime);
                     _eventState.Offer(userEvent);
                 }
+                else if (!isUnsent && store.SentTimeOf(userEvent) is { } sentTime && sentTime >= from)
+                {
+                    // Peers know an early event under this time, and those that have missed it need the replay.
+                    _eventState.Offer(userEvent.At(sentTime));
+                }
 
                 if (userEvent.Origin.IsKnown)
                 {
