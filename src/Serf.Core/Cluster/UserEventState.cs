@@ -49,6 +49,9 @@ internal sealed class UserEventState(EventBuffer buffer)
     /// <summary>Missed events are being fetched from another node's event store.</summary>
     public bool IsCatchingUp { get; set; }
 
+    /// <summary>The time after the latest event that was fetched from another node's event store.</summary>
+    public ulong FetchedUntil { get; set; }
+
     /// <summary>When the last event was accepted.</summary>
     public Instant LastAt { get; set; } = Instant.LongAgo;
 

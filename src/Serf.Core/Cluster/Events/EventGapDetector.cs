@@ -147,11 +147,15 @@ internal sealed class EventGapDetector(
         DueAt = now + _interval;
     }
 
-    private void SkipComplete()
+    /// <summary>Call this when an event of this node was kept, before later ones push it out of the buffer.</summary>
+    public void SkipComplete()
     {
         // If a join skips old events, they are not missing.
         ulong clock = eventState.Clock.Time;
         _completeTo = Math.Max(_completeTo, Math.Min(eventState.TimeMin, clock));
+
+        // The buffer cannot tell whether older events have come. The store's own search reports their loss.
+        _completeTo = Math.Max(_completeTo, Math.Min(eventState.FetchedUntil, eventState.Floor));
         while (_completeTo < clock && eventState.Buffer.Holds(_completeTo))
         {
             _completeTo++;

@@ -16,9 +16,9 @@ namespace Serf.Cluster.Events;
 /// is a duplicate, and is dropped.
 /// </summary>
 internal sealed class UserEventProcessor(
-    NodeContext node, UserEventState eventState, EarlyEvents early, EventGapDetector gaps, EventBufferRetention retention,
-    IMemberView members, BroadcastQueues broadcasts, EventDispatcher dispatcher, EventCollisionResolver collisions,
-    StoredDelivery? stored)
+    NodeContext node, UserEventState eventState, EarlyEvents early, EventGapDetector gaps,
+    EventBufferRetention retention, IMemberView members, BroadcastQueues broadcasts, EventDispatcher dispatcher,
+    EventCollisionResolver collisions, StoredDelivery? stored)
 {
     // A stored event is assigned its time and origin after its size is checked. These values have the largest
     // encoding.
@@ -277,6 +277,7 @@ internal sealed class UserEventProcessor(
         else if (written is not null && stored is { Unsent.IsHolding: false })
         {
             eventState.Offer(written);
+            gaps.SkipComplete();
             broadcasts.AddEvent(written);
             node.Observer.OnEventSent(written, now);
         }

@@ -17,7 +17,7 @@ namespace Serf.Core.Tests.Cluster.Store;
 /// </summary>
 public class EventSurvivalTests
 {
-    private static readonly SerfOptions _options = ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) };
+    private SerfOptions _options = ClusterWorld.Plain with { Release = new ProgramRelease(1, 1, 0) };
 
     private readonly Dictionary<string, MemoryDirectory> _folders = [];
     private readonly Dictionary<string, NodeAddress> _addresses = [];
@@ -385,6 +385,20 @@ public class EventSurvivalTests
             + $"{20_000 + heard - (count - heard)}",
             loss);
         Assert.Contains(_world.Hosts[1].Serf.Losses(), loss => loss.Key == "missed_events");
+    }
+
+    [Fact]
+    public void A_sender_of_more_events_than_its_buffer_holds_has_not_missed_them()
+    {
+        _options = _options with { EventBufferCount = 1000 };
+        Begin(2, 31);
+        Send(_world.Hosts[0], 3000);
+        Send(_world.Hosts[1], 1);
+        _world.Run(61);
+
+        Assert.Equal(3001, Delivered("n0").Count);
+        Assert.DoesNotContain(_log, line => line.Contains("were missed", StringComparison.Ordinal));
+        Assert.Empty(_world.Hosts[0].Serf.Losses());
     }
 
     private List<string> Delivered(string name)

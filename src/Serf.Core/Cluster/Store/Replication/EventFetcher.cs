@@ -94,6 +94,7 @@ internal sealed class EventFetcher(
         {
             // Gossip may bring the event again, as a duplicate.
             eventState.Clock.Witness(userEvent.LamportTime);
+            eventState.FetchedUntil = Math.Max(eventState.FetchedUntil, userEvent.LamportTime + 1);
             if (eventState.Offer(userEvent) == EventVerdict.New)
             {
                 update.Add(userEvent);
