@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Diagnostics;
 using System.IO;
 using System.Linq;
 using System.Net;
@@ -21,6 +22,24 @@ public sealed class SandboxTests : BlackboxTest
     // Older calls that the program can replace or does not need.
     private const string Replaceable = "eventfd2,ppoll,recvmmsg,madvise,fsync,flock,prctl,sched_getaffinity,get_mempolicy,"
         + "ioctl,fadvise64,statfs,sysinfo,readlink,fchmod,fchown";
+
+    [Theory]
+    [InlineData(10)]
+    [InlineData(26)]
+    public void Too_few_descriptors_are_an_error_and_no_crash(int count)
+    {
+        using Process agent = Process.Start(new ProcessStartInfo(
+            "sh", ["-c", $"ulimit -n {count}; exec \"$0\" agent -bind=127.0.0.1:0 -rpc-addr=127.0.0.1:0", Binaries.Ours])
+        {
+            RedirectStandardOutput = true,
+        })!;
+
+        string output = agent.StandardOutput.ReadToEnd();
+        agent.WaitForExit();
+
+        Assert.StartsWith($"==> The limit of open files is {count}, ", output, StringComparison.Ordinal);
+        Assert.Equal(1, agent.ExitCode);
+    }
 
     [Theory]
     [InlineData(500_000)]

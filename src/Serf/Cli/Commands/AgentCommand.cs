@@ -19,6 +19,7 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
     private const int ExitFailure = 1;
 
     // The column where flag descriptions start. After a longer flag, the description starts on a new line.
+    private const ulong DescriptorCountMin = 40;
     private const int HelpIndent = 27;
 
     private const string HelpBegin = """
@@ -87,6 +88,15 @@ internal sealed class AgentCommand() : Command(new AgentFlags().Set)
 
     public override int Run(ReadOnlySpan<string> arguments, CliContext context)
     {
+        // With fewer, the runtime would abort where it cannot open a descriptor of its own.
+        if (Libc.DescriptorLimit() is < DescriptorCountMin and ulong limit)
+        {
+            context.Output.WriteLine(
+                $"==> The limit of open files is {limit}, and the agent needs at least {DescriptorCountMin}. "
+                + "Raise it with ulimit -n, or with LimitNOFILE= in systemd");
+            return ExitFailure;
+        }
+
         Signals.Ignore();
         AgentLog log = new(new DescriptorStream(DescriptorStream.StandardOutput), LogLevel.Info);
         try

@@ -91,6 +91,14 @@ internal static unsafe partial class Libc
         return error;
     }
 
+    /// <summary>How many descriptors the process may have open; null if that is not known.</summary>
+    public static ulong? DescriptorLimit()
+    {
+        const int OpenFiles = 7;
+        ulong* softAndHard = stackalloc ulong[2];
+        return GetLimit(OpenFiles, softAndHard) == 0 ? softAndHard[0] : null;
+    }
+
     /// <summary>Whether a call failed because the kernel does not have it, or a sandbox forbids it.</summary>
     public static bool IsCallMissing(int error) => error is ErrorNoCall or ErrorNotPermitted;
 
@@ -194,6 +202,9 @@ internal static unsafe partial class Libc
     /// <param name="start">The start of a page.</param>
     [LibraryImport("libc", EntryPoint = "madvise")]
     public static partial int Advise(void* start, nuint size, int advice);
+
+    [LibraryImport("libc", EntryPoint = "getrlimit")]
+    private static partial int GetLimit(int resource, ulong* limits);
 
     [LibraryImport("libc", EntryPoint = "waitpid", SetLastError = true)]
     public static partial int WaitProcess(int process, int* status, int options);
