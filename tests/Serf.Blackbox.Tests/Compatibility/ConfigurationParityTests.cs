@@ -126,7 +126,7 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
         string[] flags =
         [
             $"-config-file={PathOf("1.json")}", $"-config-dir={PathOf("2.json")}", "-node=", "-tag", "c=a=b",
-            "-tag=d=", "-tag=c=last", "-event-handler=true", "-protocol=0", "-encrypt", Key,
+            "-tag=d=", "-tag=c=last", "-event-handler=echo", "-protocol=0", "-encrypt", Key,
             "-snapshot=" + PathOf("snapshot"),
         ];
         Agent ours = StartOf(Binaries.Ours, "", flags);

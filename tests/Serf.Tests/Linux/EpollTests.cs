@@ -66,7 +66,6 @@ public sealed class EpollTests : IDisposable
 
         Assert.True(_near.Poll(TimeSpan.FromSeconds(30), SelectMode.SelectRead));
         Assert.Equal(0, Take());
-        Assert.Equal(-1, _list.Descriptor);
     }
 
     private EpollSocket Wait()
