@@ -61,6 +61,26 @@ internal sealed class JobLinks(SimWorld world)
     private static bool Lists(SimHost host, SimHost other) =>
         host.Serf.Swim.Find(other.Name.Span) is { State: MemberState.Alive or MemberState.Suspect };
 
+    // A partition can outlast its cut, because nodes that start meanwhile never learn of the other side. A node that is
+    // alone is in no cluster, and must wait.
+    private bool AreInSeparateClusters(SimHost one, SimHost other)
+    {
+        (int ofOne, int ofOther) = (0, 0);
+        foreach (SimHost? host in world.Hosts)
+        {
+            (bool first, bool second) =
+                host is null || host == one || host == other ? default : (Lists(one, host), Lists(other, host));
+            if (first && second)
+            {
+                return false;
+            }
+
+            (ofOne, ofOther) = (ofOne + (first ? 1 : 0), ofOther + (second ? 1 : 0));
+        }
+
+        return ofOne > 0 && ofOther > 0;
+    }
+
     private Link Between(int first, int second) => _links[Math.Min(first, second), Math.Max(first, second)] ??= new Link();
 
     private void Look(SimHost one, SimHost other)
@@ -78,7 +98,7 @@ internal sealed class JobLinks(SimWorld world)
             link.ApartUntil = Instant.Max(link.ApartUntil, now + memory);
         }
 
-        if (isCut)
+        if (isCut || (areStrangers && AreInSeparateClusters(one, other)))
         {
             (link.Cause, link.CauseUntil) = (JobCoveragePoint.AgainAfterCut, now + _verdictTime);
         }
