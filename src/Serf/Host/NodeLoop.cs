@@ -27,8 +27,9 @@ internal interface ILoopTimer
 
 /// <summary>
 /// The node thread. It processes a limited batch of items and datagrams, then advances all timers, and so on.
-/// While it sleeps, the thread that receives a datagram takes its place for one turn (<see cref="TryRunTurn"/>).
-/// Code "on the node thread" runs on whichever holds the node. An exception there ends the process.
+/// While it sleeps, a thread with a datagram or a written event takes its place for one turn
+/// (<see cref="TryRunTurn"/>). Code "on the node thread" runs on whichever holds the node.
+/// An exception there ends the process.
 /// </summary>
 internal sealed unsafe class NodeLoop
 {
@@ -47,6 +48,7 @@ internal sealed unsafe class NodeLoop
 
     // Held by the thread that runs the node. Only the node thread ever waits for it.
     private readonly Lock _owner = new();
+    private bool _hasStarted;
     private volatile bool _stopping;
 
     // What the last wait has found. If there was no wait, streams may be ready, and so may polled datagrams.
@@ -101,8 +103,8 @@ internal sealed unsafe class NodeLoop
     }
 
     /// <summary>Runs the node on the calling thread, if the node thread sleeps. That saves waking it.</summary>
-    /// <param name="first">Runs before the timers.</param>
-    /// <returns>False if the node is busy or has stopped.</returns>
+    /// <param name="first">Runs after the items that the calling thread has posted, and before the timers.</param>
+    /// <returns>False if the node is busy, or does not run.</returns>
     public bool TryRunTurn(Action<Instant> first)
     {
         if (!_owner.TryEnter())
@@ -110,7 +112,7 @@ internal sealed unsafe class NodeLoop
             return false;
         }
 
-        bool isRunning = !_stopping;
+        bool isRunning = _hasStarted && !_stopping && Mailbox.Queue.Count < ItemCountMax;
         bool needsThread = isRunning && RunTurn(first);
         _owner.Exit();
         if (needsThread)
@@ -139,6 +141,7 @@ internal sealed unsafe class NodeLoop
     private void Run()
     {
         _owner.Enter();
+        _hasStarted = true;
         while (!_stopping)
         {
             bool isBusy = TakeItems() | TakeReadable();

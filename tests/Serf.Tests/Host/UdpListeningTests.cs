@@ -82,6 +82,23 @@ public sealed class UdpListeningTests : IDisposable
     }
 
     [Fact]
+    public void Another_thread_runs_the_node_only_between_its_start_and_its_stop_and_after_its_own_items()
+    {
+        using DueTimer timer = new();
+        NodeLoop loop = new(timer, new NodeMailbox());
+        List<int> order = [];
+        Assert.False(loop.TryRunTurn(_ => order.Add(0)));
+
+        loop.Start();
+        loop.Post(_ => order.Add(1), canWait: true);
+        Assert.True(SpinWait.SpinUntil(() => loop.TryRunTurn(_ => order.Add(2)), TestNode.Patience));
+        loop.Stop();
+
+        Assert.False(loop.TryRunTurn(_ => order.Add(3)));
+        Assert.Equal([1, 2], order);
+    }
+
+    [Fact]
     public void A_refused_datagram_is_reported_while_a_reception_waits()
     {
         // Bound, so that no other test gets the port, but open to one sender only.

@@ -206,7 +206,9 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
         bool isGathering = WriteNotes();
         foreach (StoreWork work in batch)
         {
-            if (work(Events, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) is { } reply)
+            // With no other work waiting, running an idle node here is quicker than waking its thread.
+            if (work(Events, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) is { } reply
+                && !(batch.Count == 1 && _loop!.TryRunTurn(reply)))
             {
                 _loop!.Post(reply);
             }
