@@ -61,11 +61,11 @@ internal sealed class JobLinks(SimWorld world)
     private static bool Lists(SimHost host, SimHost other) =>
         host.Serf.Swim.Find(other.Name.Span) is { State: MemberState.Alive or MemberState.Suspect };
 
-    // A partition can outlast its cut, because nodes that start meanwhile never learn of the other side. A node that is
-    // alone is in no cluster, and must wait.
+    // A partition can outlast its cut, because nodes that start meanwhile never learn of the other side. A node that
+    // has met nobody is in no cluster, and must wait.
     private bool AreInSeparateClusters(SimHost one, SimHost other)
     {
-        (int ofOne, int ofOther) = (0, 0);
+        bool hasThird = false;
         foreach (SimHost? host in world.Hosts)
         {
             (bool first, bool second) =
@@ -75,10 +75,10 @@ internal sealed class JobLinks(SimWorld world)
                 return false;
             }
 
-            (ofOne, ofOther) = (ofOne + (first ? 1 : 0), ofOther + (second ? 1 : 0));
+            hasThird |= first || second;
         }
 
-        return ofOne > 0 && ofOther > 0;
+        return hasThird && one.Serf.Swim.Members.Count > 1 && other.Serf.Swim.Members.Count > 1;
     }
 
     private Link Between(int first, int second) => _links[Math.Min(first, second), Math.Max(first, second)] ??= new Link();
