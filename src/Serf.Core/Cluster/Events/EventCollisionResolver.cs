@@ -51,6 +51,17 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
         first = first.Time > id.Time ? first : new First { Time = id.Time, Sender = _self, IsInSet = true };
     }
 
+    /// <summary>An event of this node was refused after all, and must not be resent.</summary>
+    public void ForgetOwn(EventId id)
+    {
+        _own.Remove(id.Mixed);
+        _resends.RemoveAll(resend => resend.Id == id);
+    }
+
+    /// <summary>Repeats a request to resend an event.</summary>
+    public void Postpone(UserEvent collision, ulong timeMin, Instant dueAt) =>
+        _resends.Add(new Resend(collision.Id, collision, timeMin - collision.LamportTime, dueAt));
+
     /// <summary>An event has arrived by gossip.</summary>
     /// <param name="sender">The hash in its origin; 0 for none.</param>
     /// <returns>The node had an equal event of that time, but not from this sender.</returns>
@@ -155,7 +166,10 @@ internal sealed class EventCollisionResolver(NodeContext node, Action<UserEvent,
         else if (_resends.Count < KeyCountMax)
         {
             byte[]? payload = message.Payload.IsNil() ? null : message.Payload.ToArray();
-            UserEvent collision = new(id.Time, ByteString.Copy(message.Name), payload, message.Coalesce);
+            UserEvent collision = new(id.Time, ByteString.Copy(message.Name), payload, message.Coalesce)
+            {
+                Origin = EventOrigin.Read(message.Origin),
+            };
             _resends.Add(new Resend(id, collision, 1, now + _timeout));
         }
     }

@@ -21,8 +21,8 @@ internal sealed class UserEventParts
         Stored = store is null
             ? null
             : new StoredDelivery(
-                node, store.Value, eventState, collisions.RecordOwn, dispatcher, members, gossip.Peers,
-                gossip.Broadcasts);
+                node, store.Value, eventState, collisions.RecordOwn, collisions.ForgetOwn, dispatcher, members,
+                gossip.Peers, gossip.Broadcasts);
         Early = new EarlyEvents(node, eventState, gossip.Broadcasts, Stored?.Unsent);
         Processor = new UserEventProcessor(
             node, eventState, Early, Gaps, retention, members, gossip.Broadcasts, dispatcher, collisions, Stored);

@@ -25,6 +25,10 @@ internal sealed class UserEventProcessor(
     private static readonly byte[] _longestOrigin =
         new EventOrigin(uint.MaxValue, long.MaxValue, ulong.MaxValue, uint.MaxValue).ToBytes();
 
+    // How long a resend waits while the first event is being written, and after its own write has failed.
+    private static readonly TimeSpan _unwrittenDelay = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan _refusedDelay = TimeSpan.FromSeconds(1);
+
     // Senders put the newest event first into a packet. The events of one packet wait here, to be delivered
     // in the order of their times.
     private readonly List<Arrival> _arrivals = [];
@@ -105,15 +109,24 @@ internal sealed class UserEventProcessor(
             return;
         }
 
-        stored.SendAgain(
-            id,
-            timeMin,
-            (sent, error) =>
+        if (stored.IsUnwritten(id))
+        {
+            collisions.Postpone(collision, timeMin, now + _unwrittenDelay);
+            return;
+        }
+
+        stored.SendAgain(collision, timeMin, (sent, _) =>
+        {
+            if (sent is null)
             {
-                Spread(sent, now);
-                End(sent?.Id ?? id, error);
-            },
-            now);
+                // The client was told that its event is accepted.
+                node.Later(at => collisions.Postpone(collision, timeMin, at + _refusedDelay));
+                return;
+            }
+
+            Spread(sent, now);
+            End(sent.Id, null);
+        });
 
         void End(EventId again, string? error)
         {

@@ -85,6 +85,32 @@ public class EventCollisionResolverTests
         Assert.All(world.Hosts, host => Assert.Equal(senderCount * eventCount, host.CountOf("user tick")));
     }
 
+    // An earlier event is written at 0.1 s. The sender's own follows at 1.3 s if that has failed. Otherwise it is
+    // written at 0.3 s, and its copy between 0.6 s and 1.1 s.
+    [Theory]
+    [InlineData(0.06, 0.15, 2)]
+    [InlineData(0.25, 0.35, 1)]
+    [InlineData(0.45, 3, 2)]
+    public void A_sender_whose_disk_fails_resends_exactly_the_event_that_it_has_accepted(
+        double from, double until, int expected)
+    {
+        ClusterWorld world = Joined(2, 12);
+        SerfHost resending = world.Hosts.MaxBy(host => EventOrigin.HashOf(host.Serf.Name.Span))!;
+        MemoryDirectory disk = (MemoryDirectory)resending.Store!.Directory;
+        resending.DiskTime = TimeSpan.FromMilliseconds(100);
+        world.Hosts.Single(host => host != resending).BeginEvent("earlier", "");
+        world.Run(0.05);
+        world.Hosts.ForEach(host => host.BeginEvent("tick", ""));
+
+        world.Run(from - 0.05);
+        disk.Fault = "input/output error";
+        world.Run(until - from);
+        disk.Fault = null;
+        world.Run(10);
+
+        Assert.All(world.Hosts, host => Assert.Equal(expected, host.CountOf("user tick")));
+    }
+
     [Fact]
     public void Events_of_one_sender_keep_their_order()
     {

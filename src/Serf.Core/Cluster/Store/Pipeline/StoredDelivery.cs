@@ -17,6 +17,7 @@ internal sealed class StoredDelivery
     private readonly NodeContext _node;
     private readonly UserEventState _eventState;
     private readonly Action<EventId> _recordOwn;
+    private readonly Action<EventId> _forgetOwn;
     private readonly ReorderBuffer _reorderBuffer;
     private readonly GapRecovery _gapRecovery;
     private readonly uint _sender;
@@ -27,11 +28,13 @@ internal sealed class StoredDelivery
 
     /// <param name="store">Handed over to the runner's thread afterwards.</param>
     /// <param name="recordOwn">Receives the ID of each event that this node sends.</param>
+    /// <param name="forgetOwn">Receives that ID again if the event could not be written.</param>
     public StoredDelivery(
         NodeContext node,
         (EventStore Store, IStoreRunner Runner) store,
         UserEventState eventState,
         Action<EventId> recordOwn,
+        Action<EventId> forgetOwn,
         EventDispatcher dispatcher,
         IMemberView members,
         PeerClient peers,
@@ -40,6 +43,7 @@ internal sealed class StoredDelivery
         _node = node;
         _eventState = eventState;
         _recordOwn = recordOwn;
+        _forgetOwn = forgetOwn;
         _sender = EventOrigin.HashOf(node.Name.Span);
         Writer = new StoreWriter(node, store.Store, store.Runner, eventState, dispatcher, OnRejected);
         _lastTime = Writer.LastTimes.GetValueOrDefault(_sender);
@@ -141,6 +145,7 @@ internal sealed class StoredDelivery
                     _unwritten.Remove(time);
                     if (error is not null)
                     {
+                        _forgetOwn(sent.Id);
                         written(null, error);
                         return;
                     }
@@ -158,29 +163,20 @@ internal sealed class StoredDelivery
         }
     }
 
-    /// <summary>Resends an event of the store under a new ID.</summary>
+    /// <summary>An event of this node is neither written nor refused yet.</summary>
+    public bool IsUnwritten(EventId id) => _unwritten.Contains(Unsent.StoredId(id).Time);
+
+    /// <summary>Resends a written event of this node under a new ID.</summary>
+    /// <param name="collision">An equal event, which is sent if the store has dropped this node's.</param>
     /// <inheritdoc cref="Send"/>
-    public void SendAgain(
-        EventId id, ulong timeMin, Action<UserEvent?, string?> written, Instant now)
+    public void SendAgain(UserEvent collision, ulong timeMin, Action<UserEvent?, string?> written)
     {
-        EventId stored = Unsent.StoredId(id);
-
-        // The colliding event may have come while this one still waits for the disk.
-        Writer.Follow((_, _) => Writer.Run((store, _) =>
+        EventId stored = Unsent.StoredId(collision.Id);
+        Writer.Run((store, _) =>
         {
-            UserEvent? sent = store.Find(stored, []);
-            return at =>
-            {
-                if (sent is null)
-                {
-                    written(null, "it is not in the event store any more");
-                    return;
-                }
-
-                Send(
-                    sent.WireName, sent.Payload, sent.Coalesce, sent.Origin.Lifetime, written, at, timeMin);
-            };
-        }));
+            UserEvent sent = store.Find(stored, []) ?? collision;
+            return at => Send(sent.WireName, sent.Payload, sent.Coalesce, sent.Origin.Lifetime, written, at, timeMin);
+        });
     }
 
     private void OnRejected(UserEvent userEvent)
