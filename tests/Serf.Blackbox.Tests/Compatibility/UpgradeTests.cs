@@ -121,8 +121,9 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BlackboxTest
             node.Cli("tags", "-set", $"step={step}");
             stream.Close(number);
 
-            // A node that ends before its handlers have run loses events, in either program.
-            AwaitHandled(node, stream.Taken);
+            // A node that ends before its handlers have run loses events, in either program. An original that gossip
+            // has missed gets the event at a state exchange, but only while it is among the last 512.
+            stream.PauseDuring(() => _nodes.ForEach(other => AwaitHandled(other, stream.Taken)));
             _runbook.Run(node.Variables, steps);
             stream.Open(number);
             Assert.StartsWith(version, node.Cli("version"), StringComparison.Ordinal);
@@ -179,13 +180,13 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BlackboxTest
     {
         string[] Missing() => [.. taken.Except(Recorded($"{node.Name}.jobs"))];
 
-        // The original runs one handler after the other. On a busy machine new events come faster, so only a standstill
-        // shows that one is lost.
+        // The original runs one handler after the other. On a busy machine that takes long, so only a standstill shows
+        // that an event is lost. The original's first periodic state exchange comes up to a minute after its start.
         for (int count = Missing().Length; count > 0; count = Missing().Length)
         {
             Eventually.True(
                 $"the handler of {node.Name} runs for more of {taken.Length} events",
-                TimeSpan.FromSeconds(60),
+                TimeSpan.FromSeconds(90),
                 () => Missing().Length < count,
                 () => $"{count} are missing: {string.Join(' ', Missing())}\n{node.Service.Process.Describe()}",
                 TimeSpan.FromMilliseconds(200));

@@ -23,6 +23,7 @@ public sealed class EventStream : IDisposable
     private readonly HashSet<int> _closed = [];
     private readonly int _agentCount;
     private volatile bool _isOver;
+    private volatile bool _isPaused;
     private int _sentCount;
 
     /// <param name="name">The name of the events.</param>
@@ -72,6 +73,14 @@ public sealed class EventStream : IDisposable
         }
     }
 
+    /// <summary>Skips the events that are due while <paramref name="work"/> runs.</summary>
+    public void PauseDuring(Action work)
+    {
+        _isPaused = true;
+        work();
+        _isPaused = false;
+    }
+
     public void Dispose()
     {
         _isOver = true;
@@ -97,7 +106,10 @@ public sealed class EventStream : IDisposable
                     agent = (agent + 1) % _agentCount;
                 }
 
-                Send(agent);
+                if (!_isPaused)
+                {
+                    Send(agent);
+                }
             }
 
             TimeSpan ahead = ((turn + 1) * _interval) - watch.Elapsed;
