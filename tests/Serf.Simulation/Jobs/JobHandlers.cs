@@ -173,6 +173,8 @@ internal sealed class JobHandlers : IHandlerHost, IHandlerObserver, IWorkQueue
         Desk.Release(lease, now);
     }
 
+    void IWorkQueue.Flush(Action onSent) => Desk.Flush(onSent);
+
     void IWorkQueue.Remove(IJobHandler handler, Instant now) => Desk.Remove(WatchOf(handler), now);
 
     void IWorkQueue.Inherit(List<ByteString> names, ulong first, Predicate<ulong> isOpen, Instant now) => Desk.Inherit(names, first, isOpen, now);

@@ -21,6 +21,9 @@ internal interface IWorkQueue
     /// <param name="isOver">If the run has failed, the job is given up.</param>
     void Finish(JobLease lease, RunOutcome outcome, bool isOver, Instant now);
 
+    /// <summary>Calls back on the node's thread when the completions so far have left the agent.</summary>
+    void Flush(Action onSent);
+
     /// <summary>The job goes back to all workers. That does not count as an attempt.</summary>
     void Release(JobLease lease, Instant now);
 

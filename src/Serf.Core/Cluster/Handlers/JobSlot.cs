@@ -31,6 +31,9 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
     private bool _isRunning;
     private bool _isGone;
 
+    // The completion of the last job has not left the agent yet.
+    private bool _isFlushing;
+
     /// <param name="next">The end of the event store. After a rollback, a new handler begins there.</param>
     /// <param name="onWorkQueue">Schedules work on the work queue on the node's thread.</param>
     public JobSlot(
@@ -43,7 +46,7 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
 
     public bool StartsProcesses { get; set; }
 
-    public override long ReadyAt => _given.Count == 0 || _isRunning ? long.MaxValue : 0;
+    public override long ReadyAt => _given.Count == 0 || _isRunning || _isFlushing ? long.MaxValue : 0;
 
     /// <summary>The names of its queues.</summary>
     public List<ByteString> Names => Filters.ConvertAll(static filter => filter.Name);
@@ -117,6 +120,14 @@ internal sealed class JobSlot : HandlerSource, IJobHandler
         {
             _batchCount = 1;
             ReleaseAll();
+        }
+
+        // If the next job kills the agent, this one must not run again. An event worker does not wait, because
+        // that would take longer than its jobs.
+        if (_given.Count > 0 && StartsProcesses)
+        {
+            _isFlushing = true;
+            _onWorkQueue((workQueue, _) => workQueue.Flush(() => Host.Post(() => _isFlushing = false)));
         }
 
         return isOver;

@@ -91,9 +91,12 @@ internal sealed class JobAttempts(
         }
         else
         {
-            consumer.Handler.Give(runs);
+            Flush(() => consumer.Handler.Give(runs));
         }
     }
+
+    /// <summary>Calls back after the message that <see cref="NotifyWitness"/> has scheduled.</summary>
+    public void Flush(Action onSent) => Node.Later(_ => onSent());
 
     /// <summary>The node that held the job has died. That may be this node, before its restart.</summary>
     public void RecordCrash(Job job, Instant now)

@@ -248,6 +248,8 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
         _requester.Wake(now);
     }
 
+    public void Flush(Action onSent) => _attempts.Flush(onSent);
+
     public void Release(JobLease lease, Instant now)
     {
         _attempts.Release(((HeldLease)lease).Job, now);
