@@ -104,7 +104,7 @@ internal sealed unsafe class NodeLoop
 
     /// <summary>Runs the node on the calling thread, if the node thread sleeps. That saves waking it.</summary>
     /// <param name="first">Runs after the items that the calling thread has posted, and before the timers.</param>
-    /// <returns>False if the node is busy, or does not run.</returns>
+    /// <returns>False if the node is busy or late, or does not run.</returns>
     public bool TryRunTurn(Action<Instant> first)
     {
         if (!_owner.TryEnter())
@@ -112,7 +112,9 @@ internal sealed unsafe class NodeLoop
             return false;
         }
 
-        bool isRunning = _hasStarted && !_stopping && Mailbox.Queue.Count < ItemCountMax;
+        // After a pause, the node thread reads all acks that wait before it lets their timeouts expire.
+        bool isRunning =
+            _hasStarted && !_stopping && Mailbox.Queue.Count < ItemCountMax && !IsLate(MonotonicClock.Now);
         bool needsThread = isRunning && RunTurn(first);
         _owner.Exit();
         if (needsThread)
