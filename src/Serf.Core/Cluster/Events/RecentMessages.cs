@@ -49,7 +49,7 @@ internal sealed class RecentMessages(int timeCount)
     public int RingLength => _hashes.Length;
 
     public int CountOf(ulong time) =>
-        time < From || time >= _end || FirstOf(time).Hash == 0 ? 0 : 1 + OthersOf(time).Length;
+        time < From || time >= _end || _hashes[time] == 0 ? 0 : 1 + OthersOf(time).Length;
 
     public bool Holds(ulong time, ulong hash)
     {
@@ -58,7 +58,7 @@ internal sealed class RecentMessages(int timeCount)
             return false;
         }
 
-        bool isFound = FirstOf(time).Hash == hash;
+        bool isFound = _hashes[time] == hash;
         foreach (ref readonly RecentMessage other in OthersOf(time))
         {
             isFound |= other.Hash == hash;
@@ -196,7 +196,7 @@ internal sealed class RecentMessages(int timeCount)
     private ulong WholeStart(ulong from, ulong end) => ulong.Min(end, ulong.Max(from, WholeFrom));
 
     private Span<RecentMessage> OthersOf(ulong time) =>
-        CollectionsMarshal.AsSpan(_others.GetValueOrDefault(time));
+        _others.Count == 0 ? default : CollectionsMarshal.AsSpan(_others.GetValueOrDefault(time));
 }
 
 /// <summary>A ring buffer with one value for each consecutive Lamport time.</summary>
@@ -208,7 +208,8 @@ internal sealed class TimeRing<T>
 
     public int Length => _values.Length;
 
-    public ref T this[ulong time] => ref _values[time % (ulong)_values.Length];
+    // The length is a power of two.
+    public ref T this[ulong time] => ref _values[time & ((ulong)_values.Length - 1)];
 
     /// <summary>
     /// Makes room for a number of successive times. An array that is much too long is replaced.

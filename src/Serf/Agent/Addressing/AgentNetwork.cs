@@ -42,10 +42,9 @@ internal sealed record AgentNetwork(NodeAddress Bind, NodeAddress Advertise, str
     public static AgentNetwork Resolve(AgentOptions options, AddressWait wait)
     {
         NodeAddress bind = Parse(options, Settings.Bind);
-        IReadOnlyList<InterfaceAddress> own = LinkTable.Addresses();
         if (!bind.IsUnspecified)
         {
-            ThrowIfUnreachable(bind, own, Settings.Bind);
+            ThrowIfUnreachable(bind, Settings.Bind);
         }
 
         string name = options.Get(Settings.Interface);
@@ -65,7 +64,7 @@ internal sealed record AgentNetwork(NodeAddress Bind, NodeAddress Advertise, str
         bool lacksHost = text.StartsWith(':');
         if (!advertise.IsNone && !lacksHost)
         {
-            ThrowIfUnreachable(advertise, own, Settings.Advertise);
+            ThrowIfUnreachable(advertise, Settings.Advertise);
         }
 
         if (advertise.IsNone && bind.IsUnspecified)
@@ -129,9 +128,10 @@ internal sealed record AgentNetwork(NodeAddress Bind, NodeAddress Advertise, str
             ? throw Reject(setting, reason)
             : address;
 
-    private static void ThrowIfUnreachable(
-        in NodeAddress address, IReadOnlyList<InterfaceAddress> own, TextSetting setting)
+    private static void ThrowIfUnreachable(in NodeAddress address, TextSetting setting)
     {
+        // Asking the kernel for the addresses delays the start.
+        List<InterfaceAddress> own = OwnAddress.MayBeBroadcast(address) ? LinkTable.Addresses() : [];
         if (OwnAddress.Error(address, own) is { } reason)
         {
             throw Reject(setting, $"{address.IpText()}: {reason}");

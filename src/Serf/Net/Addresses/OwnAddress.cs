@@ -119,6 +119,9 @@ internal readonly record struct OwnAddress(OwnAddressKind Kind, InterfaceAddress
             : null;
     }
 
+    /// <summary>Whether the address is the last one of an IPv4 network of four or more.</summary>
+    public static bool MayBeBroadcast(in NodeAddress address) => address.IsIPv4 && Number(address) % 4 == 3;
+
     private static bool IsBroadcast(in InterfaceAddress own, in NodeAddress address)
     {
         // Networks of one or two hosts have no broadcast address.
