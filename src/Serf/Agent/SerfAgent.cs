@@ -105,7 +105,7 @@ internal sealed class SerfAgent
         }
 
         _grantedBufferSize = sockets.GrantedBufferSize;
-        _effects = new NodeEffects(sockets, _mailbox, log, metrics);
+        _effects = new NodeEffects(sockets, _mailbox, log, metrics) { AlwaysPolls = options.Get(Settings.UdpPolling) };
         _rpcPort = new RpcPort(options.Get(Settings.RpcAddress));
         _router = new EventRouter(
             options, log, notices, _mailbox, _store, gate, Bound.Port,

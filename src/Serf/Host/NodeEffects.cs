@@ -42,6 +42,9 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
 
     public IMetrics Metrics { get; }
 
+    /// <inheritdoc cref="UdpReceiveLoop.AlwaysPolls"/>
+    public bool AlwaysPolls { get; init; }
+
     /// <summary>Datagrams that the kernel has dropped because the receive buffer was full.</summary>
     public uint DroppedPacketCount => _droppedBefore + _packets.ReadDroppedCount();
 
@@ -52,7 +55,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
     public void Start(IGossipNode node)
     {
         _node = node;
-        _mailbox.Packets = new UdpReceiveLoop(_packets, _sockets.Wakeups, node, Log);
+        _mailbox.Packets = new UdpReceiveLoop(_packets, _sockets.Wakeups, node, Log) { AlwaysPolls = AlwaysPolls };
         _acceptLoop.Start();
     }
 

@@ -57,6 +57,9 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGos
     /// <summary>The socket is not read before this time, so that datagrams accumulate.</summary>
     public Instant ReadyAt { get; private set; }
 
+    /// <summary>The socket is polled even while it is calm.</summary>
+    public bool AlwaysPolls { get; init; }
+
     /// <summary>A reception waits for the next datagram, so the socket need not be polled.</summary>
     public bool IsListening => _pending is not null;
 
@@ -68,7 +71,7 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGos
         _takeCompleted ??= TakeCompleted;
         _pool ??= UdpReception.NewPool(batch.Socket.AddressFamily, OnCompleted);
         int count = 0;
-        while (_pending is null && now >= _pollsUntil && !_isStopped)
+        while (_pending is null && now >= _pollsUntil && !_isStopped && !AlwaysPolls)
         {
             wakeups.Switch(EpollEvents.Input, isOn: true);
             _pending = _pool.Get();
@@ -136,6 +139,9 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGos
         {
             _lagDelay = 5 * lateness < _lagDelayMax ? 5 * lateness : _lagDelayMax;
             _lagDelayEnd = now + _lagWindow;
+
+            // On an overloaded machine, each reception would wait for the processor in two threads.
+            _pollsUntil = _lagDelayEnd;
         }
     }
 
@@ -205,7 +211,7 @@ internal sealed class UdpReceiveLoop(UdpBatch batch, SocketWakeups wakeups, IGos
             ReadyAt = now + _lagDelay;
         }
 
-        _pollsUntil = isFull || ReadyAt > now ? ReadyAt + _pollTime : _pollsUntil;
+        _pollsUntil = isFull || ReadyAt > now ? Instant.Max(_pollsUntil, ReadyAt + _pollTime) : _pollsUntil;
     }
 
     private void ReportDropped(Instant now)

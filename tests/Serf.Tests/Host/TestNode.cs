@@ -16,13 +16,13 @@ internal sealed class TestNode : IDisposable, ILoopTimer, ILog
 {
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(30);
 
-    public TestNode(RecordingPeer peer, string ip = "127.0.0.1")
+    public TestNode(RecordingPeer peer, string ip = "127.0.0.1", bool alwaysPolls = false)
     {
         Assert.True(NodeAddress.TryParseIp(ip, 0, out NodeAddress bind));
         GossipSockets sockets = GossipSockets.Open(bind);
         Address = sockets.Address;
         NodeMailbox inbox = new();
-        Effects = new NodeEffects(sockets, inbox, this);
+        Effects = new NodeEffects(sockets, inbox, this) { AlwaysPolls = alwaysPolls };
         Loop = new NodeLoop(this, inbox);
         Loop.Add(Effects);
         Peer = peer;

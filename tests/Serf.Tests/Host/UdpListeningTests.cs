@@ -99,6 +99,20 @@ public sealed class UdpListeningTests : IDisposable
     }
 
     [Fact]
+    public void A_node_that_always_polls_reads_every_datagram_on_its_own_thread()
+    {
+        NumberPeer peer = new();
+        using TestNode node = new(peer, alwaysPolls: true);
+        _sender.Connect(SocketText.EndPoint(node.Address));
+        for (int number = 0; number < 20; number++)
+        {
+            _sender.Send(BitConverter.GetBytes(number));
+            Assert.Equal((number, "node"), peer.Take());
+            Thread.Sleep(7);
+        }
+    }
+
+    [Fact]
     public void A_refused_datagram_is_reported_while_a_reception_waits()
     {
         // Bound, so that no other test gets the port, but open to one sender only.

@@ -66,6 +66,12 @@ internal static class Settings
         IsPositive = true,
     };
 
+    public static readonly BoolSetting UdpPolling = new("udp_polling", Gossip)
+    {
+        Help = "Always poll the gossip socket, instead of only while it is busy. This saves a little CPU time on a "
+            + "host with hundreds of agents.",
+    };
+
     public static readonly MapSetting Tags = new("tags", Node)
     {
         Flag = "tag=KEY=VALUE",
