@@ -70,5 +70,6 @@ internal sealed class RpcClientTarget : FuzzTarget
         RpcCodec.ReadCoordinate(body, out _);
         WireCodec.Read(body, out LogRecord _);
         WireCodec.Read(body, out QueryRecord _);
+        WireCodec.Read(body, out ReceivedEvent _);
     }
 }

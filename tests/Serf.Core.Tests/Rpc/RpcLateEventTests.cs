@@ -71,6 +71,45 @@ public sealed class RpcLateEventTests
         Assert.True(_session.SendLate(default));
     }
 
+    [Fact]
+    public void Dropped_events_become_one_gap_before_the_next_event_if_the_stream_asks()
+    {
+        OpenStream(2, "user");
+        OpenStreamWithGaps(3, "user");
+        OpenStreamWithGaps(4, "user:other");
+        Stall();
+        _output.PendingRecordCount *= 2;
+        _session.Deliver(new UserEvent(3, ByteString.FromText("u"), null, false), default);
+        _session.Deliver(new UserEvent(4, ByteString.FromText("u"), null, false), default);
+        Assert.False(_session.SendLate(default));
+        _output.PendingRecordCount = 0;
+        _session.Deliver(new UserEvent(5, ByteString.FromText("u"), null, false), default);
+        Assert.Equal(["3 gap ", "2 user ", "3 user "], Told());
+    }
+
+    [Fact]
+    public void A_loss_of_the_node_is_a_gap_for_the_streams_of_user_events_that_ask()
+    {
+        OpenStream(2, "*");
+        OpenStreamWithGaps(3, "user:a");
+        OpenStreamWithGaps(4, "member-join,query");
+        OpenStreamWithGaps(5, "*");
+        _output.Units.Clear();
+        _session.DeliverGap(default);
+        Assert.Equal(["3 gap ", "5 gap "], Told());
+
+        Stall();
+        _output.PendingRecordCount *= 2;
+        _session.DeliverGap(default);
+        Assert.Empty(_output.Units);
+        _output.PendingRecordCount = 0;
+        Assert.True(_session.SendLate(default));
+        Assert.Equal(["3 gap ", "5 gap "], Told());
+    }
+
+    private void OpenStreamWithGaps(ulong sequence, string filters) => Send(
+        "stream", sequence, output => output.Record(new StreamRequest(ByteString.FromText(filters), WantsGaps: true)));
+
     private void Stall()
     {
         _output.Units.Clear();

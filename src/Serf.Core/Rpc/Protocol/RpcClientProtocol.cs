@@ -15,17 +15,24 @@ internal sealed record RpcResponse(ulong Sequence, string Error, bool IsRecord, 
 /// <summary>
 /// The client's side of one connection. It numbers requests from 1, writes them, and matches each answer to
 /// its request (<c>docs/protocol/rpc.md#common-mistakes</c>). The caller sends and receives the bytes.
+/// A query is forgotten at its last record, and a stream at the reply to <c>stop</c>. Later records are skipped.
 /// </summary>
 internal sealed class RpcClientProtocol : IDisposable
 {
-    private readonly Dictionary<ulong, RpcResponseForm> _open = [];
+    private readonly Dictionary<ulong, OpenCall> _open = [];
     private readonly RpcInput _input = new();
     private readonly ByteBuffer _output = new();
     private ResponseHeader? _header;
     private ulong _sequenceLast;
 
+    // The highest number of a forgotten query or stream. Up to it, an unknown number belongs to a late record.
+    private ulong _forgottenMax;
+
     /// <summary>Why the server can no longer be understood; null while all is well.</summary>
     public string? Error { get; private set; }
+
+    /// <summary>Requests without a reply, and open queries and streams.</summary>
+    public int OpenCount => _open.Count;
 
     /// <summary>Requests written and not yet sent.</summary>
     public ReadOnlySpan<byte> Outgoing => _output.Written;
@@ -44,14 +51,14 @@ internal sealed class RpcClientProtocol : IDisposable
     public ulong Send(RpcCommand command)
     {
         Invariant.Holds(!command.HasBody);
-        return Begin(command);
+        return Begin(command, 0);
     }
 
     /// <inheritdoc cref="Send"/>
     public ulong Send<TRequest>(RpcCommand<TRequest> command, in TRequest request)
         where TRequest : struct, IRecord
     {
-        ulong sequence = Begin(command);
+        ulong sequence = Begin(command, request is StopRequest stop ? stop.Sequence : 0);
         RpcCodec.Write(_output, request);
         return sequence;
     }
@@ -70,13 +77,7 @@ internal sealed class RpcClientProtocol : IDisposable
             if (_header is { } header)
             {
                 _header = null;
-                bool isRecord = _open[header.Sequence] == RpcResponseForm.Record;
-                if (!isRecord)
-                {
-                    _open.Remove(header.Sequence);
-                }
-
-                response = new(header.Sequence, header.Error, isRecord, value.ToArray());
+                response = TakeBody(header, value);
             }
             else
             {
@@ -92,6 +93,28 @@ internal sealed class RpcClientProtocol : IDisposable
         return response is not null;
     }
 
+    private RpcResponse? TakeBody(ResponseHeader header, ReadOnlySpan<byte> body)
+    {
+        if (!_open.TryGetValue(header.Sequence, out OpenCall? call))
+        {
+            return null;
+        }
+
+        bool isRecord = call.Next == RpcResponseForm.Record;
+        if (!isRecord)
+        {
+            _open.Remove(header.Sequence);
+        }
+        else if (call.Command == RpcCommands.Query
+            && WireCodec.Read(body, out QueryRecord record) == ReadStatus.Ok
+            && record.Kind == RpcNames.Done)
+        {
+            Forget(header.Sequence);
+        }
+
+        return new(header.Sequence, header.Error, isRecord, body.ToArray());
+    }
+
     private RpcResponse? TakeHeader(ReadOnlySpan<byte> value)
     {
         if (WireCodec.Read(value, out ResponseHeader header) != ReadStatus.Ok)
@@ -100,12 +123,15 @@ internal sealed class RpcClientProtocol : IDisposable
             return null;
         }
 
-        if (!_open.TryGetValue(header.Sequence, out RpcResponseForm expected))
+        if (!_open.TryGetValue(header.Sequence, out OpenCall? call))
         {
-            Error = "response to no request";
+            bool isLate = header.Sequence > 0 && header.Sequence <= _forgottenMax;
+            _header = isLate ? header : null;
+            Error = isLate ? null : "response to no request";
             return null;
         }
 
+        RpcResponseForm expected = call.Next;
         bool hasBody = expected is RpcResponseForm.Body or RpcResponseForm.Record
             && !RpcNames.IsHeaderOnly(header.Error);
         if (hasBody)
@@ -114,10 +140,15 @@ internal sealed class RpcClientProtocol : IDisposable
             return null;
         }
 
-        // A stopped stream stays in the table, because some of its records may still be in flight.
+        if (header.Error.Length == 0 && _open.TryGetValue(call.Stopped, out OpenCall? stopped)
+            && (stopped.Command == RpcCommands.Stream || stopped.Command == RpcCommands.Monitor))
+        {
+            Forget(call.Stopped);
+        }
+
         if (expected == RpcResponseForm.Opening && header.Error.Length == 0)
         {
-            _open[header.Sequence] = RpcResponseForm.Record;
+            call.Next = RpcResponseForm.Record;
         }
         else
         {
@@ -134,11 +165,27 @@ internal sealed class RpcClientProtocol : IDisposable
         return status == ReadStatus.Ok;
     }
 
-    private ulong Begin(RpcCommand command)
+    private void Forget(ulong sequence)
+    {
+        _open.Remove(sequence);
+        _forgottenMax = Math.Max(_forgottenMax, sequence);
+    }
+
+    private ulong Begin(RpcCommand command, ulong stopped)
     {
         _sequenceLast++;
-        _open.Add(_sequenceLast, command.Response);
+        _open.Add(_sequenceLast, new OpenCall(command, stopped));
         RpcCodec.Write(_output, new RequestHeader(command.Name, _sequenceLast));
         return _sequenceLast;
+    }
+
+    private sealed class OpenCall(RpcCommand command, ulong stopped)
+    {
+        public RpcCommand Command => command;
+
+        /// <summary>The stream that the request stops; 0 for none.</summary>
+        public ulong Stopped => stopped;
+
+        public RpcResponseForm Next { get; set; } = command.Response;
     }
 }

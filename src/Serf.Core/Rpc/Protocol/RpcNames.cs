@@ -19,6 +19,9 @@ internal static class RpcNames
     public const string Asked = "asked";
     public const string Overtaken = "overtaken";
 
+    /// <summary>The kind of the stream record that stands for lost events.</summary>
+    public const string Gap = "gap";
+
     /// <summary>Outcomes of <c>once</c>.</summary>
     public const string Won = "won";
     public const string Taken = "taken";

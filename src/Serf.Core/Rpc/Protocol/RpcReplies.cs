@@ -329,43 +329,6 @@ internal record struct QueryRecord(string Kind, ByteString From, byte[]? Payload
 }
 
 /// <summary>
-/// A record of <c>stream</c> (<c>docs/protocol/rpc.md#event-records</c>). Agents only write it.
-/// </summary>
-/// <param name="id">The number by which a client answers a query.</param>
-internal struct StreamRecord(SerfEvent serfEvent, ulong id) : IRecord
-{
-    // By the number of the event's kind.
-    private static readonly ByteString[] _labels = Array.ConvertAll(
-        Enum.GetValues<SerfEventKind>(), static kind => ByteString.FromText(kind.Label()));
-
-    void IRecord.Visit<TFields>(ref TFields fields)
-    {
-        UserEvent? user = serfEvent as UserEvent;
-        if (user is not null)
-        {
-            fields.Flag(0, "Coalesce"u8, user.Coalesce);
-        }
-
-        fields.Text(1, "Event"u8, _labels[(int)serfEvent.Kind]);
-        if (serfEvent is MemberEvent changed)
-        {
-            fields.Records(2, "Members"u8, new RpcMembers(changed.Members));
-            return;
-        }
-
-        QueryEvent? query = serfEvent as QueryEvent;
-        if (query is not null)
-        {
-            fields.Number(3, "ID"u8, id);
-        }
-
-        fields.Number(4, "LTime"u8, user?.LamportTime ?? query!.LamportTime);
-        fields.Text(5, "Name"u8, user?.Name ?? query!.Name);
-        fields.Bytes(6, "Payload"u8, user is null ? query!.Payload : user.Payload);
-    }
-}
-
-/// <summary>
 /// A record of <c>runs</c> (<c>docs/protocol/rpc.md#runs</c>): the report of one node, or the end.
 /// </summary>
 /// <param name="State">Empty at the end.</param>

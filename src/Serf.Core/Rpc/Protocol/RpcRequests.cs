@@ -133,10 +133,12 @@ internal record struct TagsRequest(Tags Set, IReadOnlyList<ByteString> Delete) :
 /// <summary>Body of <c>stream</c>.</summary>
 /// <param name="Filters">Event filters, separated by commas.</param>
 /// <param name="IsPassive">An extension: the client responds to no query, so nobody waits for it.</param>
-internal record struct StreamRequest(ByteString Filters, bool IsPassive = false) : IRecord
+/// <param name="WantsGaps">An extension: asks for a <see cref="GapRecord"/> in the place of lost events.</param>
+internal record struct StreamRequest(ByteString Filters, bool IsPassive = false, bool WantsGaps = false) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
+        WantsGaps = fields.Flag(2, "Gaps"u8, WantsGaps, isOptional: true);
         IsPassive = fields.Flag(1, "Passive"u8, IsPassive, isOptional: true);
         Filters = fields.Text(0, "Type"u8, Filters);
     }

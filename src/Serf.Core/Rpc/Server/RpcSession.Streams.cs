@@ -40,6 +40,7 @@ internal sealed partial class RpcSession
     private ulong _queryIdLast;
     private bool _isDroppingLogs;
     private bool _isAttached;
+    private bool _isGapDue;
 
     /// <returns>Whether a stream of the client received the event, and the client may respond.</returns>
     public bool Deliver(SerfEvent serfEvent, Instant now)
@@ -59,14 +60,26 @@ internal sealed partial class RpcSession
         return SendToAll(serfEvent, now) && Access == ClientAccess.Full;
     }
 
+    /// <summary>The node has lost user events. Tells the streams that have asked for gaps.</summary>
+    public void DeliverGap(Instant now)
+    {
+        ReplyOnce("");
+        foreach (EventStream stream in _streams.FindAll(static stream => stream.HasUserEvents))
+        {
+            KeepGap(stream);
+        }
+
+        SendLate(now);
+    }
+
     /// <summary>
-    /// Sends the member events that a client was too slow for. It is called when the client has read what it
-    /// was sent, and before every other event.
+    /// Sends the gaps and the member events that a client was too slow for. It is called when the client has
+    /// read what it was sent, and before every other event.
     /// </summary>
     /// <returns>False while the client is still too slow.</returns>
     public bool SendLate(Instant now)
     {
-        if (_late is null)
+        if (_late is null && !_isGapDue)
         {
             return true;
         }
@@ -76,7 +89,14 @@ internal sealed partial class RpcSession
             return false;
         }
 
-        List<MemberEvent> events = _late.Take();
+        _isGapDue = false;
+        foreach (EventStream stream in _streams.FindAll(static stream => stream.IsGapDue))
+        {
+            stream.IsGapDue = false;
+            Send("", stream.Sequence, default(GapRecord), isRecord: true);
+        }
+
+        List<MemberEvent> events = _late?.Take() ?? [];
         _late = null;
         foreach (MemberEvent memberEvent in events)
         {
@@ -122,6 +142,7 @@ internal sealed partial class RpcSession
             // Room for a member event was checked earlier, and the event goes to all streams.
             if (serfEvent is not MemberEvent && !HasRoom())
             {
+                KeepGap(_streams[index]);
                 ReportDropped("agent.ipc: Dropping event to ipc.client: ");
                 continue;
             }
@@ -146,7 +167,17 @@ internal sealed partial class RpcSession
         _output.AwaitRoom();
         if (!_late.Add(changed))
         {
+            _streams.FindAll(stream => stream.Matches(changed)).ForEach(KeepGap);
             ReportDropped("agent.ipc: Dropping event to ipc.client: ");
+        }
+    }
+
+    private void KeepGap(EventStream stream)
+    {
+        if (stream is { WantsGaps: true, IsGapDue: false })
+        {
+            stream.IsGapDue = _isGapDue = true;
+            _output.AwaitRoom();
         }
     }
 
@@ -180,7 +211,7 @@ internal sealed partial class RpcSession
         {
             // The reply first, so that no record comes before it.
             Reply("");
-            _streams.Add(new EventStream(_header.Sequence, filters, request.IsPassive));
+            _streams.Add(new EventStream(_header.Sequence, filters, request.IsPassive, request.WantsGaps));
             if (!_isAttached)
             {
                 _isAttached = true;
@@ -307,8 +338,12 @@ internal sealed partial class RpcSession
     private readonly record struct QueryToResponse(ulong Id, QueryEvent Query);
 
     /// <summary>An open stream. It gets the events that at least one filter matches.</summary>
-    private sealed record EventStream(ulong Sequence, List<EventFilter> Filters, bool IsPassive)
+    private sealed record EventStream(ulong Sequence, List<EventFilter> Filters, bool IsPassive, bool WantsGaps)
     {
+        public bool IsGapDue { get; set; }
+
+        public bool HasUserEvents => Filters.Exists(static filter => filter.Type is "*" or "user");
+
         public bool Matches(SerfEvent serfEvent) =>
             serfEvent.Admission?.Rejection is null && Filters.Exists(filter => filter.Matches(serfEvent));
     }
