@@ -84,7 +84,7 @@ build: prerequisites-test ## compile everything, including the tests
 	dotnet build Serf.Native.sln $(QUIET)
 
 test: prerequisites-test ## run the unit tests, and each fuzz target briefly
-	@status=0; for project in Serf.Core.Tests Serf.Tests Serf.Fuzz.Tests; do \
+	@status=0; for project in Serf.Core.Tests Serf.Tests Serf.Library.Tests Serf.Fuzz.Tests; do \
 	  sh build/test.sh tests/$$project || status=1; \
 	done; exit $$status
 

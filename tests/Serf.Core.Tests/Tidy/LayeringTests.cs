@@ -33,7 +33,7 @@ public sealed partial class LayeringTests
     [Fact]
     public void No_directory_uses_a_later_one() => Assert.Equal(
         _exceptions.Order(StringComparer.Ordinal),
-        SourceFile.Under("src").SelectMany(Violations).Order(StringComparer.Ordinal));
+        SourceFile.Under("src").Where(file => !file.IsOfLibrary).SelectMany(Violations).Order(StringComparer.Ordinal));
 
     [Theory]
     [InlineData("src/Serf.Core/Wire/A.cs", "using Serf.Primitives;", 0)]

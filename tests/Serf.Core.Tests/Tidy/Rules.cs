@@ -55,10 +55,10 @@ internal static partial class Rules
         return ByLine(file.CodeLines, file, line => MatchIn(Hostile(), line));
     }
 
-    /// <summary>The namespace is the directory, with Serf in place of the project.</summary>
+    /// <summary>The namespace is the directory, with Serf or Serf.Native in place of the project.</summary>
     public static IEnumerable<string> ScopedNamespaces(SourceFile file)
     {
-        string expected = string.Join('.', file.Path.Split('/')[2..^1].Prepend("Serf"));
+        string expected = string.Join('.', file.Path.Split('/')[2..^1].Prepend(file.IsOfLibrary ? "Serf.Native" : "Serf"));
         Match match = Namespace().Match(file.Code);
         return match.Success && match.Groups[1].Value == expected
             ? []
@@ -99,6 +99,7 @@ internal static partial class Rules
 
         return files
             .Where(file => !file.Code.Contains("static int Main(", StringComparison.Ordinal))
+            .Where(file => !(file.IsOfLibrary && file.Code.Contains("\npublic ", StringComparison.Ordinal)))
             .Where(file => !NamesOf(file).Any(name => users[name].Count > 1))
             .Select(file => $"{file.Path}:1: nothing uses what it declares");
     }

@@ -29,6 +29,9 @@ internal sealed class SourceFile
 
     public string[] CodeLines { get; }
 
+    /// <summary>Whether the file belongs to a package for .NET programs, and not to the executable.</summary>
+    public bool IsOfLibrary => Path.StartsWith("src/Serf.Native.", StringComparison.Ordinal);
+
     public static string RepositoryRoot { get; } = FindRoot();
 
     /// <summary>Every C# file below a folder of the repository, in the order of names.</summary>

@@ -1,0 +1,32 @@
+using System;
+using Serf.Cluster.Queries;
+
+namespace Serf.Native.Front;
+
+/// <summary>The exceptions that all backends share.</summary>
+internal static class ClusterErrors
+{
+    private const int FailureLengthMax = 512;
+
+    /// <param name="reason">The text of the node or the agent, which has the limit.</param>
+    public static ArgumentException Invalid(OutgoingEvent outgoing, string reason) =>
+        Invalid("event", outgoing.Name.Length + outgoing.Payload.Length, reason);
+
+    /// <param name="reason">The text of the node or the agent, which has the limit.</param>
+    public static ArgumentException Invalid(QueryParameters query, string reason) =>
+        Invalid("query", query.Name.Length + (query.Payload?.Length ?? 0), reason);
+
+    public static ArgumentException Invalid(string kind, long size, string reason) =>
+        new($"The {kind} has {size} bytes of name and payload, and was refused: {reason}");
+
+    /// <param name="size">The encoded size of all tags after the change.</param>
+    public static ArgumentException TagsTooLarge(int size, int limit) =>
+        new($"The tags have {size} bytes when encoded, and the limit is {limit} bytes.");
+
+    /// <summary>One line about the exception of a handler, for other members.</summary>
+    public static string Describe(Exception exception)
+    {
+        string text = $"{exception.GetType().Name}: {exception.Message}".ReplaceLineEndings(" ");
+        return text.Length > FailureLengthMax ? text[..FailureLengthMax] : text;
+    }
+}

@@ -1,0 +1,190 @@
+using System;
+using System.Collections.Generic;
+using System.Threading;
+using System.Threading.Channels;
+using System.Threading.Tasks;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Native.Front;
+
+/// <summary>The bounded buffer of one subscription or event handler. Any thread.</summary>
+/// <param name="name">The name of its events; null for all.</param>
+/// <param name="label">The name of the handler in results; null for a subscription.</param>
+/// <param name="remove">Stops the deliveries to it.</param>
+internal sealed class EventQueue(string? name, string? label, ClusterFeed feed, Func<EventQueue, ValueTask> remove)
+    : IEventSubscription
+{
+    public const int CountMax = 16_384;
+    public const int SizeMax = 8 * 1024 * 1024;
+
+    private readonly Channel<Item> _items = Channel.CreateUnbounded<Item>();
+    private readonly Lock _lock = new();
+    private readonly CancellationTokenSource _disposed = new();
+    private int _count;
+    private int _size;
+    private int _unfinishedCount;
+    private bool _endsWithGap;
+
+    // Stays set until the buffer is half empty. Otherwise a reader at the limit would get a gap after each event.
+    private bool _isDropping;
+    private Task _handling = Task.CompletedTask;
+
+    public string? Name => name;
+
+    public string? Label => label;
+
+    /// <summary>The handler runs, or has events to run for.</summary>
+    public bool IsBusy => label is not null && Volatile.Read(ref _unfinishedCount) > 0 && !_handling.IsCompleted;
+
+    /// <param name="ended">For a handler: called once on any thread, perhaps before this returns.</param>
+    public void Add(ClusterEvent clusterEvent, Action<HandlerRun>? ended)
+    {
+        string failure = "the handler was removed";
+        lock (_lock)
+        {
+            bool wasDropping = _isDropping;
+            int share = wasDropping ? 2 : 1;
+            _isDropping = _count >= CountMax / share || _size + SizeOf(clusterEvent) > SizeMax / share;
+            if (_isDropping)
+            {
+                failure = "the event was dropped, because the handler is too slow";
+                Drop(isFirst: !wasDropping);
+            }
+            else if (TryWrite(new Item(clusterEvent, ended)))
+            {
+                return;
+            }
+        }
+
+        ended?.Invoke(new HandlerRun(this, failure, default));
+    }
+
+    public void AddGap()
+    {
+        lock (_lock)
+        {
+            if (!_endsWithGap)
+            {
+                TryWrite(new Item(new ClusterEvent(name ?? "", default, null, IsGap: true), null));
+            }
+        }
+    }
+
+    /// <summary>The reader gets what is buffered, and then the end or the error.</summary>
+    public void Close(Exception? error) => _items.Writer.TryComplete(error);
+
+    public async IAsyncEnumerator<ClusterEvent> GetAsyncEnumerator(CancellationToken cancellationToken = default)
+    {
+        while (await _items.Reader.WaitToReadAsync(cancellationToken).ConfigureAwait(false))
+        {
+            while (!cancellationToken.IsCancellationRequested && TryTake(out Item item))
+            {
+                yield return item.Event;
+            }
+        }
+    }
+
+    /// <summary>Runs a handler for one event at a time, instead of a reader.</summary>
+    public void Handle(Func<ClusterEvent, CancellationToken, ValueTask> handler) =>
+        _handling = Task.Run(() => HandleAllAsync(handler));
+
+    /// <summary>Cancels a running handler, and waits for its end.</summary>
+    public async ValueTask DisposeAsync()
+    {
+        Close(null);
+        await remove(this).ConfigureAwait(false);
+        await _disposed.CancelAsync().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await _handling.ConfigureAwait(false);
+    }
+
+    private static int SizeOf(ClusterEvent clusterEvent) => clusterEvent.Name.Length + clusterEvent.Payload.Length;
+
+    private void Drop(bool isFirst)
+    {
+        AddGap();
+        feed.CountDroppedEvent();
+        if (isFirst)
+        {
+            feed.Log.Write(
+                LogLevel.Warn, $"serf: Dropping events, because {label ?? "a subscriber"} is too slow. It gets a gap");
+        }
+    }
+
+    private bool TryWrite(Item item)
+    {
+        if (!_items.Writer.TryWrite(item))
+        {
+            return false;
+        }
+
+        Interlocked.Add(ref _unfinishedCount, label is null ? 0 : 1);
+        (_count, _size, _endsWithGap) = (_count + 1, _size + SizeOf(item.Event), item.Event.IsGap);
+        return true;
+    }
+
+    private bool TryTake(out Item item)
+    {
+        lock (_lock)
+        {
+            if (!_items.Reader.TryRead(out item))
+            {
+                return false;
+            }
+
+            (_count, _size) = (_count - 1, _size - SizeOf(item.Event));
+            _endsWithGap &= _count > 0;
+            return true;
+        }
+    }
+
+    private async Task HandleAllAsync(Func<ClusterEvent, CancellationToken, ValueTask> handler)
+    {
+        using CancellationTokenSource stop =
+            CancellationTokenSource.CreateLinkedTokenSource(_disposed.Token, feed.Stopping);
+        try
+        {
+            while (await _items.Reader.WaitToReadAsync().ConfigureAwait(false))
+            {
+                while (TryTake(out Item item))
+                {
+                    long start = feed.Time.GetTimestamp();
+                    string? failure = await RunAsync(handler, item.Event, stop.Token).ConfigureAwait(false);
+                    item.Ended?.Invoke(new HandlerRun(this, failure, feed.Time.GetElapsedTime(start)));
+                    Interlocked.Decrement(ref _unfinishedCount);
+                }
+            }
+        }
+        catch (ClusterException)
+        {
+            // The node has failed, which its completion reports.
+        }
+    }
+
+    /// <returns>Null, or why the handler has failed.</returns>
+    private async ValueTask<string?> RunAsync(
+        Func<ClusterEvent, CancellationToken, ValueTask> handler, ClusterEvent clusterEvent, CancellationToken stop)
+    {
+        const string Stopped = "the handler was stopped";
+        if (stop.IsCancellationRequested)
+        {
+            return Stopped;
+        }
+
+        try
+        {
+            await handler(clusterEvent, stop).ConfigureAwait(false);
+            return null;
+        }
+        catch (OperationCanceledException) when (stop.IsCancellationRequested)
+        {
+            return Stopped;
+        }
+        catch (Exception exception)
+        {
+            feed.Log.Write(LogLevel.Err, $"serf: Handler {label} failed for event '{clusterEvent.Name}'", exception);
+            return ClusterErrors.Describe(exception);
+        }
+    }
+
+    private readonly record struct Item(ClusterEvent Event, Action<HandlerRun>? Ended);
+}

@@ -1,0 +1,111 @@
+using System;
+using System.Collections.Generic;
+using System.Threading;
+using System.Threading.Tasks;
+
+namespace Serf.Native;
+
+/// <summary>A node of a Serf cluster: one inside this process, or a running agent. Any thread may call it.</summary>
+/// <remarks>
+/// Cancellation ends the wait for a call, and does not undo the call. Disposing an embedded node leaves the cluster.
+/// Disposing a client only closes its connection.
+/// </remarks>
+public interface ISerfCluster : IAsyncDisposable
+{
+    /// <summary>The name of the node. A client has the name of its agent.</summary>
+    string Name { get; }
+
+    /// <summary>Whether the node is in contact with its cluster.</summary>
+    ClusterState State { get; }
+
+    /// <summary>
+    /// Completes after disposal. Fails with a <see cref="ClusterException"/> if the node stops by itself.
+    /// </summary>
+    Task Completion { get; }
+
+    /// <summary>The current members, including this node and members that have failed or left.</summary>
+    MemberList Members { get; }
+
+    /// <summary>Returns the current list, and then always the latest one. A slow reader skips lists.</summary>
+    IAsyncEnumerable<MemberList> WatchMembersAsync(CancellationToken cancel = default);
+
+    /// <summary>Joins a cluster through any of its members.</summary>
+    /// <param name="addresses">Each is <c>host</c> or <c>host:port</c>.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    /// <returns>The number of addresses that answered.</returns>
+    /// <exception cref="ClusterException"><see cref="ClusterError.JoinFailed"/>: no address answered.</exception>
+    ValueTask<int> JoinAsync(IEnumerable<string> addresses, CancellationToken cancel = default);
+
+    /// <summary>Marks a failed member as left.</summary>
+    /// <param name="member">The name of the member.</param>
+    /// <param name="prune">Also removes it from the list.</param>
+    /// <param name="cancel">Ends the wait.</param>
+    ValueTask ForceLeaveAsync(string member, bool prune = false, CancellationToken cancel = default);
+
+    /// <summary>Changes the tags of this node. A null value deletes a tag, and other tags stay.</summary>
+    /// <exception cref="ArgumentException">The tags would be too large.</exception>
+    ValueTask UpdateTagsAsync(IReadOnlyDictionary<string, string?> changes, CancellationToken cancel = default);
+
+    /// <summary>
+    /// Sends an event to all members, including this node. Waits while too many events are unsent. Success means that
+    /// the node has accepted the event, not that it was delivered.
+    /// </summary>
+    /// <exception cref="ArgumentException">The event is too large, or its options select no member.</exception>
+    ValueTask PublishAsync(
+        string name, ReadOnlyMemory<byte> payload, PublishOptions? options = null, CancellationToken cancel = default);
+
+    /// <summary>Subscribes to events. The subscription is active when the call returns.</summary>
+    /// <param name="name">The name of the events; null for all.</param>
+    /// <param name="cancel">Ends the wait for this call, not the subscription.</param>
+    ValueTask<IEventSubscription> SubscribeAsync(string? name = null, CancellationToken cancel = default);
+
+    /// <summary>
+    /// Sends a query when the enumeration begins, and returns one reply for each selected member. Answers come as they
+    /// arrive. The replies of members without an answer come last.
+    /// </summary>
+    /// <exception cref="ArgumentException">The query is too large, or a tag expression is invalid.</exception>
+    IAsyncEnumerable<QueryReply> QueryAsync(
+        string name, ReadOnlyMemory<byte> payload = default, QueryOptions? options = null,
+        CancellationToken cancel = default);
+
+    /// <summary>Answers the queries of one name, until the result is disposed.</summary>
+    /// <param name="name">The name of the queries.</param>
+    /// <param name="handler">
+    /// Runs on the thread pool, for several queries at once. Its token is canceled when the query has timed out. An
+    /// empty result is an answer too.
+    /// </param>
+    /// <param name="cancel">Ends the wait for this call.</param>
+    /// <exception cref="InvalidOperationException">The name has a handler already.</exception>
+    ValueTask<IAsyncDisposable> AnswerAsync(
+        string name, Func<ClusterQuery, CancellationToken, ValueTask<ReadOnlyMemory<byte>>> handler,
+        CancellationToken cancel = default);
+
+    /// <summary>
+    /// Claims a key by majority vote, as <c>serf once</c> does. At most one call in the cluster gets true. A claim is
+    /// not a lock: it cannot be released. The node needs a data directory, or the agent an event store.
+    /// </summary>
+    /// <param name="key">1 to 160 bytes.</param>
+    /// <param name="voters">The call waits until the cluster has had a majority of this many voters, or five.</param>
+    /// <param name="keep">How long the key stays taken after the last call.</param>
+    /// <param name="cancel">Ends the wait. The key may be taken nevertheless.</param>
+    /// <exception cref="ClusterException">
+    /// <see cref="ClusterError.NoMajority"/> after 15 seconds, or <see cref="ClusterError.Unsupported"/>.
+    /// </exception>
+    ValueTask<bool> TryClaimAsync(string key, int voters, TimeSpan keep, CancellationToken cancel = default);
+}
+
+/// <summary>The state of an <see cref="ISerfCluster"/>.</summary>
+public enum ClusterState
+{
+    /// <summary>The node is starting, or has not reached any of its join addresses yet.</summary>
+    Joining,
+
+    /// <summary>The node has joined its cluster, or is its first member.</summary>
+    Joined,
+
+    /// <summary>The client has lost its agent. The list of members may be out of date.</summary>
+    Reconnecting,
+
+    /// <summary>The node was disposed, or has stopped by itself.</summary>
+    Stopped,
+}

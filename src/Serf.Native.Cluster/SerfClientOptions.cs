@@ -1,0 +1,11 @@
+namespace Serf.Native;
+
+/// <summary>The settings of a connection to a running agent. They are read once, when it is opened.</summary>
+public sealed class SerfClientOptions
+{
+    /// <summary>The agent's RPC address: <c>host:port</c> or <c>unix:///path</c>.</summary>
+    public string Address { get; set; } = "127.0.0.1:7373";
+
+    /// <summary>The agent's RPC token, if it has one.</summary>
+    public string? Token { get; set; }
+}

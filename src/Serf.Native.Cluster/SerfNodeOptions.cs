@@ -1,0 +1,75 @@
+using System;
+using System.Collections.Generic;
+
+namespace Serf.Native;
+
+/// <summary>The settings of an embedded node. They are read once, at its start.</summary>
+public sealed class SerfNodeOptions
+{
+    /// <summary>
+    /// Unique in the cluster. The default is the host name and the port, with the address between them if the node
+    /// binds to a single one.
+    /// </summary>
+    public string? Name { get; set; }
+
+    /// <summary>
+    /// The address for gossip over UDP and TCP: <c>host</c> or <c>host:port</c>. The default port is 7946, and 0
+    /// selects a free one.
+    /// </summary>
+    public string Bind { get; set; } = "0.0.0.0";
+
+    /// <summary>The address that other members use. The default is the bound one, or a private one.</summary>
+    public string? Advertise { get; set; }
+
+    /// <summary>
+    /// Addresses of members, which the node tries in the background until one answers. The default port is its own,
+    /// or 7946 if the system has selected that.
+    /// </summary>
+    public IList<string> Join { get; } = [];
+
+    /// <summary>The pause between two attempts to join. The default is 5 seconds.</summary>
+    public TimeSpan RetryInterval { get; set; } = TimeSpan.FromSeconds(5);
+
+    /// <summary>The tags at the start: at most 507 bytes when encoded.</summary>
+    public IDictionary<string, string> Tags { get; } = new Dictionary<string, string>();
+
+    /// <summary>
+    /// The gossip key in Base64, as <c>serf keygen</c> prints it. Required unless the node binds to a loopback address
+    /// or sets <see cref="AllowUnencrypted"/>. A keyring in <see cref="DataDirectory"/> takes precedence.
+    /// </summary>
+    public string? EncryptionKey { get; set; }
+
+    /// <summary>Runs without a key. Any host that reaches the port can then join and send events.</summary>
+    public bool AllowUnencrypted { get; set; }
+
+    /// <summary>
+    /// Keeps the known members, rotated keys and votes across restarts. Each node needs its own directory.
+    /// <see cref="ISerfCluster.TryClaimAsync"/> requires one.
+    /// </summary>
+    public string? DataDirectory { get; set; }
+
+    /// <summary>The label of the cluster. Nodes with another label are ignored.</summary>
+    public string? Label { get; set; }
+
+    /// <summary>The timings of gossip and failure detection. Use the same on all members.</summary>
+    public NetworkProfile Profile { get; set; }
+
+    /// <summary>The bytes of an encoded event that this node sends: 512 by default, and at most 9,216.</summary>
+    public int EventSizeLimit { get; set; } = 512;
+
+    /// <summary>The bytes of an encoded query that this node sends: 1,024 by default, and at most 9,216.</summary>
+    public int QuerySizeLimit { get; set; } = 1024;
+}
+
+/// <summary>Timings for a kind of network, as the agent's <c>-profile</c>.</summary>
+public enum NetworkProfile
+{
+    /// <summary>One data center.</summary>
+    Lan,
+
+    /// <summary>Slow or lossy links.</summary>
+    Wan,
+
+    /// <summary>One machine.</summary>
+    Local,
+}
