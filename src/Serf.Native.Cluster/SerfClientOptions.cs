@@ -1,3 +1,5 @@
+using System;
+
 namespace Serf.Native;
 
 /// <summary>The settings of a connection to a running agent. They are read once, when it is opened.</summary>
@@ -8,4 +10,9 @@ public sealed class SerfClientOptions
 
     /// <summary>The agent's RPC token, if it has one.</summary>
     public string? Token { get; set; }
+
+    /// <summary>
+    /// How long the agent may take to accept a connection, or to show that it still responds. The default is 10 s.
+    /// </summary>
+    public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(10);
 }

@@ -134,12 +134,16 @@ internal record struct TagsRequest(Tags Set, IReadOnlyList<ByteString> Delete) :
 /// <param name="Filters">Event filters, separated by commas.</param>
 /// <param name="IsPassive">An extension: the client responds to no query, so nobody waits for it.</param>
 /// <param name="WantsGaps">An extension: asks for a <see cref="GapRecord"/> in the place of lost events.</param>
-internal record struct StreamRequest(ByteString Filters, bool IsPassive = false, bool WantsGaps = false) : IRecord
+/// <param name="WantsReports">An extension: asks for the timeouts of queries, which show that the agent knows
+/// <see cref="RespondRequest.Reason"/>.</param>
+internal record struct StreamRequest(
+    ByteString Filters, bool IsPassive = false, bool WantsGaps = false, bool WantsReports = false) : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         WantsGaps = fields.Flag(2, "Gaps"u8, WantsGaps, isOptional: true);
         IsPassive = fields.Flag(1, "Passive"u8, IsPassive, isOptional: true);
+        WantsReports = fields.Flag(3, "Reports"u8, WantsReports, isOptional: true);
         Filters = fields.Text(0, "Type"u8, Filters);
     }
 }
@@ -158,12 +162,14 @@ internal record struct StopRequest(ulong Sequence) : IRecord
 }
 
 /// <summary>Body of <c>respond</c>.</summary>
-internal record struct RespondRequest(ulong Id, byte[]? Payload) : IRecord
+/// <param name="Reason">An extension: why the client has no answer. The payload then describes the failure.</param>
+internal record struct RespondRequest(ulong Id, byte[]? Payload, string Reason = "") : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Id = fields.Number(0, "ID"u8, Id);
         Payload = fields.Bytes(1, "Payload"u8, Payload);
+        Reason = fields.Includes(Reason is { Length: > 0 }) ? fields.Text(2, "Reason"u8, Reason) : "";
     }
 }
 

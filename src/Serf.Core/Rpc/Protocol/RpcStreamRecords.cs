@@ -11,7 +11,8 @@ namespace Serf.Rpc.Protocol;
 /// <see cref="ReceivedEvent"/>.
 /// </summary>
 /// <param name="id">The number by which a client answers a query.</param>
-internal struct StreamRecord(SerfEvent serfEvent, ulong id) : IRecord
+/// <param name="timeout">The time that a query has left; zero to leave it out.</param>
+internal struct StreamRecord(SerfEvent serfEvent, ulong id, TimeSpan timeout = default) : IRecord
 {
     // By the number of the event's kind.
     private static readonly ByteString[] _labels = Array.ConvertAll(
@@ -41,6 +42,10 @@ internal struct StreamRecord(SerfEvent serfEvent, ulong id) : IRecord
         fields.Number(4, "LTime"u8, user?.LamportTime ?? query!.LamportTime);
         fields.Text(5, "Name"u8, user?.Name ?? query!.Name);
         fields.Bytes(6, "Payload"u8, user is null ? query!.Payload : user.Payload);
+        if (timeout > TimeSpan.Zero)
+        {
+            fields.Duration(7, "Timeout"u8, timeout);
+        }
     }
 }
 
@@ -53,8 +58,10 @@ internal readonly struct GapRecord : IRecord
 /// <summary>Any record of <c>stream</c>, as a client reads it. The fields of other kinds stay empty.</summary>
 /// <param name="Kind">The label of a <see cref="SerfEventKind"/>, or <see cref="RpcNames.Gap"/>.</param>
 /// <param name="Id">The number by which the client answers a query.</param>
+/// <param name="Timeout">The time that a query has left; zero if the agent does not say.</param>
 internal record struct ReceivedEvent(
-    string Kind, IReadOnlyList<RpcMember> Members, ulong Id, ByteString Name, byte[]? Payload) : IRecord
+    string Kind, IReadOnlyList<RpcMember> Members, ulong Id, ByteString Name, byte[]? Payload, TimeSpan Timeout)
+    : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
@@ -63,5 +70,6 @@ internal record struct ReceivedEvent(
         Members = fields.Records(2, "Members"u8, Members);
         Name = fields.Text(5, "Name"u8, Name);
         Payload = fields.Bytes(6, "Payload"u8, Payload);
+        Timeout = fields.Duration(7, "Timeout"u8, Timeout);
     }
 }

@@ -74,6 +74,11 @@ internal interface IClientAgent
     /// <returns>Null, or the reason why the answer was refused.</returns>
     string? Respond(QueryEvent query, ReadOnlySpan<byte> payload);
 
+    /// <summary>Tells the sender why a client has no answer. Another client or a handler may still have one.</summary>
+    void Report(QueryEvent query, QuerySilence reason, byte[] detail)
+    {
+    }
+
     /// <summary>The network coordinate of a node; null if it is not known.</summary>
     Coordinate? GetCoordinate(ReadOnlySpan<byte> node);
 

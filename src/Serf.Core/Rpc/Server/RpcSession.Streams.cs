@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Handlers;
+using Serf.Cluster.Queries;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
@@ -147,9 +148,13 @@ internal sealed partial class RpcSession
                 continue;
             }
 
-            ulong id = serfEvent is QueryEvent query ? Register(query, now) : 0;
+            QueryEvent? query = serfEvent as QueryEvent;
+            ulong id = query is null ? 0 : Register(query, now);
+            TimeSpan timeout = query is not null && _streams[index].WantsReports
+                ? new TimeSpan(Math.Clamp((query.Deadline - now).Ticks, 1, TimeSpan.TicksPerDay))
+                : default;
             isSent |= !_streams[index].IsPassive;
-            Send("", _streams[index].Sequence, new StreamRecord(serfEvent, id), isRecord: true);
+            Send("", _streams[index].Sequence, new StreamRecord(serfEvent, id, timeout), isRecord: true);
         }
 
         return isSent;
@@ -211,7 +216,8 @@ internal sealed partial class RpcSession
         {
             // The reply first, so that no record comes before it.
             Reply("");
-            _streams.Add(new EventStream(_header.Sequence, filters, request.IsPassive, request.WantsGaps));
+            _streams.Add(new EventStream(
+                _header.Sequence, filters, request.IsPassive, request.WantsGaps, request.WantsReports));
             if (!_isAttached)
             {
                 _isAttached = true;
@@ -267,6 +273,20 @@ internal sealed partial class RpcSession
         if (index < 0)
         {
             Reply("No pending queries matching ID");
+            return;
+        }
+
+        if (request.Reason is RpcNames.Failed or RpcNames.TooLong)
+        {
+            QuerySilence reason = request.Reason == RpcNames.Failed ? QuerySilence.Failed : QuerySilence.TooLong;
+            _agent.Report(_queries[index].Query, reason, request.Payload ?? []);
+            Reply("");
+            return;
+        }
+
+        if (request.Reason is { Length: > 0 })
+        {
+            Reply("invalid reason");
             return;
         }
 
@@ -338,7 +358,8 @@ internal sealed partial class RpcSession
     private readonly record struct QueryToResponse(ulong Id, QueryEvent Query);
 
     /// <summary>An open stream. It gets the events that at least one filter matches.</summary>
-    private sealed record EventStream(ulong Sequence, List<EventFilter> Filters, bool IsPassive, bool WantsGaps)
+    private sealed record EventStream(
+        ulong Sequence, List<EventFilter> Filters, bool IsPassive, bool WantsGaps, bool WantsReports)
     {
         public bool IsGapDue { get; set; }
 

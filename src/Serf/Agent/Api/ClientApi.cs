@@ -178,6 +178,9 @@ internal sealed class ClientApi(
         }
     }
 
+    void IClientAgent.Report(QueryEvent query, QuerySilence reason, byte[] detail) =>
+        _node.Report(query, reason, mayChange: true, detail);
+
     IReadOnlyList<MemberInfo> IClientAgent.MembersOfCluster() => _node.MembersOfCluster(MonotonicClock.Now);
 
     void IClientAgent.Publish(EventRequest request, Action<EventId, EventRejection?> sent)

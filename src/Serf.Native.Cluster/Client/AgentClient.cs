@@ -1,0 +1,222 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Threading;
+using System.Threading.Tasks;
+using Serf.Cluster.Once;
+using Serf.Cluster.Queries;
+using Serf.Native.Front;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
+
+namespace Serf.Native.Client;
+
+/// <summary>
+/// The backend that calls a running agent. A call is repeated only if the agent has refused it for overload, never
+/// after a lost connection.
+/// </summary>
+internal sealed class AgentClient(SerfClientOptions options) : IClusterBackend
+{
+    private const int PauseMillisecondsMax = 250;
+
+    private readonly AgentLink _link = new(options);
+
+    // Further calls wait here. That bounds the unsent bytes, the retries and the connections.
+    private readonly SemaphoreSlim _publishes = new(256);
+    private readonly SemaphoreSlim _queries = new(16);
+    private readonly SemaphoreSlim _changes = new(16);
+    private readonly SemaphoreSlim _claims = new(32);
+
+    // HashiCorp Serf can lose one of two concurrent changes of tags.
+    private readonly SemaphoreSlim _tags = new(1);
+
+    public async ValueTask StartAsync(ClusterFeed feed, CancellationToken cancel) =>
+        await _link.StartAsync(feed, cancel).ConfigureAwait(false);
+
+    public async ValueTask ListenAsync(CancellationToken cancel)
+    {
+        try
+        {
+            await (_link.Current?.Streams.UpdateAsync() ?? Task.CompletedTask).WaitOrAbandonAsync(cancel)
+                .ConfigureAwait(false);
+        }
+        catch (ClusterException exception) when (exception.Error == ClusterError.AgentUnreachable)
+        {
+            // The next session opens the streams, and reports a gap.
+        }
+    }
+
+    public async ValueTask<int> JoinAsync(IReadOnlyList<string> addresses, CancellationToken cancel)
+    {
+        AgentErrors.CheckCount(addresses.Count, "addresses");
+        JoinRequest request = new([.. addresses.Select(ByteString.FromText)], Replay: false);
+        RpcResponse reply = await ChangeAsync(_changes, RpcCommands.Join, request, cancel).ConfigureAwait(false);
+        return reply.Error is "" or RpcNames.ReadOnlyToken
+            ? AgentConnection.Read<JoinReply>(AgentErrors.Check(reply).Body).Count
+            : throw new ClusterException(ClusterError.JoinFailed, "The join has failed: " + reply.Error.Trim());
+    }
+
+    public async ValueTask ForceLeaveAsync(ByteString member, bool prune, CancellationToken cancel) =>
+        CheckChange(await ChangeAsync(_changes, RpcCommands.ForceLeave, new(member, prune), cancel)
+            .ConfigureAwait(false));
+
+    public async ValueTask UpdateTagsAsync(Tags set, IReadOnlyList<ByteString> delete, CancellationToken cancel)
+    {
+        AgentErrors.CheckCount(Math.Max(set.Count, delete.Count), "tags");
+        AgentSession session = _link.Session;
+        RpcResponse reply = await ChangeAsync(_tags, RpcCommands.Tags, new(set, delete), cancel).ConfigureAwait(false);
+        if (AgentErrors.IsTooLarge(reply))
+        {
+            RpcMember own = session.Members.Members.FirstOrDefault(member => member.Name == session.Name);
+            Tags all = Tags.From((own.Tags ?? Tags.Empty).Entries.ToArray()
+                .Where(tag => !delete.Contains(tag.Key)).Concat(set.Entries.ToArray()));
+            int size = TagsCodec.Encode(all, own.Versions.DelegateCur).Length;
+            throw new ArgumentException($"The tags have {size} bytes when encoded, and were refused: {reply.Error}");
+        }
+
+        CheckChange(reply);
+    }
+
+    public async ValueTask PublishAsync(OutgoingEvent outgoing, CancellationToken cancel)
+    {
+        (ByteString name, byte[] payload, bool coalesce, _) = outgoing;
+        AgentSession session = outgoing.Target is null ? _link.Session : NativeSession("events for selected members");
+        AgentErrors.CheckCount(outgoing.Target?.Nodes.Count ?? 0, "nodes");
+        RpcResponse reply = await RetryOverloadAsync(
+            _publishes,
+            () => outgoing.Target is { } target
+                ? session.Connection.Call(
+                    RpcCommands.PublishTo, new(name, payload, coalesce, 0, target.Nodes, target.Tags))
+                : session.Connection.Call(RpcCommands.Event, new(name, payload, coalesce)),
+            cancel).ConfigureAwait(false);
+        _ = AgentErrors.IsTooLarge(reply) ? throw ClusterErrors.Invalid(outgoing, reply.Error)
+            : AgentErrors.IsBadTarget(reply) ? throw new ArgumentException(reply.Error)
+            : AgentErrors.Check(reply);
+    }
+
+    public async ValueTask QueryAsync(QueryParameters query, Action<QueryReply> reply, CancellationToken cancel)
+    {
+        AgentErrors.CheckCount(query.FilterNodes.Count, "nodes");
+        AgentSession session = _link.Session;
+        if (!session.IsNative)
+        {
+            // Only the list says whom the query waits for.
+            await session.Members.RefreshAsync().WaitOrAbandonAsync(cancel).ConfigureAwait(false);
+        }
+
+        AgentQuery records = new(query, session.Members.Members, session.IsNative, reply);
+        QueryRequest request = new(
+            query.FilterNodes, query.FilterTags, RequestAck: false, query.RelayFactor,
+            query.Timeout.Ticks * TimeSpan.NanosecondsPerTick, query.Name, query.Payload, Prompt: true, Reports: true);
+        RpcResponse opened = await RetryOverloadAsync(
+            _queries, () => session.Connection.Call(RpcCommands.Query, request, records.Take), cancel)
+            .ConfigureAwait(false);
+        _ = AgentErrors.IsTooLarge(opened)
+            ? throw ClusterErrors.Invalid(query, opened.Error)
+            : AgentErrors.Check(opened);
+
+        using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(cancel, session.Ended);
+        await records.Ended.WaitAsync(stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!records.Ended.IsCompleted)
+        {
+            throw await LossAsync(session, cancel).ConfigureAwait(false);
+        }
+    }
+
+    public async ValueTask<bool> TryClaimAsync(OnceParameters claim, CancellationToken cancel)
+    {
+        AgentSession session = NativeSession("claims");
+        OnceRequest request = new(claim.Key, claim.VoterCountMin, claim.Keep, claim.Timeout);
+
+        // On a connection of its own, because closing it is the only way to withdraw the claim.
+        RpcResponse reply = await RetryOverloadAsync(
+            _claims, () => CallApartAsync(session, RpcCommands.Once, request, cancel), cancel).ConfigureAwait(false);
+        OnceReply result = AgentConnection.Read<OnceReply>(AgentErrors.Check(reply).Body);
+        return result.Outcome is RpcNames.Won or RpcNames.Taken or RpcNames.Busy
+            ? result.Outcome == RpcNames.Won
+            : throw new ClusterException(ClusterError.NoMajority, "The claim has no majority: " + result.Detail);
+    }
+
+    /// <summary>The feed has stopped before, which ends the link.</summary>
+    public ValueTask DisposeAsync() => new(_link.Completion);
+
+    private static void CheckChange(RpcResponse reply) =>
+        _ = AgentErrors.IsLateBroadcast(reply) ? reply : AgentErrors.Check(reply);
+
+    private static async Task<RpcResponse> RetryOverloadAsync(
+        SemaphoreSlim gate, Func<Task<RpcResponse>> call, CancellationToken cancel)
+    {
+        await gate.WaitAsync(cancel).ConfigureAwait(false);
+        try
+        {
+            for (int pause = 5; ; pause = Math.Min(2 * pause, PauseMillisecondsMax))
+            {
+                Task<RpcResponse> calling = call();
+                await calling.WaitOrAbandonAsync(cancel).ConfigureAwait(false);
+                if (!AgentErrors.IsOverload(calling.Result))
+                {
+                    return calling.Result;
+                }
+
+                await Task.Delay(pause, cancel).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            gate.Release();
+        }
+    }
+
+    // For a wait that either the caller or the end of the session has stopped.
+    private static async Task<ClusterException> LossAsync(AgentSession session, CancellationToken cancel)
+    {
+        cancel.ThrowIfCancellationRequested();
+        return AgentErrors.Unreachable((await session.Connection.Closed.ConfigureAwait(false)).Message);
+    }
+
+    private AgentSession NativeSession(string feature) => _link.Session is { IsNative: true } session
+        ? session
+        : throw new ClusterException(ClusterError.Unsupported, $"The agent is HashiCorp Serf, which has no {feature}.");
+
+    /// <summary>Makes a call that changes the members, and reads them before it returns.</summary>
+    private async Task<RpcResponse> ChangeAsync<TRequest>(
+        SemaphoreSlim gate, RpcCommand<TRequest> command, TRequest request, CancellationToken cancel)
+        where TRequest : struct, IRecord
+    {
+        AgentSession session = _link.Session;
+        RpcResponse reply = await RetryOverloadAsync(
+            gate, () => CallApartAsync(session, command, request, cancel), cancel).ConfigureAwait(false);
+
+        // The result is known, even if the connection ends now.
+        await session.Members.RefreshAsync().WaitOrAbandonAsync(cancel)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        return reply;
+    }
+
+    /// <summary>
+    /// Makes a slow call on a connection of its own, where it delays no other. The main connection notices if the
+    /// agent hangs.
+    /// </summary>
+    private async Task<RpcResponse> CallApartAsync<TRequest>(
+        AgentSession session, RpcCommand<TRequest> command, TRequest request, CancellationToken cancel)
+        where TRequest : struct, IRecord
+    {
+        using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(cancel, session.Ended);
+        AgentConnection? connection = null;
+        try
+        {
+            connection = await _link.ConnectAsync(stop.Token).ConfigureAwait(false);
+            return await connection.Call(command, request).WaitAsync(stop.Token).ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            throw await LossAsync(session, cancel).ConfigureAwait(false);
+        }
+        finally
+        {
+            connection?.Close();
+        }
+    }
+}

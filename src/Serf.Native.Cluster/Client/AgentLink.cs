@@ -1,0 +1,145 @@
+using System;
+using System.Diagnostics;
+using System.Threading;
+using System.Threading.Tasks;
+using Serf.Native.Front;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Native.Client;
+
+/// <summary>Keeps a session with the agent: connects and subscribes again, and reports the gap.</summary>
+internal sealed class AgentLink
+{
+    private static readonly TimeSpan _timeoutMax = TimeSpan.FromHours(24);
+    private static readonly TimeSpan _pauseMin = TimeSpan.FromMilliseconds(50);
+    private static readonly TimeSpan _pauseMax = TimeSpan.FromSeconds(2);
+
+    private readonly AgentAddress _address;
+    private readonly string _token;
+    private readonly TimeSpan _timeout;
+    private volatile AgentSession? _session;
+    private volatile string _failure = "";
+
+    public AgentLink(SerfClientOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.Timeout, TimeSpan.Zero);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Timeout, _timeoutMax);
+        (_address, _token, _timeout) = (AgentAddress.Parse(options.Address), options.Token ?? "", options.Timeout);
+    }
+
+    /// <summary>Null while the client has no connection.</summary>
+    public AgentSession? Current => _session;
+
+    /// <exception cref="ClusterException">The client has no connection.</exception>
+    public AgentSession Session => _session ?? throw AgentErrors.Unreachable(_failure);
+
+    /// <summary>Ends after the feed has stopped, when the connection is closed. It never fails.</summary>
+    public Task Completion { get; private set; } = Task.CompletedTask;
+
+    /// <summary>Makes the first connection, without retries.</summary>
+    public async Task StartAsync(ClusterFeed feed, CancellationToken cancel)
+    {
+        AgentSession session = await OpenSessionAsync(feed, cancel).ConfigureAwait(false);
+        session.Activate();
+        Completion = KeepAsync(session, feed);
+    }
+
+    public Task<AgentConnection> ConnectAsync(CancellationToken cancel) =>
+        AgentConnection.OpenAsync(_address, _token, _timeout, cancel);
+
+    private async Task<AgentSession> OpenSessionAsync(ClusterFeed feed, CancellationToken cancel)
+    {
+        AgentSession session = new(await ConnectAsync(cancel).ConfigureAwait(false), feed);
+        try
+        {
+            session.Connection.WatchAgent(_timeout);
+            await session.StartAsync().WaitOrAbandonAsync(cancel).ConfigureAwait(false);
+
+            // In this order, a subscription that is added meanwhile is seen either here or by its own call.
+            _session = session;
+            await session.Streams.UpdateAsync().WaitOrAbandonAsync(cancel).ConfigureAwait(false);
+            return session;
+        }
+        catch (Exception)
+        {
+            _session = null;
+            await session.CloseAsync().ConfigureAwait(false);
+            throw;
+        }
+    }
+
+    private async Task KeepAsync(AgentSession session, ClusterFeed feed)
+    {
+        try
+        {
+            TimeSpan pause = _pauseMin;
+            while (true)
+            {
+                long start = Stopwatch.GetTimestamp();
+                await FollowAsync(session, feed).ConfigureAwait(false);
+                feed.SetState(ClusterState.Reconnecting);
+                feed.Log.Write(LogLevel.Warn, "serf: " + _failure);
+
+                // An agent that drops every connection at once is not asked faster than one that is down.
+                pause = Stopwatch.GetElapsedTime(start) > _pauseMax ? _pauseMin : pause;
+                AgentSession? next = null;
+                while (next is null)
+                {
+                    await Task.Delay(pause * (0.5 + (Random.Shared.NextDouble() / 2)), feed.Stopping)
+                        .ConfigureAwait(false);
+                    pause = 2 * pause < _pauseMax ? 2 * pause : _pauseMax;
+                    next = await TryOpenSessionAsync(feed).ConfigureAwait(false);
+                }
+
+                // Only now, so that whatever the application reloads at the gap is followed by all later events.
+                session = next;
+                feed.DeliverGap();
+                session.Activate();
+                feed.Log.Write(LogLevel.Info, $"serf: Connected again to the agent at {_address}");
+            }
+        }
+        catch (OperationCanceledException) when (feed.Stopping.IsCancellationRequested)
+        {
+            // The client is disposed.
+        }
+        catch (Exception exception)
+        {
+            feed.Fail(new(ClusterError.NodeFailed, "The client has stopped: " + exception.Message, exception));
+        }
+    }
+
+    private async Task FollowAsync(AgentSession session, ClusterFeed feed)
+    {
+        Task following = session.Members.FollowAsync(session.Ended);
+        try
+        {
+            Task ended = await Task.WhenAny(following, session.Connection.Closed).WaitAsync(feed.Stopping)
+                .ConfigureAwait(false);
+            _failure = ended == following
+                ? following.Exception!.GetBaseException().Message
+                : session.Connection.Closed.Result.Message;
+        }
+        finally
+        {
+            _session = null;
+            await session.CloseAsync().ConfigureAwait(false);
+            await following.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task<AgentSession?> TryOpenSessionAsync(ClusterFeed feed)
+    {
+        try
+        {
+            return await OpenSessionAsync(feed, feed.Stopping).ConfigureAwait(false);
+        }
+        catch (ClusterException exception)
+        {
+            LogLevel level = exception.Message == _failure ? LogLevel.Debug : LogLevel.Warn;
+            feed.Log.Write(level, "serf: " + exception.Message);
+            _failure = exception.Message;
+            return null;
+        }
+    }
+}

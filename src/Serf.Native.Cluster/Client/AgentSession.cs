@@ -1,0 +1,112 @@
+using System;
+using System.Collections.Generic;
+using System.Diagnostics.CodeAnalysis;
+using System.Linq;
+using System.Threading;
+using System.Threading.Tasks;
+using Serf.Native.Front;
+using Serf.Primitives;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Codec;
+using Serf.Wire.Messages;
+
+namespace Serf.Native.Client;
+
+/// <summary>What the client knows and follows of its agent, for as long as its main connection lasts.</summary>
+[SuppressMessage("Design", "CA1001", Justification = "The token source has no timer, and calls may still use it")]
+internal sealed class AgentSession
+{
+    private readonly Lock _lock = new();
+    private readonly CancellationTokenSource _ended = new();
+    private readonly ClusterFeed _feed;
+    private bool _isActive;
+    private bool _isJoining;
+
+    public AgentSession(AgentConnection connection, ClusterFeed feed)
+    {
+        (Connection, _feed) = (connection, feed);
+        Members = new MemberFollower(connection, OnListed);
+        Streams = new AgentStreams(connection, feed);
+    }
+
+    /// <summary>Carries the streams, and the commands that the agent answers at once.</summary>
+    public AgentConnection Connection { get; }
+
+    public MemberFollower Members { get; }
+
+    public AgentStreams Streams { get; }
+
+    /// <summary>False for HashiCorp Serf, which closes the connection at a command that it does not know.</summary>
+    public bool IsNative { get; private set; }
+
+    public ByteString Name { get; private set; }
+
+    public CancellationToken Ended => _ended.Token;
+
+    /// <summary>Reads the kind of the agent, its name and its members.</summary>
+    public async Task StartAsync()
+    {
+        RpcResponse reply = AgentErrors.Check(await Connection.Call(RpcCommands.Stats).ConfigureAwait(false));
+        if (RpcCodec.ReadStats(reply.Body, out List<KeyValuePair<string, Tags>> sections) != ReadStatus.Ok
+            || Section("agent")["name"u8] is not { IsEmpty: false } name)
+        {
+            throw AgentErrors.InvalidBody();
+        }
+
+        IsNative = Section("runtime")["version"u8].Span.StartsWith("dotnet"u8);
+        (Name, _feed.Name) = (name, name.ToString());
+        await Members.StartAsync().ConfigureAwait(false);
+
+        Tags Section(string key) => sections.Find(section => section.Key == key).Value ?? Tags.Empty;
+    }
+
+    /// <summary>From now on, the state of the feed is that of the agent.</summary>
+    public void Activate()
+    {
+        lock (_lock)
+        {
+            _isActive = true;
+            _feed.SetState(_isJoining ? ClusterState.Joining : ClusterState.Joined);
+        }
+    }
+
+    /// <summary>Closes the connection and ends the calls. The feed hears nothing more from this session.</summary>
+    public async Task CloseAsync()
+    {
+        Connection.Close();
+        Task canceling;
+        lock (_lock)
+        {
+            canceling = _ended.CancelAsync();
+        }
+
+        await Task.WhenAll(canceling, Connection.Closed).ConfigureAwait(false);
+    }
+
+    private static MemberState StateOf(string status) => status switch
+    {
+        "alive" => MemberState.Alive,
+        "leaving" => MemberState.Leaving,
+        "left" => MemberState.Left,
+        _ => MemberState.Failed,
+    };
+
+    private void OnListed(IReadOnlyList<RpcMember> members, bool isJoining)
+    {
+        lock (_lock)
+        {
+            if (_ended.IsCancellationRequested)
+            {
+                return;
+            }
+
+            _feed.SetMembers(members.Select(static member =>
+                CallArguments.ToMember(member.Name, member.Address, StateOf(member.Status), member.Tags)));
+            _isJoining = isJoining;
+            if (_isActive)
+            {
+                Activate();
+            }
+        }
+    }
+}
