@@ -8,6 +8,7 @@ using System.Threading.Tasks;
 namespace Serf.Native;
 
 /// <summary>The members at one moment, ordered by name. A list never changes.</summary>
+[SuppressMessage("Naming", "CA1710", Justification = "Member list is the term of the protocol.")]
 public sealed class MemberList : IReadOnlyCollection<Member>
 {
     private readonly ImmutableSortedDictionary<string, Member> _members;

@@ -1,5 +1,6 @@
 using System.Threading;
 using System.Threading.Tasks;
+using Serf.Native.Embedded;
 using Serf.Native.Front;
 
 namespace Serf.Native;
@@ -7,6 +8,14 @@ namespace Serf.Native;
 /// <summary>Starts a node inside this process, or connects to a running agent.</summary>
 public static partial class SerfCluster
 {
+    /// <summary>
+    /// Starts a node inside this process. Returns once its ports are open. The node joins in the background.
+    /// </summary>
+    /// <exception cref="System.ArgumentException">An option is invalid.</exception>
+    /// <exception cref="ClusterException">The address or the data directory cannot be used.</exception>
+    public static async Task<ISerfCluster> StartAsync(SerfNodeOptions options, CancellationToken cancel = default) =>
+        await OpenAsync(new EmbeddedNode(options), cancel).ConfigureAwait(false);
+
     internal static async Task<ISerfCluster> OpenAsync(IClusterBackend backend, CancellationToken cancel)
     {
         ClusterFront front = new(new ClusterHooks());

@@ -57,7 +57,7 @@ public sealed class SerfNodeOptions
     /// <summary>The bytes of an encoded event that this node sends: 512 by default, and at most 9,216.</summary>
     public int EventSizeLimit { get; set; } = 512;
 
-    /// <summary>The bytes of an encoded query that this node sends: 1,024 by default, and at most 9,216.</summary>
+    /// <summary>The bytes of an encoded query that this node sends: 1,024 by default, and at most a packet.</summary>
     public int QuerySizeLimit { get; set; } = 1024;
 }
 

@@ -5,6 +5,7 @@ using System.Text;
 using Serf.Agent.Keys;
 using Serf.Agent.State;
 using Serf.Fuzz.Engine;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Wire.Crypto;
@@ -88,7 +89,7 @@ internal sealed class JsonFileTarget : FuzzTarget
         Keyring again;
         try
         {
-            again = GossipKeys.ToKeyring(GossipKeys.Decode(Encoding.ASCII.GetBytes(GossipKeys.Text(keyring))));
+            again = GossipKeys.ToKeyring(GossipKeys.Decode(Encoding.ASCII.GetBytes(KeyringText.Of(keyring))));
         }
         catch (SerfException exception)
         {

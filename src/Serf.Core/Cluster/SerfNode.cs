@@ -152,6 +152,10 @@ internal sealed partial class SerfNode
     /// <summary>Events of earlier Lamport times are not delivered.</summary>
     internal ulong EventTimeMin => _eventState.TimeMin;
 
+    /// <summary>User events that arrived too late, never arrived, or did not fit into the event buffer.</summary>
+    internal ulong LostEventCount =>
+        _events.Processor.LateCount + _events.Gaps.MissedCount + _events.Processor.RejectedCount;
+
     /// <summary>Messages that wait to be gossiped, without those of the gossip layer.</summary>
     internal (int Intents, int Events, int Queries) QueueDepths =>
         (_broadcasts.IntentCount, _broadcasts.EventCount, _broadcasts.QueryCount);

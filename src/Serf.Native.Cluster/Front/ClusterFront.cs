@@ -185,7 +185,11 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
         {
             Feed.TryStop(null);
             await (Volatile.Read(ref _isStarting) == 0 ? Task.CompletedTask : _startEnded.Task).ConfigureAwait(false);
-            await (Backend?.DisposeAsync() ?? default).ConfigureAwait(false);
+            if (Backend is { } backend)
+            {
+                await backend.DisposeAsync().ConfigureAwait(false);
+            }
+
             await Feed.Log.FlushAsync().WaitAsync(_flushTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         finally
@@ -267,7 +271,7 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
     {
         try
         {
-            await (State == ClusterState.Stopped ? default : ListenAsync(default)).ConfigureAwait(false);
+            await ListenAsync(default).ConfigureAwait(false);
         }
         catch (Exception exception) when (exception is ClusterException or ObjectDisposedException)
         {

@@ -14,11 +14,13 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
+using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Cluster.WorkQueue;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Server;
@@ -188,12 +190,17 @@ internal sealed class EventRouter : ISerfEffects
     public void OnStoredRead(StoredEventQueue queue, IReadOnlyList<UserEvent> events, ulong next, ulong lostCount) =>
         Handlers.Fill(queue, new List<UserEvent>(events).ConvertAll(StoredInvocationOf), next, lostCount);
 
-    public void OnQueryOutput(QueryEvent query, byte[] output) => _queryResponder.Respond(query, output);
+    public void OnQueryOutput(QueryEvent query, byte[] output) =>
+        _queryResponder.Respond(query, output, MonotonicClock.Now);
 
     public void OnQueryRunEnded(QueryEvent query, HandlerResult result, in RunOutcome outcome)
     {
         _queryHistory.Ended(query, result);
-        _queryResponder.Ended(query, outcome);
+        QuerySilence reason = !outcome.IsSuccess ? QuerySilence.Failed
+            : outcome.Output is null ? QuerySilence.NoOutput
+            : QuerySilence.TooLong;
+        _queryResponder.Ended(
+            query, reason, outcome.IsSuccess ? [] : HandlerText.Describe(outcome), MonotonicClock.Now);
     }
 
     public void OnEventRunEnded(HandlerInvocation invocation, HandlerResult result, HistoryEntry run)

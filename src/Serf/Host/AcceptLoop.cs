@@ -1,5 +1,6 @@
 using System;
 using System.Net.Sockets;
+using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Net.Sockets;
 using Serf.Primitives;

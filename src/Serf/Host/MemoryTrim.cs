@@ -1,4 +1,5 @@
 using System;
+using Serf.Hosts;
 using Serf.Linux.Runtime;
 using Serf.Primitives;
 

@@ -2,28 +2,11 @@ using System;
 using System.Collections.Generic;
 using System.Threading;
 using Serf.Cluster;
+using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 
 namespace Serf.Host;
-
-/// <summary>A timer on the node thread.</summary>
-internal interface ILoopTimer
-{
-    /// <summary>When work is next due, or <see cref="Instant.Never"/>.</summary>
-    Instant NextDeadline { get; }
-
-    /// <summary>Does the work that is due. Called after every batch of items.</summary>
-    void Advance(Instant now);
-
-    /// <summary>
-    /// Called before <see cref="Advance"/> if the thread has lost time, because it or the machine was
-    /// overloaded.
-    /// </summary>
-    void RecordLag(TimeSpan lateness, Instant now)
-    {
-    }
-}
 
 /// <summary>
 /// The node thread. It processes a limited batch of items and datagrams, then advances all timers, and so on.

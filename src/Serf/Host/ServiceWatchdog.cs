@@ -1,4 +1,5 @@
 using System;
+using Serf.Hosts;
 using Serf.Primitives;
 
 namespace Serf.Host;

@@ -1,6 +1,7 @@
 using System;
 using System.Net.Sockets;
 using Microsoft.Extensions.ObjectPool;
+using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Net.Sockets;
 using Serf.Primitives;

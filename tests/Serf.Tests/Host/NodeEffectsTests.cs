@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Threading;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Swim.PushPull;

@@ -5,6 +5,7 @@ using System.Linq;
 using System.Net.Sockets;
 using System.Threading;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Xunit;

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Diagnostics;
 using System.Threading;
+using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Linux.Runtime;
 using Serf.Net.Addresses;
@@ -37,8 +38,8 @@ internal sealed class AddressWait(TimeSpan limit, Action<string> report, Service
     public void ForAny()
     {
         const string Missing = "this host does not have a reachable address yet";
-        Until(_hostOnlyTimeout, Missing, () => OwnAddress.Choose().Kind > OwnAddressKind.HostOnly);
-        Until(limit, Missing, () => OwnAddress.Choose().Kind != OwnAddressKind.None);
+        Until(_hostOnlyTimeout, Missing, () => LocalAddresses.Choose().Kind > OwnAddressKind.HostOnly);
+        Until(limit, Missing, () => LocalAddresses.Choose().Kind != OwnAddressKind.None);
     }
 
     /// <summary>
@@ -47,10 +48,10 @@ internal sealed class AddressWait(TimeSpan limit, Action<string> report, Service
     /// </summary>
     public void ForBind(NodeAddress address)
     {
-        if (!OwnAddress.IsBindable(address) && OwnAddress.Choose().Kind <= OwnAddressKind.HostOnly)
+        if (!LocalAddresses.IsBindable(address) && LocalAddresses.Choose().Kind <= OwnAddressKind.HostOnly)
         {
             string missing = $"this host does not have the address {address.IpText()} yet";
-            Until(limit, missing, () => OwnAddress.IsBindable(address));
+            Until(limit, missing, () => LocalAddresses.IsBindable(address));
         }
     }
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Net.Addresses;
 using Serf.Net.Sockets;
 using Serf.Primitives;
@@ -26,7 +27,7 @@ internal sealed class AgentAddress(
         if (network.FollowsHost)
         {
             bool isHostOnly = network.Bind.IsUnspecified
-                && OwnAddress.Choose().Kind == OwnAddressKind.HostOnly;
+                && LocalAddresses.Choose().Kind == OwnAddressKind.HostOnly;
             loop.Add(new AddressWatch(this, advertised, network.Interface, isHostOnly));
         }
     }
@@ -45,7 +46,7 @@ internal sealed class AgentAddress(
         }
     }
 
-    bool AddressWatch.IHost.IsHere(in NodeAddress address) => OwnAddress.IsHere(address);
+    bool AddressWatch.IHost.IsHere(in NodeAddress address) => LocalAddresses.IsHere(address);
 
     List<InterfaceAddress> AddressWatch.IHost.List()
     {
@@ -60,7 +61,7 @@ internal sealed class AgentAddress(
         }
     }
 
-    string AddressWatch.IHost.DefaultRouteInterface() => Interfaces.DefaultRouteInterface();
+    string AddressWatch.IHost.DefaultRouteInterface() => LocalAddresses.DefaultRouteInterface();
 
     void AddressWatch.IHost.AddressGone(in NodeAddress old) =>
         log.Write(

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Net;
 using Serf.Agent.Configuration;
+using Serf.Hosts;
 using Serf.Net.Addresses;
 using Serf.Net.Sockets;
 using Serf.Primitives;
@@ -98,7 +99,7 @@ internal sealed record AgentNetwork(NodeAddress Bind, NodeAddress Advertise, str
 
         ushort port = bound.Port;
         return bound.IsUnspecified
-            ? _final.Run(() => AddressOf(OwnAddress.Choose(), port))
+            ? _final.Run(() => AddressOf(LocalAddresses.Choose(), port))
             : bound;
     }
 

@@ -18,6 +18,7 @@ using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Coordinates;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;

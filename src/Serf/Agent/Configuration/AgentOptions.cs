@@ -7,6 +7,7 @@ using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
+using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Swim;
@@ -128,6 +129,9 @@ internal sealed record AgentOptions
             throw SettingErrors.Explain(exception, config);
         }
     }
+
+    public RetryJoinOptions ToRetryJoinOptions() =>
+        new(RetryJoin, Get(Settings.ReplayOnJoin), Get(Settings.RetryInterval), Get(Settings.RetryCountMax));
 
     /// <summary>The settings of the cluster layer.</summary>
     public SerfOptions ToSerfOptions() => new()

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
-using Serf.Net.Addresses;
+using Serf.Hosts;
 using Serf.Net.Sockets;
 using Serf.Primitives;
 using Serf.Primitives.Text;

@@ -2,12 +2,11 @@ using System;
 using System.Buffers;
 using System.Collections.Generic;
 using System.IO;
-using Serf.Agent.Discovery;
 using Serf.Agent.Logging;
 using Serf.Agent.Signing;
 using Serf.Cluster.Handlers;
+using Serf.Hosts;
 using Serf.Linux.Interop;
-using Serf.Net.Addresses;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 

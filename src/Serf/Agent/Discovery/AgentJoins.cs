@@ -6,6 +6,7 @@ using Serf.Agent.Logging;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Net.Dns;
 using Serf.Net.Mdns;
 using Serf.Primitives;
@@ -209,10 +210,10 @@ internal sealed class AgentJoins(
 
     public void Dispose() => _mdns?.Dispose();
 
-    void JoinRetry.IHost.BeginJoin(JoinRetry retry, AgentOptions options, LogLevel level) =>
+    void JoinRetry.IHost.BeginJoin(JoinRetry retry, RetryJoinOptions options, LogLevel level) =>
         Begin(
-            options.RetryJoin,
-            options.Get(Settings.ReplayOnJoin),
+            options.Addresses,
+            options.Replays,
             (error, count, now) =>
             {
                 retry.Ended(error, count, now);
@@ -242,7 +243,7 @@ internal sealed class AgentJoins(
     private bool TryResolve(
         IReadOnlyList<string> addresses, Action<IReadOnlyList<JoinTarget>, Instant> found)
     {
-        if (!Resolver.CanAnswerAtOnce(addresses, port))
+        if (!JoinAddress.CanAnswerAtOnce(addresses, port))
         {
             return _resolver.TryBegin(addresses, port, targets => loop.Post(now => found(targets, now)));
         }
@@ -259,7 +260,7 @@ internal sealed class AgentJoins(
     {
         if (_current.Config.Has(Settings.RetryJoin))
         {
-            _retry = new JoinRetry(this, _current, isOptional);
+            _retry = new JoinRetry(this, _current.ToRetryJoinOptions(), isOptional);
             loop.Add(_retry);
         }
     }

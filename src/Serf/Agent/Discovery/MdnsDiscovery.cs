@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Threading;
 using Serf.Agent.Configuration;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Net.Dns;
 using Serf.Net.Mdns;

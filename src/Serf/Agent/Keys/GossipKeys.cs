@@ -4,6 +4,7 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Json;
 using Serf.Agent.Signing;
+using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -125,19 +126,7 @@ internal sealed class GossipKeys(byte[] configured, Keyring? restored)
         _file.Decode(json, JsonKind.List, "[]string", path).ConvertAll(static item => item.Text);
 
     /// <summary>Writes the keyring file (docs/protocol/agent.md#keyring-file), after each change.</summary>
-    /// <param name="text">The result of <see cref="Text"/>.</param>
+    /// <param name="text">The result of <see cref="KeyringText.Of"/>.</param>
     /// <returns>Null, or <c>Failed to write keyring file: REASON</c>.</returns>
     public static string? Save(string path, string text) => _file.Write(path, text);
-
-    /// <summary>One key per line, the primary one first. There is no newline at the end.</summary>
-    public static string Text(Keyring keyring)
-    {
-        JsonWriter json = new JsonWriter(isIndented: true).BeginArray();
-        for (int index = 0; index < keyring.Count; index++)
-        {
-            json.Text(Convert.ToBase64String(keyring.KeyAt(index)));
-        }
-
-        return json.EndArray().ToString();
-    }
 }

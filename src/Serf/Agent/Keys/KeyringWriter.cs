@@ -1,6 +1,7 @@
 using System;
 using System.Threading;
 using Serf.Agent.Files;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Wire.Crypto;
 
@@ -24,7 +25,7 @@ internal sealed class KeyringWriter(Func<string, string?> write, Action<Action<I
     /// <param name="onSaved">Receives null or the error, on the node thread.</param>
     public void Save(Keyring keyring, Action<string?, Instant> onSaved, Instant now)
     {
-        _text = GossipKeys.Text(keyring);
+        _text = KeyringText.Of(keyring);
         if (Interlocked.Increment(ref _waitingCount) > WaitingCountMax)
         {
             Interlocked.Decrement(ref _waitingCount);

@@ -5,6 +5,7 @@ using Serf.Agent.Files;
 using Serf.Agent.Keys;
 using Serf.Agent.Logging;
 using Serf.Agent.Signing;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;

@@ -12,6 +12,7 @@ using Serf.Agent.Logging;
 using Serf.Agent.Signing;
 using Serf.Agent.State;
 using Serf.Agent.Telemetry;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 

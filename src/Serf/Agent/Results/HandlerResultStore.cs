@@ -9,6 +9,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
+using Serf.Hosts;
 using Serf.Primitives;
 
 namespace Serf.Agent.Results;

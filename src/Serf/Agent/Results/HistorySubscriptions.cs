@@ -6,6 +6,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 

@@ -5,6 +5,7 @@ using System.Threading;
 using Serf.Agent.Configuration;
 using Serf.Cluster.Snapshot;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -14,11 +15,8 @@ namespace Serf.Agent.State;
 /// Writes a snapshot on a dedicated thread, so that the node thread does not wait for the disk. The queue of
 /// lines is bounded, and losses are reported.
 /// </summary>
-internal sealed class SnapshotFile : ISnapshotStore, IDisposable
+internal sealed class SnapshotFile : ISnapshotStore, ISnapshotDisk, IDisposable
 {
-    /// <summary>Lines waiting for a disk that has stalled: minutes of heavy traffic.</summary>
-    private const int PendingSizeMax = 4 * 1024 * 1024;
-
     // Interval of checks whether the file still has its name.
     private static readonly TimeSpan _checkInterval = TimeSpan.FromSeconds(2);
 
@@ -27,16 +25,14 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
     private readonly int _pendingSizeMax;
     private int _pendingSize;
     private bool _hasGap;
-    private Action<Action<SnapshotLog, Instant>>? _report;
 
     // Used by the thread only.
-    private bool _keepsNothing;
-    private bool _isMissing;
+    private SnapshotWriter? _writer;
     private Instant _checkAt = MonotonicClock.Now + _checkInterval;
 
     /// <param name="disk">This object owns it.</param>
     /// <param name="pendingSizeMax">Limit of the waiting lines in bytes.</param>
-    public SnapshotFile(SnapshotDisk disk, int pendingSizeMax = PendingSizeMax)
+    public SnapshotFile(SnapshotDisk disk, int pendingSizeMax = SnapshotWriter.PendingSizeMax)
     {
         _disk = disk;
         _pendingSizeMax = pendingSizeMax;
@@ -50,7 +46,7 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
     /// <param name="report">Runs reports on the node thread, in the order of the calls.</param>
     public void Start(Action<Action<SnapshotLog, Instant>> report)
     {
-        _report = report;
+        _writer = new SnapshotWriter(this, report);
         _thread.Start();
     }
 
@@ -83,61 +79,8 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
     /// <summary>Closes the file if <see cref="Start"/> was never called.</summary>
     public void Dispose() => _disk.Dispose();
 
-    private Instant Handle(List<Change> changes)
-    {
-        changes.ForEach(change => Interlocked.Add(ref _pendingSize, -change.Lines?.Length ?? 0));
-        using ByteBuffer lines = new();
-        foreach (Change change in changes)
-        {
-            lines.Write(change.Lines);
-            if (change.Content is { } content)
-            {
-                WriteLines(lines);
-                WriteContent(content);
-            }
-        }
-
-        WriteLines(lines);
-
-        // By the clock, because a busy node always has lines to write.
-        if (MonotonicClock.Now >= _checkAt)
-        {
-            Check();
-            _checkAt = MonotonicClock.Now + _checkInterval;
-        }
-
-        if (changes.Exists(static change => change.Syncs) && !_keepsNothing && _disk.Sync() is { } error)
-        {
-            Lose(error, 0);
-        }
-
-        if (_thread.IsLastBatch)
-        {
-            _disk.Dispose();
-        }
-
-        return _checkAt;
-    }
-
-    private void WriteLines(ByteBuffer lines)
-    {
-        if (lines.Length > 0)
-        {
-            if (_keepsNothing)
-            {
-                Lose("an earlier failure", lines.Written.Count((byte)'\n'));
-            }
-            else
-            {
-                WriteToDisk(lines.Written);
-            }
-        }
-
-        lines.Clear();
-    }
-
     // One write has many lines. The metric divides its time between them.
-    private void WriteToDisk(ReadOnlySpan<byte> lines)
+    string? ISnapshotDisk.Append(ReadOnlySpan<byte> lines)
     {
         int count = lines.Count((byte)'\n');
         long start = Stopwatch.GetTimestamp();
@@ -148,43 +91,57 @@ internal sealed class SnapshotFile : ISnapshotStore, IDisposable
             Metrics.Add(Metric.SnapshotLine, milliseconds / count);
         }
 
-        if (error is not null)
-        {
-            Lose(error, count);
-        }
+        return error;
     }
 
-    private void WriteContent(ByteBuffer content)
+    string? ISnapshotDisk.Replace(ReadOnlySpan<byte> content)
     {
         long start = Metrics.Start();
-        string? error = _disk.Replace(content.Written);
+        string? error = _disk.Replace(content);
         Metrics.Stop(Metric.SnapshotCompaction, start);
-        content.Dispose();
-        if (error is null)
-        {
-            _keepsNothing = false;
-            _isMissing = false;
-            _report!(static (log, _) => log.Replaced());
-        }
-        else
-        {
-            _report!((log, now) => log.ReplaceFailed(error, now));
-        }
+        return error;
     }
 
-    private void Lose(string reason, long lineCount)
-    {
-        _keepsNothing = true;
-        _report!((log, now) => log.AppendFailed(reason, lineCount, now));
-    }
+    string? ISnapshotDisk.Sync() => _disk.Sync();
 
-    private void Check()
+    bool ISnapshotDisk.IsInPlace() => _disk.IsInPlace();
+
+    private Instant Handle(List<Change> changes)
     {
-        if (!_isMissing && !_disk.IsInPlace())
+        changes.ForEach(change => Interlocked.Add(ref _pendingSize, -change.Lines?.Length ?? 0));
+        using ByteBuffer lines = new();
+        foreach (Change change in changes)
         {
-            _isMissing = true;
-            _report!(static (log, now) => log.WentMissing(now));
+            lines.Write(change.Lines);
+            if (change.Content is { } content)
+            {
+                _writer!.Append(lines.Written);
+                lines.Clear();
+                _writer.Replace(content.Written);
+                content.Dispose();
+            }
         }
+
+        _writer!.Append(lines.Written);
+
+        // By the clock, because a busy node always has lines to write.
+        if (MonotonicClock.Now >= _checkAt)
+        {
+            _writer.Check();
+            _checkAt = MonotonicClock.Now + _checkInterval;
+        }
+
+        if (changes.Exists(static change => change.Syncs))
+        {
+            _writer.Sync();
+        }
+
+        if (_thread.IsLastBatch)
+        {
+            _disk.Dispose();
+        }
+
+        return _checkAt;
     }
 
     /// <summary>Lines to append, a new content, or the request to sync.</summary>

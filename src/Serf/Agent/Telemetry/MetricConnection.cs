@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.Net.Sockets;
-using Serf.Net.Addresses;
+using Serf.Hosts;
 using Serf.Net.Dns;
 using Serf.Net.Sockets;
 using Serf.Primitives;

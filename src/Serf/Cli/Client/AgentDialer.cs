@@ -2,7 +2,7 @@ using System;
 using System.Net;
 using System.Net.Sockets;
 using Serf.Agent.Configuration;
-using Serf.Net.Addresses;
+using Serf.Hosts;
 using Serf.Net.Dns;
 using Serf.Net.Sockets;
 using Serf.Primitives;

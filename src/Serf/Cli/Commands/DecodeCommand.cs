@@ -1,10 +1,10 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using Serf.Agent.Configuration;
 using Serf.Cli.Decode;
 using Serf.Cli.Parsing;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Wire.Crypto;

@@ -1,7 +1,7 @@
 using System.Collections.Generic;
-using Serf.Agent.Discovery;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 

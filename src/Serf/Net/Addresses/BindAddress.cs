@@ -1,4 +1,5 @@
 using System.Collections.Generic;
+using Serf.Hosts;
 using Serf.Net.Dns;
 using Serf.Primitives;
 

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
 using System.Text;
+using Serf.Hosts;
 using Serf.Primitives;
 
 namespace Serf.Net.Addresses;
@@ -14,25 +15,6 @@ internal readonly record struct Link(int Index, string Name, string Kind, int Br
 {
     /// <summary>As in <c>netdevice(7)</c>.</summary>
     public uint Flags { get; init; }
-}
-
-/// <summary>One address of a network interface.</summary>
-/// <param name="Name">The name of the interface.</param>
-/// <param name="Address">With port 0.</param>
-/// <param name="PrefixLength">Bits of the network part.</param>
-/// <param name="IsUp">Whether the interface is switched on.</param>
-internal readonly record struct InterfaceAddress(
-    string Name, NodeAddress Address, int PrefixLength, bool IsUp)
-{
-    /// <summary>Whether the interface has no connection, such as a bridge without containers.</summary>
-    public bool IsIdle { get; init; }
-
-    public bool IsLoopback { get; init; }
-
-    /// <summary>
-    /// Whether the system will remove the address by itself, such as a privacy address (RFC 8981).
-    /// </summary>
-    public bool IsTemporary { get; init; }
 }
 
 /// <summary>
@@ -61,10 +43,6 @@ internal static class LinkTable
 
     // The kernel still checks whether another host has the address.
     private const int TentativeFlag = 0x40;
-
-    // Bridges of Docker, libvirt, LXC, LXD, Podman and the network plug-ins of Kubernetes.
-    private static readonly string[] _containerPrefixes =
-        ["docker", "virbr", "lxcbr", "lxdbr", "podman", "cni"];
 
     /// <summary>All interfaces, or none if the kernel refuses to list them.</summary>
     public static List<Link> List()
@@ -106,7 +84,7 @@ internal static class LinkTable
     {
         Link bridge = links.Find(link => link.Name == name && link.Kind == "bridge");
         return bridge.Index == 0
-            ? Array.Exists(_containerPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal))
+            ? Interfaces.IsOfContainers(name)
             : links.TrueForAll(
                 port => port.Bridge != bridge.Index || port.Kind is "veth" or "tun" or "dummy");
     }

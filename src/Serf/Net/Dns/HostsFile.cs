@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using System.IO;
-using Serf.Net.Addresses;
+using Serf.Hosts;
 using Serf.Primitives;
 
 namespace Serf.Net.Dns;

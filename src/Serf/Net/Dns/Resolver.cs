@@ -5,8 +5,8 @@ using System.Net.Sockets;
 using System.Runtime.CompilerServices;
 using System.Threading;
 using Serf.Cluster;
+using Serf.Hosts;
 using Serf.Linux.Interop;
-using Serf.Net.Addresses;
 using Serf.Primitives;
 
 namespace Serf.Net.Dns;
@@ -78,43 +78,15 @@ internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeS
         return true;
     }
 
-    /// <summary>Whether <c>Resolve</c> needs no name server: every address is an IP address,
-    /// <c>localhost</c> or malformed.</summary>
-    public static bool CanAnswerAtOnce(IReadOnlyList<string> texts, ushort defaultPort)
-    {
-        foreach (string text in texts)
-        {
-            if (JoinAddress.Split(text, defaultPort, out string host, out ushort port) is null
-                && JoinAddress.IsName(host) && !TryReadAddress(host, port, out _))
-            {
-                return false;
-            }
-        }
-
-        return true;
-    }
-
     /// <summary>Resolves addresses on the calling thread.</summary>
     public IReadOnlyList<JoinTarget> Resolve(IReadOnlyList<string> texts, ushort defaultPort)
     {
         NameServers servers = new(files, stepLimit, _silent, _stop.Token);
-        List<JoinTarget> targets = [];
-        foreach (string text in texts)
-        {
-            string? error =
-                Resolve(servers, text, defaultPort, out List<NodeAddress> addresses, out bool isUnknown);
-            if (error is not null)
-            {
-                targets.Add(new JoinTarget(text, default, $"failed to resolve {text}: {error}")
-                {
-                    IsUnknown = isUnknown,
-                });
-            }
-
-            addresses.ForEach(address => targets.Add(new JoinTarget(address.ToString(), address, null)));
-        }
-
-        return targets;
+        return JoinAddress.Resolve(
+            texts,
+            defaultPort,
+            (string host, ushort port, out List<NodeAddress> addresses, out bool isUnknown) =>
+                Resolve(servers, host, port, out addresses, out isUnknown));
     }
 
     /// <summary>Looks up an IP address, <c>localhost</c> or a name that the C library knows.</summary>
@@ -129,7 +101,7 @@ internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeS
     {
         addresses = [];
         isUnknown = false;
-        if (TryReadAddress(host, port, out NodeAddress literal))
+        if (JoinAddress.TryReadAddress(host, port, out NodeAddress literal))
         {
             addresses.Add(literal);
             return null;
@@ -161,21 +133,12 @@ internal sealed class Resolver(Action<string> report, ResolverFiles files, TimeS
 
     private static string NoSuchHost(string host) => $"lookup {host}: no such host";
 
-    private static bool TryReadAddress(string host, ushort port, out NodeAddress address) =>
-        JoinAddress.TryParseLiteral(JoinAddress.IsLocalhost(host) ? "127.0.0.1" : host, port, out address);
-
     private string? Resolve(
-        NameServers servers, string text, ushort defaultPort, out List<NodeAddress> addresses,
-        out bool isUnknown)
+        NameServers servers, string host, ushort port, out List<NodeAddress> addresses, out bool isUnknown)
     {
         addresses = [];
         isUnknown = false;
-        if (JoinAddress.Split(text, defaultPort, out string host, out ushort port) is { } mistake)
-        {
-            return mistake;
-        }
-
-        if (!JoinAddress.IsName(host) || TryReadAddress(host, port, out _))
+        if (!JoinAddress.IsName(host) || JoinAddress.TryReadAddress(host, port, out _))
         {
             return LookUp(host, port, out addresses, out isUnknown);
         }

@@ -1,7 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Addressing;
-using Serf.Net.Addresses;
+using Serf.Hosts;
 using Serf.Primitives;
 using Xunit;
 

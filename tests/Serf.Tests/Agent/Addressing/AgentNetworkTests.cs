@@ -1,6 +1,6 @@
 using Serf.Agent.Addressing;
 using Serf.Agent.Configuration;
-using Serf.Net.Addresses;
+using Serf.Hosts;
 using Serf.Primitives;
 using Xunit;
 

@@ -1,5 +1,5 @@
 using System;
-using Serf.Agent.Configuration;
+using Serf.Hosts;
 using Xunit;
 
 namespace Serf.Tests.Agent.Configuration;

@@ -1,4 +1,4 @@
-using Serf.Agent.Discovery;
+using Serf.Hosts;
 using Xunit;
 
 namespace Serf.Tests.Agent.Discovery;

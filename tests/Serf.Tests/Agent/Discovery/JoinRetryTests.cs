@@ -1,8 +1,8 @@
 using System;
 using System.Collections.Generic;
 using Serf.Agent.Configuration;
-using Serf.Agent.Discovery;
 using Serf.Agent.Lifecycle;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Xunit;
@@ -153,7 +153,7 @@ public sealed class JoinRetryTests
         _host,
         AgentSetup.Check(
             Arguments.Of(["-bind=127.0.0.1", "-retry-join=a,b", "-replay", "-retry-interval=90s", $"-retry-max={limit}"]),
-            new AgentMachine(() => "a", _ => true)),
+            new AgentMachine(() => "a", _ => true)).ToRetryJoinOptions(),
         isOptional);
 
     private sealed class Host : JoinRetry.IHost, ILog
@@ -170,9 +170,9 @@ public sealed class JoinRetryTests
 
         public bool IsAlone { get; set; } = true;
 
-        public void BeginJoin(JoinRetry retry, AgentOptions options, LogLevel level)
+        public void BeginJoin(JoinRetry retry, RetryJoinOptions options, LogLevel level)
         {
-            Assert.Equal(["a", "b"], options.RetryJoin);
+            Assert.Equal(["a", "b"], options.Addresses);
             JoinCount++;
         }
 

@@ -3,6 +3,7 @@ using System.Collections.Concurrent;
 using System.Collections.Generic;
 using System.Threading;
 using Serf.Agent.Keys;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Wire.Crypto;
 using Xunit;
@@ -47,7 +48,7 @@ public sealed class KeyringWriterTests : IDisposable
         response(default);
 
         Assert.Equal([error ?? "saved"], _answers);
-        Assert.Equal(GossipKeys.Text(_keyring), _file);
+        Assert.Equal(KeyringText.Of(_keyring), _file);
     }
 
     [Fact]
@@ -67,7 +68,7 @@ public sealed class KeyringWriterTests : IDisposable
             Assert.True(_posted.TryTake(out _, _timeout));
         }
 
-        Assert.Equal(GossipKeys.Text(_keyring), _file);
+        Assert.Equal(KeyringText.Of(_keyring), _file);
     }
 
     private void Install(byte number)

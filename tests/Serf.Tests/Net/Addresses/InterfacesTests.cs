@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using System.Linq;
 using Serf.Host;
+using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Net.Addresses;
 using Serf.Primitives;

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Hosts;
 using Serf.Net.Addresses;
 using Xunit;
 

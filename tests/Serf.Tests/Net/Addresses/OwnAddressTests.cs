@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Hosts;
 using Serf.Net.Addresses;
 using Serf.Primitives;
 using Xunit;
@@ -61,7 +62,7 @@ public sealed class OwnAddressTests
     [InlineData("::ffff:127.0.0.1", true)]
     [InlineData("240.0.0.1", false)]
     public void An_address_is_here_or_elsewhere(string ip, bool expected) =>
-        Assert.Equal(expected, OwnAddress.IsHere(Ip(ip)));
+        Assert.Equal(expected, LocalAddresses.IsHere(Ip(ip)));
 
     private static List<InterfaceAddress> Parse(string addresses)
     {

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Linq;
 using System.Threading;
 using Serf.Cluster;
+using Serf.Hosts;
 using Serf.Net.Addresses;
 using Serf.Net.Dns;
 using Serf.Primitives;
@@ -128,7 +129,7 @@ public sealed class ResolverTests : IDisposable
     [InlineData(false, "n/host.example.:7946")]
     [InlineData(true)]
     public void Only_names_have_to_be_asked_for(bool expected, params string[] texts) =>
-        Assert.Equal(expected, Resolver.CanAnswerAtOnce(texts, 7946));
+        Assert.Equal(expected, JoinAddress.CanAnswerAtOnce(texts, 7946));
 
     [Fact]
     public void Requests_past_the_limit_are_refused_and_all_others_are_told()

@@ -1,9 +1,9 @@
 using System.Collections.Generic;
-using Serf.Agent.Configuration;
 using Serf.Agent.Json;
 using Serf.Cluster;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
+using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;

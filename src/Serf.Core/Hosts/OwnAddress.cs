@@ -1,12 +1,9 @@
 using System;
 using System.Buffers.Binary;
 using System.Collections.Generic;
-using System.Net;
-using System.Net.Sockets;
-using Serf.Net.Sockets;
 using Serf.Primitives;
 
-namespace Serf.Net.Addresses;
+namespace Serf.Hosts;
 
 /// <summary>From which networks an address of this host can be reached; the better kinds come last.</summary>
 internal enum OwnAddressKind : byte
@@ -28,15 +25,6 @@ internal enum OwnAddressKind : byte
 /// <param name="Interface">The address, with port 0, and the interface that has it.</param>
 internal readonly record struct OwnAddress(OwnAddressKind Kind, InterfaceAddress Interface)
 {
-    public static OwnAddress Choose()
-    {
-        List<Link> links = LinkTable.List();
-        return Choose(
-            LinkTable.Addresses(),
-            Interfaces.DefaultRouteInterface(),
-            name => LinkTable.IsHostOnly(links, name));
-    }
-
     /// <param name="defaultInterface">The interface of the default route, or empty.</param>
     /// <param name="isHostOnly">Returns whether the interface with this name connects only to containers and
     /// virtual machines of this host.</param>
@@ -50,43 +38,6 @@ internal readonly record struct OwnAddress(OwnAddressKind Kind, InterfaceAddress
             : Interfaces.TryFind(addresses, defaultInterface, out found) && Interfaces.IsPrivate(found)
             ? new(OwnAddressKind.HostOnly, found)
             : default;
-    }
-
-    /// <summary>
-    /// Whether the host has this address now. Nothing is sent: the system chooses the local end of a
-    /// connected datagram socket, and it equals the remote end only if that is an address of this host.
-    /// </summary>
-    public static bool IsHere(in NodeAddress address)
-    {
-        const ushort AnyPort = 9;
-        IPEndPoint target = SocketText.EndPoint(address.WithPort(AnyPort));
-        try
-        {
-            using Socket socket = new(target.AddressFamily, SocketType.Dgram, ProtocolType.Udp);
-            socket.Connect(target);
-            return SocketText.Address(socket.LocalEndPoint).HasSameIp(address);
-        }
-        catch (SocketException exception)
-        {
-            // Other errors say nothing about the address.
-            return exception.SocketErrorCode is not (SocketError.NetworkUnreachable
-                or SocketError.HostUnreachable or SocketError.NetworkDown or SocketError.AddressNotAvailable);
-        }
-    }
-
-    /// <summary>Whether a socket can be bound to the address. Errors that do not concern the address are left
-    /// to the caller that opens the port.</summary>
-    public static bool IsBindable(in NodeAddress address)
-    {
-        try
-        {
-            GossipSockets.Bind(address.WithPort(0)).Dispose();
-            return true;
-        }
-        catch (SocketException exception)
-        {
-            return exception.SocketErrorCode != SocketError.AddressNotAvailable;
-        }
     }
 
     /// <summary>Why no node can be reached at a configured address.</summary>

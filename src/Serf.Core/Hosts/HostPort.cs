@@ -1,7 +1,7 @@
 using System;
 using System.Globalization;
 
-namespace Serf.Net.Addresses;
+namespace Serf.Hosts;
 
 /// <summary>Splits and checks <c>host:port</c>, with the error texts of the original.</summary>
 internal static class HostPort

@@ -1,10 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
-using System.IO;
 using Serf.Primitives;
 
-namespace Serf.Net.Addresses;
+namespace Serf.Hosts;
 
 /// <summary>
 /// Chooses among the addresses of this host; see docs/operations.md#default-address.
@@ -27,6 +26,14 @@ internal static class Interfaces
         "10.0.0.0/8", "100.64.0.0/10", "172.16.0.0/12", "192.168.0.0/16", "198.18.0.0/15", "100::/64",
         "fc00::/7");
 
+    // Bridges of Docker, libvirt, LXC, LXD, Podman and the network plug-ins of Kubernetes.
+    private static readonly string[] _containerPrefixes =
+        ["docker", "virbr", "lxcbr", "lxdbr", "podman", "cni"];
+
+    /// <summary>Whether an interface has the name of a bridge for containers or virtual machines.</summary>
+    public static bool IsOfContainers(string name) =>
+        Array.Exists(_containerPrefixes, prefix => name.StartsWith(prefix, StringComparison.Ordinal));
+
     /// <summary>Whether an address of this kind can be reached from other hosts.</summary>
     public static bool IsReachable(in NodeAddress address) =>
         !address.IsNone && !IsWithin(_unreachable, address, address.IsIPv4 ? 32 : 128);
@@ -40,12 +47,6 @@ internal static class Interfaces
         !IsWithin(_unforwardable, own.Address, own.PrefixLength)
         && IsWithin(_forwardable, own.Address, own.PrefixLength);
 
-    /// <summary>The interface of the default route, that of IPv4 first. Empty if there is none.</summary>
-    public static string DefaultRouteInterface() =>
-        DefaultRouteInterface(Lines("/proc/net/route")) is { Length: > 0 } name
-            ? name
-            : DefaultRouteInterfaceOfIPv6(Lines("/proc/net/ipv6_route"));
-
     /// <param name="lines">/proc/net/route: name, destination, gateway, flags, 3 numbers, mask.</param>
     public static string DefaultRouteInterface(string[] lines) => Array.Find(
         Array.ConvertAll(lines, line => line.Split('\t', StringSplitOptions.TrimEntries)),
@@ -58,20 +59,8 @@ internal static class Interfaces
         fields => fields.Length > 9 && fields[1] == "00" && fields[0].Trim('0').Length == 0
             && fields[9] != "lo")?[9] ?? ""; // The loopback interface stands for "no route".
 
-    private static string[] Lines(string path)
-    {
-        try
-        {
-            return File.ReadAllLines(path);
-        }
-        catch (Exception exception) when (exception is IOException or UnauthorizedAccessException)
-        {
-            return [];
-        }
-    }
-
     /// <summary>Finds the best address that other hosts may reach: a private one, if there is any.</summary>
-    /// <param name="addresses">As <see cref="LinkTable.Addresses"/> returns them.</param>
+    /// <param name="addresses">All addresses of this host.</param>
     /// <param name="defaultInterface">The interface of the default route, or empty.</param>
     public static bool TryFind(
         List<InterfaceAddress> addresses, string defaultInterface, out InterfaceAddress best)

@@ -1,12 +1,10 @@
 using System;
 using System.Collections.Generic;
-using Serf.Agent.Configuration;
-using Serf.Host;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
 
-namespace Serf.Agent.Discovery;
+namespace Serf.Hosts;
 
 /// <summary>
 /// Joins configured addresses in the background until a join succeeds or the limit is reached. On the node
@@ -14,12 +12,12 @@ namespace Serf.Agent.Discovery;
 /// </summary>
 /// <param name="isOptional">Whether the agent continues without these addresses. True if a reload began the
 /// join.</param>
-internal sealed class JoinRetry(JoinRetry.IHost host, AgentOptions options, bool isOptional) : ILoopTimer
+internal sealed class JoinRetry(JoinRetry.IHost host, RetryJoinOptions options, bool isOptional) : ILoopTimer
 {
     private int _attemptCount;
     private bool _hasMetItself;
 
-    /// <summary>The agent that joins.</summary>
+    /// <summary>The node that joins.</summary>
     internal interface IHost
     {
         ILog Log { get; }
@@ -32,7 +30,7 @@ internal sealed class JoinRetry(JoinRetry.IHost host, AgentOptions options, bool
 
         /// <summary>Calls <see cref="Ended"/> at the end, perhaps before it returns.</summary>
         /// <param name="level">Level of the log lines.</param>
-        void BeginJoin(JoinRetry retry, AgentOptions options, LogLevel level);
+        void BeginJoin(JoinRetry retry, RetryJoinOptions options, LogLevel level);
 
         /// <summary>Ends the agent.</summary>
         void GiveUp();
@@ -69,7 +67,7 @@ internal sealed class JoinRetry(JoinRetry.IHost host, AgentOptions options, bool
             return;
         }
 
-        host.Log.Write(Level, "agent: " + BeginText(options.Get(Settings.ReplayOnJoin)));
+        host.Log.Write(Level, "agent: " + BeginText(options.Replays));
         host.BeginJoin(this, options, Level);
     }
 
@@ -103,7 +101,7 @@ internal sealed class JoinRetry(JoinRetry.IHost host, AgentOptions options, bool
             return;
         }
 
-        TimeSpan interval = options.Get(Settings.RetryInterval);
+        TimeSpan interval = options.Interval;
         string pause = GoDuration.ToText(interval);
         if (error is null)
         {
@@ -115,7 +113,7 @@ internal sealed class JoinRetry(JoinRetry.IHost host, AgentOptions options, bool
         }
 
         _attemptCount++;
-        if (options.Get(Settings.RetryCountMax) is > 0 and int countMax && _attemptCount > countMax)
+        if (options.CountMax is > 0 and int countMax && _attemptCount > countMax)
         {
             IsActive = false;
             host.Log.Write(
@@ -132,6 +130,10 @@ internal sealed class JoinRetry(JoinRetry.IHost host, AgentOptions options, bool
         host.Log.WriteLines(LogLevel.Warn, $"agent: Join failed: {error}, retrying in {pause}");
     }
 }
+
+/// <param name="Replays">The join delivers the cluster's recent events.</param>
+/// <param name="CountMax">Failed attempts that are retried; 0 or less for no limit.</param>
+internal sealed record RetryJoinOptions(IReadOnlyList<string> Addresses, bool Replays, TimeSpan Interval, int CountMax);
 
 /// <summary>Separates join addresses.</summary>
 internal static class JoinList

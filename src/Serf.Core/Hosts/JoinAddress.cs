@@ -1,8 +1,15 @@
 using System;
+using System.Collections.Generic;
 using System.Globalization;
+using Serf.Cluster;
 using Serf.Primitives;
 
-namespace Serf.Net.Addresses;
+namespace Serf.Hosts;
+
+/// <summary>Finds the addresses of a host.</summary>
+/// <param name="isUnknown">The host does not exist, or has no address.</param>
+/// <returns>Null, or <c>lookup NAME: no such host</c>.</returns>
+internal delegate string? HostLookUp(string host, ushort port, out List<NodeAddress> addresses, out bool isUnknown);
 
 /// <summary>Reads join addresses; see docs/protocol/membership.md#join-addresses.</summary>
 internal static class JoinAddress
@@ -69,6 +76,49 @@ internal static class JoinAddress
         ReadOnlySpan<char> last = trimmed.AsSpan(trimmed.LastIndexOf('.') + 1);
         return !last.IsEmpty && !char.IsAsciiDigit(last[0]);
     }
+
+    /// <summary>Whether <c>Resolve</c> needs no name server: every address is an IP address,
+    /// <c>localhost</c> or malformed.</summary>
+    public static bool CanAnswerAtOnce(IReadOnlyList<string> texts, ushort defaultPort)
+    {
+        foreach (string text in texts)
+        {
+            if (Split(text, defaultPort, out string host, out ushort port) is null
+                && IsName(host) && !TryReadAddress(host, port, out _))
+            {
+                return false;
+            }
+        }
+
+        return true;
+    }
+
+    /// <summary>Turns addresses into targets, in their order. A name may have several.</summary>
+    public static List<JoinTarget> Resolve(IReadOnlyList<string> texts, ushort defaultPort, HostLookUp lookUp)
+    {
+        List<JoinTarget> targets = [];
+        foreach (string text in texts)
+        {
+            List<NodeAddress> addresses = [];
+            bool isUnknown = false;
+            if ((Split(text, defaultPort, out string host, out ushort port)
+                ?? lookUp(host, port, out addresses, out isUnknown)) is { } error)
+            {
+                targets.Add(new JoinTarget(text, default, $"failed to resolve {text}: {error}")
+                {
+                    IsUnknown = isUnknown,
+                });
+            }
+
+            addresses.ForEach(address => targets.Add(new JoinTarget(address.ToString(), address, null)));
+        }
+
+        return targets;
+    }
+
+    /// <summary>Reads an IP address or <c>localhost</c>.</summary>
+    public static bool TryReadAddress(string host, ushort port, out NodeAddress address) =>
+        TryParseLiteral(IsLocalhost(host) ? "127.0.0.1" : host, port, out address);
 
     private static bool HasPort(string text) => text.StartsWith('[')
         ? text.LastIndexOf(':') > text.LastIndexOf(']')

@@ -1,12 +1,10 @@
 using System.Collections.Generic;
-using Serf.Agent.Handlers;
 using Serf.Cluster;
-using Serf.Cluster.Handlers;
 using Serf.Cluster.Queries;
-using Serf.Host;
+using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
-namespace Serf.Agent.Results;
+namespace Serf.Hosts;
 
 /// <summary>
 /// Sends the answers of handlers to a query, or reports why this node has none: there is no handler, or none
@@ -31,13 +29,13 @@ internal sealed class QueryHandlerResponder(SerfNode node, ILog log)
     }
 
     /// <summary>Sends a handler's answer. In a rollout it waits until all handlers have succeeded.</summary>
-    public void Respond(QueryEvent query, byte[] output)
+    public void Respond(QueryEvent query, byte[] output, Instant now)
     {
         if (query.IsBatch && _pending.TryGetValue(query, out Pending? pending))
         {
             pending.Response ??= output;
         }
-        else if (node.Respond(query, output, MonotonicClock.Now) is { } error)
+        else if (node.Respond(query, output, now) is { } error)
         {
             log.Write(
                 LogLevel.Warn,
@@ -46,21 +44,20 @@ internal sealed class QueryHandlerResponder(SerfNode node, ILog log)
     }
 
     /// <summary>A run has ended. Its answer, if it has one, has come before.</summary>
-    public void Ended(QueryEvent query, in RunOutcome outcome)
+    /// <param name="reason">What to report if no answer has been sent.</param>
+    /// <param name="detail">Describes a failure; otherwise empty.</param>
+    public void Ended(QueryEvent query, QuerySilence reason, byte[] detail, Instant now)
     {
         if (!_pending.TryGetValue(query, out Pending? pending))
         {
             return;
         }
 
-        QuerySilence reason = !outcome.IsSuccess ? QuerySilence.Failed
-            : outcome.Output is null ? QuerySilence.NoOutput
-            : QuerySilence.TooLong;
         if (pending.Reason is QuerySilence.Unknown or QuerySilence.NoOutput
             || (pending.Reason == QuerySilence.TooLong && reason == QuerySilence.Failed))
         {
             pending.Reason = reason;
-            pending.Detail = reason == QuerySilence.Failed ? HandlerText.Describe(outcome) : [];
+            pending.Detail = detail;
         }
 
         if (--pending.RunCount == 0)
@@ -68,7 +65,7 @@ internal sealed class QueryHandlerResponder(SerfNode node, ILog log)
             _pending.Remove(query);
             if (pending is { Response: { } response, Reason: not QuerySilence.Failed })
             {
-                Respond(query, response);
+                Respond(query, response, now);
             }
 
             node.Report(query, pending.Reason, pending.IsStreamed, pending.Detail);

@@ -3,7 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Primitives;
 
-namespace Serf.Agent.Results;
+namespace Serf.Hosts;
 
 /// <summary>
 /// Finds events of one name that this node's handlers receive out of order

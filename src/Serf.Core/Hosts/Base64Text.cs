@@ -1,7 +1,7 @@
 using System;
 using System.Text;
 
-namespace Serf.Agent.Configuration;
+namespace Serf.Hosts;
 
 /// <summary>
 /// Decodes base64 with padding, the form of keys. The original's message includes the offset of an error,

@@ -1,0 +1,232 @@
+using System;
+using System.Collections.Generic;
+using System.Threading;
+using System.Threading.Tasks;
+using Serf.Cluster;
+using Serf.Cluster.Once;
+using Serf.Cluster.Queries;
+using Serf.Native.Front;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+
+namespace Serf.Native.Node;
+
+/// <summary>Passes calls from any thread to a <see cref="NodeRunner"/>, whose host is the derived class.</summary>
+internal abstract class NodeBackend : IClusterBackend
+{
+    /// <summary>Calls that have not begun. Further callers wait. Events have a limit of their own.</summary>
+    private const int CallCountMax = 4096;
+
+    private readonly SemaphoreSlim _calls = new(CallCountMax);
+    private readonly SemaphoreSlim _events = new(CallCountMax);
+
+    /// <summary>Set before the start ends.</summary>
+    protected NodeRunner Runner { get; set; } = null!;
+
+    public abstract ValueTask StartAsync(ClusterFeed feed, CancellationToken cancel);
+
+    public abstract ValueTask DisposeAsync();
+
+    /// <inheritdoc cref="INodeHost.Post"/>
+    public abstract void Post(Action<Instant> work);
+
+    // The node receives everything, and the feed selects.
+    public ValueTask ListenAsync(CancellationToken cancel) => default;
+
+    public ValueTask<int> JoinAsync(IReadOnlyList<string> addresses, CancellationToken cancel) => CallAsync(
+        null,
+        (call, _) =>
+        {
+            Runner.Joins.Begin(addresses, call.Ender(ClusterError.JoinFailed));
+            return true;
+        },
+        cancel);
+
+    public async ValueTask ForceLeaveAsync(ByteString member, bool prune, CancellationToken cancel) => await CallAsync(
+        null,
+        (call, now) =>
+        {
+            Runner.Node.BeginForceLeave(member.Span, prune, call.Ender(ClusterError.Rejected), now);
+            return true;
+        },
+        cancel).ConfigureAwait(false);
+
+    public async ValueTask UpdateTagsAsync(Tags set, IReadOnlyList<ByteString> delete, CancellationToken cancel) =>
+        await CallAsync(null, (call, now) => SetTags(call, set, delete, now), cancel).ConfigureAwait(false);
+
+    public async ValueTask PublishAsync(OutgoingEvent outgoing, CancellationToken cancel)
+    {
+        // A target is checked against the members.
+        if (outgoing.Target is not null)
+        {
+            await Runner.Joined.WaitAsync(cancel).ConfigureAwait(false);
+        }
+
+        await CallAsync(Runner.Events, (call, now) => TryPublish(call, outgoing, now), cancel).ConfigureAwait(false);
+    }
+
+    public async ValueTask QueryAsync(QueryParameters query, Action<QueryReply> reply, CancellationToken cancel)
+    {
+        QuerySink sink = new(reply);
+        try
+        {
+            await CallAsync(Runner.Queries, (call, now) => TryQuery(call, query, sink, now), cancel)
+                .ConfigureAwait(false);
+        }
+        catch (OperationCanceledException)
+        {
+            Post(_ => Runner.Node.AbandonQuery(sink));
+            throw;
+        }
+    }
+
+    public async ValueTask<bool> TryClaimAsync(OnceParameters claim, CancellationToken cancel) =>
+        await CallAsync(Runner.Claims, (call, now) => TryClaim(call, claim, now, cancel), cancel)
+            .ConfigureAwait(false) == 1;
+
+    /// <summary>A caller waits until the task has ended or the token is canceled. Node thread.</summary>
+    protected virtual void OnCall(Task ended, CancellationToken cancel)
+    {
+    }
+
+    /// <param name="line">Where the call waits if it cannot begin; null if it always can.</param>
+    /// <param name="tryBegin">Runs on the node's thread.</param>
+    private async ValueTask<int> CallAsync(
+        WaitingCalls? line, Func<Call, Instant, bool> tryBegin, CancellationToken cancel)
+    {
+        SemaphoreSlim slots = line == Runner.Events ? _events : _calls;
+        await slots.WaitAsync(cancel).ConfigureAwait(false);
+        Call call = new(Runner);
+        Post(now =>
+        {
+            OnCall(call.Task, cancel);
+            line?.Add(TryBegin, now);
+            _ = line is null && TryBegin(now);
+        });
+        return await call.Task.WaitAsync(cancel).ConfigureAwait(false);
+
+        bool TryBegin(Instant now)
+        {
+            bool isDone = cancel.IsCancellationRequested || Runner.HasStopped || tryBegin(call, now);
+            _ = isDone ? slots.Release() : 0;
+            return isDone;
+        }
+    }
+
+    private bool SetTags(Call call, Tags set, IReadOnlyList<ByteString> delete, Instant now)
+    {
+        HashSet<ByteString> gone = new(delete, ByteString.Comparer);
+        List<KeyValuePair<ByteString, ByteString>> kept = [.. Runner.Node.Tags.Entries];
+        kept.RemoveAll(tag => gone.Contains(tag.Key));
+        Tags tags = Tags.From([.. kept, .. set.Entries]);
+        if (NodeSettings.TagsError(tags) is { } tooLarge)
+        {
+            call.End(tooLarge);
+        }
+        else
+        {
+            Runner.Node.BeginSetTags(tags, call.Ender(ClusterError.Rejected), now);
+        }
+
+        return true;
+    }
+
+    private bool TryPublish(Call call, OutgoingEvent outgoing, Instant now)
+    {
+        if (outgoing.Target?.Check(Runner.Node.MembersOfCluster(now)) is { } error)
+        {
+            call.End(error.StartsWith("no member", StringComparison.Ordinal)
+                ? new ArgumentException(error)
+                : new ClusterException(ClusterError.Unsupported, error));
+            return true;
+        }
+
+        // Without an event store, the result comes at once.
+        EventRejection? rejection = null;
+        ByteString name = outgoing.Target?.AddTo(outgoing.Name) ?? outgoing.Name;
+        Runner.Node.SendUserEvent(
+            name.Span, outgoing.Payload, outgoing.Coalesce, lifetime: 0, (_, result) => rejection = result, now);
+        if (rejection is { Kind: EventRejectionKind.Overload })
+        {
+            return false;
+        }
+
+        call.End(rejection is null ? null : ClusterErrors.Invalid(outgoing, rejection.Text));
+        return true;
+    }
+
+    private bool TryQuery(Call call, QueryParameters query, QuerySink sink, Instant now)
+    {
+        sink.Call = call;
+        EventRejection? rejection = Runner.Node.BeginQuery(query, sink, now);
+        if (rejection is { Kind: not EventRejectionKind.Overload })
+        {
+            call.End(ClusterErrors.Invalid(query, rejection.Text));
+        }
+
+        return rejection is not { Kind: EventRejectionKind.Overload };
+    }
+
+    private bool TryClaim(Call call, OnceParameters claim, Instant now, CancellationToken cancel)
+    {
+        if (Runner.Votes is null)
+        {
+            call.End(new ClusterException(ClusterError.Unsupported, "A claim needs a DataDirectory for the votes."));
+            return true;
+        }
+
+        OnceClient client = new(
+            () => !cancel.IsCancellationRequested,
+            result => call.End(
+                result.Outcome == OnceOutcome.NoMajority
+                    ? new ClusterException(ClusterError.NoMajority, $"No majority for {claim.Key}: {result.Detail}")
+                    : null,
+                result.Outcome == OnceOutcome.Won ? 1 : 0));
+        string? error = Runner.Node.BeginOnce(claim, client, now);
+        bool isOverloaded = error?.StartsWith("too many calls", StringComparison.Ordinal) == true;
+        if (error is not null && !isOverloaded)
+        {
+            call.End(new ClusterException(ClusterError.Rejected, error));
+        }
+
+        return !isOverloaded;
+    }
+
+    private sealed class Call(NodeRunner runner)
+        : TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously)
+    {
+        public CallCompleted Ender(ClusterError kind) =>
+            (error, count, _) => End(error is null ? null : new ClusterException(kind, error.TrimEnd()), count);
+
+        public void End(Exception? error, int result = 0)
+        {
+            // A shutdown ends the core's calls as if they were complete. The front ends them with the right error.
+            if (!runner.HasStopped)
+            {
+                runner.UpdateFeed();
+                _ = error is null ? TrySetResult(result) : TrySetException(error);
+            }
+        }
+    }
+
+    private sealed class QuerySink(Action<QueryReply> reply) : IQuerySink
+    {
+        public Call? Call { get; set; }
+
+        public void Answered(ByteString name, byte[]? payload) =>
+            reply(new QueryReply(name.ToString(), QueryOutcome.Answered, payload));
+
+        public void Silent(ByteString name, QuerySilence reason, byte[]? detail) =>
+            reply(new QueryReply(name.ToString(), CallArguments.ToOutcome(reason), detail));
+
+        public void Closing(int askedCount, IReadOnlyList<ByteString> missing)
+        {
+            foreach (ByteString name in missing)
+            {
+                reply(new QueryReply(name.ToString(), QueryOutcome.Missing, default));
+            }
+        }
+
+        public void Ended() => Call!.End(null);
+    }
+}

@@ -1,0 +1,71 @@
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Hosts;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Native.Node;
+
+/// <summary>
+/// Joins the configured addresses: at the start until one answers, and later when the node asks. Node thread only.
+/// </summary>
+internal sealed class NodeJoins : JoinRetry.IHost
+{
+    private readonly SerfNode _node;
+    private readonly INodeHost _host;
+    private readonly IReadOnlyList<string> _addresses;
+    private readonly JoinRetry? _retry;
+    private bool _isResolvingSeeds;
+    private bool _wasUnanswered;
+
+    public NodeJoins(SerfNode node, INodeHost host, RetryJoinOptions options, ILog log)
+    {
+        (_node, _host, _addresses, Log) = (node, host, options.Addresses, log);
+        _retry = _addresses.Count == 0 ? null : new JoinRetry(this, options, isOptional: true);
+        HasJoined = _retry is null;
+    }
+
+    public ILog Log { get; }
+
+    public bool MayJoin => _node.State == LifecycleState.Alive;
+
+    public bool IsAlone => _node.Swim.AliveCount <= 1;
+
+    /// <summary>The node has met another one, or has no address but its own.</summary>
+    public bool HasJoined { get => field |= !IsAlone; private set; }
+
+    public Instant NextDeadline => _retry?.NextDeadline ?? Instant.Never;
+
+    public void Advance(Instant now) => _retry?.Advance(now);
+
+    public void Begin(IReadOnlyList<string> addresses, CallCompleted onCompleted) => _host.Resolve(
+        JoinList.Split(addresses), (targets, now) => _node.BeginJoin(targets, ignoreOld: true, onCompleted, now));
+
+    public void RecordUnanswered() => _wasUnanswered = true;
+
+    /// <summary>Until the retry succeeds, it tries the same addresses itself.</summary>
+    public void JoinSeeds()
+    {
+        if (_retry is { IsActive: false } && !_isResolvingSeeds)
+        {
+            _isResolvingSeeds = true;
+            _host.Resolve(_addresses, (targets, now) =>
+            {
+                _isResolvingSeeds = false;
+                _node.JoinSeeds(targets, now);
+            });
+        }
+    }
+
+    void JoinRetry.IHost.BeginJoin(JoinRetry retry, RetryJoinOptions options, LogLevel level)
+    {
+        _wasUnanswered = false;
+        Begin(options.Addresses, (error, count, now) =>
+        {
+            HasJoined |= error is null && !_wasUnanswered;
+            retry.Ended(error, count, now);
+        });
+    }
+
+    void JoinRetry.IHost.GiveUp() => Invariant.Holds(false, "a join without a limit never gives up");
+}

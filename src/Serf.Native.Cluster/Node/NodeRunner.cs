@@ -1,0 +1,227 @@
+using System;
+using System.Buffers.Binary;
+using System.Collections.Generic;
+using System.Threading.Tasks;
+using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Cluster.Once;
+using Serf.Cluster.Queries;
+using Serf.Cluster.Results;
+using Serf.Hosts;
+using Serf.Native.Front;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
+using Serf.Swim;
+using Serf.Wire.Crypto;
+
+namespace Serf.Native.Node;
+
+/// <summary>
+/// One node without its sockets. It passes what the core delivers to the feed. Node thread only. The host calls
+/// <see cref="Advance"/> after each batch of work, and ends the node once it <see cref="HasStopped"/>.
+/// </summary>
+internal sealed class NodeRunner : ISerfEffects
+{
+    // A handler is canceled when its query is certainly over, so that the cancellation is never reported as a failure.
+    private static readonly TimeSpan _queryMargin = TimeSpan.FromMilliseconds(100);
+
+    // Longer than both announcements of a leave and the handover of a voter.
+    private static readonly TimeSpan _leaveTimeout = TimeSpan.FromSeconds(30);
+
+    private readonly ClusterFeed _feed;
+    private readonly INodeHost _host;
+    private readonly NodeFiles? _files;
+    private readonly HandlerResults _results;
+    private readonly QueryHandlerResponder _responder;
+    private readonly TaskCompletionSource _joined = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly List<(SerfEventKind Kind, MemberInfo Member)> _memberChanges = [];
+    private ulong _lostEventCount;
+    private ulong _eventTimeMin;
+    private Instant _stopAt = Instant.Never;
+
+    // Events in a burst usually share their name and sender.
+    private (ByteString Bytes, string Text) _lastName = (default, "");
+    private (ByteString Bytes, string Text) _lastSender = (default, "");
+
+    /// <param name="swim">With the name and the addresses.</param>
+    /// <param name="keyring">Null for no encryption.</param>
+    public NodeRunner(
+        NodeSettings settings, SwimOptions swim, Keyring? keyring, NodeFiles? files, ClusterFeed feed, INodeHost host,
+        ISwimEffects network)
+    {
+        (_feed, _host, _files) = (feed, host, files);
+        Span<byte> seed = stackalloc byte[8];
+        host.Entropy.Fill(seed);
+        _results = new HandlerResults(feed, host, id => Node!.OnResultsChanged(id, host.Now));
+        swim = swim with { Encryption = keyring is null ? null : new(keyring, host.Entropy, swim.EncryptionVersion) };
+
+        // Gossip would drop a query that does not fit into a packet.
+        Node = new SerfNode(
+            settings.Cluster with { QuerySizeMax = Math.Min(settings.Cluster.QuerySizeMax, swim.BroadcastSizeMax) },
+            swim,
+            this,
+            network,
+            BinaryPrimitives.ReadUInt64LittleEndian(seed),
+            files?.Snapshot);
+        _responder = new QueryHandlerResponder(Node, feed.Log);
+        Joins = new NodeJoins(Node, host, settings.Join, feed.Log);
+        files?.KeepMembers(Node);
+    }
+
+    public SerfNode Node { get; }
+
+    public NodeJoins Joins { get; }
+
+    public WaitingCalls Events { get; } = new();
+
+    public WaitingCalls Queries { get; } = new();
+
+    public WaitingCalls Claims { get; } = new();
+
+    /// <summary>Any thread may read it.</summary>
+    public Task Joined => _joined.Task;
+
+    public bool HasStopped => Node.State == LifecycleState.Shutdown;
+
+    /// <summary>Why the node has stopped by itself; otherwise null.</summary>
+    public ClusterException? Failure { get; private set; }
+
+    public Instant NextDeadline => Instant.Min(
+        Instant.Min(Instant.Min(Node.NextDeadline, Joins.NextDeadline), _stopAt),
+        Instant.Min(Instant.Min(Events.NextDeadline, Queries.NextDeadline), Claims.NextDeadline));
+
+    public IEntropy Entropy => _host.Entropy;
+
+    public long WallTime => _host.WallTime;
+
+    public IHandlerResultStore? Runs => _results;
+
+    public VoteStore? Votes => _files?.Votes;
+
+    public bool HasKeyringFile => _files is not null;
+
+    public void Start(Instant now)
+    {
+        _feed.Name = Node.Name.ToString();
+        _eventTimeMin = Math.Max(Node.EventTimeMin, 1);
+        Node.Start(now);
+        UpdateFeed();
+    }
+
+    public void Advance(Instant now)
+    {
+        Joins.Advance(now);
+        Events.Advance(now);
+        Queries.Advance(now);
+        Claims.Advance(now);
+        Node.Advance(now);
+        UpdateFeed();
+        if (_stopAt <= now)
+        {
+            Node.Shutdown(now);
+        }
+    }
+
+    /// <summary>Leaves the cluster, and then stops.</summary>
+    public void Leave(Instant now)
+    {
+        _stopAt = now + _leaveTimeout;
+        Node.BeginLeave((_, _, end) => _stopAt = end, now);
+    }
+
+    /// <summary>
+    /// Passes on gaps, then members, then the state. A reader that sees a member therefore gets no gap for its join.
+    /// </summary>
+    public void UpdateFeed()
+    {
+        // A join skips the events that the cluster has had, including those since this node's start.
+        if (Node.LostEventCount != _lostEventCount || Node.EventTimeMin > _eventTimeMin)
+        {
+            (_lostEventCount, _eventTimeMin) = (Node.LostEventCount, Math.Max(Node.EventTimeMin, _eventTimeMin));
+            _feed.DeliverGap();
+        }
+
+        foreach ((SerfEventKind kind, MemberInfo member) in _memberChanges)
+        {
+            if (kind == SerfEventKind.MemberReap)
+            {
+                _feed.RemoveMember(member.Name.ToString());
+            }
+            else
+            {
+                _feed.SetMember(CallArguments.ToMember(member));
+            }
+        }
+
+        _memberChanges.Clear();
+        if (!Joined.IsCompleted && Joins.HasJoined)
+        {
+            _feed.SetState(ClusterState.Joined);
+            _joined.SetResult();
+        }
+    }
+
+    public void Deliver(SerfEvent serfEvent)
+    {
+        if (serfEvent is UserEvent userEvent)
+        {
+            UpdateFeed();
+            string? sender = userEvent.Sender.IsEmpty ? null : TextOf(userEvent.Sender, ref _lastSender);
+            _results.Deliver(
+                userEvent,
+                userEvent.IsForThisNode
+                    ? new ClusterEvent(TextOf(userEvent.Name, ref _lastName), userEvent.Payload, sender, IsGap: false)
+                    : null);
+        }
+        else if (serfEvent is QueryEvent query)
+        {
+            UpdateFeed();
+            bool isAsked = _feed.TryAsk(
+                new ClusterQuery(query.Name.ToString(), query.Payload),
+                query.Deadline - _host.Now + _queryMargin,
+                answer => _host.Post(now => Respond(query, answer, now)));
+            _responder.Begin(query, isAsked ? 1 : 0, isStreamed: false);
+        }
+    }
+
+    public void Merging(UserEvent userEvent) => _results.Merging(userEvent);
+
+    public void MemberChanged(SerfEventKind kind, MemberInfo member) => _memberChanges.Add((kind, member));
+
+    public void SaveKeyring(Keyring keyring, Action<string?, Instant> onSaved, Instant now)
+    {
+        if (_files is not null)
+        {
+            _files.SaveKeyring(keyring, onSaved, now);
+            return;
+        }
+
+        _feed.Log.Write(LogLevel.Warn, "serf: The keys have changed. Without a DataDirectory, a restart loses them");
+        onSaved(null, now);
+    }
+
+    public void SeedsWanted() => Joins.JoinSeeds();
+
+    public void JoinUnanswered(string error) => Joins.RecordUnanswered();
+
+    public void NameLost() => Failure = new ClusterException(
+        ClusterError.NameConflict, $"The node has stopped, because another member has the name '{Node.Name}'.");
+
+    private static string TextOf(ByteString bytes, ref (ByteString Bytes, string Text) last) =>
+        (last = last.Bytes == bytes ? last : (bytes, bytes.ToString())).Text;
+
+    private void Respond(QueryEvent query, QueryAnswer answer, Instant now)
+    {
+        if (answer.Failure is null)
+        {
+            _responder.Respond(query, answer.Payload, now);
+        }
+
+        _responder.Ended(
+            query,
+            answer.Failure is null ? QuerySilence.TooLong : QuerySilence.Failed,
+            ByteText.ToBytes(answer.Failure ?? ""),
+            now);
+    }
+}

@@ -1,0 +1,102 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Members;
+using Serf.Hosts;
+using Serf.Native.Front;
+using Serf.Primitives;
+using Serf.Swim;
+using Serf.Wire.Crypto;
+using Serf.Wire.Framing;
+using Serf.Wire.Messages;
+
+namespace Serf.Native.Node;
+
+/// <summary>A checked copy of the options that do not concern sockets or files.</summary>
+internal sealed class NodeSettings
+{
+    /// <summary>Larger tags leave no room for the release, and members would take the node for an original.</summary>
+    private const int TagsSizeMax = 507;
+
+    /// <exception cref="ArgumentException">An option is invalid.</exception>
+    public NodeSettings(SerfNodeOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(options);
+        Name = ByteString.FromText(options.Name ?? "");
+        ByteString label = ByteString.FromText(options.Label ?? "");
+        string? keyError = Base64Text.Decode(options.EncryptionKey?.Trim() ?? "", out byte[] key);
+        Key = key;
+        Join = new(
+            options.Join.Count == 0 ? [] : JoinList.Split(CallArguments.Addresses(options.Join)),
+            Replays: false,
+            options.RetryInterval,
+            CountMax: 0);
+        string? error = NodeName.Error(Name.Span, isStrict: false)
+            ?? (keyError is not null ? "EncryptionKey is not Base64: " + keyError
+            : key.Length > 0 && !Keyring.IsKeySize(key.Length)
+                ? $"EncryptionKey has {key.Length} bytes, and must have 16, 24 or 32."
+            : label.Length > Label.SizeMax ? $"Label has {label.Length} bytes, and the limit is {Label.SizeMax} bytes."
+            : options.RetryInterval <= TimeSpan.Zero ? "RetryInterval must be above 0."
+            : !Enum.IsDefined(options.Profile) ? $"There is no profile {options.Profile}."
+            : SizeError(nameof(options.EventSizeLimit), options.EventSizeLimit)
+                ?? SizeError(nameof(options.QuerySizeLimit), options.QuerySizeLimit) ?? AddressError(Join.Addresses));
+        if (error is not null)
+        {
+            throw new ArgumentException(error, nameof(options));
+        }
+
+        Tags tags = CallArguments.ToTags(options.Tags);
+        Cluster = new SerfOptions
+        {
+            Tags = TagsError(tags) is { } tooLarge ? throw tooLarge : tags,
+            Release = ProgramRelease.Parse(LibraryVersion.Text),
+            CoalescePeriod = TimeSpan.Zero,
+            UserEventSizeMax = options.EventSizeLimit,
+            QuerySizeMax = options.QuerySizeLimit,
+            ExpectsPeers = Join.Addresses.Count > 0,
+            HasSeeds = Join.Addresses.Count > 0,
+            JoinAddressCount = new HashSet<string>(Join.Addresses).Count,
+        };
+        SwimOptions profile = options.Profile == NetworkProfile.Wan ? SwimOptions.Wan
+            : options.Profile == NetworkProfile.Local ? SwimOptions.Local
+            : SwimOptions.Lan;
+        Swim = profile with { Label = label };
+    }
+
+    /// <summary>Empty for the default.</summary>
+    public ByteString Name { get; }
+
+    /// <summary>Empty for none.</summary>
+    public byte[] Key { get; }
+
+    public RetryJoinOptions Join { get; }
+
+    public SerfOptions Cluster { get; }
+
+    /// <summary>Without the name, the addresses and the keys.</summary>
+    public SwimOptions Swim { get; }
+
+    public static ArgumentException? TagsError(Tags tags) =>
+        TagsCodec.Encode(tags, SerfOptions.ProtocolVersionMax).Length is > TagsSizeMax and int size
+            ? ClusterErrors.TagsTooLarge(size, TagsSizeMax)
+            : null;
+
+    private static string? SizeError(string option, int size) => size is < 1 or > Limits.UserEventSizeMax
+        ? $"{option} is {size} bytes, and must be 1 to {Limits.UserEventSizeMax}."
+        : null;
+
+    // The node would retry such an address for ever.
+    private static string? AddressError(IReadOnlyList<string> addresses)
+    {
+        foreach (string text in addresses)
+        {
+            if (JoinAddress.Split(text, 1, out string host, out ushort port) is not null
+                || !(JoinAddress.IsName(host) || JoinAddress.TryReadAddress(host, port, out _)))
+            {
+                return $"The join address '{text}' is not host or host:port.";
+            }
+        }
+
+        return null;
+    }
+}
