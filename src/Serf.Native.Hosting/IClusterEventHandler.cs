@@ -1,0 +1,14 @@
+using System.Threading;
+using System.Threading.Tasks;
+
+namespace Serf.Native;
+
+/// <summary>A service that handles user events. It gets one event at a time, each in a new scope.</summary>
+public interface IClusterEventHandler
+{
+    /// <summary>Handles one event. An exception is logged, and counts as a failure.</summary>
+    /// <param name="received">The event, or a <see cref="ClusterEvent.IsGap">gap</see> in place of lost events.</param>
+    /// <param name="cancel">Canceled when the application stops.</param>
+    /// <returns>A task that ends when the event has been handled.</returns>
+    ValueTask HandleAsync(ClusterEvent received, CancellationToken cancel);
+}

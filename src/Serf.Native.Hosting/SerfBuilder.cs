@@ -1,0 +1,61 @@
+using System;
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+
+namespace Serf.Native;
+
+/// <summary>Adds event handlers and advertised services to the cluster of a host.</summary>
+public sealed class SerfBuilder
+{
+    internal SerfBuilder(IServiceCollection services) => Services = services;
+
+    /// <summary>The services of the host.</summary>
+    public IServiceCollection Services { get; }
+
+    /// <summary>
+    /// Adds a scoped service that handles events from the node's start on. An embedded node reports its results to
+    /// <c>serf event -wait</c>.
+    /// </summary>
+    /// <param name="name">The name of the events; null for all.</param>
+    public SerfBuilder AddEventHandler<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(string? name)
+        where THandler : class, IClusterEventHandler
+    {
+        Services.TryAddScoped<THandler>();
+        Services.AddSingleton(new HandlerRegistration(name, typeof(THandler)));
+        return this;
+    }
+
+    /// <summary>
+    /// Offers a service at this member's address, with a tag such as <c>service.orders=http:8080</c>. The tag is set
+    /// when the application has started, and withdrawn when it begins to stop.
+    /// </summary>
+    /// <param name="service">The host name that callers use in URLs.</param>
+    /// <param name="scheme">Such as <c>http</c> or <c>https</c>.</param>
+    /// <param name="port">The port on which the service listens.</param>
+    public SerfBuilder Advertise(string service, string scheme, int port)
+    {
+        if (Uri.CheckHostName(service) != UriHostNameType.Dns)
+        {
+            throw new ArgumentException($"'{service}' is not a host name.", nameof(service));
+        }
+
+        if (!Uri.CheckSchemeName(scheme))
+        {
+            throw new ArgumentException($"'{scheme}' is not the scheme of a URL.", nameof(scheme));
+        }
+
+        ArgumentOutOfRangeException.ThrowIfLessThan(port, 1);
+        ArgumentOutOfRangeException.ThrowIfGreaterThan(port, ushort.MaxValue);
+        Services.AddSingleton(new Advertisement(ServiceTags.KeyOf(service), ServiceTags.ValueOf(scheme, port)));
+        Services.AddHostedService<Advertiser>();
+        return this;
+    }
+}
+
+/// <param name="Name">Null for all events.</param>
+internal sealed record HandlerRegistration(string? Name, Type Handler);
+
+/// <summary>One of the comma-separated parts of a tag's value.</summary>
+internal sealed record Advertisement(string Key, string Part);

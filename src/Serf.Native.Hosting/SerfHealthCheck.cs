@@ -1,0 +1,32 @@
+using System.Threading;
+using System.Threading.Tasks;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace Serf.Native;
+
+/// <summary>Reports whether this instance is in a cluster of the expected size.</summary>
+internal sealed class SerfHealthCheck(ISerfCluster cluster, int aliveMin) : IHealthCheck
+{
+    public Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken) =>
+        Task.FromResult(Check());
+
+    private HealthCheckResult Check()
+    {
+        ClusterState state = cluster.State;
+        if (state is ClusterState.Stopped or ClusterState.Reconnecting)
+        {
+            string problem = state == ClusterState.Stopped ? "The node has stopped" : "Not connected to the agent";
+            return HealthCheckResult.Unhealthy(problem, cluster.Completion.Exception?.InnerException);
+        }
+
+        int alive = 0;
+        foreach (Member member in cluster.Members)
+        {
+            alive += member.State == MemberState.Alive ? 1 : 0;
+        }
+
+        return alive < aliveMin ? HealthCheckResult.Degraded($"Alive members: {alive}, expected: {aliveMin}")
+            : state == ClusterState.Joining ? HealthCheckResult.Degraded("The node has not joined a cluster yet")
+            : HealthCheckResult.Healthy($"Alive members: {alive}");
+    }
+}
