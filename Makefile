@@ -51,12 +51,12 @@ QUIET := --nologo -v quiet
 # Includes directories, whose modification time changes when a file is added or removed.
 SOURCES := $(shell find src rd.xml build/static-link.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
-.PHONY: all help run demo build test lint aot order blackbox partition soak endure network outcomes balancer deb sim model simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
+.PHONY: all help run demo build test lint aot order blackbox partition soak endure network outcomes balancer deb sim model simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist packages install-test eviction tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
 
 all: out/serf texts ## build the program: out/serf
 
 help: ## list the targets
-	@awk -F ':.*## ' '/^[a-z]+:.*## / { printf "  %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo
 	@echo '  ARCH=arm64         target architecture: x64 or arm64; defaults to that of this machine'
 	@echo '  LINKER=gcc         C compiler used for linking'
@@ -138,6 +138,13 @@ outcomes: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/se
 balancer: prerequisites-partition out/serf ## test twelve web servers behind HAProxy through deploys, restarts and kills
 	sh build/isolated.sh python3 tests/balancer/scenario.py out/serf
 
+eviction: MINUTES := 10
+eviction: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/serf) ## test the library's cache sample with kills and restarts: MINUTES=10 SEED=1
+	@SERF_PEER='$(PEER)' sh build/prerequisites.sh peer
+	dotnet build docs/samples/Cache $(QUIET)
+	sh build/isolated.sh python3 tests/cache/scenario.py '$(or $(SERF_BINARY),out/serf)' '$(PEER)' \
+	  artifacts/bin/Cache/debug/Cache.dll '$(MINUTES)' '$(SEED)'
+
 sim: prerequisites-test ## simulate clusters: SEEDS=1..100 JOBS=2
 	dotnet build tests/Serf.Simulation -c Release $(QUIET)
 	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -seeds $(SEEDS) -jobs $(JOBS)
@@ -204,6 +211,16 @@ deb: prerequisites-deb out/serf texts ## build the Debian package: out/serf-nati
 # Used by dist.sh: the .NET tool package for one architecture.
 tool-package: out/serf
 	dotnet pack src/Serf -c Release $(PROGRAM) $(PACK)
+
+packages: prerequisites-test ## build the three NuGet packages of the .NET library into out/packages
+	rm -rf out/packages
+	for package in Cluster Hosting Testing; do \
+	  dotnet pack src/Serf.Native.$$package -o out/packages --artifacts-path artifacts/library $(QUIET) \
+	    -p:LibraryVersion=$(VERSION) || exit 1; \
+	done
+
+install-test: prerequisites-aot packages ## install the library's packages into a new project, and run it with the JIT and native AOT
+	@sh build/test-packages.sh out/packages '$(VERSION)'
 
 dist: prerequisites-dist ## build all packages for both architectures into out/dist
 	@sh build/dist.sh '$(VERSION)'

@@ -1,6 +1,6 @@
 #!/bin/sh
 # dist.sh VERSION: builds all packages for both architectures into out/dist: archive, Debian package and .NET tool, plus
-# an SBOM for each executable and SHA256SUMS.
+# an SBOM for each executable, the library's packages and SHA256SUMS.
 set -eu
 
 version=$1
@@ -25,5 +25,7 @@ for processor in $other $host; do
 done
 # shellcheck disable=SC2086
 dotnet pack src/Serf -c Release $tool
+make --no-print-directory packages
+cp out/packages/*.nupkg "$dist"
 (cd "$dist" && sha256sum ./* | sed 's: \./: :' >SHA256SUMS)
 ls -l "$dist"

@@ -1,0 +1,62 @@
+#!/bin/sh
+# test-packages.sh DIRECTORY VERSION: installs the library's packages into a new project outside the repository, and runs
+# the first example of docs/library.md under the JIT and with native AOT. Any warning is a failure.
+set -eu
+
+packages=$(cd "$1" && pwd)
+version=$2
+page=$(cd "$(dirname "$0")/.." && pwd)/docs/library.md
+folder=$(mktemp -d)
+trap 'rm -rf "$folder"' EXIT
+trap 'exit 1' INT TERM
+
+# block LANGUAGE: prints the page's first block in that language
+block() {
+    awk -v start="\`\`\`$1" 'inside && $0 == "```" { exit } inside { print } $0 == start { inside = 1 }' "$page"
+}
+
+# check NAME COMMAND...: compares the command's output with the page
+check() {
+    name=$1
+    shift
+    timeout 60 "$@" >"$folder/actual"
+    block text | diff - "$folder/actual"
+    echo "$name: the example prints what the page shows"
+}
+
+# An empty cache cannot supply an earlier build of our packages. The user's cache still supplies all others.
+mkdir "$folder/others"
+for cached in "${NUGET_PACKAGES:-$HOME/.nuget/packages}"/*; do
+    case ${cached##*/} in
+    serf.native* | '*') ;;
+    *) ln -s "$cached" "$folder/others/" ;;
+    esac
+done
+export NUGET_PACKAGES="$folder/cache" NUGET_FALLBACK_PACKAGES="$folder/others"
+
+cd "$folder"
+dotnet new console -o example --no-restore --no-update-check >/dev/null
+cd example
+cat >nuget.config <<END
+<configuration><packageSources><add key="serf" value="$packages" /></packageSources></configuration>
+END
+for package in Cluster Hosting Testing; do
+    dotnet add package "Serf.Native.$package" --version "$version" --no-restore >/dev/null
+done
+block csharp >Program.cs
+
+# The list of vulnerabilities needs the network, and is not the subject here.
+options='--nologo -v quiet -warnaserror -p:NuGetAudit=false -p:InvariantGlobalization=true'
+# shellcheck disable=SC2086
+dotnet build -o ../jit $options
+check JIT dotnet ../jit/example.dll
+
+# The compiler checks only code that it keeps, so it must also keep what the example does not call.
+cat >Directory.Build.targets <<'END'
+<Project><ItemGroup>
+  <TrimmerRootAssembly Include="Serf.Native.Cluster;Serf.Native.Hosting;Serf.Native.Testing" />
+</ItemGroup></Project>
+END
+# shellcheck disable=SC2086
+dotnet publish -o ../aot $options -p:PublishAot=true -p:TrimmerSingleWarn=false -p:CppCompilerAndLinker="${LINKER:-gcc}"
+check 'Native AOT' ../aot/example
