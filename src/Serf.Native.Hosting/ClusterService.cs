@@ -57,7 +57,7 @@ internal sealed class ClusterService(
         new("Event handlers need an ISerfCluster from AddSerf, SerfCluster or TestCluster.");
 
     private static IClusterBackend NewBackend(SerfHostingOptions options) => string.IsNullOrEmpty(options.Agent)
-        ? new EmbeddedBackend(options.Node)
+        ? new EmbeddedNode(options.Node)
         : new AgentClient(new SerfClientOptions { Address = options.Agent, Token = options.Token });
 
     private async ValueTask RunAsync(Type handler, ClusterEvent received, CancellationToken cancel)
