@@ -59,8 +59,10 @@ The socket of the ssh agent that holds a signing key.
 .B SERF_ENCRYPT_KEY
 The key of the agent's gossip, where no setting gives one.
 .TP
-.B SERF_AGENT_RPC_AUTH
-The token that the agent asks for, likewise.
+.B SERF_AGENT_*
+Any setting of the agent, with its key in upper case, such as
+.BR SERF_AGENT_RPC_AUTH .
+Files and flags override it.
 .TP
 .B SERF_EVENT_STORE
 The directory of the agent's event store, where no setting gives one.

@@ -156,7 +156,11 @@ internal sealed class EventRouter : ISerfEffects
         Node.OnResultsChanged(done.Id, MonotonicClock.Now);
     }
 
-    void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member) => _http?.Feeds.Publish(kind, member);
+    void ISerfEffects.MemberChanged(SerfEventKind kind, MemberInfo member)
+    {
+        Joins.CountMembers();
+        _http?.Feeds.Publish(kind, member);
+    }
 
     void ISerfEffects.SaveKeyring(Keyring keyring, Action<string?, Instant> onSaved, Instant now)
     {

@@ -44,7 +44,8 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
         Failure = "Error reading RPC token: ";
         string token = Token(context);
         Failure = "Error connecting to Serf agent: ";
-        string? address = _address.IsSet ? null : context.Environment("SERF_RPC_ADDR");
+        string? address = _address.IsSet ? null : context.Environment("SERF_RPC_ADDR") is { Length: > 0 } given
+            ? given : context.Environment("SERF_AGENT_RPC_ADDR");
         RpcClient client = RpcClient.Connect(
             string.IsNullOrEmpty(address) ? _address.Value : address, token, responseTimeout);
         Failure = failure;

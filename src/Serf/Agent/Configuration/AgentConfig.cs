@@ -4,7 +4,7 @@ using Serf.Primitives.Text;
 
 namespace Serf.Agent.Configuration;
 
-/// <summary>The settings from one source (a file or the command line), or from all sources merged.</summary>
+/// <summary>The settings from one source (a file, the environment or the flags), or from all merged.</summary>
 internal sealed class AgentConfig
 {
     private readonly Dictionary<Setting, object> _values = [];
@@ -12,11 +12,19 @@ internal sealed class AgentConfig
     // Source locations by setting and item, such as: 'profile' on line 4 of '/etc/serf/a.json'.
     private readonly Dictionary<(Setting Setting, string Item), string> _places = [];
 
+    private readonly List<Setting> _turnedOff = [];
+
+    /// <summary>Whether the node looks for other nodes by itself.</summary>
+    public bool FindsPeers => Has(Settings.StartJoin) || Has(Settings.RetryJoin) || Has(Settings.Discover);
+
     /// <returns>The value, or the default if the setting is not set.</returns>
     public T Get<T>(Setting<T> setting)
         where T : notnull => _values.TryGetValue(setting, out object? value) ? (T)value : setting.Default;
 
     public bool Has(Setting setting) => _values.ContainsKey(setting);
+
+    /// <summary>Whether a source says false. That overrides a variable, but not a file.</summary>
+    public bool TurnsOff(Setting setting) => _turnedOff.Contains(setting);
 
     /// <summary>
     /// Merges a value into the current one: lists and objects are extended, and other values are replaced. An
@@ -29,11 +37,16 @@ internal sealed class AgentConfig
         {
             Add((Setting)setting, value);
         }
+        else if (setting is BoolSetting)
+        {
+            _turnedOff.Add(setting);
+        }
     }
 
     /// <summary>Merges a later source into this one.</summary>
     public void Merge(AgentConfig later)
     {
+        _turnedOff.AddRange(later._turnedOff);
         foreach ((Setting setting, object value) in later._values)
         {
             _places.Remove((setting, ""));
@@ -54,12 +67,11 @@ internal sealed class AgentConfig
         }
     }
 
-    /// <summary>Records the location of a setting in a file.</summary>
+    /// <summary>Records the location of a setting in a file or in the environment.</summary>
     /// <param name="item">An element of a list or the name of a tag; empty for the setting itself.</param>
-    public void AddPlace(Setting setting, string path, int line, string item = "") =>
-        _places[(setting, item)] = $"'{setting.Key}' on line {line} of '{path}'";
+    public void AddPlace(Setting setting, string place, string item) => _places[(setting, item)] = place;
 
-    /// <summary>Whether the value comes from a file.</summary>
+    /// <summary>Whether the value comes from a file or a variable.</summary>
     public bool HasPlace(Setting setting, string item = "") => _places.ContainsKey((setting, item));
 
     /// <returns><c> ('profile' on line 4 of '/etc/serf/a.json')</c>, or an empty string if the location is

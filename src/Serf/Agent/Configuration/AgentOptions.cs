@@ -1,7 +1,9 @@
 using System;
 using System.Collections.Generic;
 using System.Runtime.InteropServices;
+using System.Text;
 using Serf.Agent.Discovery;
+using Serf.Agent.Handlers;
 using Serf.Agent.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
@@ -17,7 +19,7 @@ using Serf.Wire.Messages;
 namespace Serf.Agent.Configuration;
 
 /// <summary>
-/// The configuration in effect. Files override defaults, and flags override files
+/// The configuration in effect. Variables override defaults, files override variables, and flags override files
 /// (docs/protocol/agent.md#configuration-files).
 /// </summary>
 internal sealed record AgentOptions
@@ -90,7 +92,7 @@ internal sealed record AgentOptions
     /// <exception cref="SerfException">The first start-up check that fails.</exception>
     public static AgentOptions Load(AgentArguments arguments, AgentMachine machine)
     {
-        AgentConfig config = new();
+        AgentConfig given = new();
         ConfigWarnings warnings = new(arguments.IsCheck);
         List<SignerListing> listings = [];
         foreach (string path in arguments.ConfigPaths)
@@ -98,11 +100,14 @@ internal sealed record AgentOptions
             foreach (AgentConfig file in ConfigFile.Load(path, warnings))
             {
                 listings.AddRange(SignerListing.In(file));
-                config.Merge(file);
+                given.Merge(file);
             }
         }
 
-        config.Merge(arguments.Settings);
+        given.Merge(arguments.Settings);
+        AgentConfig config = ConfigVariables.Load(machine, given, warnings);
+        listings.AddRange(SignerListing.In(config));
+        config.Merge(given);
         if (!config.Has(Settings.NodeName))
         {
             StartStep step = new("Error determining hostname: ");
@@ -297,7 +302,7 @@ internal sealed record AgentOptions
     private static void CheckLimits(AgentConfig config)
     {
         foreach (Setting setting in (Setting[])
-            [Settings.HandlerConcurrency, Settings.HandlerTimeout, Settings.LeaveTimeout])
+            [Settings.HandlerConcurrency, Settings.HandlerTimeout, Settings.LeaveTimeout, Settings.MinMembers])
         {
             string value = setting.TextOf(config).Trim('"');
             if (value.StartsWith('-'))
@@ -387,10 +392,15 @@ internal sealed record AgentMachine(Func<string> HostName, Func<string, bool> Ha
     public static AgentMachine Local { get; } = new(LocalHostName, Libc.HasInterface)
     {
         Variable = Environment.GetEnvironmentVariable,
+        VariableNames = static () => HandlerEnvironment.EntriesOfThisProcess()
+            .ConvertAll(static entry => Encoding.UTF8.GetString(entry).Split('=')[0]),
     };
 
     /// <summary>Returns the value of an environment variable, or null.</summary>
     public Func<string, string?> Variable { get; init; } = static _ => null;
+
+    /// <summary>Returns the names of all environment variables.</summary>
+    public Func<List<string>> VariableNames { get; init; } = static () => [];
 
     private static string LocalHostName()
     {

@@ -15,12 +15,6 @@ internal static class AgentSecrets
     /// <summary>The variable with the gossip key in base64.</summary>
     public const string KeyVariable = "SERF_ENCRYPT_KEY";
 
-    /// <summary>The variable with the token that RPC clients must send.</summary>
-    public const string RpcAuthVariable = "SERF_AGENT_RPC_AUTH";
-
-    /// <summary>The variable with the token of clients that may only read.</summary>
-    public const string RpcReadAuthVariable = "SERF_AGENT_RPC_READ_AUTH";
-
     /// <summary>Adds the secrets to the settings. A setting overrides a variable.</summary>
     /// <exception cref="SerfException">A file cannot be used, or a secret is given twice.</exception>
     public static void Fill(AgentConfig config, AgentMachine machine, List<AgentWarning> warnings)
@@ -30,12 +24,11 @@ internal static class AgentSecrets
         // A keyring file replaces the key.
         string? variable = config.Has(Settings.KeyringFile) ? null : machine.Variable(KeyVariable);
         Fill("encryption key", Settings.EncryptKey, Settings.EncryptKeyFile, variable);
-        Fill("RPC token", Settings.RpcAuth, Settings.RpcAuthFile, machine.Variable(RpcAuthVariable));
-        variable = machine.Variable(RpcReadAuthVariable);
-        Fill("read-only token", Settings.RpcReadAuth, Settings.RpcReadAuthFile, variable);
+        Fill("RPC token", Settings.RpcAuth, Settings.RpcAuthFile);
+        Fill("read-only token", Settings.RpcReadAuth, Settings.RpcReadAuthFile);
         CheckTokens(config.Get(Settings.RpcAuth), config.Get(Settings.RpcReadAuth));
 
-        void Fill(string kind, TextSetting secret, TextSetting file, string? variable)
+        void Fill(string kind, TextSetting secret, TextSetting file, string? variable = null)
         {
             if (config.Has(file))
             {

@@ -6,7 +6,7 @@ using Serf.Primitives.Text;
 
 namespace Serf.Agent.Configuration;
 
-/// <summary>The settings read from one file so far, and its faults.</summary>
+/// <summary>The settings read from one file or variable so far, and its faults.</summary>
 internal sealed class ConfigDecoding(ConfigWarnings warnings)
 {
     private readonly List<string> _errors = [];
@@ -36,27 +36,32 @@ internal sealed class ConfigDecoding(ConfigWarnings warnings)
                 continue;
             }
 
-            setting.Read(given, this);
-            if (Config.Has(setting))
-            {
-                RecordPlace(setting, given);
-            }
+            Read(setting, given);
         }
 
         AddUnknown(key, members);
     }
 
+    public void Read(Setting setting, JsonValue value)
+    {
+        setting.Read(value, this);
+        if (Config.Has(setting))
+        {
+            RecordPlace(setting, value);
+        }
+    }
+
     /// <inheritdoc cref="AgentConfig.AddPlace"/>
     public void RecordPlace(Setting setting, JsonValue value, string item = "") =>
-        Config.AddPlace(setting, warnings.Path, value.Line, item);
+        Config.AddPlace(
+            setting, warnings.Variable ?? $"'{setting.Key}' on line {value.Line} of '{warnings.Path}'", item);
 
     /// <param name="meant">The suggested value, as it should be written in the file, or null.</param>
     public void AddError(string error, int line, string? meant = null)
     {
         if (_errors.Count < Limits.ConfigErrorCountMax)
         {
-            string suggestion = meant is null ? "" : $"; did you mean {meant}?";
-            _errors.Add($"{error} (line {line}{suggestion})");
+            _errors.Add(error + Remark($"line {line}", meant));
         }
         else
         {
@@ -89,14 +94,14 @@ internal sealed class ConfigDecoding(ConfigWarnings warnings)
     /// <summary>Reports only the first bad duration, and only if the file has no other fault.</summary>
     public void AddDurationError(Setting setting, JsonValue value, string error)
     {
-        string suggestion = DurationHint.Of(value.Text) is { } text ? $"; did you mean \"{text}\"?" : "";
-        _durationError ??= $"{error} (line {value.Line}: '{setting.Key}'{suggestion})";
+        string? meant = DurationHint.Of(value.Text) is { } text ? $"\"{text}\"" : null;
+        _durationError ??= error + Remark($"line {value.Line}: '{setting.Key}'", meant);
     }
 
     /// <summary>Warns, in a check, of a value that is accepted but is probably a mistake.</summary>
     /// <param name="error">The text after key and line.</param>
     public void Advise(Setting setting, JsonValue value, string error) =>
-        warnings.Advise($"'{setting.Key}' on line {value.Line} {error}");
+        warnings.Advise($"'{setting.Key}'{InFile($" on line {value.Line}")} {error}");
 
     /// <summary>Warns, in a check, of a negative number, and of a zero that has no effect.</summary>
     public void AdviseOfSign(Setting setting, JsonValue value, long number)
@@ -127,7 +132,7 @@ internal sealed class ConfigDecoding(ConfigWarnings warnings)
             if (members.TryGetValue(item.Name, out JsonValue? earlier))
             {
                 string name = key.Length == 0 ? item.Name : $"{key}.{item.Name}";
-                warnings.Warn($"'{name}' is set twice, on lines {earlier.Line} and {item.Line}"
+                warnings.Warn($"'{name}' is set twice{InFile($", on lines {earlier.Line} and {item.Line}")}"
                     + ": the last value is used");
             }
 
@@ -156,6 +161,12 @@ internal sealed class ConfigDecoding(ConfigWarnings warnings)
             throw new SerfException(_durationError);
         }
     }
+
+    // A variable has no line numbers.
+    private string InFile(string text) => warnings.Variable is null ? text : "";
+
+    private string Remark(string place, string? meant) =>
+        meant is null ? InFile($" ({place})") : $" ({InFile(place + "; ")}did you mean {meant}?)";
 
     // The exact spelling wins, then the first other spelling in byte order. The rest are unknown keys.
     private static JsonValue? Take(Dictionary<string, JsonValue> members, string name)
@@ -193,7 +204,7 @@ internal sealed class ConfigDecoding(ConfigWarnings warnings)
     }
 }
 
-/// <summary>Warnings about the configuration files that are read.</summary>
+/// <summary>Warnings about the configuration files and variables that are read.</summary>
 /// <param name="isCheck">Whether a file is refused if a start would ignore a part of it.</param>
 internal sealed class ConfigWarnings(bool isCheck = false)
 {
@@ -202,6 +213,9 @@ internal sealed class ConfigWarnings(bool isCheck = false)
 
     /// <summary>The path of the file that is being read.</summary>
     public string Path { get; set; } = "";
+
+    /// <summary>The variable that is being read; null until all files have been read.</summary>
+    public string? Variable { get; set; }
 
     /// <summary>In the order of their output.</summary>
     public List<AgentWarning> Warnings =>
@@ -236,7 +250,7 @@ internal sealed class ConfigWarnings(bool isCheck = false)
     {
         if (_warnings.Count < Limits.ConfigErrorCountMax)
         {
-            _warnings.Add(new($"'{Path}': {text}"));
+            _warnings.Add(new($"{Variable ?? $"'{Path}'"}: {text}"));
         }
         else
         {

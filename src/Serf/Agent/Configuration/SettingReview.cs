@@ -161,6 +161,11 @@ internal sealed class SettingReview(AgentConfig config)
             Warn(Settings.RetryCountMax, "'retry_max_attempts' has no effect without 'retry_join'");
         }
 
+        if (config.Get(Settings.MinMembers) > 1 && !config.FindsPeers)
+        {
+            Warn(Settings.MinMembers, "'min_members' has no effect without 'start_join', 'retry_join' or 'discover'");
+        }
+
         foreach (BoolSetting setting in (BoolSetting[])[Settings.MdnsDisableIPv4, Settings.MdnsDisableIPv6])
         {
             if (config.Get(setting) && !config.Has(Settings.Discover))

@@ -533,6 +533,14 @@ internal static class Settings
         IsReloaded = true,
     };
 
+    public static readonly NumberSetting MinMembers = new("min_members", Joining)
+    {
+        Default = 1,
+        Help = "The node is not [ready](monitoring.md#health-checks) until it has seen this many live members at "
+            + "once, itself included. It then stays ready. Applies only with `start_join`, `retry_join` or `discover`.",
+        IsReloaded = true,
+    };
+
     public static readonly BoolSetting EnableCompression = new("enable_compression", Gossip)
     {
         Default = true,

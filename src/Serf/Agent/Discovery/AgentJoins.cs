@@ -47,13 +47,21 @@ internal sealed class AgentJoins(
     private string? _unanswered;
     private MdnsDiscovery? _mdns;
 
+    // The node has seen as many members as min_members asks for, and that is more than itself.
+    private bool _hasMetMinimum;
+
     /// <summary>
     /// Why the node has not joined its startup addresses, or the members known from its last run; null if it
     /// has. Names that do not exist, or resolve only to this node, are ignored: the first node of a cluster
-    /// has no peers. The node is also considered joined once another node has joined it.
+    /// has no peers. The node is also considered joined once another node has joined it, unless
+    /// <see cref="Settings.MinMembers"/> asks for more.
     /// </summary>
-    public string? NotReadyReason =>
-        !MayJoin ? RpcNames.Leaving : !IsAlone ? null : _notReadyReason ?? RejoinNotReadyReason;
+    public string? NotReadyReason => !MayJoin ? RpcNames.Leaving
+        : _hasMetMinimum ? null
+        : MinMembers > 1
+            ? $"it has found {node.Swim.AliveCount} of the {MinMembers} members that min_members asks for"
+                + (JoinNotReadyReason is { } reason ? "; " + reason : "")
+        : JoinNotReadyReason;
 
     public ILog Log { get; } = log;
 
@@ -64,6 +72,10 @@ internal sealed class AgentJoins(
 
     /// <summary>When to join the configured addresses because the node is alone.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
+
+    private int MinMembers => _current.Config.FindsPeers ? _current.Get(Settings.MinMembers) : 1;
+
+    private string? JoinNotReadyReason => !IsAlone ? null : _notReadyReason ?? RejoinNotReadyReason;
 
     // All members from the last run may be gone for good, and each unresponsive one costs seconds.
     private string? RejoinNotReadyReason => node.IsRejoining && MonotonicClock.Now < _rejoinEnd
@@ -126,6 +138,9 @@ internal sealed class AgentJoins(
         }
     }
 
+    /// <summary>A member has changed. It may be gone again before anyone asks whether the node is ready.</summary>
+    public void CountMembers() => _hasMetMinimum |= MinMembers > 1 && node.Swim.AliveCount >= MinMembers;
+
     /// <summary>An address did not answer; <see cref="ISerfEffects.JoinUnanswered"/>.</summary>
     public void RecordUnanswered(string error) => _unanswered = error;
 
@@ -177,6 +192,7 @@ internal sealed class AgentJoins(
     {
         AgentOptions old = _current;
         _current = options;
+        CountMembers();
         bool isActive = _retry is { IsActive: true };
         Setting[] changing = !isActive ? [Settings.RetryJoin] :
         [

@@ -39,10 +39,10 @@ internal sealed unsafe class HandlerEnvironment
 
         // Secrets of the agent.
         Encoding.ASCII.GetBytes(AgentSecrets.KeyVariable),
-        Encoding.ASCII.GetBytes(AgentSecrets.RpcAuthVariable),
-        Encoding.ASCII.GetBytes(AgentSecrets.RpcReadAuthVariable),
         "SERF_SIGN_PASSPHRASE"u8.ToArray(),
     ];
+
+    private static readonly byte[] _settingPrefix = Encoding.ASCII.GetBytes(ConfigVariables.Prefix);
 
     // On the pinned heap, because the C library gets pointers into these arrays.
     private readonly byte[] _inherited;
@@ -98,7 +98,10 @@ internal sealed unsafe class HandlerEnvironment
     public byte** Block => (byte**)AddressOf(_pointers);
 
     /// <summary>Uses the variables that this process was started with.</summary>
-    public static HandlerEnvironment OfThisProcess(string rpcAddress = "")
+    public static HandlerEnvironment OfThisProcess(string rpcAddress = "") => new(EntriesOfThisProcess(), rpcAddress);
+
+    /// <summary>The variables that this process was started with, as <c>NAME=value</c>.</summary>
+    public static List<byte[]> EntriesOfThisProcess()
     {
         List<byte[]> entries = [];
         byte** environment = Libc.GetEnvironment();
@@ -108,7 +111,7 @@ internal sealed unsafe class HandlerEnvironment
         }
 
         Libc.FreeEnvironment(environment);
-        return new(entries, rpcAddress);
+        return entries;
     }
 
     /// <summary>Returns a variable as <c>NAME=value</c>.</summary>
@@ -165,7 +168,7 @@ internal sealed unsafe class HandlerEnvironment
             }
         }
 
-        return false;
+        return name.StartsWith(_settingPrefix);
     }
 
     private bool AddEvent(HandlerInvocation invocation) => invocation.Event switch

@@ -19,13 +19,13 @@ internal sealed class SettingsCommand(FlagSet flags) : Command(flags)
 
         This page is the output of `serf settings`.
 
-        `serf agent` reads JSON configuration files (`-config-file`, `-config-dir`) first,
-        then its flags. To validate the settings and print the effective values, run
-        `serf agent -check`.
+        `serf agent` reads environment variables first, then JSON configuration files
+        (`-config-file`, `-config-dir`), then its flags. To validate the settings and
+        print the effective values, run `serf agent -check`.
 
             { "node_name": "web1", "retry_join": ["10.0.0.10"], "tags": { "role": "web" } }
 
-        - Later files and flags override earlier ones. Lists are appended, and tags are
+        - Later sources override earlier ones. Lists are appended, and tags are
           merged by name.
         - An empty string, 0 and false mean "not set", so you cannot use them to undo an
           earlier value. Settings that are on by default do accept false.
@@ -33,6 +33,10 @@ internal sealed class SettingsCommand(FlagSet flags) : Command(flags)
         - To reload the configuration, run `serf reload`. Settings marked
           "reloadable" take effect immediately. All other settings need a restart.
         - A dot in a key means a nested object: `"mdns": { "interface": "eth0" }`.
+        - The variable of a setting is `SERF_AGENT_` and its key in upper case, with `_`
+          for a dot. Write a list as one item or as a JSON array, and an object as
+          `a=1,b=2` or in JSON: `SERF_AGENT_TAGS=role=web,zone=a`. An empty variable is
+          not set, and false in a file or a flag does override a variable.
 
         """;
 

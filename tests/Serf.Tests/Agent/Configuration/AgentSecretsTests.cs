@@ -110,11 +110,11 @@ public sealed class AgentSecretsTests : IDisposable
     {
         string reader = "-rpc-read-auth-file=" + Write("reader", "look\n");
         Assert.Equal("Error: A read-only token needs an RPC token too: set rpc_auth or rpc_auth_file", RefusalOf(reader));
-        _variables[AgentSecrets.RpcAuthVariable] = " look";
+        _variables["SERF_AGENT_RPC_AUTH"] = " look";
         Assert.Equal("Error: The read-only token must differ from the RPC token", RefusalOf(reader));
 
-        _variables[AgentSecrets.RpcAuthVariable] = "secret";
-        _variables[AgentSecrets.RpcReadAuthVariable] = "peek";
+        _variables["SERF_AGENT_RPC_AUTH"] = "secret";
+        _variables["SERF_AGENT_RPC_READ_AUTH"] = "peek";
         Assert.Equal(("look", "peek"), (Load(reader).Get(Settings.RpcReadAuth), Load().Get(Settings.RpcReadAuth)));
         Assert.DoesNotContain("peek", Load().Config.ToJson(), StringComparison.Ordinal);
     }

@@ -161,7 +161,8 @@ public sealed class HandlerEnvironmentTests
     public void The_secrets_of_the_agent_are_kept_from_its_handlers()
     {
         HandlerEnvironment environment = Inherit(
-            "SERF_ENCRYPT_KEY=k", "SERF_AGENT_RPC_AUTH=t", "SERF_RPC_AUTH=c", "SERF_ENCRYPT_KEY=again", "A=b");
+            "SERF_ENCRYPT_KEY=k", "SERF_AGENT_TAGS=a=b",
+            "SERF_AGENT_RPC_AUTH=t", "SERF_RPC_AUTH=c", "SERF_ENCRYPT_KEY=again", "A=b");
 
         Assert.True(environment.TryBuild(HandlerFixture.User("x")));
 
