@@ -36,6 +36,7 @@ internal static class FuzzTargets
         ("snapshot", new SnapshotTarget()),
         ("file", new JsonFileTarget()),
         ("store", new StoreTarget()),
+        ("invite", new InviteTarget()),
         ("votes", new VoteTarget()),
         ("signatures", new SignatureTarget()),
     ];

@@ -26,6 +26,8 @@ internal static class Program
             "history", "Show past events, their results and membership changes",
             static flags => new HistoryCommand(flags)),
         new("info", "Show the agent's statistics", static flags => new InfoCommand(flags)),
+        new("init", "Create an encrypted cluster", static flags => new InitCommand(flags)),
+        new("invite", "Print a token with which a new node joins", static flags => new InviteCommand(flags)),
         new("join", "Join the agent to a cluster", static flags => new JoinCommand(flags)),
         new(
             "keygen", "Generate an encryption key or a signing key",

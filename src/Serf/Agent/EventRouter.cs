@@ -4,6 +4,7 @@ using Serf.Agent.Api.Http;
 using Serf.Agent.Configuration;
 using Serf.Agent.Discovery;
 using Serf.Agent.Handlers;
+using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
@@ -84,6 +85,9 @@ internal sealed class EventRouter : ISerfEffects
 
     public HistorySubscriptions History { get; }
 
+    /// <summary>Set before the node starts.</summary>
+    public InviteRegistry? Invites { get; set; }
+
     /// <summary>Null without a keyring file.</summary>
     public KeyringWriter? KeyringWriter { get; }
 
@@ -160,6 +164,10 @@ internal sealed class EventRouter : ISerfEffects
     {
         Joins.CountMembers();
         _http?.Feeds.Publish(kind, member);
+        if (kind == SerfEventKind.MemberJoin && Invites is { IsEmpty: false })
+        {
+            Invites.OnMemberJoined(member.Name);
+        }
     }
 
     void ISerfEffects.SaveKeyring(Keyring keyring, Action<string?, Instant> onSaved, Instant now)

@@ -9,6 +9,7 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Discovery;
 using Serf.Agent.Files;
 using Serf.Agent.Handlers;
+using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
@@ -122,6 +123,8 @@ internal sealed class SerfAgent
         ReloadRequests = new ReloadRequests(notices, work => _loop.Post(work));
         AgentStats stats = new(options, _node, _effects, Handlers, LiveSettings, HasStore);
         _api = new ClientApi(options, _router, _tags, _leave, LiveSettings, ReloadRequests, stats, log, metrics);
+        _router.Invites = InviteRegistry.Open(options, keyring, _router, log);
+        _effects.Intercept = keyring is null ? null : new InviteServer(_router.Invites, _mailbox).Intercept;
     }
 
     /// <summary>The bind address with the port that is actually bound.</summary>

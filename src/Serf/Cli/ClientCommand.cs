@@ -1,7 +1,10 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
+using Serf.Cli.Setup;
+using Serf.Linux.Interop;
 using Serf.Primitives.Text;
 
 namespace Serf.Cli;
@@ -31,6 +34,9 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
     // Some commands connect many times. They warn of the token file once.
     private bool _hasReadFile;
 
+    /// <summary>The agent's address that other flags of the command imply; null for none.</summary>
+    protected virtual string? DefaultAddress => null;
+
     /// <summary>The time of the flag <c>-wait</c>.</summary>
     protected static TimeSpan TimeoutOf(Flag<string> wait) =>
         wait.Value.Length == 0 ? TimeSpan.FromMinutes(5)
@@ -44,12 +50,43 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
         Failure = "Error reading RPC token: ";
         string token = Token(context);
         Failure = "Error connecting to Serf agent: ";
-        string? address = _address.IsSet ? null : context.Environment("SERF_RPC_ADDR") is { Length: > 0 } given
-            ? given : context.Environment("SERF_AGENT_RPC_ADDR");
-        RpcClient client = RpcClient.Connect(
-            string.IsNullOrEmpty(address) ? _address.Value : address, token, responseTimeout);
+        string? address = _address.IsSet ? _address.Value : DefaultAddress ?? Array.Find(
+            [context.Environment("SERF_RPC_ADDR"), context.Environment("SERF_AGENT_RPC_ADDR")],
+            static given => !string.IsNullOrEmpty(given));
+        RpcClient client = address is null
+            ? FindAgent(context, token, responseTimeout)
+            : RpcClient.Connect(address, token, responseTimeout);
         Failure = failure;
         return client;
+    }
+
+    // The sockets of `serf init` come first, because any local user can listen on the port.
+    private RpcClient FindAgent(CliContext context, string token, TimeSpan? responseTimeout)
+    {
+        List<string> addresses = [];
+        foreach (NodePlace? place in (NodePlace?[])[NodePlace.Service, NodePlace.Home(context)])
+        {
+            if (place is not null && Libc.TryStat(place.SocketPath, out FileStat stat) && stat.IsSocket)
+            {
+                addresses.Add(place.RpcAddress);
+            }
+        }
+
+        string? firstError = null;
+        foreach (string address in (string[])[.. addresses, _address.Value])
+        {
+            try
+            {
+                return RpcClient.Connect(address, token, responseTimeout);
+            }
+            catch (RpcClientException exception) when (exception.IsAway)
+            {
+                firstError ??= exception.Message;
+            }
+        }
+
+        bool isDenied = addresses.Count > 0 && firstError!.EndsWith("permission denied", StringComparison.Ordinal);
+        throw new RpcClientException(firstError + (isDenied ? "; run this command with sudo" : ""), isAway: true);
     }
 
     // A flag overrides the environment, and a token overrides a file.

@@ -46,6 +46,12 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
     /// <inheritdoc cref="UdpReceiveLoop.AlwaysPolls"/>
     public bool AlwaysPolls { get; init; }
 
+    /// <summary>
+    /// Is offered each accepted stream by its first byte, with a function that sends a response and closes the
+    /// stream. Returns the receiver of its bytes, or null to leave them to the node.
+    /// </summary>
+    public Func<byte, Action<byte[], Instant>, StreamReceiver?>? Intercept { get; set; }
+
     /// <summary>Datagrams that the kernel has dropped because the receive buffer was full.</summary>
     public uint DroppedPacketCount => _droppedBefore + _packets.ReadDroppedCount();
 
@@ -142,6 +148,29 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
         _acceptLoop = new AcceptLoop(sockets.Listener, _mailbox, this);
     }
 
+    private void Offer(StreamDriver stream, ReadOnlySpan<byte> bytes, Instant now)
+    {
+        // To the node, this is a peer that connects and says nothing.
+        stream.Receiver = Intercept!(bytes[0], (response, end) =>
+        {
+            stream.Add(response, record: false);
+            _node!.StreamEnded(stream.Id, end);
+        });
+        Pass(stream, bytes, now);
+    }
+
+    private void Pass(StreamDriver stream, ReadOnlySpan<byte> bytes, Instant now)
+    {
+        if (stream.Receiver is { } receiver)
+        {
+            receiver(bytes, now);
+        }
+        else
+        {
+            _node!.StreamReceived(stream.Id, bytes, now);
+        }
+    }
+
     void IAcceptOwner.Accepted(Socket socket, Instant now)
     {
         StreamDriver driver = StreamDriver.Adopt(socket, this, _mailbox);
@@ -153,6 +182,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
         }
 
         _streams.Add(driver.Id, driver);
+        driver.Receiver = Intercept is null ? null : (bytes, at) => Offer(driver, bytes, at);
         driver.Read();
     }
 
@@ -167,7 +197,7 @@ internal sealed class NodeEffects : ISwimEffects, IAcceptOwner, IStreamOwner, IL
 
     bool IStreamOwner.Received(StreamDriver stream, ReadOnlySpan<byte> bytes, Instant now)
     {
-        _node!.StreamReceived(stream.Id, bytes, now);
+        Pass(stream, bytes, now);
         return true;
     }
 

@@ -30,6 +30,9 @@ internal interface IStreamOwner
     void Failed(StreamDriver stream, string reason, Instant now);
 }
 
+/// <param name="bytes">Valid during the call.</param>
+internal delegate void StreamReceiver(ReadOnlySpan<byte> bytes, Instant now);
+
 /// <summary>Bytes that several connections together buffer for slow peers.</summary>
 /// <param name="sizeMax">A connection that needs more fails.</param>
 internal sealed class StreamTotal(long sizeMax)
@@ -92,6 +95,9 @@ internal sealed class StreamDriver
 
     /// <summary>The number that the node has for a gossip stream.</summary>
     public StreamId Id { get; set; }
+
+    /// <summary>Gets the bytes of a gossip stream instead of the node; null for none.</summary>
+    public StreamReceiver? Receiver { get; set; }
 
     /// <summary>The local address, or none after the end of the connection.</summary>
     public NodeAddress Local => _socket is null ? default : RawEndPoint.LocalOf(_socket);

@@ -134,6 +134,11 @@ internal interface IClientAgent
     /// <inheritdoc cref="SerfNode.BeginVoterReset"/>
     void ResetVoters(Action<string?, string> onCompleted) => onCompleted("this agent does not vote", "");
 
+    /// <summary>Makes, cancels or lists invites.</summary>
+    /// <param name="onCompleted">Called with null or the error, when the change is on disk.</param>
+    void Invite(InviteRequest request, Action<string?, InviteReply> onCompleted) =>
+        onCompleted("this agent does not invite", new InviteReply("", []));
+
     HandlerList Handlers();
 
     /// <summary>Skips the events that wait for a handler.</summary>

@@ -83,6 +83,7 @@ internal sealed partial class RpcSession
         { RpcCommands.Runs, static (session, request) => session.FollowRuns(request) },
         { RpcCommands.History, static (session, request) => session.ReadHistory(request) },
         { RpcCommands.RotateKeys, static (session, request) => session.RotateKeys(request) },
+        { RpcCommands.Invite, static (session, request) => session.Invite(request) },
         { RpcCommands.Once, static (session, request) => session.Once(request) },
         { RpcCommands.OnceRun, static (session, request) => session.ReportOnceRun(request) },
         { RpcCommands.ResetVoters, static session => session.ResetVoters() },
@@ -166,6 +167,17 @@ internal sealed partial class RpcSession
         ulong sequence = _header.Sequence;
         _agent.RotateKeys(request, (error, lines) => Send(
             error, sequence, new RotateKeysReply(lines.ConvertAll(ByteString.FromText))));
+    }
+
+    private void Invite(InviteRequest request)
+    {
+        InviteReply result = default;
+        CallCompleted onCompleted = Begin((error, _) => Reply(error, result));
+        _agent.Invite(request, (error, reply) =>
+        {
+            result = reply;
+            onCompleted(error, 0, _agent.Clock);
+        });
     }
 
     private void FilterMembers(MembersFilteredRequest request)

@@ -139,6 +139,9 @@ internal sealed class ClientApi(
         new KeyRotation(_node, router.Entropy, request, onCompleted).Begin();
     }
 
+    void IClientAgent.Invite(InviteRequest request, Action<string?, InviteReply> onCompleted) =>
+        router.Invites!.Change(request, onCompleted);
+
     void IClientAgent.Audit(string kind, string name, string detail) =>
         router.Audit(new HistoryEntry(Now, kind, name.Length > 0 ? name : _node.Name.ToString(), Detail: detail));
 

@@ -19,6 +19,11 @@ internal static class TextFile
     /// <c>FAULTopen PATH: permission denied</c>, or the file is larger than the limit.
     /// </exception>
     public static byte[] Read(
+        string path, string failure, int sizeMax = Limits.ConfigFileSizeMax, string? shown = null) =>
+        TextDecoder.Decode(ReadBytes(path, failure, sizeMax, shown)).ToArray();
+
+    /// <summary>As <see cref="Read"/>, for a file that is not text.</summary>
+    public static byte[] ReadBytes(
         string path, string failure, int sizeMax = Limits.ConfigFileSizeMax, string? shown = null)
     {
         int descriptor = path.Length == 0 ? -Libc.ErrorNotFound : Libc.OpenFile(path, 0);
@@ -43,7 +48,7 @@ internal static class TextFile
         return error != 0 ? throw new SerfException($"{failure}open {shown ?? path}: {Errno.Text(error)}")
             : length > sizeMax ? throw new SerfException(
                 $"Error reading '{path}': larger than {sizeMax} bytes")
-            : TextDecoder.Decode(buffer.AsSpan(0, length)).ToArray();
+            : buffer[..length];
     }
 
     /// <returns>Null for UTF-8, else <c>line 3 contains the byte 0xe9, which is not UTF-8</c>.</returns>

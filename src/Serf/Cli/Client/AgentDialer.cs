@@ -18,7 +18,7 @@ internal static class AgentDialer
     /// tried.</param>
     /// <exception cref="RpcClientException">No address accepted the connection. The message describes the
     /// first failure.</exception>
-    public static Socket Connect(string address)
+    public static Socket Connect(string address, int timeoutMilliseconds = TimeoutMilliseconds)
     {
         // The flags for the address and for the token are easily confused.
         string place = UnixEndPoint.WithoutScheme(address);
@@ -36,7 +36,7 @@ internal static class AgentDialer
             Socket socket = new(endPoint.AddressFamily, SocketType.Stream, protocol)
             {
                 // This also limits the connect call, which blocks while the agent's backlog is full.
-                SendTimeout = TimeoutMilliseconds,
+                SendTimeout = timeoutMilliseconds,
             };
             try
             {

@@ -177,6 +177,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         return Read<PublishReply>(response).Id;
     }
 
+    public InviteReply Invite(InviteRequest request) => Read<InviteReply>(Call(RpcCommands.Invite, request));
+
     public OnceReply Once(OnceRequest request) => Read<OnceReply>(Call(RpcCommands.Once, request));
 
     public string ResetVoters() => Read<VotersReply>(Call(RpcCommands.ResetVoters)).Voters;

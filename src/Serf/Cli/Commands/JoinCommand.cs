@@ -1,6 +1,10 @@
+using System;
 using System.Collections.Generic;
+using Serf.Agent.Files;
+using Serf.Agent.Invites;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
+using Serf.Cli.Setup;
 using Serf.Hosts;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -11,20 +15,31 @@ namespace Serf.Cli.Commands;
 internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
 {
     private readonly Flag<bool> _replay = flags.AddBool("replay");
+    private readonly SetupFlags _setup = new(flags);
+    private readonly Flag<TimeSpan> _timeout = flags.AddDuration("timeout", TimeSpan.FromMinutes(1));
 
     public override string Help => $$"""
         Usage: serf join [options] ADDRESS ...
+               serf join [options] TOKEN
 
           Joins the agent to a cluster by contacting one or more existing members. The
           agent tries every address, but only one needs to respond. An address is HOST
           or HOST:PORT; the port defaults to the agent's own gossip port. You can also
           pass a comma-separated list of addresses.
 
+          With a token from "serf invite", sets this host up as a new node instead, as
+          "serf init" does for the first one. "-" reads the token from stdin.
+
         Options:
 
           -replay                   Also deliver recent user events from before the
                                     join. Default: false.
         {{ConnectionHelp}}
+
+        Options with a token:
+
+        {{SetupFlags.Help}}
+          -timeout=TIME             How long to try the inviting node. Default: 1m.
 
         Examples:
 
@@ -44,6 +59,16 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("At least one address to join must be specified.");
         }
 
+        if (Flags.Arguments[0] == "-" || InviteToken.Resembles(TextFile.Bare(Flags.Arguments[0])))
+        {
+            return JoinWithToken(context);
+        }
+
+        if (_setup.IsAnySet || _timeout.IsSet)
+        {
+            throw Misuse($"These options need a token from \"serf invite\", which begins with {InviteToken.Prefix}");
+        }
+
         List<string> addresses = [.. JoinList.Split(Flags.Arguments.ToArray())];
         using RpcClient client = Connect(context, "Error joining the cluster: ");
         int count = client.Join(new JoinRequest(addresses.ConvertAll(ByteString.FromText), _replay.Value));
@@ -54,6 +79,26 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         context.Output.Write($"Successfully joined cluster by contacting {count} nodes.\n");
+        return 0;
+    }
+
+    private int JoinWithToken(CliContext context)
+    {
+        if (Flags.Arguments.Length > 1 && (Flags.Misplaced is not null || Flags.Arguments[0] == "-"))
+        {
+            throw Misuse("The token must be the only argument.");
+        }
+
+        if (_replay.Value)
+        {
+            throw Misuse("-replay cannot be combined with a token.");
+        }
+
+        Failure = "Error joining the cluster: ";
+        string text = Flags.Arguments[0] == "-" ? SecretText.Resolve("-", context) : string.Concat(Flags.Arguments);
+        InviteToken token = InviteToken.Parse(text) ?? throw new SerfException(
+            "the token is incomplete; copy it again, or run 'serf invite' on a member for a new one");
+        new NodeSetup(_setup, context).Join(token, _timeout.Value);
         return 0;
     }
 }

@@ -115,6 +115,53 @@ internal static partial class Sodium
             && OpenBox(plain, 0, 0, box, (ulong)box.Length, 0, 0, nonce[..NonceSize], key[..BoxKeySize]) == 0;
     }
 
+    /// <summary>Computes the key pair of a seed for <see cref="Box"/>.</summary>
+    /// <returns>The public key.</returns>
+    public static byte[] BoxKeysOf(ReadOnlySpan<byte> seed, Span<byte> secretKey)
+    {
+        Initialize();
+        byte[] publicKey = new byte[BoxKeySize];
+        _ = MakeBoxKeyPair(publicKey, secretKey[..BoxKeySize], seed[..SeedSize]);
+        return publicKey;
+    }
+
+    /// <summary>Encrypts with X25519 and XSalsa20-Poly1305.</summary>
+    /// <returns>Null if the public key is weak.</returns>
+    public static byte[]? Box(
+        ReadOnlySpan<byte> plain, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> publicKey, ReadOnlySpan<byte> secretKey)
+    {
+        Initialize();
+        byte[] box = new byte[TagSize + plain.Length];
+        int result = BoxEasy(
+            box, plain, (ulong)plain.Length, nonce[..NonceSize], publicKey[..BoxKeySize], secretKey[..BoxKeySize]);
+        return result == 0 ? box : null;
+    }
+
+    /// <summary>Decrypts the result of <see cref="Box"/>.</summary>
+    /// <returns>Null if a key is wrong or the box is damaged.</returns>
+    public static byte[]? Unbox(
+        ReadOnlySpan<byte> box, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> publicKey, ReadOnlySpan<byte> secretKey)
+    {
+        Initialize();
+        byte[] plain = new byte[Math.Max(box.Length - TagSize, 0)];
+        int result = OpenBoxEasy(
+            plain, box, (ulong)box.Length, nonce[..NonceSize], publicKey[..BoxKeySize], secretKey[..BoxKeySize]);
+        return result == 0 ? plain : null;
+    }
+
+    [LibraryImport(Library, EntryPoint = "crypto_box_seed_keypair")]
+    private static partial int MakeBoxKeyPair(Span<byte> publicKey, Span<byte> secretKey, ReadOnlySpan<byte> seed);
+
+    [LibraryImport(Library, EntryPoint = "crypto_box_easy")]
+    private static partial int BoxEasy(
+        Span<byte> box, ReadOnlySpan<byte> plain, ulong size, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> publicKey,
+        ReadOnlySpan<byte> secretKey);
+
+    [LibraryImport(Library, EntryPoint = "crypto_box_open_easy")]
+    private static partial int OpenBoxEasy(
+        Span<byte> plain, ReadOnlySpan<byte> box, ulong size, ReadOnlySpan<byte> nonce, ReadOnlySpan<byte> publicKey,
+        ReadOnlySpan<byte> secretKey);
+
     [LibraryImport(Library, EntryPoint = "sodium_init")]
     private static partial int InitializeLibrary();
 

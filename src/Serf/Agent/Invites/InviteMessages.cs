@@ -1,0 +1,155 @@
+using System;
+using System.Buffers.Binary;
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Wire.Codec;
+using Serf.Wire.Crypto;
+using Serf.Wire.Framing;
+
+namespace Serf.Agent.Invites;
+
+/// <summary>The header of both messages (<c>docs/protocol/invites.md#exchange</c>).</summary>
+internal static class InviteFrame
+{
+    public const byte Request = 222;
+    public const byte Response = 223;
+    public const int HeaderSize = 6;
+    public const int RequestSizeMax = 1200;
+    public const int ResponseSizeMax = 256 * 1024;
+
+    private const byte Version = 1;
+
+    public static byte[] Of(byte type, ReadOnlySpan<byte> body)
+    {
+        byte[] frame = [type, Version, 0, 0, 0, 0, .. body];
+        BinaryPrimitives.WriteInt32BigEndian(frame.AsSpan(2), body.Length);
+        return frame;
+    }
+
+    /// <param name="bytes">What has arrived so far.</param>
+    public static ReadStatus Read(byte type, ReadOnlySpan<byte> bytes, out ReadOnlySpan<byte> body)
+    {
+        body = default;
+        if (bytes.Length < HeaderSize)
+        {
+            return ReadStatus.NeedMore;
+        }
+
+        long size = HeaderSize + (long)BinaryPrimitives.ReadUInt32BigEndian(bytes[2..]);
+        ReadStatus status = bytes[0] != type || bytes[1] != Version ? ReadStatus.Mismatch
+            : size > (type == Request ? RequestSizeMax : ResponseSizeMax) ? ReadStatus.TooLarge
+            : size > bytes.Length ? ReadStatus.NeedMore
+            : ReadStatus.Ok;
+        body = status == ReadStatus.Ok ? bytes[HeaderSize..(int)size] : default;
+        return status;
+    }
+
+    public static void WriteAddress(in NodeAddress address, ByteBuffer output)
+    {
+        Span<byte> ip = stackalloc byte[16];
+        Varint.WriteText(ip[..address.Canonical().WriteIp(ip)], output);
+        Varint.Write(address.Port, output);
+    }
+
+    /// <returns>None if the address is damaged.</returns>
+    public static NodeAddress ReadAddress(ref VarintReader reader) =>
+        NodeAddress.TryFromBytes(reader.Text(), (ushort)reader.Number(ushort.MaxValue), out NodeAddress address)
+            ? address
+            : default;
+}
+
+/// <summary>The content of the new node's box.</summary>
+/// <param name="Key">The public key to which the response is encrypted.</param>
+/// <param name="Address">The address that the node will advertise.</param>
+internal sealed record AdmissionRequest(byte[] Key, ByteString Name, NodeAddress Address)
+{
+    /// <returns>Null if the content is damaged.</returns>
+    public static AdmissionRequest? Read(ReadOnlySpan<byte> content)
+    {
+        VarintReader reader = new(content);
+        AdmissionRequest request =
+            new(reader.Text().ToArray(), ByteString.Copy(reader.Text()), InviteFrame.ReadAddress(ref reader));
+        return reader.IsDamaged || request.Key.Length != BoxKey.Size || request.Address.IsNone ? null : request;
+    }
+
+    public byte[] ToBytes()
+    {
+        using ByteBuffer output = new();
+        Varint.WriteText(Key, output);
+        Varint.WriteText(Name.Span, output);
+        InviteFrame.WriteAddress(Address, output);
+        return output.Written.ToArray();
+    }
+}
+
+/// <summary>The content of the inviter's box.</summary>
+/// <param name="Refusal">Why the node is not admitted; empty if it is.</param>
+internal sealed record AdmissionResponse(string Refusal)
+{
+    /// <summary>The keyring, the primary key first.</summary>
+    public List<ByteString> Keys { get; init; } = [];
+
+    public string ClusterLabel { get; init; } = "";
+
+    public string Profile { get; init; } = "";
+
+    /// <summary>Addresses of some live members.</summary>
+    public List<ByteString> Members { get; init; } = [];
+
+    /// <param name="nonce">The nonce of the request.</param>
+    /// <returns>Null if the content is damaged, or belongs to another request.</returns>
+    public static AdmissionResponse? Read(ReadOnlySpan<byte> content, ReadOnlySpan<byte> nonce)
+    {
+        VarintReader reader = new(content);
+        bool isForRequest = reader.Text().SequenceEqual(nonce);
+        AdmissionResponse response = new(ByteText.FromBytes(reader.Text()))
+        {
+            Keys = ReadList(ref reader),
+            ClusterLabel = ByteText.FromBytes(reader.Text()),
+            Profile = ByteText.FromBytes(reader.Text()),
+            Members = ReadList(ref reader),
+        };
+        bool isUsable = response.Refusal.Length > 0
+            || (response.Keys.Count > 0 && response.Keys.TrueForAll(static key => Keyring.IsKeySize(key.Length))
+                && ByteText.ToBytes(response.ClusterLabel).Length <= Label.SizeMax);
+        return isForRequest && isUsable && !reader.IsDamaged ? response : null;
+    }
+
+    public Keyring ToKeyring()
+    {
+        Keyring keyring = new();
+        Keys.ForEach(key => keyring.Add(key.Span));
+        return keyring;
+    }
+
+    /// <inheritdoc cref="Read" path="/param"/>
+    public byte[] ToBytes(ReadOnlySpan<byte> nonce)
+    {
+        using ByteBuffer output = new();
+        Varint.WriteText(nonce, output);
+        Varint.WriteText(ByteText.ToBytes(Refusal), output);
+        WriteList(Keys, output);
+        Varint.WriteText(ByteText.ToBytes(ClusterLabel), output);
+        Varint.WriteText(ByteText.ToBytes(Profile), output);
+        WriteList(Members, output);
+        return output.Written.ToArray();
+    }
+
+    private static void WriteList(List<ByteString> items, ByteBuffer output)
+    {
+        Varint.Write((ulong)items.Count, output);
+        items.ForEach(item => Varint.WriteText(item.Span, output));
+    }
+
+    private static List<ByteString> ReadList(ref VarintReader reader)
+    {
+        List<ByteString> items = [];
+        for (ulong count = reader.Number((ulong)reader.Rest.Length); count > 0 && !reader.IsDamaged; count--)
+        {
+            items.Add(ByteString.Copy(reader.Text()));
+        }
+
+        return items;
+    }
+}

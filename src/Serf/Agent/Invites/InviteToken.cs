@@ -1,0 +1,61 @@
+using System;
+using System.IO.Hashing;
+using Serf.Agent.Files;
+using Serf.Hosts;
+using Serf.Linux.Interop;
+using Serf.Primitives.Text;
+
+namespace Serf.Agent.Invites;
+
+/// <summary>What a new node needs to ask for the keys (<c>docs/protocol/invites.md#token</c>).</summary>
+/// <param name="InviterKey">The public key with which the inviter proves who it is.</param>
+/// <param name="Seed">The seed of the invite key, with which the new node proves that it is invited.</param>
+/// <param name="Address"><c>HOST:PORT</c> of the inviter.</param>
+internal sealed record InviteToken(byte[] InviterKey, byte[] Seed, string Address)
+{
+    public const string Prefix = "serf1:";
+    public const int AddressSizeMax = 262;
+
+    private const int KeysSize = BoxKey.Size + Sodium.SeedSize;
+    private const int ChecksumSize = 4;
+
+    public string Text
+    {
+        get
+        {
+            byte[] content = [.. InviterKey, .. Seed, .. ByteText.ToBytes(Address)];
+            return Prefix + Convert.ToBase64String([.. content, .. Crc32.Hash(content)])
+                .TrimEnd('=').Replace('+', '-').Replace('/', '_');
+        }
+    }
+
+    /// <summary>A host may be named <c>serf1</c> too, but its port is a short number.</summary>
+    public static bool Resembles(string text) => text.StartsWith(Prefix, StringComparison.Ordinal)
+        && text.Split(',')[0].AsSpan(Prefix.Length).ContainsAnyExceptInRange('0', '9');
+
+    /// <summary>Whitespace is ignored, because terminals and mail programs break long lines.</summary>
+    /// <returns>Null if the token is damaged.</returns>
+    public static InviteToken? Parse(string text)
+    {
+        text = string.Concat(TextFile.Bare(text).Split([' ', '\t', '\r', '\n']));
+        if (!text.StartsWith(Prefix, StringComparison.Ordinal))
+        {
+            return null;
+        }
+
+        string base64 = text[Prefix.Length..].Replace('-', '+').Replace('_', '/');
+        if (Base64Text.Decode(base64.PadRight((base64.Length + 3) / 4 * 4, '='), out byte[] bytes) is not null
+            || bytes.Length - KeysSize - ChecksumSize is < 1 or > AddressSizeMax)
+        {
+            return null;
+        }
+
+        ReadOnlySpan<byte> content = bytes.AsSpan(..^ChecksumSize);
+        return bytes.AsSpan().EndsWith(Crc32.Hash(content))
+            ? new(bytes[..BoxKey.Size], bytes[BoxKey.Size..KeysSize], ByteText.FromBytes(content[KeysSize..]))
+            : null;
+    }
+
+    // The generated text would show the seed.
+    public override string ToString() => "token of " + Address;
+}

@@ -1,0 +1,43 @@
+using Serf.Cli.Parsing;
+using Serf.Cli.Setup;
+
+namespace Serf.Cli.Commands;
+
+/// <summary><c>serf init</c>: sets this host up as the first node of an encrypted cluster.</summary>
+internal sealed class InitCommand(FlagSet flags) : Command(flags)
+{
+    private readonly SetupFlags _setup = new(flags);
+
+    public override string Help => $$"""
+        Usage: serf init [options]
+
+          Creates an encrypted cluster with this host as its first node. Writes a new
+          key and the configuration, and restarts the packaged service. Without that
+          service, prints the command that starts the agent. To add nodes, run
+          "serf invite".
+
+        Options:
+
+        {{SetupFlags.Help}}
+
+        Examples:
+
+          Use the packaged service:
+            $ sudo serf init -tag=role=web
+
+          Use a binary that you have copied to this host:
+            $ serf init -event-handler=user:deploy=/opt/deploy.sh
+        """;
+
+    protected override int Run(CliContext context)
+    {
+        if (!Flags.Arguments.IsEmpty)
+        {
+            throw Misuse("This command takes no arguments.");
+        }
+
+        Failure = "Error creating the cluster: ";
+        new NodeSetup(_setup, context).Init();
+        return 0;
+    }
+}

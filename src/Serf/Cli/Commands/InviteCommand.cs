@@ -1,0 +1,111 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Invites;
+using Serf.Cli.Client;
+using Serf.Cli.Parsing;
+using Serf.Cli.Setup;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Commands;
+
+/// <summary><c>serf invite</c>: makes, lists and cancels the tokens with which new nodes join.</summary>
+internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
+{
+    private readonly Flag<string> _address = flags.AddText("address");
+    private readonly Flag<string> _cancel = flags.AddText("cancel");
+    private readonly Flag<string> _directory = flags.AddText("dir");
+    private readonly Flag<TimeSpan> _expires = flags.AddDuration("expires", TimeSpan.FromMinutes(15));
+    private readonly Flag<bool> _list = flags.AddBool("list");
+    private readonly Flag<long> _uses = flags.AddInt("uses", 1);
+
+    public override string Help => $$"""
+        Usage: serf invite [options]
+
+          Prints the command with which a new node joins this encrypted cluster.
+          Without a terminal, prints only its token. Whoever uses the token first gets
+          the cluster's key. This agent must be running at that time.
+
+        Options:
+
+          -address=ADDRESS          Address at which new nodes reach this one.
+                                    Default: its advertised address.
+          -cancel=ID                Make an invite of this node worthless.
+          -dir=DIR                  The directory given to "serf init" or "serf join".
+          -expires=TIME             How long the token is valid. Default: 15m.
+          -list                     List this node's invites. Default: false.
+          -uses=NUMBER              Number of nodes that may join. Default: 1.
+        {{ConnectionHelp}}
+
+        Examples:
+
+          Add a server:
+            $ ssh web1 sudo serf invite | ssh web2 sudo serf join -
+
+          Let twenty machines join at their first boot:
+            $ serf invite -uses=20 -expires=2h
+        """;
+
+    protected override string? DefaultAddress =>
+        _directory.Value.Length > 0 ? NodePlace.In(_directory.Value).RpcAddress : null;
+
+    protected override int Run(CliContext context)
+    {
+        int modeCount = (_list.Value ? 1 : 0) + (_cancel.IsSet ? 1 : 0)
+            + (_uses.IsSet || _expires.IsSet || _address.IsSet ? 1 : 0);
+        string? misuse = !Flags.Arguments.IsEmpty ? "This command takes no arguments."
+            : modeCount > 1 ? "-list and -cancel cannot be combined with other options."
+            : _cancel is { IsSet: true, Value: "" } ? "-cancel needs an ID from -list."
+            : _uses.Value is < 1 or > Invite.UsesMax ? $"-uses must be 1 to {Invite.UsesMax}."
+            : null;
+        if (misuse is not null)
+        {
+            throw Misuse(misuse);
+        }
+
+        // The output is often piped to `serf join`, where an error would be taken for a damaged token.
+        try
+        {
+            context.Output.Write(Ask(context));
+            return 0;
+        }
+        catch (Exception exception) when (exception is SerfException or RpcClientException)
+        {
+            context.Error.Write(exception.Message == RpcNames.UnsupportedCommand
+                ? "Error: this agent cannot invite, because it is HashiCorp Serf or an older Serf.Native\n"
+                : Failure + exception.Message + "\n");
+            return 1;
+        }
+    }
+
+    private static string Describe(InviteState invite)
+    {
+        long left = (invite.ExpiresAt - DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()) / 1000;
+        string state = invite.State == "open"
+            ? $"open for {GoDuration.ToText(TimeSpan.FromSeconds(Math.Max(left, 0)))}"
+            : invite.State;
+        List<string> names = new List<ByteString>(invite.Admitted).ConvertAll(static name => name.ToString());
+        string users = names.Count == 0 ? "" : " by " + string.Join(", ", names);
+        return VisibleText.Of($"{invite.Id}  {state}  {names.Count} of {invite.Uses} used{users}", hasLines: false);
+    }
+
+    private string Ask(CliContext context)
+    {
+        using RpcClient client = Connect(context, "Error: ");
+        int uses = _list.Value || _cancel.IsSet ? 0 : (int)_uses.Value;
+        InviteReply reply = client.Invite(new InviteRequest(uses, _expires.Value, _address.Value, _cancel.Value));
+        if (uses == 0)
+        {
+            List<InviteState> invites = [.. reply.Invites];
+            invites.RemoveAll(invite => _cancel.IsSet && invite.Id != _cancel.Value);
+            return string.Concat(invites.ConvertAll(static invite => Describe(invite) + "\n"));
+        }
+
+        string sudo = context.Environment("SUDO_USER") is null ? "" : "sudo ";
+        string place = uses == 1 ? "the new server" : $"up to {uses} new servers";
+        return context.IsTerminal
+            ? $"On {place}, within {GoDuration.ToText(_expires.Value)}, run:\n  {sudo}serf join {reply.Token}\n"
+            : reply.Token + "\n";
+    }
+}

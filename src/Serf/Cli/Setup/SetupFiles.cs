@@ -1,0 +1,212 @@
+using System;
+using System.IO;
+using Serf.Agent.Configuration;
+using Serf.Agent.Files;
+using Serf.Agent.Invites;
+using Serf.Agent.Json;
+using Serf.Agent.Lifecycle;
+using Serf.Hosts;
+using Serf.Linux.Interop;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Wire.Crypto;
+
+namespace Serf.Cli.Setup;
+
+/// <summary>
+/// Writes the keyring and the configuration of a new node. The file <c>join.key</c> exists from before the first
+/// of them until the setup has ended, so the same command can finish an interrupted setup. The configuration is
+/// renamed into place last, so an agent finds either all of it or nothing.
+/// </summary>
+internal sealed class SetupFiles : IDisposable
+{
+    private const uint Private = 0b110_000_000;
+    private const uint Readable = 0b110_100_100;
+    private const uint PrivateDirectory = 0b111_000_000;
+    private const uint ReadableDirectory = 0b111_101_101;
+
+    private readonly NodePlace _place;
+    private readonly byte[] _purpose;
+    private readonly AgentConfig _existing = new();
+    private int _lock;
+    private byte[]? _seed;
+
+    /// <summary>Creates and locks the directories, and reads what they have.</summary>
+    /// <param name="purpose">The inviter's key of the token; empty for a new cluster.</param>
+    public SetupFiles(NodePlace place, byte[] purpose)
+    {
+        (_place, _purpose) = (place, purpose);
+        MakeDirectory(place.ConfigDirectory, place.IsService ? ReadableDirectory : PrivateDirectory);
+        MakeDirectory(place.StateDirectory, PrivateDirectory);
+        _lock = Libc.OpenFile(place.ConfigDirectory, Libc.OpenReadOnly);
+        if (_lock >= 0 && Libc.Lock(_lock) == Libc.ErrorTryAgain)
+        {
+            throw new SerfException($"another 'serf init' or 'serf join' is working in {place.ConfigDirectory}");
+        }
+
+        foreach (AgentConfig file in ConfigFile.Load(place.ConfigDirectory, new ConfigWarnings(isCheck: false)))
+        {
+            _existing.Merge(file);
+        }
+
+        byte[] pending = Exists(PendingPath) ? TextFile.ReadBytes(PendingPath, "") : [];
+        _seed = pending.Length == Sodium.SeedSize + purpose.Length && pending.AsSpan().EndsWith(purpose)
+            ? pending[..Sodium.SeedSize]
+            : null;
+    }
+
+    /// <summary>The settings to write.</summary>
+    public AgentConfig Config { get; } = new();
+
+    /// <summary>An interrupted run of the same command has written everything.</summary>
+    public bool IsWritten => _seed is not null && Exists(_place.ConfigPath);
+
+    private string PendingPath => _place.ConfigDirectory + "/join.key";
+
+    /// <summary>The existing files, together with the settings to write.</summary>
+    public AgentOptions Check() => AgentSetup.Check(new AgentArguments(Config, [_place.ConfigDirectory]), Machine);
+
+    /// <summary>The existing files alone.</summary>
+    public AgentOptions Load() => AgentOptions.Load(new AgentArguments(new(), [_place.ConfigDirectory]), Machine);
+
+    /// <exception cref="SerfException">The node belongs to a cluster.</exception>
+    public void ThrowIfInCluster()
+    {
+        const string Unchanged = ". Nothing was changed";
+        Setting[] keys = [Settings.KeyringFile, Settings.EncryptKey, Settings.EncryptKeyFile];
+        Setting[] joins = [Settings.RetryJoin, Settings.StartJoin, Settings.Discover];
+        if (Array.Find(keys, _existing.Has) is { } key)
+        {
+            throw new SerfException($"this node already has the key of a cluster{_existing.PlaceOf(key)}{Unchanged}");
+        }
+
+        if (Array.Find(joins, _existing.Has) is { } join)
+        {
+            throw new SerfException(
+                $"this node is set up for a cluster without encryption{_existing.PlaceOf(join)}. Remove that setting, "
+                + "or see \"Encrypt a running cluster\" in the manual's security page");
+        }
+
+        string? file = Exists(_place.ConfigPath) ? _place.ConfigPath
+            : Exists(_place.KeyringPath) && !Exists(PendingPath) ? _place.KeyringPath
+            : null;
+        if (file is not null)
+        {
+            throw new SerfException($"{file} exists. Move it away if this node no longer needs it{Unchanged}");
+        }
+    }
+
+    /// <summary>Adds the settings of flags, and the recommended ones that the existing files lack.</summary>
+    public void Plan(AgentConfig flags)
+    {
+        Config.Merge(flags);
+        foreach (TextSetting setting in (TextSetting[])[Settings.NodeName, Settings.Bind, Settings.Advertise])
+        {
+            ThrowIfOverridden(setting, flags.Has(setting) ? flags.Get(setting) : null);
+        }
+
+        Suggest(Settings.SnapshotPath, _place.StateDirectory + "/snapshot");
+        Suggest(Settings.EventStore, _place.StateDirectory + "/events");
+        Config.Add(Settings.RejoinAfterLeave, true);
+        Config.Add(Settings.LeaveOnTerminate, true);
+
+        // The directory of the service's socket exists only while the service runs, so it cannot be checked.
+        Suggest(Settings.RpcAddress, _place.IsService ? "" : _place.RpcAddress);
+    }
+
+    /// <summary>Sets what must be equal in the whole cluster.</summary>
+    public void Adopt(TextSetting setting, string value)
+    {
+        ThrowIfOverridden(setting, value);
+        Config.Add(setting, value == setting.Default ? "" : value);
+    }
+
+    /// <summary>Begins the setup, or continues an interrupted one.</summary>
+    /// <returns>The key with which this node asks for admission.</returns>
+    public BoxKey Begin()
+    {
+        if (_seed is null)
+        {
+            _seed = BoxKey.NewSeed();
+            Write(PendingPath, [.. _seed, .. _purpose], Private);
+        }
+
+        return new BoxKey(_seed);
+    }
+
+    public void Write(Keyring keyring)
+    {
+        Suggest(Settings.RpcAddress, _place.RpcAddress);
+        Config.Add(Settings.KeyringFile, _place.KeyringPath);
+        JsonWriter json = new JsonWriter(isIndented: true).BeginObject();
+        foreach (Setting setting in Settings.All.FindAll(Config.Has))
+        {
+            setting.Write(Config, json.Key(ByteText.ToBytes(setting.Key)), showsSecrets: true);
+        }
+
+        Write(_place.KeyringPath, ByteText.ToBytes(KeyringText.Of(keyring)), Private);
+        try
+        {
+            Write(_place.ConfigPath, ByteText.ToBytes(json.EndObject() + "\n"), Readable);
+        }
+        catch (SerfException)
+        {
+            Libc.RemoveFile(_place.KeyringPath);
+            throw;
+        }
+    }
+
+    /// <summary>Forgets the key of <see cref="Begin"/>, which could open a recorded response.</summary>
+    public void End()
+    {
+        Libc.RemoveFile(PendingPath);
+        Libc.SyncDirectoryOf(PendingPath);
+    }
+
+    public void Dispose() => Descriptors.Close(ref _lock);
+
+    // The agent will not have the variables of this command.
+    private static AgentMachine Machine => new(AgentMachine.Local.HostName, AgentMachine.Local.HasInterface);
+
+    private static bool Exists(string path) => Libc.TryStat(path, followsLinks: false, out _);
+
+    // A file belongs to the owner of its directory, who runs the agent.
+    private static void Write(string path, byte[] content, uint mode)
+    {
+        _ = Libc.TryStat(Path.GetDirectoryName(path)!, out FileStat owner);
+        int file = AtomicFile.Replace(path, ".new", owner with { Mode = (ushort)mode }, content, out _);
+        if (file < 0)
+        {
+            throw new SerfException($"cannot write {path}: {Errno.Text(-file)}. Fix that, and repeat this command");
+        }
+
+        Descriptors.Close(ref file);
+    }
+
+    private void MakeDirectory(string path, uint mode)
+    {
+        if (!ConfigFile.IsDirectory(path) && Path.GetDirectoryName(path) is { } parent && !Exists(parent))
+        {
+            MakeDirectory(parent, ReadableDirectory);
+        }
+
+        int error = ConfigFile.IsDirectory(path) ? 0 : Libc.MakeDirectory(path, mode);
+        if ((error == 0 ? Libc.CheckAccess(path, Libc.AccessDirectory) : error) is not 0 and int failure)
+        {
+            string advice = _place.IsService ? "Run this command with sudo, or choose" : "Choose";
+            throw new SerfException($"cannot write to {path}: {Errno.Text(failure)}. {advice} a directory with -dir");
+        }
+    }
+
+    private void Suggest(TextSetting setting, string value) => Config.Add(setting, _existing.Has(setting) ? "" : value);
+
+    private void ThrowIfOverridden(TextSetting setting, string? value)
+    {
+        if (value is not null && _existing.Has(setting) && _existing.Get(setting) != value)
+        {
+            throw new SerfException(
+                $"{setting.Key} must be {GoText.Quote(value)}, but a file sets another value"
+                + $"{_existing.PlaceOf(setting)}. Remove it there, and repeat this command");
+        }
+    }
+}

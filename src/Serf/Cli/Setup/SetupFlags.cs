@@ -1,0 +1,47 @@
+using System.Collections.Generic;
+using Serf.Agent.Configuration;
+using Serf.Cli.Parsing;
+using Serf.Primitives;
+
+namespace Serf.Cli.Setup;
+
+/// <summary>The flags with which <c>serf init</c> and <c>serf join TOKEN</c> describe the new node.</summary>
+internal sealed class SetupFlags(FlagSet flags)
+{
+    public const string Help = """
+          -advertise=ADDRESS        Address at which other nodes reach this one.
+          -bind=ADDRESS             Address for gossip. Default: 0.0.0.0:7946.
+          -dir=DIR                  Put all files into this directory. Default: the
+                                    packaged service's directories, or else ~/.serf.
+          -event-handler=SPEC       Handler, as for "serf agent". May be repeated.
+          -node=NAME                Name of this node. Default: the host name.
+          -tag=KEY=VALUE            Tag for this node. May be repeated.
+        """;
+
+    private readonly Flag<string> _advertise = flags.AddText("advertise");
+    private readonly Flag<string> _bind = flags.AddText("bind");
+    private readonly Flag<string> _directory = flags.AddText("dir");
+    private readonly Flag<List<string>> _handlers = flags.AddList("event-handler");
+    private readonly Flag<string> _node = flags.AddText("node");
+    private readonly Flag<List<string>> _tags = flags.AddList("tag");
+
+    public string Directory => _directory.Value;
+
+    public bool IsAnySet =>
+        _advertise.IsSet || _bind.IsSet || _directory.IsSet || _handlers.IsSet || _node.IsSet || _tags.IsSet;
+
+    public AgentConfig Read()
+    {
+        AgentConfig config = new();
+        config.Add(Settings.Advertise, _advertise.Value);
+        config.Add(Settings.Bind, _bind.Value);
+        config.Add(Settings.EventHandlers, _handlers.Value);
+        config.Add(Settings.NodeName, _node.Value);
+        foreach ((ByteString key, ByteString value) in Command.ReadPairs(_tags))
+        {
+            config.Add(Settings.Tags, new() { [key.ToString()] = value.ToString() });
+        }
+
+        return config;
+    }
+}

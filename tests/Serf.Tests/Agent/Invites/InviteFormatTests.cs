@@ -1,0 +1,82 @@
+using System;
+using System.Linq;
+using Serf.Agent.Invites;
+using Serf.Primitives;
+using Xunit;
+
+namespace Serf.Tests.Agent.Invites;
+
+public sealed class InviteFormatTests
+{
+    private const string Version1 =
+        "736572662d696e76697465732d310a2001010101010101010101010101010101010101010101010101010101010101012002"
+        + "02020202020202020202020202020202020202020202020202020202020202e8070200012d20030303030303030303030303"
+        + "03030303030303030303030303030303030303030477656232040a0000028a3e840701f3c645fa";
+
+    private static readonly byte[] _first = [.. Enumerable.Repeat((byte)1, 32)];
+    private static readonly byte[] _second = [.. Enumerable.Repeat((byte)2, 32)];
+    private static readonly string _token = new InviteToken(_first, _second, "10.0.0.1:7946").Text;
+
+    [Fact]
+    public void A_token_survives_line_breaks()
+    {
+        InviteToken token = InviteToken.Parse($"\ufeff {_token[..40]}\r\n{_token[40..]}\n")!;
+
+        Assert.Equal(_first, token.InviterKey);
+        Assert.Equal(_second, token.Seed);
+        Assert.Equal("10.0.0.1:7946", token.Address);
+    }
+
+    [Fact]
+    public void A_token_that_is_cut_or_changed_is_refused()
+    {
+        for (int index = 0; index < _token.Length - 1; index++)
+        {
+            Assert.Null(InviteToken.Parse(_token[..(index + 1)]));
+            Assert.Null(InviteToken.Parse(_token[..index] + (_token[index] == 'x' ? 'y' : 'x') + _token[(index + 1)..]));
+        }
+    }
+
+    [Theory]
+    [InlineData("serf1:AQoA", true)]
+    [InlineData("serf1:7946", false)]
+    [InlineData("serf1:7946,serf2:7946", false)]
+    [InlineData("serf1", false)]
+    public void A_host_named_serf1_is_no_token(string text, bool isToken) =>
+        Assert.Equal(isToken, InviteToken.Resembles(text));
+
+    [Fact]
+    public void A_response_is_only_for_its_request()
+    {
+        byte[] content = new AdmissionResponse("") { Keys = [ByteString.Copy(_first)] }.ToBytes(_first.AsSpan(..24));
+
+        Assert.NotNull(AdmissionResponse.Read(content, _first.AsSpan(..24)));
+        Assert.Null(AdmissionResponse.Read(content, _second.AsSpan(..24)));
+    }
+
+    [Fact]
+    public void The_token_neither_opens_a_response_nor_makes_one()
+    {
+        (BoxKey inviter, BoxKey invite, BoxKey joiner) = (new(_first), new(_second), new(BoxKey.NewSeed()));
+        byte[] response = inviter.Seal("keys"u8, joiner.Public)!;
+
+        Assert.Equal("keys"u8, joiner.Open(response, inviter.Public));
+        Assert.Null(invite.Open(response, inviter.Public));
+        Assert.Null(joiner.Open(invite.Seal("keys"u8, joiner.Public), inviter.Public));
+        Assert.Null(inviter.Seal("keys"u8, new byte[32]));
+    }
+
+    [Fact]
+    public void A_file_of_version_1_opens_unless_it_is_damaged()
+    {
+        byte[] file = Convert.FromHexString(Version1);
+        Invite invite = Assert.Single(InviteFile.Decode(file)!);
+        InviteUse use = Assert.Single(invite.Admitted);
+
+        Assert.Equal(("01010101", 1000, 2, false), (invite.Id, invite.ExpiresAt, invite.Uses, invite.IsCanceled));
+        Assert.Equal(("web2 10.0.0.2:7946", 900, true), ($"{use.Request.Name} {use.Request.Address}", use.At, use.HasJoined));
+        Assert.Equal(file, InviteFile.Encode([invite]));
+        file[^10] ^= 1;
+        Assert.Null(InviteFile.Decode(file));
+    }
+}
