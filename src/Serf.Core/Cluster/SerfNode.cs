@@ -154,7 +154,8 @@ internal sealed partial class SerfNode
 
     /// <summary>User events that arrived too late, never arrived, or did not fit into the event buffer.</summary>
     internal ulong LostEventCount =>
-        _events.Processor.LateCount + _events.Gaps.MissedCount + _events.Processor.RejectedCount;
+        _events.Processor.LateCount + _events.Gaps.MissedCount + _events.Processor.RejectedCount
+        + (_events.Stored?.CatchUp.LostCount ?? 0);
 
     /// <summary>Messages that wait to be gossiped, without those of the gossip layer.</summary>
     internal (int Intents, int Events, int Queries) QueueDepths =>

@@ -34,10 +34,9 @@ internal sealed class NodeRunner : ISerfEffects
     private readonly NodeFiles? _files;
     private readonly HandlerResults _results;
     private readonly QueryHandlerResponder _responder;
+    private readonly EventLossWatch _losses;
     private readonly TaskCompletionSource _joined = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<(SerfEventKind Kind, MemberInfo Member)> _memberChanges = [];
-    private ulong _lostEventCount;
-    private ulong _eventTimeMin;
     private Instant _stopAt = Instant.Never;
 
     // Events in a burst usually share their name and sender.
@@ -67,6 +66,7 @@ internal sealed class NodeRunner : ISerfEffects
         _responder = new QueryHandlerResponder(Node, feed.Log);
         Joins = new NodeJoins(Node, host, settings.Join, feed.Log);
         files?.KeepMembers(Node);
+        _losses = new EventLossWatch(Node, _ => feed.DeliverGap());
     }
 
     public SerfNode Node { get; }
@@ -104,7 +104,6 @@ internal sealed class NodeRunner : ISerfEffects
     public void Start(Instant now)
     {
         _feed.Name = Node.Name.ToString();
-        _eventTimeMin = Math.Max(Node.EventTimeMin, 1);
         Node.Start(now);
         UpdateFeed();
     }
@@ -135,13 +134,7 @@ internal sealed class NodeRunner : ISerfEffects
     /// </summary>
     public void UpdateFeed()
     {
-        // A join skips the events that the cluster has had, including those since this node's start.
-        if (Node.LostEventCount != _lostEventCount || Node.EventTimeMin > _eventTimeMin)
-        {
-            (_lostEventCount, _eventTimeMin) = (Node.LostEventCount, Math.Max(Node.EventTimeMin, _eventTimeMin));
-            _feed.DeliverGap();
-        }
-
+        _losses.Advance(_host.Now);
         foreach ((SerfEventKind kind, MemberInfo member) in _memberChanges)
         {
             if (kind == SerfEventKind.MemberReap)

@@ -42,6 +42,7 @@ internal sealed class EventRouter : ISerfEffects
     private readonly HandlerResultStore _results;
     private readonly QueryHandlerResponder _queryResponder;
     private readonly QueryHistory _queryHistory;
+    private readonly EventLossWatch _losses;
     private readonly List<RpcSession> _eventSessions = [];
     private volatile HttpServer? _http;
     private ByteString _describedName;
@@ -68,6 +69,8 @@ internal sealed class EventRouter : ISerfEffects
         Handlers = newHandlers(this);
         History = new HistorySubscriptions(Past, gate);
         Loop.Add(History);
+        _losses = new EventLossWatch(Node, DeliverGap);
+        Loop.Add(_losses);
         _queryResponder = new QueryHandlerResponder(Node, log);
         _queryHistory = new QueryHistory(log, RecordEntry);
         _results = new(Handlers, Past, StoredInvocationOf, work => Loop.Post(_ => work()), gate, new(Node));
@@ -127,6 +130,7 @@ internal sealed class EventRouter : ISerfEffects
 
     void ISerfEffects.Deliver(SerfEvent serfEvent)
     {
+        _losses.Advance(MonotonicClock.Now);
         _log.Write(LogLevel.Info, Describe(serfEvent));
         int runCount = Handlers.IsEmpty && _store is null
             ? 0
@@ -221,6 +225,14 @@ internal sealed class EventRouter : ISerfEffects
         Node.OnResultsChanged(run.Id, MonotonicClock.Now);
         RecordEntry(run);
         _http?.Feeds.Publish(run);
+    }
+
+    private void DeliverGap(Instant now)
+    {
+        for (int index = _eventSessions.Count - 1; index >= 0; index--)
+        {
+            _eventSessions[index].DeliverGap(now);
+        }
     }
 
     private HandlerInvocation InvocationOf(SerfEvent serfEvent) =>

@@ -2,6 +2,8 @@ using System;
 using System.Collections.Generic;
 using System.IO;
 using System.Linq;
+using System.Net;
+using System.Net.Sockets;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Library.Tests.Contract;
@@ -40,6 +42,44 @@ public sealed class NativeAgentFaultTests() : AgentFaultTests(AgentProcess.Ours)
         await writer.PublishAsync("e", "yes");
         Assert.Equal("yes", (await Fixture.RunAsync(events.FirstAsync())).Text);
         await AssertFailsAsync(ClusterError.Unsupported, writer.TryClaimAsync("k", 1, TimeSpan.FromHours(1)).AsTask());
+    }
+
+    // The join skips the events that the other agent has had. No later event reveals the gap.
+    [Fact]
+    public async Task Events_that_the_agent_has_not_received_are_one_gap()
+    {
+        (AgentProcess other, ISerfCluster sender) = await ConnectAsync();
+        AgentProcess agent = Fixture.NewAgent("b");
+        await agent.StartAsync();
+        ISerfCluster client = await Fixture.ConnectAsync(new() { Address = agent.RpcAddress });
+        IEventSubscription events = await client.SubscribeAsync("e");
+        await sender.PublishAsync("e", "skipped");
+
+        await client.JoinAsync([other.GossipAddress]);
+
+        Assert.True((await Fixture.RunAsync(events.FirstAsync())).IsGap);
+        await sender.PublishAsync("e", "after");
+        Assert.Equal("after", (await Fixture.RunAsync(events.FirstAsync())).Text);
+    }
+
+    [Fact]
+    public async Task An_event_that_reaches_the_agent_too_late_is_a_gap_before_the_next_event()
+    {
+        (AgentProcess agent, ISerfCluster client) = await ConnectAsync();
+        IEventSubscription events = await client.SubscribeAsync();
+        using UdpClient peer = new();
+        peer.Connect(IPEndPoint.Parse(agent.GossipAddress));
+
+        await peer.SendAsync(Packet(0x10, 'a'));
+        Assert.Equal("a", (await Fixture.RunAsync(events.FirstAsync(static received => !received.IsGap))).Name);
+        await peer.SendAsync(Packet(0, 'b'));
+        await peer.SendAsync(Packet(0x10, 'c'));
+
+        Assert.Equal([true, false], await Fixture.RunAsync(events.Take(2).Select(static one => one.IsGap).ToListAsync()));
+
+        // A user event of the Lamport time 65,536 * high + 9.
+        static byte[] Packet(byte high, char name) =>
+            [8, 3, 0x82, 0xa5, .. "LTime"u8, 0xce, 0, high, 0, 9, 0xa4, .. "Name"u8, 0xa1, (byte)name];
     }
 
     [Fact]
