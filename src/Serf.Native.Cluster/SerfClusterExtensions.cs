@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
@@ -18,6 +19,7 @@ public static class SerfClusterExtensions
         cluster.PublishAsync(name, Encoding.UTF8.GetBytes(text), options, cancel);
 
     /// <summary>Sends an event with JSON. See <see cref="ISerfCluster.PublishAsync"/>.</summary>
+    [OverloadResolutionPriority(-1)]
     public static ValueTask PublishAsync<T>(
         this ISerfCluster cluster, string name, T value, JsonTypeInfo<T> type, PublishOptions? options = null,
         CancellationToken cancel = default) =>
@@ -30,6 +32,7 @@ public static class SerfClusterExtensions
         cluster.QueryAsync(name, Encoding.UTF8.GetBytes(text), options, cancel);
 
     /// <summary>Sends a query with JSON. See <see cref="ISerfCluster.QueryAsync"/>.</summary>
+    [OverloadResolutionPriority(-1)]
     public static IAsyncEnumerable<QueryReply> QueryAsync<T>(
         this ISerfCluster cluster, string name, T value, JsonTypeInfo<T> type, QueryOptions? options = null,
         CancellationToken cancel = default) =>
