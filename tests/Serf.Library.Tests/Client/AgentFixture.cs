@@ -23,6 +23,8 @@ internal sealed class AgentFixture(string program) : ClusterFixture
         : Capabilities.NoHandlerReports | Capabilities.EventTargets | Capabilities.Claims
             | Capabilities.FailureReports;
 
+    public override int TagsSizeMax => 512;
+
     public override async Task<ISerfCluster> AddAsync(string name, IReadOnlyDictionary<string, string> tags, bool votes)
     {
         AgentProcess agent = NewAgent(name);

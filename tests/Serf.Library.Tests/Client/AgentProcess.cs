@@ -90,6 +90,36 @@ internal sealed class AgentProcess : IDisposable
         }
     }
 
+    /// <summary>Runs a command against this agent.</summary>
+    public async Task<(int Code, string Output)> RunAsync(string command, params string[] words)
+    {
+        using Process process = Process.Start(new ProcessStartInfo(_program, [command, "-rpc-addr=" + RpcAddress, .. words])
+        {
+            RedirectStandardOutput = true,
+            RedirectStandardError = true,
+        })!;
+        try
+        {
+            string[] output = await Task
+                .WhenAll(process.StandardOutput.ReadToEndAsync(), process.StandardError.ReadToEndAsync())
+                .WaitAsync(TimeSpan.FromMinutes(2));
+            await process.WaitForExitAsync();
+            return (process.ExitCode, string.Concat(output));
+        }
+        finally
+        {
+            process.Kill();
+        }
+    }
+
+    /// <returns>The output of a command that must succeed.</returns>
+    public async Task<string> SucceedAsync(string command, params string[] words)
+    {
+        (int code, string output) = await RunAsync(command, words);
+        Assert.True(code == 0, output);
+        return output;
+    }
+
     public void Kill()
     {
         _process?.Kill();

@@ -15,6 +15,9 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
 {
     private static readonly TimeSpan _long = TimeSpan.FromSeconds(30);
 
+    // Virtual time runs fast while a query is open.
+    private static readonly TimeSpan _endless = TimeSpan.FromHours(24);
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public Task DisposeAsync() => fixture.DisposeAsync().AsTask();
@@ -157,7 +160,7 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
         ISerfCluster a = await fixture.AddAsync("a", Role("web"), votes: false);
         await AssertTooLargeAsync(512, 600, () => fixture.RunAsync(a.PublishAsync("e", new byte[600])));
         await AssertTooLargeAsync(1024, 2000, () => AskAsync(a, "q", new(), new byte[2000]));
-        await AssertTooLargeAsync(512, 600, () => fixture.RunAsync(
+        await AssertTooLargeAsync(fixture.TagsSizeMax, 600, () => fixture.RunAsync(
             a.UpdateTagsAsync(new Dictionary<string, string?> { ["big"] = new('x', 600) })));
         await Assert.ThrowsAnyAsync<ArgumentException>(() => fixture.RunAsync(a.PublishAsync("e", new byte[1 << 21])));
         await Assert.ThrowsAnyAsync<ArgumentException>(() => AskAsync(a, "q", new() { Tags = { ["role"] = "(" } }));
@@ -193,7 +196,7 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
         await using IEventSubscription events = await fixture.RunAsync(a.SubscribeAsync());
         TaskCompletionSource asked = await HangAsync(a, "slow");
         using CancellationTokenSource cancel = new();
-        Task query = CollectAsync(a, "slow", new() { Timeout = _long }, null, cancel.Token);
+        Task query = CollectAsync(a, "slow", new() { Timeout = _endless }, null, cancel.Token);
         await fixture.RunAsync(asked.Task);
         await cancel.CancelAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() => fixture.RunAsync(query));
@@ -211,7 +214,7 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
         TaskCompletionSource asked = await HangAsync(a, "slow");
         IEventSubscription events = await fixture.RunAsync(b.SubscribeAsync());
         Task reading = events.ToListAsync().AsTask();
-        Task query = CollectAsync(b, "slow", new() { Timeout = TimeSpan.FromMinutes(10), Nodes = { "a" } });
+        Task query = CollectAsync(b, "slow", new() { Timeout = _endless, Nodes = { "a" } });
         await fixture.RunAsync(asked.Task);
 
         await fixture.RunAsync(b.DisposeAsync());

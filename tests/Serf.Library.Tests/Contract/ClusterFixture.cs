@@ -39,6 +39,9 @@ public abstract class ClusterFixture : IAsyncDisposable
 {
     public abstract Capabilities Capabilities { get; }
 
+    /// <summary>A node of the library always leaves room for its release.</summary>
+    public virtual int TagsSizeMax => 507;
+
     /// <summary>Starts a member that joins the earlier ones. The fixture disposes it.</summary>
     /// <param name="votes">The member keeps votes, if the implementation has claims.</param>
     public abstract Task<ISerfCluster> AddAsync(string name, IReadOnlyDictionary<string, string> tags, bool votes);

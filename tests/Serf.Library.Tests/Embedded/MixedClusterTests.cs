@@ -1,0 +1,127 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Text.RegularExpressions;
+using System.Threading;
+using System.Threading.Tasks;
+using Serf.Library.Tests.Client;
+using Serf.Library.Tests.Contract;
+using Serf.Library.Tests.Hosting;
+using Serf.Native;
+using Xunit;
+
+namespace Serf.Library.Tests.Embedded;
+
+[NeedsPeer]
+public sealed class PeerClusterTests
+{
+    [ContractFact]
+    public async Task An_embedded_node_and_both_agents_exchange_encrypted_events_and_queries()
+    {
+        await using AgentFixture ours = new(AgentProcess.Ours), peers = new(AgentProcess.Peer);
+        await using NodeFixture nodes = new();
+        SerfNodeOptions options = NodeFixture.Options("node");
+        options.EncryptionKey = MixedClusterTests.Key;
+        List<ISerfCluster> all = [await nodes.StartAsync(options)];
+        foreach ((AgentFixture fixture, string name) in new[] { (ours, "ours"), (peers, "peer") })
+        {
+            AgentProcess agent = fixture.NewAgent(name);
+            await agent.StartAsync("-encrypt=" + MixedClusterTests.Key, "-join=" + NodeFixture.AddressOf(all[0]));
+            all.Add(await fixture.ConnectAsync(new() { Address = agent.RpcAddress }));
+        }
+
+        await nodes.UntilAsync(() => all.TrueForAll(static member => member.Members.Count == 3), "the joins");
+        List<IEventSubscription> subscriptions = [];
+        foreach (ISerfCluster member in all)
+        {
+            subscriptions.Add(await member.SubscribeAsync("e"));
+            await member.AnswerAsync("q", (query, _) => ValueTask.FromResult(member.Name + query.Text));
+        }
+
+        foreach (ISerfCluster sender in all)
+        {
+            await sender.PublishAsync("e", sender.Name, new() { Coalesce = false });
+            foreach (IEventSubscription events in subscriptions)
+            {
+                Assert.Equal(sender.Name, (await nodes.RunAsync(events.FirstAsync())).Text);
+            }
+
+            List<QueryReply> replies = await nodes.RunAsync(
+                sender.QueryAsync("q", "!", new() { Timeout = TimeSpan.FromSeconds(50) }).ToListAsync());
+            Assert.Equal(["node!", "ours!", "peer!"], replies.Select(static reply => reply.Text).Order());
+        }
+
+        ISerfCluster stranger = await nodes.StartAsync(NodeFixture.Options("stranger"));
+        await Assert.ThrowsAsync<ClusterException>(() => nodes.RunAsync(stranger.JoinAsync([NodeFixture.AddressOf(all[0])])));
+    }
+}
+
+/// <summary>The commands of an agent, with an embedded node in its cluster.</summary>
+public sealed class MixedClusterTests
+{
+    internal const string Key = "AQEBAQEBAQEBAQEBAQEBAQ==";
+    private const string NewKey = "AgICAgICAgICAgICAgICAg==";
+
+    [Theory]
+    [InlineData("deploy", "good", 0, "app: ok.*Deploy")]
+    [InlineData("deploy", "bad", 1, "app: failed.*no such version")]
+    [InlineData("other", "good", 1, "app: no handler(?s:.*)no node has a handler")]
+    public async Task Event_wait_reports_the_result_of_a_hosted_handler(string name, string payload, int code, string output)
+    {
+        using AgentProcess agent = new(AgentProcess.Ours, "agent");
+        await agent.StartAsync();
+        await using TestHost host = await TestHost.StartAsync(
+            "app", static serf => serf.AddEventHandler<Deploy>("deploy"), "Profile=local");
+        await agent.SucceedAsync("join", host.Address);
+
+        (int Code, string Output) result = await agent.RunAsync("event", "-wait=50s", name, payload);
+
+        Assert.True(result.Code == code && Regex.IsMatch(result.Output, output), $"{result}");
+    }
+
+    [Fact]
+    public async Task A_node_without_handlers_does_not_fail_event_wait()
+    {
+        using AgentProcess agent = new(AgentProcess.Ours, "agent");
+        await using NodeFixture nodes = new();
+        await agent.StartAsync("-event-handler=user:deploy=true");
+        await agent.SucceedAsync("join", NodeFixture.AddressOf(await nodes.StartAsync(NodeFixture.Options("app"))));
+
+        string output = await agent.SucceedAsync("event", "-wait=50s", "deploy");
+
+        Assert.Contains("app: no handler", output, StringComparison.Ordinal);
+        Assert.Contains("agent: ok", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Rotated_keys_and_the_members_outlive_a_restart()
+    {
+        using AgentProcess agent = new(AgentProcess.Ours, "agent");
+        await using NodeFixture nodes = new();
+        await agent.StartAsync("-encrypt=" + Key);
+        SerfNodeOptions options = NodeFixture.Options("app");
+        (options.EncryptionKey, options.DataDirectory) = (Key, nodes.FolderOf("app"));
+        ISerfCluster node = await nodes.StartAsync(options);
+        await agent.SucceedAsync("join", options.Bind = NodeFixture.AddressOf(node));
+
+        await agent.SucceedAsync("keys", "-install=" + NewKey);
+        await agent.SucceedAsync("keys", "-use=" + NewKey);
+        await agent.SucceedAsync("keys", "-remove=" + Key);
+        await nodes.RunAsync(node.DisposeAsync());
+        node = await nodes.StartAsync(options);
+
+        await nodes.UntilAsync(() => node.Members.Count == 2, "the join without an address");
+        IEventSubscription events = await node.SubscribeAsync();
+        await agent.SucceedAsync("event", "e", "after");
+        Assert.Equal("after", (await nodes.RunAsync(events.FirstAsync(static received => !received.IsGap))).Text);
+        string keys = await agent.SucceedAsync("keys", "-list");
+        Assert.Matches(NewKey + @"\s+\[2/2\]", keys);
+        Assert.DoesNotContain(Key, keys, StringComparison.Ordinal);
+    }
+
+    private sealed class Deploy : IClusterEventHandler
+    {
+        public ValueTask HandleAsync(ClusterEvent received, CancellationToken cancel) =>
+            received.Text == "bad" ? throw new FormatException("no such version") : default;
+    }
+}
