@@ -34,7 +34,7 @@ internal sealed class InviteTarget : FuzzTarget
         yield return [0, .. Encoding.UTF8.GetBytes(new InviteToken(_key, _key, "10.0.0.1:7946").Text)];
         yield return [1, .. _request.ToBytes()];
         yield return [2, .. response.ToBytes(_nonce)];
-        yield return [3, .. InviteFile.Encode([invite])[..^4]];
+        yield return [3, .. InviteFile.Encode("web1", [invite])[..^4]];
         yield return [4, .. InviteFrame.Of(InviteFrame.Request, _key)];
     }
 
@@ -52,8 +52,9 @@ internal sealed class InviteTarget : FuzzTarget
             case 2 when AdmissionResponse.Read(bytes, _nonce)?.ToBytes(_nonce) is { } written:
                 Assert.Equal(written, AdmissionResponse.Read(written, _nonce)!.ToBytes(_nonce));
                 break;
-            case 3 when InviteFile.Decode([.. bytes, .. Crc32.Hash(bytes)]) is { } invites:
-                Assert.Equal(InviteFile.Encode(invites), InviteFile.Encode(InviteFile.Decode(InviteFile.Encode(invites))!));
+            case 3 when InviteFile.Decode("web1", [.. bytes, .. Crc32.Hash(bytes)]) is { } invites:
+                byte[] file = InviteFile.Encode("web1", invites);
+                Assert.Equal(file, InviteFile.Encode("web1", InviteFile.Decode("web1", file)!));
                 break;
             case 4 when InviteFrame.Read(InviteFrame.Request, bytes, out ReadOnlySpan<byte> body) == ReadStatus.Ok:
                 Assert.True(bytes.AsSpan().StartsWith(InviteFrame.Of(InviteFrame.Request, body)));

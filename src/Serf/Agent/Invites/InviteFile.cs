@@ -5,13 +5,18 @@ using Serf.Agent.Files;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent.Invites;
 
 /// <summary>The invites on disk (<c>docs/protocol/invites.md#file</c>). Node thread.</summary>
+/// <param name="node">The name of this node.</param>
 /// <param name="post">Runs an action on the node thread.</param>
-internal sealed class InviteFile(string path, Action<Action<Instant>> post)
+internal sealed class InviteFile(string path, string node, Action<Action<Instant>> post)
 {
+    /// <summary>Appended to the path of the keyring file.</summary>
+    public const string Suffix = ".invites";
+
     private const int ChecksumSize = 4;
     private const int SizeMax = 64 * 1024 * 1024;
 
@@ -24,10 +29,11 @@ internal sealed class InviteFile(string path, Action<Action<Instant>> post)
 
     private static ReadOnlySpan<byte> Magic => "serf-invites-1\n"u8;
 
-    public static byte[] Encode(List<Invite> invites)
+    public static byte[] Encode(string node, List<Invite> invites)
     {
         using ByteBuffer output = new();
         output.Write(Magic);
+        Varint.WriteText(ByteText.ToBytes(node), output);
         foreach (Invite invite in invites)
         {
             Varint.WriteText(invite.Key, output);
@@ -47,8 +53,8 @@ internal sealed class InviteFile(string path, Action<Action<Instant>> post)
         return [.. output.Written, .. Crc32.Hash(output.Written)];
     }
 
-    /// <returns>Null if the content is damaged, or of another version.</returns>
-    public static List<Invite>? Decode(ReadOnlySpan<byte> content)
+    /// <returns>Null if the content is damaged, of another version, or of another node.</returns>
+    public static List<Invite>? Decode(string node, ReadOnlySpan<byte> content)
     {
         if (!content.StartsWith(Magic) || content.Length < Magic.Length + ChecksumSize
             || !content.EndsWith(Crc32.Hash(content[..^ChecksumSize])))
@@ -58,6 +64,11 @@ internal sealed class InviteFile(string path, Action<Action<Instant>> post)
 
         List<Invite> invites = [];
         VarintReader reader = new(content[Magic.Length..^ChecksumSize]);
+        if (!reader.Text().SequenceEqual(ByteText.ToBytes(node)) || reader.IsDamaged)
+        {
+            return null;
+        }
+
         while (!reader.Rest.IsEmpty)
         {
             Invite invite = new(
@@ -77,7 +88,8 @@ internal sealed class InviteFile(string path, Action<Action<Instant>> post)
                     new InviteUse(request, (long)reader.Number(long.MaxValue)) { HasJoined = reader.Number(1) == 1 });
             }
 
-            if (reader.IsDamaged || invite.Key.Length != BoxKey.Size || invite.InviterSeed.Length != Sodium.SeedSize)
+            if (reader.IsDamaged || invite.Uses == 0 || invite.Key.Length != BoxKey.Size
+                || invite.InviterSeed.Length != Sodium.SeedSize)
             {
                 return null;
             }
@@ -98,8 +110,8 @@ internal sealed class InviteFile(string path, Action<Action<Instant>> post)
 
         try
         {
-            Invites = Decode(TextFile.ReadBytes(path, "", SizeMax))
-                ?? throw new SerfException($"{path} is damaged, or from a later release");
+            Invites = Decode(node, TextFile.ReadBytes(path, "", SizeMax))
+                ?? throw new SerfException($"{path} is damaged, from another node, or from a later release");
         }
         catch (SerfException exception)
         {
@@ -119,7 +131,7 @@ internal sealed class InviteFile(string path, Action<Action<Instant>> post)
 
     private void Write()
     {
-        (List<Action<string?, Instant>> waiting, byte[] content) = (_waiting, Encode(Invites));
+        (List<Action<string?, Instant>> waiting, byte[] content) = (_waiting, Encode(node, Invites));
         (_waiting, _isWriting) = ([], true);
         (_disk ??= new DiskWorker("invites")).Run(() =>
         {

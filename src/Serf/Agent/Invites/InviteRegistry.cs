@@ -46,10 +46,12 @@ internal sealed class InviteRegistry(InviteFile? file, Keyring? keyring, AgentOp
     /// <summary>Reads the invites of an agent. Main thread, before the node starts.</summary>
     public static InviteRegistry Open(AgentOptions options, Keyring? keyring, EventRouter router, ILog log)
     {
-        string path = options.Config.Has(Settings.KeyringFile) ? options.Get(Settings.KeyringFile) + ".invites"
+        string path = options.Config.Has(Settings.KeyringFile) ? options.Get(Settings.KeyringFile) + InviteFile.Suffix
             : options.Config.Has(Settings.EventStore) ? options.Get(Settings.EventStore) + "/invites"
             : "";
-        InviteFile? file = keyring is null || path.Length == 0 ? null : new(path, work => router.Loop.Post(work));
+        InviteFile? file = keyring is null || path.Length == 0
+            ? null
+            : new(path, options.Get(Settings.NodeName), work => router.Loop.Post(work));
         file?.Load(log);
         return new InviteRegistry(file, keyring, options, router);
     }

@@ -144,7 +144,9 @@ internal sealed class SetupFiles : IDisposable
             setting.Write(Config, json.Key(ByteText.ToBytes(setting.Key)), showsSecrets: true);
         }
 
-        Write(_place.KeyringPath, ByteText.ToBytes(KeyringText.Of(keyring)), Private);
+        // The tokens of an earlier cluster would get the keys of this one.
+        Libc.RemoveFile(_place.KeyringPath + InviteFile.Suffix);
+        WriteKeys(keyring);
         try
         {
             Write(_place.ConfigPath, ByteText.ToBytes(json.EndObject() + "\n"), Readable);
@@ -155,6 +157,9 @@ internal sealed class SetupFiles : IDisposable
             throw;
         }
     }
+
+    public void WriteKeys(Keyring keyring) =>
+        Write(_place.KeyringPath, ByteText.ToBytes(KeyringText.Of(keyring)), Private);
 
     /// <summary>Forgets the key of <see cref="Begin"/>, which could open a recorded response.</summary>
     public void End()

@@ -9,9 +9,9 @@ namespace Serf.Tests.Agent.Invites;
 public sealed class InviteFormatTests
 {
     private const string Version1 =
-        "736572662d696e76697465732d310a2001010101010101010101010101010101010101010101010101010101010101012002"
-        + "02020202020202020202020202020202020202020202020202020202020202e8070200012d20030303030303030303030303"
-        + "03030303030303030303030303030303030303030477656232040a0000028a3e840701f3c645fa";
+        "736572662d696e76697465732d310a0477656231200101010101010101010101010101010101010101010101010101010101"
+        + "010101200202020202020202020202020202020202020202020202020202020202020202e8070200012d2003030303030303"
+        + "030303030303030303030303030303030303030303030303030477656232040a0000028a3e840701f9d93e78";
 
     private static readonly byte[] _first = [.. Enumerable.Repeat((byte)1, 32)];
     private static readonly byte[] _second = [.. Enumerable.Repeat((byte)2, 32)];
@@ -67,16 +67,17 @@ public sealed class InviteFormatTests
     }
 
     [Fact]
-    public void A_file_of_version_1_opens_unless_it_is_damaged()
+    public void A_file_of_version_1_opens_unless_it_is_damaged_or_of_another_node()
     {
         byte[] file = Convert.FromHexString(Version1);
-        Invite invite = Assert.Single(InviteFile.Decode(file)!);
+        Invite invite = Assert.Single(InviteFile.Decode("web1", file)!);
         InviteUse use = Assert.Single(invite.Admitted);
 
         Assert.Equal(("01010101", 1000, 2, false), (invite.Id, invite.ExpiresAt, invite.Uses, invite.IsCanceled));
         Assert.Equal(("web2 10.0.0.2:7946", 900, true), ($"{use.Request.Name} {use.Request.Address}", use.At, use.HasJoined));
-        Assert.Equal(file, InviteFile.Encode([invite]));
+        Assert.Equal(file, InviteFile.Encode("web1", [invite]));
+        Assert.Null(InviteFile.Decode("web3", file));
         file[^10] ^= 1;
-        Assert.Null(InviteFile.Decode(file));
+        Assert.Null(InviteFile.Decode("web1", file));
     }
 }
