@@ -58,6 +58,7 @@ internal sealed class InviteRegistry(InviteFile? file, Keyring? keyring, AgentOp
 
     public Invite? Find(ReadOnlySpan<byte> key)
     {
+        DropOld();
         foreach (Invite invite in _invites)
         {
             if (key.SequenceEqual(invite.Key))
@@ -72,8 +73,7 @@ internal sealed class InviteRegistry(InviteFile? file, Keyring? keyring, AgentOp
     /// <summary>Makes, cancels or lists invites. Reports a change when it is on disk.</summary>
     public void Change(InviteRequest request, Action<string?, InviteReply> onCompleted)
     {
-        long now = router.WallTime;
-        _invites.RemoveAll(invite => now - invite.ExpiresAt > KeptMilliseconds);
+        DropOld();
         if (request.Cancel is { Length: > 0 } id)
         {
             Cancel(id, error => onCompleted(error, Reply("")));
@@ -120,6 +120,7 @@ internal sealed class InviteRegistry(InviteFile? file, Keyring? keyring, AgentOp
     /// <summary>A node has joined, so whatever has admitted it is used up.</summary>
     public void OnMemberJoined(ByteString name)
     {
+        DropOld();
         foreach (Invite invite in _invites)
         {
             foreach (InviteUse use in invite.Admitted.FindAll(one => !one.HasJoined && one.Request.Name == name))
@@ -132,6 +133,16 @@ internal sealed class InviteRegistry(InviteFile? file, Keyring? keyring, AgentOp
 
     private static string Ago(long milliseconds) =>
         GoDuration.ToText(TimeSpan.FromSeconds(Math.Max(milliseconds / 1000, 1))) + " ago";
+
+    // The inviter key of an invite opens its recorded responses, whose keys may have been rotated since.
+    private void DropOld()
+    {
+        long now = router.WallTime;
+        if (_invites.RemoveAll(invite => now - invite.ExpiresAt > KeptMilliseconds) > 0)
+        {
+            file!.Save(static (_, _) => { });
+        }
+    }
 
     private string? ErrorOf(InviteRequest request) =>
         request.Uses is < 1 or > Invite.UsesMax ? $"an invite has 1 to {Invite.UsesMax} uses"
