@@ -112,7 +112,8 @@ internal sealed record AdmissionResponse(string Refusal)
         };
         bool isUsable = response.Refusal.Length > 0
             || (response.Keys.Count > 0 && response.Keys.TrueForAll(static key => Keyring.IsKeySize(key.Length))
-                && ByteText.ToBytes(response.ClusterLabel).Length <= Label.SizeMax);
+                && ByteText.ToBytes(response.ClusterLabel).Length <= Label.SizeMax
+                && response.Members.TrueForAll(static member => InviteToken.IsAddress(member.ToString())));
         return isForRequest && isUsable && !reader.IsDamaged ? response : null;
     }
 

@@ -51,10 +51,16 @@ internal sealed record InviteToken(byte[] InviterKey, byte[] Seed, string Addres
         }
 
         ReadOnlySpan<byte> content = bytes.AsSpan(..^ChecksumSize);
-        return bytes.AsSpan().EndsWith(Crc32.Hash(content))
-            ? new(bytes[..BoxKey.Size], bytes[BoxKey.Size..KeysSize], ByteText.FromBytes(content[KeysSize..]))
+        string address = ByteText.FromBytes(content[KeysSize..]);
+        return bytes.AsSpan().EndsWith(Crc32.Hash(content)) && IsAddress(address)
+            ? new(bytes[..BoxKey.Size], bytes[BoxKey.Size..KeysSize], address)
             : null;
     }
+
+    /// <summary>Whether the text is a plain <c>HOST:PORT</c>, which is safe to dial, print and configure.</summary>
+    public static bool IsAddress(string text) =>
+        HostPort.Read(text, out string host, out ushort port) is null && port != 0 && !host.Contains('%')
+        && (JoinAddress.IsName(host) || JoinAddress.TryParseLiteral(host, port, out _));
 
     // The generated text would show the seed.
     public override string ToString() => "token of " + Address;

@@ -64,6 +64,12 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
             return JoinWithToken(context);
         }
 
+        // As an address, the token would be printed and logged.
+        if (Array.Exists(Flags.Arguments.ToArray(), static word => InviteToken.Resembles(TextFile.Bare(word))))
+        {
+            throw Misuse("The token must be the only argument.");
+        }
+
         if (_setup.IsAnySet || _timeout.IsSet)
         {
             throw Misuse($"These options need a token from \"serf invite\", which begins with {InviteToken.Prefix}");

@@ -95,6 +95,9 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
                 files.Adopt(Settings.Profile, admission.Profile);
                 files.Config.Add(
                     Settings.RetryJoin, [inviter, .. admission.Members.ConvertAll(static one => one.ToString())]);
+
+                // The inviter may have sent what this release cannot start with.
+                _ = files.Check();
                 return admission.ToKeyring();
             }
 

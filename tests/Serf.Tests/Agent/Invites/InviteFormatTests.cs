@@ -45,6 +45,22 @@ public sealed class InviteFormatTests
     public void A_host_named_serf1_is_no_token(string text, bool isToken) =>
         Assert.Equal(isToken, InviteToken.Resembles(text));
 
+    [Theory]
+    [InlineData("web1.example:7946", true)]
+    [InlineData("[fd00::1]:7946", true)]
+    [InlineData("unix:///run/other.sock", false)]
+    [InlineData("\u001b[2J:7946", false)]
+    [InlineData("[fe80::1%\n]:7946", false)]
+    [InlineData("a,b:7946", false)]
+    [InlineData(":7946", false)]
+    public void An_inviter_can_name_only_a_host_and_a_port(string address, bool isValid)
+    {
+        AdmissionResponse response = new("") { Keys = [ByteString.Copy(_first)], Members = [ByteString.FromText(address)] };
+
+        Assert.Equal(isValid, InviteToken.Parse(new InviteToken(_first, _second, address).Text) is not null);
+        Assert.Equal(isValid, AdmissionResponse.Read(response.ToBytes(_first), _first) is not null);
+    }
+
     [Fact]
     public void A_response_is_only_for_its_request()
     {
