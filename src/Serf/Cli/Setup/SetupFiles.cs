@@ -24,6 +24,7 @@ internal sealed class SetupFiles : IDisposable
     private const uint Readable = 0b110_100_100;
     private const uint PrivateDirectory = 0b111_000_000;
     private const uint ReadableDirectory = 0b111_101_101;
+    private const uint WritableByAll = 0b010;
 
     private readonly NodePlace _place;
     private readonly byte[] _purpose;
@@ -38,6 +39,7 @@ internal sealed class SetupFiles : IDisposable
         (_place, _purpose) = (place, purpose);
         MakeDirectory(place.ConfigDirectory, place.IsService ? ReadableDirectory : PrivateDirectory);
         MakeDirectory(place.StateDirectory, PrivateDirectory);
+        ThrowIfShared(place.ConfigDirectory);
         _lock = Libc.OpenFile(place.ConfigDirectory, Libc.OpenReadOnly);
         if (_lock >= 0 && Libc.Lock(_lock) == Libc.ErrorTryAgain)
         {
@@ -174,6 +176,23 @@ internal sealed class SetupFiles : IDisposable
     private static AgentMachine Machine => new(AgentMachine.Local.HostName, AgentMachine.Local.HasInterface);
 
     private static bool Exists(string path) => Libc.TryStat(path, followsLinks: false, out _);
+
+    // Another user could add a handler there, or has made the directory in advance and would get the keyring.
+    private static void ThrowIfShared(string path)
+    {
+        _ = Libc.TryStat(path, out FileStat directory);
+        _ = Libc.TryStat(path, followsLinks: false, out FileStat entry);
+        bool isForeign = entry.User != 0 && entry.User != Libc.OwnUser()
+            && Libc.TryStat(Path.GetDirectoryName(path) ?? path, out FileStat parent)
+            && (parent.Mode & WritableByAll) != 0;
+        if (isForeign || (directory.Mode & WritableByAll) != 0)
+        {
+            throw new SerfException(isForeign
+                ? $"{path} belongs to another user, who would get the key. Run this command as that user, or choose "
+                    + "another directory with -dir"
+                : $"every user can write to {path}. Run 'chmod o-w' on it, or choose another directory with -dir");
+        }
+    }
 
     // A file belongs to the owner of its directory, who runs the agent.
     private static void Write(string path, byte[] content, uint mode)

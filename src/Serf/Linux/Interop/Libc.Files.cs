@@ -350,6 +350,10 @@ internal static unsafe partial class Libc
         return true;
     }
 
+    /// <summary>The owner of the files that this process creates.</summary>
+    [LibraryImport("libc", EntryPoint = "geteuid")]
+    public static partial uint OwnUser();
+
     [LibraryImport("libc", EntryPoint = "pread", SetLastError = true)]
     private static partial nint ReadAt(int descriptor, byte* bytes, nint size, long offset);
 
