@@ -55,6 +55,10 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             ChooseAddress(files, options, client.Reach());
             WithoutService(() => files.Write(Enter(files, client, token.Address)));
         }
+        else
+        {
+            RenewKeys(files, new InviteClient(token, TimeSpan.Zero, context.Error));
+        }
 
         Finish(
             files,
@@ -106,6 +110,26 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
                 throw new SerfException(error + ". Then repeat this command, with the same token");
             }
         }
+    }
+
+    // The keys may have been rotated since the interrupted run. A node that has joined meanwhile is refused.
+    private static void RenewKeys(SetupFiles files, InviteClient client)
+    {
+        AgentOptions options = files.Load();
+        AgentNetwork network = NetworkOf(options);
+        ByteString name = ByteString.FromText(options.Get(Settings.NodeName));
+        AdmissionResponse admission;
+        try
+        {
+            admission = client.Ask(files.Begin(), name, network.Advertised(network.Bind).Canonical());
+        }
+        catch (SerfException)
+        {
+            // The written keys are probably still right, and other members can let the node in.
+            return;
+        }
+
+        files.WriteKeys(admission.ToKeyring());
     }
 
     /// <returns>Null if no agent runs.</returns>
