@@ -76,7 +76,7 @@ public sealed class InviteFormatTests
         (BoxKey inviter, BoxKey invite, BoxKey joiner) = (new(_first), new(_second), new(BoxKey.NewSeed()));
         byte[] response = inviter.Seal("keys"u8, joiner.Public)!;
 
-        Assert.Equal("keys"u8, joiner.Open(response, inviter.Public));
+        Assert.Equal("keys"u8.ToArray(), joiner.Open(response, inviter.Public));
         Assert.Null(invite.Open(response, inviter.Public));
         Assert.Null(joiner.Open(invite.Seal("keys"u8, joiner.Public), inviter.Public));
         Assert.Null(inviter.Seal("keys"u8, new byte[32]));
