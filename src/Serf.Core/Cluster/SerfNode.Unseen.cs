@@ -24,7 +24,8 @@ internal sealed partial class SerfNode
         foreach (ByteString name in _membership.EarlyIntents.UnverifiedMembers(now + -RecentIntents.JoinTime))
         {
             if (_membership.Lost.Find(name.Span) is { } peer && !_members.HasAliveAt(peer.Address)
-                && now - peer.LeaveTime <= Options.ReconnectTimeout)
+                && now - peer.LeaveTime <= Options.ReconnectTimeout
+                && !_membership.EarlyIntents.IsGoneLongerThan(name, Options.ReconnectTimeout, now))
             {
                 members.Add(DescribeUnseen(name));
             }

@@ -372,7 +372,8 @@ internal sealed partial class SerfNode
     /// asks for this call.
     /// </summary>
     /// <param name="targets">All configured addresses, freshly resolved.</param>
-    public void JoinSeeds(IReadOnlyList<JoinTarget> targets, Instant now) => _reconnect.Seeds.Dial(targets, now);
+    public void JoinSeeds(IReadOnlyList<JoinTarget> targets, Instant now, bool isQuiet = false) =>
+        _reconnect.Seeds.Dial(targets, isQuiet, now);
 
     /// <summary>The machine's address has changed. Announces the new address to the cluster.</summary>
     /// <returns>False if the node cannot use the address, or is shutting down.</returns>

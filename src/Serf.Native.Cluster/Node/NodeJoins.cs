@@ -15,6 +15,7 @@ internal sealed class NodeJoins : JoinRetry.IHost
     private readonly INodeHost _host;
     private readonly IReadOnlyList<string> _addresses;
     private readonly JoinRetry? _retry;
+    private readonly StartupLookups _lookups;
     private bool _isResolvingSeeds;
     private bool _wasUnanswered;
 
@@ -22,6 +23,7 @@ internal sealed class NodeJoins : JoinRetry.IHost
     {
         (_node, _host, _addresses, Log) = (node, host, options.Addresses, log);
         _retry = _addresses.Count == 0 ? null : new JoinRetry(this, options, isOptional: true);
+        _lookups = new StartupLookups(node, () => _addresses, host.Resolve);
         HasJoined = _retry is null;
     }
 
@@ -34,9 +36,15 @@ internal sealed class NodeJoins : JoinRetry.IHost
     /// <summary>The node has met another one, or has no address but its own.</summary>
     public bool HasJoined { get => field |= !IsAlone; private set; }
 
-    public Instant NextDeadline => _retry?.NextDeadline ?? Instant.Never;
+    public Instant NextDeadline => Instant.Min(_retry?.NextDeadline ?? Instant.Never, _lookups.NextDeadline);
 
-    public void Advance(Instant now) => _retry?.Advance(now);
+    public void Start(Instant now) => _lookups.Start(now);
+
+    public void Advance(Instant now)
+    {
+        _retry?.Advance(now);
+        _lookups.Advance(now);
+    }
 
     public void Begin(IReadOnlyList<string> addresses, CallCompleted onCompleted) => _host.Resolve(
         JoinList.Split(addresses), (targets, now) => _node.BeginJoin(targets, ignoreOld: true, onCompleted, now));

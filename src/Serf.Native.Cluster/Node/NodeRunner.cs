@@ -105,6 +105,7 @@ internal sealed class NodeRunner : ISerfEffects
     {
         _feed.Name = Node.Name.ToString();
         Node.Start(now);
+        Joins.Start(now);
         UpdateFeed();
     }
 

@@ -274,9 +274,9 @@ internal sealed class SerfAgent
         : new AgentNotice(AgentNoticeKind.LeaveFailed, error))));
 
     /// <summary>Lets the handlers finish their jobs. A notice reports the end.</summary>
-    /// <param name="limit">How long to wait, unless the settings allow more.</param>
-    public void FinishJobs(TimeSpan limit) => _loop.Post(now =>
-        _leave.FinishJobs(limit, _ => _notices.Post(new AgentNotice(AgentNoticeKind.JobsFinished)), now));
+    /// <inheritdoc cref="GracefulLeave.FinishJobs" path="/param"/>
+    public void FinishJobs(TimeSpan limit, Instant end) => _loop.Post(now =>
+        _leave.FinishJobs(limit, end, _ => _notices.Post(new AgentNotice(AgentNoticeKind.JobsFinished)), now));
 
     /// <summary>
     /// Opens a Unix socket on which the agent's own user can reload it, and nothing else.
@@ -379,7 +379,8 @@ internal sealed class SerfAgent
 
     /// <summary>Stops the node and everything else. Once.</summary>
     /// <param name="reaper">Null if the process does not adopt any.</param>
-    public void Shutdown(ZombieReaper? reaper)
+    /// <param name="end">When to stop waiting for other processes at the latest.</param>
+    public void Shutdown(ZombieReaper? reaper, Instant end)
     {
         StopNode();
         _loop.Stop();
@@ -388,7 +389,7 @@ internal sealed class SerfAgent
         Handlers.Close();
 
         // The output of handlers is still read: otherwise one that prints while it cleans up dies of SIGPIPE.
-        reaper?.EndOthers(() => Handlers.IsRunning);
+        reaper?.EndOthers(() => Handlers.IsRunning, () => MonotonicClock.Now >= end);
         Handlers.Dispose();
 
         // Closed after the handlers, because their last results are written to it.

@@ -76,7 +76,6 @@ public sealed class ChrootTests : BlackboxTest
         agent.WaitForOutput("Join completed. Synced with 1 initial agents");
         friend.AwaitStatuses("alone=alive friend=alive");
 
-        Assert.Equal(2, server.Questions.Count);
         foreach (string name in new[] { "plain", "dotted.hosts.example", $"localhost:{Agent.GossipPort}" })
         {
             // The RPC port is open on the agent's own loopback address only, so localhost refuses the connection.
@@ -88,7 +87,7 @@ public sealed class ChrootTests : BlackboxTest
         }
 
         // The name in the hosts file was not asked for.
-        Assert.Equal(2, server.Questions.Count);
+        Assert.All(server.Questions, question => Assert.Equal("friend.cluster.example.", question.Name));
         Assert.Equal(0, CliResult.Of("/usr/sbin/chroot", root, "/serf", "leave", $"-rpc-addr={rpc}").ExitCode);
         Assert.Equal(0, agent.WaitForExit());
     }

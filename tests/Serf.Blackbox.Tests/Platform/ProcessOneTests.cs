@@ -147,6 +147,64 @@ public sealed class ProcessOneTests : BlackboxTest
         Assert.Single(Recorded("cleaned"));
     }
 
+    [ProcessNamespaceTheory]
+    [InlineData("user")]
+    [InlineData("one")]
+    public void With_a_grace_period_it_waits_for_a_long_run_and_leaves(string kind)
+    {
+        Agent friend = Start("friend");
+        Agent agent = StopDuringRun(kind, "10m", $"sleep 4; echo >> {PathOf("done")}", $"-join={friend.Gossip}");
+
+        Assert.Equal(0, agent.Process.WaitForExit());
+        Assert.Single(Recorded("done"));
+        friend.AwaitStatuses("first=left friend=alive");
+    }
+
+    [ProcessNamespaceTheory]
+    [InlineData("user")]
+    [InlineData("one")]
+    public void A_run_that_never_ends_does_not_outlast_the_grace_period(string kind)
+    {
+        Agent friend = Start("friend");
+        Agent agent = StopDuringRun(
+            kind, "5s", "trap '' TERM; sleep 1000", $"-join={friend.Gossip}", "-handler-timeout=1h");
+
+        agent.Process.WaitForExit();
+        friend.AwaitStatuses("first=left friend=alive");
+    }
+
+    [ProcessNamespaceFact]
+    public void A_blocked_main_thread_does_not_outlast_the_grace_period()
+    {
+        // A reload blocks on the pipe that replaces this file.
+        string file = Write("grace.json", """{"grace_period": "2s"}""");
+        Agent agent = StartFirst($"-config-file={file}");
+        agent.Process.WaitForOutput("Received event: member-join");
+        File.Delete(file);
+        Assert.Equal(0, CliResult.Of("mkfifo", file).ExitCode);
+        using FileStream writer = new(file, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite);
+        SendToFirst(agent, Signal.Hangup);
+        agent.Process.WaitForOutput("Reloading configuration");
+
+        SendToFirst(agent, Signal.Terminate);
+
+        Assert.Equal(1, agent.Process.WaitForExit());
+    }
+
+    private Agent StopDuringRun(string kind, string period, string command, params string[] flags)
+    {
+        Agent agent = StartFirst(
+        [
+            "-profile=lan", "-config-file=" + Write("grace.json", $$"""{"grace_period": "{{period}}"}"""),
+            $"-event-handler={kind}:x=echo >> {PathOf("begun")}; {command}",
+            $"-event-store={(kind == "one" ? PathOf("events") : "")}", .. flags,
+        ]);
+        agent.Run("event", "-coalesce=false", "x");
+        AwaitRecorded("begun", 1);
+        SendToFirst(agent, Signal.Terminate);
+        return agent;
+    }
+
     private static int First(Agent agent)
     {
         string[] children = [];

@@ -12,6 +12,13 @@ namespace Serf.Cluster.Members;
 /// <param name="GoneAt">See <see cref="ClusterMember.GoneAt"/>.</param>
 internal sealed record GoneMember(Tags Tags, ulong GoneAt)
 {
+    // Ten years, in seconds. The difference of two instants must not overflow.
+    private const ulong AgeMax = 10UL * 365 * 24 * 3600;
+
+    /// <summary>Writes an element of the state's key <c>GoneFor</c>.</summary>
+    public static void WriteAge(long milliseconds, ByteBuffer output) =>
+        Varint.Write(Math.Min((ulong)Math.Max(milliseconds, 0) / 1000, AgeMax), output);
+
     public void Write(ByteString name, ByteBuffer output)
     {
         Varint.WriteText(name.Span, output);
@@ -30,8 +37,10 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
     }
 
     /// <summary>Reads up to the first damaged or oversized entry.</summary>
-    public static void Read(ReadOnlySpan<byte> source, RecentIntents early)
+    /// <param name="goneFor">The age of each entry. Earlier releases send none.</param>
+    public static void Read(ReadOnlySpan<byte> source, ReadOnlySpan<byte> goneFor, RecentIntents early, Instant now)
     {
+        VarintReader ages = new(goneFor);
         VarintReader parts = new(source);
         for (int count = 0; count < Limits.RecentIntentCountMax && !parts.Rest.IsEmpty; count++)
         {
@@ -41,7 +50,8 @@ internal sealed record GoneMember(Tags Tags, ulong GoneAt)
                 return;
             }
 
-            early.Describe(name, gone);
+            TimeSpan age = TimeSpan.FromSeconds((long)ages.Number(AgeMax));
+            early.Describe(name, gone, ages.IsDamaged ? null : now + -age);
         }
     }
 

@@ -29,6 +29,7 @@ internal sealed class IntentTracker(
 
     private readonly List<StatusTime> _statuses = [];
     private readonly ByteBuffer _gone = new();
+    private readonly ByteBuffer _goneFor = new();
     private readonly List<ByteString> _leftNames = [];
     private readonly Dictionary<ByteString, ulong> _leftTimes = new(ByteString.Comparer);
 
@@ -172,6 +173,7 @@ internal sealed class IntentTracker(
         }
 
         _gone.Clear();
+        _goneFor.Clear();
         for (int index = 0; index < members.Count && buckets != 0 && Node.Options.Release.IsKnown; index++)
         {
             // A member that an operator has given up is of no concern to anybody.
@@ -181,6 +183,7 @@ internal sealed class IntentTracker(
             if (isGone && IsIn(buckets, member.Name))
             {
                 new GoneMember(member.Tags, member.GoneAt).Write(member.Name, _gone);
+                GoneMember.WriteAge(Node.Effects.WallTime - member.Since, _goneFor);
             }
         }
 
@@ -191,10 +194,12 @@ internal sealed class IntentTracker(
             {
                 _statuses.Add(new(entry.Name, 0));
                 entry.Gone.Write(entry.Name, _gone);
+                GoneMember.WriteAge(Node.Effects.WallTime - entry.At, _goneFor);
             }
         }
 
         state.Gone = _gone.Written;
+        state.GoneFor = _goneFor.Written;
         state.LamportTime = clock.Time;
         state.Statuses = CollectionsMarshal.AsSpan(_statuses);
         state.LeftMembers = CollectionsMarshal.AsSpan(_leftNames);
@@ -207,7 +212,7 @@ internal sealed class IntentTracker(
         CollectLeft(view);
         MergeLeaves(view, now);
         MergeJoins(view, now);
-        GoneMember.Read(view.Gone, early);
+        GoneMember.Read(view.Gone, view.GoneFor, early, now);
         _leftTimes.Clear();
         if (_leftTimes.Capacity > LeftTimesKept)
         {

@@ -76,7 +76,7 @@ internal sealed class PersistedMembers(
             {
                 _earlier.Add(entry);
                 _ = early.Offer(name.Span, IntentKind.Join, 0, failedAt == 0 ? now : now + -AgeOf(entry));
-                early.Describe(name.Span, gone);
+                early.Describe(name.Span, gone, now + -AgeOf(entry));
             }
         }
     }

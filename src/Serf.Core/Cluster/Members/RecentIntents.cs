@@ -84,7 +84,8 @@ internal sealed class RecentIntents(int countMax)
         .ConvertAll(static intent => intent.Name);
 
     /// <summary>A peer lists the node as failed or left.</summary>
-    public void Describe(ReadOnlySpan<byte> name, GoneMember gone)
+    /// <param name="since">When it went; null if the peer does not say. The latest of all reports counts.</param>
+    public void Describe(ReadOnlySpan<byte> name, GoneMember gone, Instant? since)
     {
         if (_byName.GetAlternateLookup<ReadOnlySpan<byte>>()
             .TryGetValue(name, out LinkedListNode<Intent>? known))
@@ -92,6 +93,7 @@ internal sealed class RecentIntents(int countMax)
             known.Value = known.Value with
             {
                 Gone = gone,
+                GoneSince = since is null || known.Value.GoneSince > since ? known.Value.GoneSince : since,
                 FailedWith = known.Value.Kind == IntentKind.Join ? gone.Tags : null,
             };
         }
@@ -99,6 +101,10 @@ internal sealed class RecentIntents(int countMax)
 
     public bool WasNamedBefore(ByteString name, Instant end) =>
         _byName.GetValueOrDefault(name)?.Value.Arrival < end;
+
+    /// <summary>If no peer has said when the node went, this counts from its first mention.</summary>
+    public bool IsGoneLongerThan(ByteString name, TimeSpan timeout, Instant now) =>
+        _byName.GetValueOrDefault(name)?.Value is { } intent && now - (intent.GoneSince ?? intent.Arrival) > timeout;
 
     /// <returns>Null if no peer has described the node since its last intent.</returns>
     public GoneMember? Gone(ByteString name) => _byName.GetValueOrDefault(name)?.Value.Gone;
@@ -151,5 +157,5 @@ internal sealed class RecentIntents(int countMax)
 
     private readonly record struct Intent(
         ByteString Name, IntentKind Kind, ulong Time, Instant Arrival, GoneMember? Gone = null,
-        Tags? FailedWith = null);
+        Tags? FailedWith = null, Instant? GoneSince = null);
 }

@@ -43,7 +43,8 @@ internal sealed class SeedReconnector(NodeContext node, IMemberView members, Joi
 
     /// <summary>Joins the addresses that do not belong to a member.</summary>
     /// <param name="targets">All configured addresses, freshly resolved.</param>
-    public void Dial(IReadOnlyList<JoinTarget> targets, Instant now)
+    /// <param name="isQuiet">Errors are expected, and are logged as debug lines.</param>
+    public void Dial(IReadOnlyList<JoinTarget> targets, bool isQuiet, Instant now)
     {
         if (!Node.IsAlive)
         {
@@ -61,13 +62,13 @@ internal sealed class SeedReconnector(NodeContext node, IMemberView members, Joi
             if (target.Error is not null)
             {
                 missing++;
-                LogError(target.Error);
+                LogError(target.Error, isQuiet);
             }
             else if (target.Address != Node.Swim.Address && !dialer.IsDialling(target.Address)
                 && !HasMemberAt(target.Address, isAlone))
             {
                 missing++;
-                Dial(target.Address, mayBeMember: !isAlone, now);
+                Dial(target.Address, mayBeMember: !isAlone, isQuiet, now);
             }
 
             _next = index + 1;
@@ -91,7 +92,7 @@ internal sealed class SeedReconnector(NodeContext node, IMemberView members, Joi
         return members.HasAliveAt(address);
     }
 
-    private void Dial(NodeAddress address, bool mayBeMember, Instant now) => dialer.Dial(
+    private void Dial(NodeAddress address, bool mayBeMember, bool isQuiet, Instant now) => dialer.Dial(
         DialKind.Seed,
         address,
         now,
@@ -99,21 +100,22 @@ internal sealed class SeedReconnector(NodeContext node, IMemberView members, Joi
         {
             if (error is not null)
             {
-                LogError($"failed to join {address}: {error}");
+                LogError($"failed to join {address}: {error}", isQuiet);
             }
             else if (isNew || !mayBeMember)
             {
                 _isErrorLogged = false;
-                Node.Log.Write(LogLevel.Info, $"serf: Joined a configured address again: {address}");
+                Node.Log.Write(
+                    LogLevel.Info, $"serf: Joined a configured address{(isQuiet ? "" : " again")}: {address}");
             }
         },
         mayBeMember);
 
-    private void LogError(string reason)
+    private void LogError(string reason, bool isQuiet)
     {
         Node.Log.Write(
-            _isErrorLogged ? LogLevel.Debug : LogLevel.Info,
+            _isErrorLogged || isQuiet ? LogLevel.Debug : LogLevel.Info,
             "serf: A configured join address does not answer, will retry: " + reason);
-        _isErrorLogged = true;
+        _isErrorLogged |= !isQuiet;
     }
 }

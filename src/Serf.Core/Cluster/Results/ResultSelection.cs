@@ -15,7 +15,7 @@ internal sealed class ResultSelection(
 {
     /// <summary>Nodes that peers list as members, and that this node has not seen alive.</summary>
     public List<ByteString> Unseen(Instant now) => early.UnverifiedMembers(Instant.Never).FindAll(name =>
-        members.Find(name.Span) is null
+        members.Find(name.Span) is null && !early.IsGoneLongerThan(name, node.Options.ReconnectTimeout, now)
 
         // Some peers still name a member when other peers have just reaped it.
         && !(lost.Find(name.Span) is { } peer && now - peer.LeaveTime > node.Options.ReconnectTimeout));

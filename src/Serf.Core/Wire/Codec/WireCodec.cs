@@ -76,7 +76,8 @@ internal static class WireCodec
     private static int Put(in SerfPushPull message, MsgpackWriter writer)
     {
         writer.WriteByte((byte)SerfMessageType.PushPull);
-        writer.WriteMapHeader(6 + (message.Store.IsEmpty ? 0 : 1) + (message.Gone.IsEmpty ? 0 : 1));
+        writer.WriteMapHeader(
+            6 + (message.Store.IsEmpty ? 0 : 1) + (message.Gone.IsEmpty ? 0 : 1) + (message.GoneFor.IsEmpty ? 0 : 1));
         writer.WriteText("EventLTime"u8);
         writer.WriteUnsigned(message.EventTime);
         writer.WriteText("Events"u8);
@@ -85,6 +86,12 @@ internal static class WireCodec
         {
             writer.WriteText("Gone"u8);
             writer.WriteBytes(message.Gone);
+        }
+
+        if (!message.GoneFor.IsEmpty)
+        {
+            writer.WriteText("GoneFor"u8);
+            writer.WriteBytes(message.GoneFor);
         }
 
         writer.WriteText("LTime"u8);

@@ -372,6 +372,9 @@ internal ref struct SerfPushPull
     /// <summary>The names and tags of failed and left members; empty for none.</summary>
     public ReadOnlySpan<byte> Gone;
 
+    /// <summary>How long each of them has been gone.</summary>
+    public ReadOnlySpan<byte> GoneFor;
+
     /// <summary>The content of the node's event store; empty without one.</summary>
     public ReadOnlySpan<byte> Store;
 }
@@ -409,6 +412,7 @@ internal ref struct SerfPushPullView : IRecord
     public ulong QueryTime;
     public ReadOnlySpan<byte> Store;
     public ReadOnlySpan<byte> Gone;
+    public ReadOnlySpan<byte> GoneFor;
 
     public static byte? TypeByte => (byte)SerfMessageType.PushPull;
 
@@ -419,6 +423,11 @@ internal ref struct SerfPushPullView : IRecord
         if (fields.IncludesOwn(!Gone.IsEmpty))
         {
             fields.Bytes(7, "Gone"u8, ref Gone);
+        }
+
+        if (fields.IncludesOwn(!GoneFor.IsEmpty))
+        {
+            fields.Bytes(8, "GoneFor"u8, ref GoneFor);
         }
 
         fields.Number(0, "LTime"u8, ref LamportTime);

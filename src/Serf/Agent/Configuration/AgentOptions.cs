@@ -147,6 +147,10 @@ internal sealed record AgentOptions
         BroadcastTimeout = Get(Settings.BroadcastTimeout),
         ReconnectInterval = Get(Settings.ReconnectInterval),
         ReconnectTimeout = Get(Settings.ReconnectTimeout),
+
+        // With a short timeout, the usual interval would be a large part of the wait.
+        ReapInterval = TimeSpan.FromTicks(Math.Clamp(
+            Get(Settings.ReconnectTimeout).Ticks / 10, _oneSecond.Ticks, new SerfOptions().ReapInterval.Ticks)),
         TombstoneTimeout = Get(Settings.TombstoneTimeout),
         QueryResponseSizeMax = Get(Settings.QueryResponseSizeMax),
         QuerySizeMax = Get(Settings.QuerySizeMax),
@@ -302,7 +306,10 @@ internal sealed record AgentOptions
     private static void CheckLimits(AgentConfig config)
     {
         foreach (Setting setting in (Setting[])
-            [Settings.HandlerConcurrency, Settings.HandlerTimeout, Settings.LeaveTimeout, Settings.MinMembers])
+        [
+            Settings.HandlerConcurrency, Settings.HandlerTimeout, Settings.LeaveTimeout, Settings.GracePeriod,
+            Settings.MinMembers,
+        ])
         {
             string value = setting.TextOf(config).Trim('"');
             if (value.StartsWith('-'))

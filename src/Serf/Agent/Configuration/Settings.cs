@@ -427,6 +427,14 @@ internal static class Settings
         IsReloaded = true,
     };
 
+    public static readonly DurationSetting GracePeriod = new("grace_period", Leaving)
+    {
+        Help = "Time between the stop signal and SIGKILL, such as `terminationGracePeriodSeconds` in Kubernetes. If "
+            + "set, the agent also leaves on SIGTERM, lets running handlers and jobs use most of this time, and "
+            + "exits before it is over. See [Stop an agent](operations.md#stop-an-agent).",
+        IsReloaded = true,
+    };
+
     public static readonly BoolSetting SkipLeaveOnInterrupt = new("skip_leave_on_interrupt", Leaving)
     {
         Help = "Do not leave the cluster on SIGINT (Ctrl-C).",
@@ -476,7 +484,8 @@ internal static class Settings
     public static readonly DurationSetting ReconnectTimeout = new("reconnect_timeout", Failures)
     {
         Default = TimeSpan.FromHours(24),
-        Help = "How long a failed member stays in the member list.",
+        Help = "How long a failed member stays in the member list, and counts as down for `serf event -wait`. Use a "
+            + "short time, such as 30s, if nodes are replaced under new names.",
     };
 
     public static readonly DurationSetting TombstoneTimeout = new("tombstone_timeout", Failures)

@@ -86,9 +86,22 @@ internal sealed class AgentJoins(
     public void Start() => loop.Add(this);
 
     /// <summary>
-    /// Main thread, once: begins the retry join. A notice reports when it has reached its limit.
+    /// Main thread, once: begins the retry join and the repeated lookups. A notice reports when the retry join has
+    /// reached its limit.
     /// </summary>
-    public void StartRetry() => loop.Post(_ => BeginRetry(isOptional: false));
+    public void StartRetry() => loop.Post(now =>
+    {
+        BeginRetry(isOptional: false);
+        StartupLookups lookups = new(node, () => SeedsOf(_options, _current), (names, found) =>
+        {
+            if (!TryResolve(names, found))
+            {
+                found([], MonotonicClock.Now);
+            }
+        });
+        lookups.Start(now);
+        loop.Add(lookups);
+    });
 
     /// <summary>Main thread, once: opens the sockets for multicast DNS and starts to search.</summary>
     /// <exception cref="SerfException">See <see cref="StartStep.Discovery"/>.</exception>

@@ -40,12 +40,15 @@ internal sealed class GracefulLeave(
 
     /// <summary>Finishes the jobs, leaves, and then ends the agent.</summary>
     public void LeaveAndEnd(CallCompleted onCompleted, Instant now) =>
-        FinishJobs(_storedEndTime, finished => EndAfterLeave(onCompleted, finished), now);
+        FinishJobs(_storedEndTime, Instant.Never, finished => EndAfterLeave(onCompleted, finished), now);
 
     /// <param name="limit">How long to wait, unless the settings allow more.</param>
-    public void FinishJobs(TimeSpan limit, Action<Instant> onCompleted, Instant start)
+    /// <param name="end">Replaces the limit and the settings, unless it is <see cref="Instant.Never"/>.</param>
+    public void FinishJobs(TimeSpan limit, Instant end, Action<Instant> onCompleted, Instant start)
     {
-        limit = limit > _jobEndTime ? limit : _jobEndTime;
+        limit = end != Instant.Never
+            ? TimeSpan.FromMilliseconds(Math.Max((long)(end - start).TotalMilliseconds, 0))
+            : limit > _jobEndTime ? limit : _jobEndTime;
         if (node.Jobs.HeldCount > 0)
         {
             log.Write(

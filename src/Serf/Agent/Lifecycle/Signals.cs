@@ -41,6 +41,9 @@ internal sealed class Signals : IDisposable
         }
     }
 
+    /// <summary>Begins at SIGINT or SIGTERM, even if the main thread is busy.</summary>
+    public GracePeriod? Grace { get; set; }
+
     /// <summary>The name that the agent prints.</summary>
     public static string NameOf(AgentNoticeKind signal) => signal switch
     {
@@ -118,6 +121,11 @@ internal sealed class Signals : IDisposable
         };
         if (_notices is { } notices)
         {
+            if (kind != AgentNoticeKind.Hangup)
+            {
+                Grace?.Begin();
+            }
+
             notices.Post(new AgentNotice(kind));
         }
         else

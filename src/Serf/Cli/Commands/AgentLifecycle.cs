@@ -38,6 +38,7 @@ internal sealed class AgentLifecycle(
 
     private readonly AgentNotices _notices = new();
     private readonly ServiceNotifier? _manager = ServiceNotifier.FromEnvironment(context.Environment, log);
+    private readonly GracePeriod _grace = new(log);
     private bool _isSettled;
     private Instant _handlersEndAt = Instant.Never;
 
@@ -98,6 +99,8 @@ internal sealed class AgentLifecycle(
             log.Console.Output("Serf agent running!");
             AgentBanner.Lines(options, network, keys.Exist).ForEach(log.Console.Information);
             Join(agent, options);
+            _grace.Configure(options.Get(Settings.GracePeriod));
+            signals.Grace = _grace;
             signals.Deliver(_notices);
             log.Console.Output("");
             log.Console.Output("Log data will now stream in as it occurs:");
@@ -111,7 +114,7 @@ internal sealed class AgentLifecycle(
         {
             signals.Withdraw();
             _manager?.Stopping("Shutting down");
-            agent.Shutdown(reaper);
+            agent.Shutdown(reaper, _grace.WaitsEnd);
         }
     }
 
@@ -181,10 +184,11 @@ internal sealed class AgentLifecycle(
                 case AgentNoticeKind.Reload when !agent.ReloadRequests.IsEmpty:
                     _manager?.Reloading(MonotonicClock.Now);
                     options = new AgentReload(agent, log).Run(arguments, options, started);
+                    _grace.Configure(options.Get(Settings.GracePeriod));
                     ReportReady(agent, options);
                     break;
                 case AgentNoticeKind.Interrupt when !options.Get(Settings.SkipLeaveOnInterrupt):
-                case AgentNoticeKind.Terminate when options.Get(Settings.LeaveOnTerminate):
+                case AgentNoticeKind.Terminate when options.Get(Settings.LeaveOnTerminate) || _grace.HasBegun:
                     return Leave(agent, options.Get(Settings.LeaveTimeout));
                 case AgentNoticeKind.Interrupt or AgentNoticeKind.Terminate:
                     StopAndDrain(agent);
@@ -202,7 +206,7 @@ internal sealed class AgentLifecycle(
     {
         log.Console.Output("Gracefully shutting down agent...");
         _manager?.Stopping("Leaving the cluster");
-        Instant end = MonotonicClock.Now + limit;
+        Instant end = Instant.Min(MonotonicClock.Now + limit, _grace.WaitsEnd);
         agent.BeginLeave();
         while (TryTakeUntil(end, out AgentNotice notice))
         {
@@ -223,7 +227,13 @@ internal sealed class AgentLifecycle(
             }
         }
 
-        log.Write(LogLevel.Warn, $"agent: the leave did not finish within {GoDuration.ToText(limit)}");
+        string time = end == _grace.WaitsEnd ? Settings.GracePeriod.Key : GoDuration.ToText(limit);
+        log.Write(LogLevel.Warn, "agent: the leave did not finish within " + time);
+        if (_grace.HasBegun)
+        {
+            StopAndDrain(agent);
+        }
+
         return Failure;
     }
 
@@ -238,13 +248,13 @@ internal sealed class AgentLifecycle(
         bool isFirst = reaper is { IsFirst: true };
 
         // The other handlers were also running during the wait for jobs, so that time counts.
-        Instant end = Instant.Max(
+        Instant end = _grace.HasBegun ? _grace.HandlersEnd : Instant.Max(
             Instant.Min(_handlersEndAt, MonotonicClock.Now + HandlerEndTime(agent)),
             MonotonicClock.Now + TimeSpan.FromMilliseconds(HandlerDrainMillisecondsMax));
 
         // As in HashiCorp Serf, handlers outlive the agent, unless it is PID 1. With an event store, wait for
         // them: an unfinished run would be repeated after the next start.
-        bool isAwaited = agent.Handlers.BeginDrain(toTheEnd: agent.HasStore || isFirst);
+        bool isAwaited = agent.Handlers.BeginDrain(toTheEnd: agent.HasStore || isFirst || _grace.HasBegun);
         while (isAwaited && TryTakeUntil(end, out AgentNotice notice))
         {
             isAwaited = !notice.IsSignal && notice.Kind != AgentNoticeKind.HandlersDrained;
@@ -264,10 +274,11 @@ internal sealed class AgentLifecycle(
         }
 
         _handlersEndAt = MonotonicClock.Now + HandlerEndTime(agent);
-        agent.FinishJobs(HandlerEndTime(agent));
-        while (true)
+        agent.FinishJobs(HandlerEndTime(agent), _grace.JobsEnd);
+        while (MonotonicClock.Now < _grace.HandlersEnd)
         {
-            if (!_notices.TryTake(ServiceNotifier.ExtensionPeriod, out AgentNotice notice))
+            Instant end = Instant.Min(MonotonicClock.Now + ServiceNotifier.ExtensionPeriod, _grace.HandlersEnd);
+            if (!TryTakeUntil(end, out AgentNotice notice))
             {
                 _manager?.Stopping("Waiting for running jobs");
                 _manager?.ExtendTimeout();
@@ -284,10 +295,12 @@ internal sealed class AgentLifecycle(
                     return false;
             }
         }
+
+        return true;
     }
 
-    // Container engines kill PID 1, and every other process with it, after ten seconds. The agent exits and
-    // signals its handlers before then.
+    // By default, container engines kill PID 1 and every other process after ten seconds. Without grace_period,
+    // the agent exits and signals its handlers before then.
     private TimeSpan HandlerEndTime(SerfAgent agent) => TimeSpan.FromMilliseconds(
         agent.HasStore && reaper is not { IsFirst: true }
             ? Limits.StoredHandlerEndMillisecondsMax

@@ -52,7 +52,8 @@ internal sealed unsafe class ZombieReaper
 
     /// <summary>Terminates all other processes if this is process 1, and waits a little for them.</summary>
     /// <param name="areHandlersLeft">Returns whether handlers still run. Another thread reaps those.</param>
-    public void EndOthers(Func<bool> areHandlersLeft)
+    /// <param name="isLate">Returns whether to stop waiting early.</param>
+    public void EndOthers(Func<bool> areHandlersLeft, Func<bool> isLate)
     {
         if (!IsFirst)
         {
@@ -62,7 +63,7 @@ internal sealed unsafe class ZombieReaper
         _ = Libc.SendSignal(Libc.WaitAnyProcess, Libc.SignalTerminate);
         _ = Libc.SendSignal(Libc.WaitAnyProcess, Libc.SignalContinue);
         long end = Environment.TickCount64 + OrphanEndMillisecondsMax;
-        while ((Reap() || areHandlersLeft()) && Environment.TickCount64 < end)
+        while ((Reap() || areHandlersLeft()) && Environment.TickCount64 < end && !isLate())
         {
             Thread.Sleep(DelayMilliseconds);
         }
