@@ -22,7 +22,7 @@ internal static class Program
         new IdleAgent(), new FortyAgents(), new Start(), new Formation(), new Query(), new Deaths(), new Pauses(),
         new FalseAlarms(), new Leave(), new DatagramCost(), new Flood(), new ManyMembers(),
         new MixedCluster(), new FileSize(), new StoredEvents(), new WorkQueue(), new QueueScaling(),
-        new EventLatency(30, isProduction: true), new EventRate(isProduction: true),
+        new EventLatency(30, isProduction: true), new EventRate(isProduction: true), new LibraryRate(),
     ];
 
     private static int Main(string[] words)
