@@ -5,6 +5,7 @@ using System.Threading;
 using System.Threading.Tasks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
+using Serf.Native.Front;
 
 namespace Serf.Native;
 
@@ -95,18 +96,22 @@ internal sealed class Advertiser(
     private async Task<string?> UpdateAsync(MemberList members, bool isOffered, CancellationToken stop)
     {
         Dictionary<string, string?> changes = [];
+        Dictionary<string, string> held = [];
         foreach (IGrouping<string, string> tag in _parts)
         {
             string[] parts = PartsOf(members, tag.Key);
             string value = string.Join(',', isOffered ? parts.Union(tag) : parts.Except(tag));
             changes[tag.Key] = value.Length > 0 ? value : null;
+            held[tag.Key] = isOffered ? string.Join(',', tag) : "";
         }
 
         using CancellationTokenSource timeout = CancellationTokenSource.CreateLinkedTokenSource(stop);
         timeout.CancelAfter(_patience);
         try
         {
-            await cluster.UpdateTagsAsync(changes, timeout.Token).ConfigureAwait(false);
+            await (cluster is ClusterFront front
+                ? front.UpdateTagsAsync(changes, held, timeout.Token)
+                : cluster.UpdateTagsAsync(changes, timeout.Token)).ConfigureAwait(false);
             return null;
         }
         catch (OperationCanceledException)

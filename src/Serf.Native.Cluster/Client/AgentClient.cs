@@ -79,6 +79,31 @@ internal sealed class AgentClient(SerfClientOptions options) : IClusterBackend
         CheckChange(reply);
     }
 
+    public async ValueTask HoldTagsAsync(
+        Tags set, IReadOnlyList<ByteString> delete, Tags held, CancellationToken cancel)
+    {
+        AgentSession session = _link.Session;
+        await _tags.WaitAsync(cancel).ConfigureAwait(false);
+        try
+        {
+            if (session.TagHolder is not { Closed.IsCompleted: false } connection)
+            {
+                session.TagHolder = connection = await _link.ConnectAsync(cancel).ConfigureAwait(false);
+                session.Ended.Register(connection.Close);
+            }
+
+            Task<RpcResponse> calling = connection.Call(RpcCommands.Tags, new(set, delete, held));
+            CheckChange(await calling.WaitAsync(cancel).ConfigureAwait(false));
+        }
+        finally
+        {
+            _tags.Release();
+        }
+
+        await session.Members.RefreshAsync().WaitOrAbandonAsync(cancel)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+    }
+
     public async ValueTask PublishAsync(OutgoingEvent outgoing, CancellationToken cancel)
     {
         (ByteString name, byte[] payload, bool coalesce, _) = outgoing;

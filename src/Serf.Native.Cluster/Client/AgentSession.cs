@@ -32,6 +32,9 @@ internal sealed class AgentSession
     /// <summary>Carries the streams, and the commands that the agent answers at once.</summary>
     public AgentConnection Connection { get; }
 
+    /// <summary>Holds tags. It is not the main connection, because a change of tags is a slow command.</summary>
+    public AgentConnection? TagHolder { get; set; }
+
     public MemberFollower Members { get; }
 
     public AgentStreams Streams { get; }

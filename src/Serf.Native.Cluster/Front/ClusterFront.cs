@@ -95,13 +95,24 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
         CallAsync(
             CallArguments.Name(member), (backend, name, stop) => backend.ForceLeaveAsync(name, prune, stop), cancel);
 
-    public ValueTask UpdateTagsAsync(IReadOnlyDictionary<string, string?> changes, CancellationToken cancel = default)
+    public ValueTask UpdateTagsAsync(
+        IReadOnlyDictionary<string, string?> changes, CancellationToken cancel = default) =>
+        UpdateTagsAsync(changes, held: null, cancel);
+
+    /// <inheritdoc cref="IClusterBackend.HoldTagsAsync"/>
+    public ValueTask UpdateTagsAsync(
+        IReadOnlyDictionary<string, string?> changes, Dictionary<string, string>? held, CancellationToken cancel)
     {
         ArgumentNullException.ThrowIfNull(changes);
         Tags set = CallArguments.ToTags(changes.Where(static tag => tag.Value is not null)!);
         List<ByteString> delete =
             [.. changes.Where(static tag => tag.Value is null).Select(static tag => ByteString.FromText(tag.Key))];
-        return CallAsync(set, (backend, tags, stop) => backend.UpdateTagsAsync(tags, delete, stop), cancel);
+        return CallAsync(
+            held is null ? null : CallArguments.ToTags(held),
+            (backend, parts, stop) => parts is null
+                ? backend.UpdateTagsAsync(set, delete, stop)
+                : backend.HoldTagsAsync(set, delete, parts, stop),
+            cancel);
     }
 
     public ValueTask PublishAsync(

@@ -35,6 +35,11 @@ internal interface IClusterBackend : IAsyncDisposable
 
     ValueTask UpdateTagsAsync(Tags set, IReadOnlyList<ByteString> delete, CancellationToken cancel);
 
+    /// <summary>A change of tags that an agent undoes when this process ends. A node ends with it anyway.</summary>
+    /// <param name="held">This process's comma-separated parts of the changed values; empty for none.</param>
+    ValueTask HoldTagsAsync(Tags set, IReadOnlyList<ByteString> delete, Tags held, CancellationToken cancel) =>
+        UpdateTagsAsync(set, delete, cancel);
+
     /// <summary>Waits while the node is overloaded.</summary>
     ValueTask PublishAsync(OutgoingEvent outgoing, CancellationToken cancel);
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.IO;
 using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
@@ -51,6 +52,36 @@ public sealed class DiscoveryTests
         Task UntilAsync(params string[] parts) => TestHost.UntilAsync(
             () => a.Tags.GetValueOrDefault("service.web", "").Split(',').Order().SequenceEqual(parts),
             string.Join(',', parts));
+    }
+
+    [Fact]
+    public async Task An_agent_removes_the_ports_of_a_lost_application_and_never_saves_them()
+    {
+        using AgentProcess agent = new(AgentProcess.Ours, "agent");
+        string file = Path.Combine(agent.Folder, "tags");
+        await agent.StartAsync($"-tags-file={file}");
+        string setting = $"Agent={agent.RpcAddress}";
+        await using ISerfCluster admin = await SerfCluster.ConnectAsync(new() { Address = agent.RpcAddress });
+        await using TestHost a = await TestHost.StartAsync("a", serf => serf.Advertise("web", "http", 1), setting);
+        await UntilAsync("http:1");
+        await using TestHost b = await TestHost.StartAsync(
+            "b", serf => serf.Advertise("web", "http", 1).Advertise("web", "http", 2), setting);
+        await UntilAsync("http:1,http:2");
+
+        await Assert.ThrowsAsync<ArgumentException>(
+            async () => await admin.UpdateTagsAsync(new Dictionary<string, string?> { ["large"] = new('x', 490) }));
+        await admin.UpdateTagsAsync(new Dictionary<string, string?> { ["role"] = "web" });
+        Assert.DoesNotContain("service", await File.ReadAllTextAsync(file), StringComparison.Ordinal);
+
+        // As after a kill, the connections close without a withdrawal.
+        await b.Cluster.DisposeAsync();
+        await UntilAsync("http:1");
+        await a.Cluster.DisposeAsync();
+        await UntilAsync(null);
+        Assert.Equal(["role"], admin.Members["agent"].Tags.Keys);
+
+        Task UntilAsync(string? value) => TestHost.UntilAsync(
+            () => admin.Members["agent"].Tags.GetValueOrDefault("service.web") == value, value ?? "no tag");
     }
 
     [Fact]

@@ -119,13 +119,22 @@ internal record struct MembersFilteredRequest(
 }
 
 /// <summary>Body of <c>tags</c>.</summary>
-internal record struct TagsRequest(Tags Set, IReadOnlyList<ByteString> Delete) : IRecord
+/// <param name="Held">
+/// An extension: parts of values that last as long as the connection. The other fields are then only for agents that
+/// do not know this one.
+/// </param>
+internal record struct TagsRequest(Tags Set, IReadOnlyList<ByteString> Delete, Tags? Held = null) : IRecord
 {
     public static int EntryCountMax => Limits.RpcListCountMax;
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Delete = fields.Texts(1, "DeleteTags"u8, Delete);
+        if (fields.Includes(Held is { Count: > 0 }))
+        {
+            Held = fields.Tags(2, "Held"u8, Held) is { Count: > 0 } held ? held : null;
+        }
+
         Set = fields.Tags(0, "Tags"u8, Set);
     }
 }

@@ -71,6 +71,15 @@ internal interface IClientAgent
 
     void SetTags(CallCompleted onCompleted, Tags set, IReadOnlyList<ByteString> delete);
 
+    /// <summary>Replaces the comma-separated parts that a session adds to the values of the tags.</summary>
+    void HoldTags(CallCompleted onCompleted, RpcSession holder, Tags parts) =>
+        onCompleted("this agent holds no tags", 0, Clock);
+
+    /// <summary>The session has ended, and may have held tags.</summary>
+    void ReleaseTags(RpcSession holder)
+    {
+    }
+
     /// <returns>Null, or the reason why the answer was refused.</returns>
     string? Respond(QueryEvent query, ReadOnlySpan<byte> payload);
 

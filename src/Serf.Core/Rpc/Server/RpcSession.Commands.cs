@@ -35,11 +35,7 @@ internal sealed partial class RpcSession
             static session => session.Reply("", new MembersReply(new RpcMembers(session._agent.Members())))
         },
         { RpcCommands.MembersFiltered, static (session, request) => session.FilterMembers(request) },
-        {
-            RpcCommands.Tags,
-            static (session, request) =>
-                session._agent.SetTags(session.Begin(), request.Set, request.Delete)
-        },
+        { RpcCommands.Tags, static (session, request) => session.ChangeTags(request) },
         { RpcCommands.Stream, static (session, request) => session.OpenStream(request) },
         { RpcCommands.Monitor, static (session, request) => session.OpenMonitor(request.Level) },
         { RpcCommands.Stop, static (session, request) => session.Stop(request.Sequence) },
@@ -98,6 +94,18 @@ internal sealed partial class RpcSession
     };
 
     private delegate ReadStatus CommandWork(RpcSession session, ReadOnlySpan<byte> body);
+
+    private void ChangeTags(TagsRequest request)
+    {
+        if (request.Held is { } held)
+        {
+            _agent.HoldTags(Begin(), this, held);
+        }
+        else
+        {
+            _agent.SetTags(Begin(), request.Set, request.Delete);
+        }
+    }
 
     private void Leave()
     {

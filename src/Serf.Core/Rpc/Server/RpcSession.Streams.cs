@@ -330,6 +330,7 @@ internal sealed partial class RpcSession
         _recordStreams.ForEach(_agent.AbandonRecords);
         _recordStreams.Clear();
         _queries.Clear();
+        _agent.ReleaseTags(this);
         if (_rollout is not null)
         {
             _agent.EndRollout(_rollout);

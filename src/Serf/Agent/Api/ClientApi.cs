@@ -109,6 +109,11 @@ internal sealed class ClientApi(
     void IClientAgent.SetTags(CallCompleted onCompleted, Tags set, IReadOnlyList<ByteString> delete) =>
         tags.Set(() => Changed(set, delete), MonotonicClock.Now, onCompleted);
 
+    void IClientAgent.HoldTags(CallCompleted onCompleted, RpcSession holder, Tags parts) =>
+        tags.Hold(holder, parts, MonotonicClock.Now, onCompleted);
+
+    void IClientAgent.ReleaseTags(RpcSession holder) => tags.Release(holder);
+
     string? IClientAgent.Respond(QueryEvent query, ReadOnlySpan<byte> payload) =>
         _node.Respond(query, payload, MonotonicClock.Now);
 
@@ -311,7 +316,7 @@ internal sealed class ClientApi(
     private Tags Changed(Tags set, IReadOnlyList<ByteString> delete)
     {
         HashSet<ByteString> gone = new(delete, ByteString.Comparer);
-        List<KeyValuePair<ByteString, ByteString>> entries = [.. _node.Tags.Entries];
+        List<KeyValuePair<ByteString, ByteString>> entries = [.. tags.Own.Entries];
         entries.RemoveAll(tag => gone.Contains(tag.Key));
         entries.AddRange(set.Entries);
         return Tags.From(entries);

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Cluster;
+using Serf.Cluster.Operations;
 using Serf.Host;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -19,6 +20,10 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
     // Tags of the last configuration that was accepted. Not used with a tags file.
     private Tags _configured = options.Tags;
     private TagChanges? _changes;
+    private HeldTags _held = HeldTags.None;
+
+    /// <summary>The tags without the parts that clients hold. Only these are saved.</summary>
+    public Tags Own { get; private set; } = node.Tags;
 
     /// <param name="failed">Called if the tags are refused, or if their announcement times out.</param>
     /// <param name="applied">Called with null once this node has the tags, or with why it has not.</param>
@@ -48,7 +53,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
     {
         if (_file.Length == 0)
         {
-            node.BeginSetTags(change(), onCompleted, now);
+            Apply(change(), _held, onCompleted, now);
             decided?.Invoke();
             return;
         }
@@ -60,7 +65,7 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
             {
                 if (error is null)
                 {
-                    node.BeginSetTags(tags, onCompleted, end);
+                    Apply(tags, _held, onCompleted, end);
                 }
                 else
                 {
@@ -73,13 +78,35 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
             now);
     }
 
+    /// <summary>Replaces the parts that a client adds to the values of the tags.</summary>
+    public void Hold(object holder, Tags parts, Instant now, CallCompleted onCompleted)
+    {
+        // Repeated parts could fit after merging, and would still be kept.
+        if (LocalTags.Error(parts, options.Get(Settings.Protocol)) is { } error)
+        {
+            onCompleted(error, 0, now);
+            return;
+        }
+
+        Apply(Own, _held.With(holder, parts), onCompleted, now);
+    }
+
+    /// <summary>Removes a client's parts soon. A connection can end within a call of the node.</summary>
+    public void Release(object holder)
+    {
+        if (_held.Has(holder))
+        {
+            loop.Mailbox.PostAtOnce(now => Apply(Own, _held.With(holder, Tags.Empty), static (_, _, _) => { }, now));
+        }
+    }
+
     /// <summary>The agent stops. Without a tags file, the next start has only the configured tags.</summary>
     public void WarnOfUnsaved()
     {
         Dictionary<ByteString, ByteString> configured = Map(_configured);
-        Dictionary<ByteString, ByteString> current = Map(node.Tags);
+        Dictionary<ByteString, ByteString> current = Map(Own);
         HashSet<string> changed = [];
-        KeyValuePair<ByteString, ByteString>[] all = [.. node.Tags.Entries, .. _configured.Entries];
+        KeyValuePair<ByteString, ByteString>[] all = [.. Own.Entries, .. _configured.Entries];
         foreach ((ByteString key, _) in all)
         {
             if (!AreSame(configured, current, key))
@@ -95,11 +122,32 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
         }
     }
 
+    private void Apply(Tags own, HeldTags held, CallCompleted onCompleted, Instant now)
+    {
+        // The callback may begin the next change before the node returns. Only a refusal fails that early.
+        (Tags oldOwn, HeldTags oldHeld) = (Own, _held);
+        (Own, _held) = (own, held);
+        bool hasReturned = false;
+        node.BeginSetTags(
+            held.AddTo(own),
+            (error, count, end) =>
+            {
+                if (error is not null && !hasReturned)
+                {
+                    (Own, _held) = (oldOwn, oldHeld);
+                }
+
+                onCompleted(error, count, end);
+            },
+            now);
+        hasReturned = true;
+    }
+
     private Tags Reloaded(Tags configured)
     {
         if (_file.Length == 0)
         {
-            Tags tags = Merge(_configured, node.Tags, configured);
+            Tags tags = Merge(_configured, Own, configured);
 
             // The node refuses tags that are too long. The next reload then compares with the previous tags.
             _configured = Fits(tags) ? configured : _configured;
@@ -107,11 +155,11 @@ internal sealed class AgentTags(AgentOptions options, SerfNode node, NodeLoop lo
         }
 
         // Tags that clients have set stay in the file. The original removes them.
-        return configured.Entries.IsEmpty ? node.Tags : configured;
+        return configured.Entries.IsEmpty ? Own : configured;
     }
 
     private bool Fits(Tags tags) =>
-        TagsCodec.Encode(tags, options.Get(Settings.Protocol)).Length <= Limits.MetaSizeMax;
+        TagsCodec.Encode(_held.AddTo(tags), options.Get(Settings.Protocol)).Length <= Limits.MetaSizeMax;
 
     /// <summary>
     /// Merges the tags of a new configuration with changes that clients have made at run time. If the
