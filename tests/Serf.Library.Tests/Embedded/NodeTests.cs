@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Threading.Tasks;
+using Serf.Library.Tests.Client;
 using Serf.Native;
 using Serf.Native.Embedded;
 using Serf.Native.Front;
@@ -68,6 +69,27 @@ public sealed class NodeTests : IDisposable
             await using ISerfCluster a = await StartAsync("a");
             Assert.Equal(isFirst, await a.TryClaimAsync("key", voters: 1, TimeSpan.FromHours(1)));
         }
+    }
+
+    [Fact(Timeout = 120_000)]
+    public async Task An_agent_makes_embedded_nodes_voters()
+    {
+        using AgentProcess agent = new(AgentProcess.Ours, "agent");
+        await agent.StartAsync($"-event-store={agent.Folder}/store");
+        await using ISerfCluster client = await SerfCluster.ConnectAsync(new() { Address = agent.RpcAddress });
+        Assert.True(await client.TryClaimAsync("key", voters: 1, TimeSpan.FromHours(1)));
+        await using ISerfCluster a = await SerfCluster.StartAsync(new()
+        {
+            Name = "a", Bind = "127.0.0.1:0", Join = { agent.GossipAddress }, DataDirectory = _folder.FullName,
+        });
+
+        // Three voters need a majority of two.
+        Assert.True(await client.TryClaimAsync("both", voters: 3, TimeSpan.FromHours(1)));
+        agent.Signal("INT");
+        await a.WatchMembersAsync().FirstAsync(members => members["agent"].State == MemberState.Left);
+
+        Assert.False(await a.TryClaimAsync("key", voters: 1, TimeSpan.FromHours(1)));
+        Assert.True(await a.TryClaimAsync("other", voters: 1, TimeSpan.FromHours(1)));
     }
 
     [Fact(Timeout = 60_000)]

@@ -56,7 +56,7 @@ internal sealed class ClusterMember(ByteString name)
     /// </summary>
     public ulong? SharedSince { get; set; }
 
-    /// <summary>The member has said that it has no event store.</summary>
+    /// <summary>The member has said that it stores neither events nor votes.</summary>
     public bool LacksStore { get; set; }
 
     /// <summary>

@@ -80,6 +80,9 @@ internal enum HelloTraits
 
     /// <summary>The agent holds no job, and all members have its updates. Claims need not ask it.</summary>
     Stopped = 128,
+
+    /// <summary>The node has no event store, but stores the votes of <c>serf once</c>.</summary>
+    HasOnlyVotes = 256,
 }
 
 /// <summary>A queue for which a node has a <c>one:</c> handler.</summary>

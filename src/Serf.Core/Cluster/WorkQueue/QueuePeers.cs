@@ -60,7 +60,7 @@ internal sealed class QueuePeer(NodeContext node, ClusterMember member, Instant 
         set
         {
             field = value;
-            Member.LacksStore = value?.Has(HelloTraits.HasStore) == false;
+            Member.LacksStore = value?.Has(HelloTraits.HasStore | HelloTraits.HasOnlyVotes) == false;
         }
     }
 

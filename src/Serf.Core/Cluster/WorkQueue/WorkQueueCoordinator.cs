@@ -77,6 +77,10 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             _scanner = new JobScanner(
                 node, stored.Writer, _table, _classifier, _updater, now => _registry.OnChanged(now, isForced: true));
         }
+        else if (node.Effects.Votes is not null)
+        {
+            _registry.Traits = HelloTraits.HasOnlyVotes;
+        }
 
         _guard = new MinorityGuard(node, eventState, _peers, _table, stored?.Unsent);
         _attempts = new JobAttempts(node, _peers, _table, _updater, _registry, _classifier);
