@@ -109,9 +109,15 @@ internal sealed class Advertiser(
         timeout.CancelAfter(_patience);
         try
         {
-            await (cluster is ClusterFront front
-                ? front.UpdateTagsAsync(changes, held, timeout.Token)
-                : cluster.UpdateTagsAsync(changes, timeout.Token)).ConfigureAwait(false);
+            if (cluster is ClusterFront front)
+            {
+                await front.UpdateTagsAsync(changes, held, timeout.Token).ConfigureAwait(false);
+            }
+            else
+            {
+                await cluster.UpdateTagsAsync(changes, timeout.Token).ConfigureAwait(false);
+            }
+
             return null;
         }
         catch (OperationCanceledException)
