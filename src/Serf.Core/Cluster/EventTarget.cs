@@ -28,6 +28,10 @@ internal sealed class EventTarget
     /// <param name="tags">Expressions that the tags of a node must match, as in a query.</param>
     public EventTarget(IReadOnlyList<ByteString> nodes, Tags tags)
     {
+        Files = EventFiles.Parse(tags[EventFiles.TagName.Span]);
+        List<KeyValuePair<ByteString, ByteString>> entries = [.. tags.Entries];
+        WireTags = tags;
+        tags = entries.RemoveAll(tag => Files is not null && tag.Key == EventFiles.TagName) > 0 ? Tags.From(entries) : tags;
         (_nodes, _tags) = ([.. nodes], tags);
         QueryParameters filters = new() { Name = default, FilterNodes = nodes, FilterTags = tags };
         Error = tags.Count > TagCountMax
@@ -42,11 +46,17 @@ internal sealed class EventTarget
 
     public Tags Tags => _tags;
 
+    /// <summary>The filters on tags, and the entry for <see cref="Files"/>.</summary>
+    public Tags WireTags { get; }
+
+    /// <summary>Null for none.</summary>
+    public EventFiles? Files { get; }
+
     /// <summary>There is no filter.</summary>
     public bool IsEverybody => _nodes.Count + _tags.Count == 0;
 
     /// <summary>The bytes that follow a name; empty for all nodes.</summary>
-    public ByteString Bytes => Encode(_nodes, _tags);
+    public ByteString Bytes => Encode(_nodes, WireTags);
 
     /// <summary>
     /// These bytes never occur in valid text. A program that does not support targets cannot even start a
@@ -65,7 +75,13 @@ internal sealed class EventTarget
         Read(wireName.Span[(wireName.Span.IndexOf(Separator) + Separator.Length)..]);
 
     /// <returns>The name in wire format.</returns>
-    public ByteString AddTo(ByteString name) => Write(name, _nodes, _tags);
+    public ByteString AddTo(ByteString name) => Write(name, _nodes, WireTags);
+
+    /// <returns>The name with the filters alone.</returns>
+    public ByteString AddFiltersTo(ByteString name) => IsEverybody ? name : Write(name, _nodes, _tags);
+
+    public EventTarget With(EventFiles files) =>
+        new(_nodes, Tags.From([.. WireTags.Entries, KeyValuePair.Create(EventFiles.TagName, files.TagValue)]));
 
     /// <inheritdoc cref="Bytes"/>
     public static ByteString Encode(IReadOnlyList<ByteString> nodes, Tags tags) =>
@@ -114,11 +130,16 @@ internal sealed class EventTarget
         // Nothing is known about the program of a member that failed before this node's start.
         List<MemberInfo> others = known.FindAll(static member =>
             !member.Release.SharesWork && member.Versions != default && member.Status != MemberStatus.Left);
+        if (Files is not null && FilesError(known, others) is { } unable)
+        {
+            return unable;
+        }
+
         string more = others.Count > 1 ? $" and {others.Count - 1} more do" : " does";
         return Error ?? (others.Count > 0
             ? "an event for some nodes only needs Serf.Native 1.11 or later on all members, and "
                 + $"'{others[0].Name}'{more} not show that version. A query has no such limit"
-            : known.Exists(member => Selects(member.Name, member.Tags)
+            : known.Exists(member => (IsEverybody && Files is not null) || Selects(member.Name, member.Tags)
                 || (member.HasUnknownTags && Names(member.Name))) ? null
             : $"no member matches {this}");
     }
@@ -134,6 +155,19 @@ internal sealed class EventTarget
         }
 
         return parts.Count == 0 ? "nobody" : string.Join(' ', parts);
+    }
+
+    private string? FilesError(List<MemberInfo> known, List<MemberInfo> foreign)
+    {
+        const int NameCountMax = 10;
+        List<MemberInfo> unable = known.FindAll(member => foreign.Contains(member)
+            || (member.Release is { IsKnown: true, KnowsFiles: false }
+                && (IsEverybody || Selects(member.Name, member.Tags))));
+        List<string> names = unable[..Math.Min(unable.Count, NameCountMax)].ConvertAll(
+            static member => $"{member.Name} ({(member.Release.IsKnown ? member.Release.ToString() : "HashiCorp Serf")})");
+        return unable.Count == 0 ? null
+            : $"these members cannot receive files, which needs Serf.Native 1.16 or later: {string.Join(", ", names)}"
+                + (unable.Count > NameCountMax ? $" and {unable.Count - NameCountMax} more" : "");
     }
 
     private static EventTarget Read(ReadOnlySpan<byte> source)

@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
@@ -30,6 +31,9 @@ internal interface ISerfEffects
 
     /// <summary>The votes of this node; null if the host has no disk for them. Read once.</summary>
     VoteStore? Votes => null;
+
+    /// <summary>Null if the host has no disk for the files of events. Read once.</summary>
+    IFileHost? FileHost => null;
 
     /// <summary>A user event may be merged with later ones of its name before it is delivered.</summary>
     void Merging(UserEvent userEvent)

@@ -61,6 +61,8 @@ internal sealed class MemberEvent(SerfEventKind kind, IReadOnlyList<MemberInfo> 
 /// <summary>A custom event.</summary>
 internal sealed class UserEvent : SerfEvent
 {
+    // The name with the whole target; empty if the event has neither a target nor a signature.
+    private readonly ByteString _signedName;
     private bool _isSelected;
 
     // 0 until it is needed. Threads that compute it at the same time get the same value.
@@ -80,6 +82,12 @@ internal sealed class UserEvent : SerfEvent
             MergeName = Signature.TakeFrom(wireName, out Signature? signature);
             Name = EventTarget.NameIn(MergeName);
             Signature = signature;
+            _signedName = MergeName;
+            if (MergeName.Span[Name.Length..].IndexOf(EventFiles.TagName.Span) >= 0
+                && EventTarget.In(MergeName) is { Files: { } files } target)
+            {
+                (Files, MergeName) = (files, target.AddFiltersTo(Name));
+            }
         }
     }
 
@@ -88,14 +96,18 @@ internal sealed class UserEvent : SerfEvent
     /// <summary>The name as it is sent and stored: with the signature and the target, if any.</summary>
     public ByteString WireName { get; }
 
-    /// <summary>The name with the target. Events are merged by it.</summary>
+    /// <summary>Null for none.</summary>
+    public EventFiles? Files { get; }
+
+    /// <summary>The name with the filters of the target. Events are merged by it.</summary>
     public ByteString MergeName { get; }
 
     /// <summary>Null for none. <see cref="SignatureGate"/> checks it.</summary>
     public Signature? Signature { get; }
 
     public SignedContent Content =>
-        new(SignedKind.Event, Name, ByteString.Copy(MergeName.Span[Name.Length..]), Payload);
+        new(SignedKind.Event, Name, _signedName.IsEmpty ? default : ByteString.Copy(_signedName.Span[Name.Length..]),
+            Payload);
 
     /// <summary>The name for handlers and clients.</summary>
     public ByteString Name { get; }

@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.Files;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Store.Replication;
@@ -69,6 +70,17 @@ internal sealed partial class SerfNode : ISwimObserver
         {
             _node.ThrottledLog.Write(now, LogLevel.Err, $"serf: Error decoding message of type {message[0]}");
         }
+    }
+
+    bool ISwimObserver.TakesCall(ReadOnlySpan<byte> message, StreamCall call, Instant now)
+    {
+        if (message[0] != (byte)SerfMessageType.PieceRequest || PieceRequest.Read(message[1..]) is not { } request)
+        {
+            return false;
+        }
+
+        _node.Later(at => Files.Server.Handle(request, call, at));
+        return true;
     }
 
     void ISwimObserver.UserMessagesEnded(Instant now) => _events.Processor.EndPacket(now);
@@ -178,7 +190,7 @@ internal sealed partial class SerfNode : ISwimObserver
                 return _queries.Responder.Forward(body, now);
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query
                 or SerfMessageType.QueryResponse or SerfMessageType.StoreRequest or SerfMessageType.StoreResponse
-                or SerfMessageType.ResultRequest or SerfMessageType.ResultResponse:
+                or SerfMessageType.ResultRequest or SerfMessageType.ResultResponse or SerfMessageType.PieceRequest:
                 return false;
             default:
                 _node.ThrottledLog.Write(

@@ -28,7 +28,14 @@ internal sealed partial class SerfNode : IPartObserver
 
     bool IPartObserver.IsOwnJob(ReadOnlySpan<byte> wireName) => _workQueue.IsOwnJob(wireName);
 
-    void IPartObserver.OnEventAccepted(UserEvent userEvent, Instant now) => _workQueue.Accept(userEvent, now);
+    void IPartObserver.OnEventAccepted(UserEvent userEvent, Instant now)
+    {
+        _workQueue.Accept(userEvent, now);
+        if (userEvent.Files is { } files)
+        {
+            Files.OnEventAccepted(userEvent, files, now);
+        }
+    }
 
     void IPartObserver.OnEventSent(UserEvent userEvent, Instant now) => _workQueue.Grantor.RecordSent(userEvent, now);
 

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Globalization;
 using Serf.Cluster.Delivery;
 using Serf.Cluster.Events;
+using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
@@ -52,6 +53,7 @@ internal sealed partial class SerfNode
     private readonly ResultCollector _results;
     private readonly OnceCoordinator _once;
     private readonly CoordinateTracker? _coordinates;
+    private readonly ulong _storeEnd;
 
     // Advance runs the parts in this order.
     private readonly NodePart[] _parts;
@@ -86,7 +88,9 @@ internal sealed partial class SerfNode
         _reconnect = new ReconnectParts(_node, _members, _membership, gossip.Peers);
         _operations = new OperationParts(_node, _members, _membership.Intents, gossip);
         _workQueue = new WorkQueueCoordinator(_node, _eventState, _members, gossip.Peers, store?.Store, _events.Stored);
-        _results = new ResultCollector(_node, _members, _membership, _eventState, gossip.Peers, _workQueue);
+        Files = new FileExchange(_node, _members, gossip.Peers, _workQueue.FilesOfJobs);
+        _storeEnd = store?.Store.End ?? 0;
+        _results = new ResultCollector(_node, _members, _membership, _eventState, gossip.Peers, _workQueue, Files);
         _once = new OnceCoordinator(_node, _members, _membership.EarlyIntents, gossip.Peers);
         _coordinates = options.DisableCoordinates ? null : new CoordinateTracker(_node, _members);
 
@@ -95,6 +99,7 @@ internal sealed partial class SerfNode
             _operations.Leave, _membership.Tracker, _membership.Intents, .. _reconnect.Parts, _broadcasts,
             .. _events.Parts, _dispatcher, gossip.LongEvents, _membership.JoinSync, .. _operations.Parts,
             .. _queries.Parts, _results, _once, _workQueue, _membership.Persisted, .. _events.Stored?.Parts ?? [],
+            Files,
         ];
         SetClocks(memberClock, snapshot);
     }
@@ -109,6 +114,9 @@ internal sealed partial class SerfNode
 
     /// <summary>The gossip layer. The host hands packets and streams to it directly.</summary>
     public SwimNode Swim => _node.Swim;
+
+    /// <summary>The files of events. The host calls it for uploads, and for the runs of its handlers.</summary>
+    public FileExchange Files { get; }
 
     public SerfOptions Options => _node.Options;
 
@@ -218,6 +226,7 @@ internal sealed partial class SerfNode
         Swim.Start(now);
         _events.Stored?.CatchUp.Start(now);
         _workQueue.Start(now);
+        Files.Start(_storeEnd, now);
         _reconnect.Start(_node.Snapshot?.KnownPeers, now);
     }
 

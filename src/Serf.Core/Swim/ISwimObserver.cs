@@ -48,6 +48,10 @@ internal interface ISwimObserver
     /// <summary>The packet or stream has no more user messages.</summary>
     void UserMessagesEnded(Instant now);
 
+    /// <summary>Is offered a user message that has come over a stream, before <see cref="UserMessage"/>.</summary>
+    /// <returns>Whether the message is a request, to which the layer above responds later.</returns>
+    bool TakesCall(ReadOnlySpan<byte> message, StreamCall call, Instant now) => false;
+
     /// <summary>Fills a packet from queues of <see cref="SwimNode.CreateQueue"/>. The sum of (length +
     /// <paramref name="overhead"/>) stays within <paramref name="limit"/>.</summary>
     void CollectBroadcasts(GossipTarget target, int overhead, int limit, IBroadcastSink sink);

@@ -102,7 +102,7 @@ internal sealed class SwimNode : IGossipNode
         StateMerge merge = new(_node, _gossipPeers, alive, _failureClaims, _moves);
         _exchange = new PushPullExchange(_node, _streams, _exchanges, merge);
         _comparison = new DeltaExchange(_node, _streams, _exchanges, _exchange, merge);
-        StreamServer server = new(_node, _streams, _exchange, _comparison, responses);
+        StreamServer server = new(_node, _streams, _exchange, _comparison, responses, _messages);
         _streams.Users = [server, _exchange, probes, _messages, _comparison];
         _parts =
         [
@@ -363,8 +363,9 @@ internal sealed class SwimNode : IGossipNode
     /// long.</returns>
     public StreamId SendUserMessageStream(
         in NodeAddress target, ReadOnlySpan<byte> message, Instant now, Action<PeerOutcome> onCompleted,
-        bool isPacked = false) =>
-        IsRunningAt(now) ? _messages.SendStream(target, message, now, onCompleted, isPacked) : StreamId.None;
+        bool isPacked = false, TimeSpan responseTimeout = default) => IsRunningAt(now)
+        ? _messages.SendStream(target, message, now, onCompleted, isPacked, responseTimeout)
+        : StreamId.None;
 
     /// <summary>Sends claims about living members to a member that has just returned.</summary>
     public void SendMembersTo(SwimMember member, Instant now)

@@ -57,6 +57,9 @@ internal sealed class HandlerResults(ClusterFeed feed, INodeHost host, Action<Ev
     /// <param name="clusterEvent">Null if the event is for other nodes.</param>
     public void Deliver(UserEvent userEvent, ClusterEvent? clusterEvent)
     {
+        // A handler must not run without the files of its event.
+        bool lacksFiles = userEvent.Files is not null && clusterEvent is not null && HasHandler(clusterEvent.Name);
+        clusterEvent = userEvent.Files is null ? clusterEvent : null;
         if (!HasHandler(null) && _merging.Count == 0)
         {
             _ = clusterEvent is null ? 0 : feed.Deliver(clusterEvent);
@@ -66,6 +69,7 @@ internal sealed class HandlerResults(ClusterFeed feed, INodeHost host, Action<Ev
         Entry entry = Add(userEvent);
         EndMerging(entry);
         entry.Delivered = clusterEvent;
+        entry.LacksFiles = lacksFiles;
         entry.OpenCount += clusterEvent is null ? 0 : feed.Deliver(clusterEvent, Recorder(entry));
         entry.Place ??= entry.OpenCount > 0 ? _order.Add(userEvent) : null;
         changed(userEvent.Id);
@@ -110,6 +114,13 @@ internal sealed class HandlerResults(ClusterFeed feed, INodeHost host, Action<Ev
         if (entry.ReplacedBy is { } newer)
         {
             return Describe(newer, retry) with { ReplacedBy = newer };
+        }
+
+        if (entry.LacksFiles)
+        {
+            HandlerResult failure = new(
+                "embedded node", 1, "an embedded node cannot receive files", default, host.WallTime, [], IsOver: true);
+            return new EventReport(RunState.Ended, [failure]) { Target = entry.Event.Target };
         }
 
         Retry(entry, retry.Number);
@@ -223,6 +234,8 @@ internal sealed class HandlerResults(ClusterFeed feed, INodeHost host, Action<Ev
         public bool IsOpen => IsMerging || OpenCount > 0;
 
         public bool IsAsked { get; set; }
+
+        public bool LacksFiles { get; set; }
 
         public EventId? ReplacedBy { get; set; }
 

@@ -11,6 +11,7 @@ using Serf.Agent.Logging;
 using Serf.Agent.Results;
 using Serf.Agent.Store;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
@@ -63,6 +64,7 @@ internal sealed class EventRouter : ISerfEffects
         KeyringWriter = options.Get(Settings.KeyringFile) is { Length: > 0 } path
             ? new KeyringWriter(text => GossipKeys.Save(path, text), saved => mailbox.PostAtOnce(saved))
             : null;
+        FileHost = store is null ? null : new FileDirectory(options, mailbox, () => Handlers!.FirstNeeded);
         Node = newNode(this);
         Loop = new NodeLoop(Node, mailbox);
         Joins = new AgentJoins(options, Node, Loop, log, notices, port);
@@ -87,6 +89,9 @@ internal sealed class EventRouter : ISerfEffects
     public IPastEvents Past { get; }
 
     public HistorySubscriptions History { get; }
+
+    /// <inheritdoc/>
+    public IFileHost? FileHost { get; }
 
     /// <summary>Set before the node starts.</summary>
     public InviteRegistry? Invites { get; set; }

@@ -3,6 +3,7 @@ using Serf.Agent.Lifecycle;
 using Serf.Agent.Results;
 using Serf.Agent.Store;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Primitives;
@@ -33,6 +34,10 @@ internal sealed class HandlerCallbacks(
         router.Loop.Post(now => work(router.Node.WorkQueue, now));
 
     public void Respond(QueryEvent query, byte[] output) => router.Loop.Post(_ => router.OnQueryOutput(query, output));
+
+    public void ClaimFiles(FileClaim claim) => router.Loop.Post(now => router.Node.Files.Claim(claim, now));
+
+    public void ReleaseFiles(FileClaim claim) => router.Loop.Post(now => router.Node.Files.Release(claim, now));
 
     public void Drained() => notices.Post(new AgentNotice(AgentNoticeKind.HandlersDrained));
 

@@ -48,6 +48,16 @@ internal sealed class PeerClient(NodeContext node)
         Action<PeerOutcome, Instant> onCompleted, bool isPacked = false) =>
         node.Swim.SendUserMessageStream(address, message, now, Later(onCompleted), isPacked);
 
+    /// <summary>Sends a request over a connection, and waits there for the response.</summary>
+    /// <param name="timeout">The longest time without a byte.</param>
+    /// <param name="onCompleted">Receives the response, which it disposes of; null if there is none.</param>
+    /// <returns>False if no connection was opened; <paramref name="onCompleted"/> is not called then.</returns>
+    public bool Call(
+        in NodeAddress address, ReadOnlySpan<byte> request, TimeSpan timeout, Instant now,
+        Action<ByteBuffer?, Instant> onCompleted) =>
+        StreamId.None != node.Swim.SendUserMessageStream(
+            address, request, now, Later((outcome, at) => onCompleted(outcome.Response, at)), isPacked: true, timeout);
+
     private Action<PeerOutcome> Later(Action<PeerOutcome, Instant> onCompleted) =>
         outcome => node.Later(now => onCompleted(outcome, now));
 }

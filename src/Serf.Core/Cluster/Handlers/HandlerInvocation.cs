@@ -29,6 +29,9 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
     /// <summary>Null unless the work queue has given out the event as a job.</summary>
     public JobLease? Lease { get; init; }
 
+    /// <summary>The first file of the event; null for none.</summary>
+    public string? FilePath { get; init; }
+
     /// <summary>The event is in the event store.</summary>
     public bool IsStored => Event is UserEvent { Position: not EventStore.NoPosition };
 }

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Delivery;
+using Serf.Cluster.Files;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 
@@ -126,6 +127,9 @@ internal sealed class HandlerQueue
 
     /// <summary>The run in progress.</summary>
     public HandlerInvocation? RunningInvocation { get; set; }
+
+    /// <summary>The files of the run in progress; null for none.</summary>
+    public FileClaim? Claim { get; set; }
 
     /// <summary>When the last run began, by <see cref="IHandlerHost.Now"/>.</summary>
     public long BegunAt { get; set; }

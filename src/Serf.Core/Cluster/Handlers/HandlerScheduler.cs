@@ -12,7 +12,7 @@ namespace Serf.Cluster.Handlers;
 /// to retry. The runs of one command keep the order of the events and never overlap. One thread owns this;
 /// <see cref="IHandlerHost"/> starts the programs.
 /// </summary>
-internal sealed class HandlerScheduler(IHandlerObserver observer, IHandlerHost host, int queueDepthMax)
+internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandlerHost host, int queueDepthMax)
 {
     // Runs that begin as soon as a file is synced.
     private readonly List<(HandlerQueue Queue, HandlerInvocation Invocation)> _syncing = [];
@@ -145,6 +145,7 @@ internal sealed class HandlerScheduler(IHandlerObserver observer, IHandlerHost h
         {
             if (queue.Command == command && queue.Filters.Count > 0)
             {
+                SkipFetch(queue);
                 queues?.AddRange(queue.Slot?.Names ?? []);
                 List<HandlerInvocation> dropped = [];
                 count = (count ?? 0) + queue.Skip(StoredEnd, dropped);
@@ -213,6 +214,18 @@ internal sealed class HandlerScheduler(IHandlerObserver observer, IHandlerHost h
                 + signer.Name);
         }
 
+        if (invocation.Event is UserEvent { Files: not null } withFiles)
+        {
+            AwaitFiles(queue, invocation, withFiles);
+        }
+        else
+        {
+            Launch(queue, invocation);
+        }
+    }
+
+    private void Launch(HandlerQueue queue, HandlerInvocation invocation)
+    {
         if (invocation.Source is StoredEventQueue source)
         {
             // If the agent is killed, the next one knows of this run.
@@ -274,6 +287,11 @@ internal sealed class HandlerScheduler(IHandlerObserver observer, IHandlerHost h
     /// <returns>When the next one is ready; <see cref="long.MaxValue"/> for never.</returns>
     public long ActivateDue()
     {
+        if (LeavesStored || EndsJobs)
+        {
+            GiveBackFetches();
+        }
+
         long next = ShareJobs();
         if (LeavesStored || host.IsEnding)
         {
@@ -304,6 +322,7 @@ internal sealed class HandlerScheduler(IHandlerObserver observer, IHandlerHost h
         }
 
         _syncing.Clear();
+        GiveBackFetches();
     }
 
     /// <summary>Reads the next events of a handler that is behind.</summary>
@@ -419,6 +438,7 @@ internal sealed class HandlerScheduler(IHandlerObserver observer, IHandlerHost h
         _processCount -= queue.IsWorker ? 0 : 1;
         queue.RunningInvocation = null;
         queue.IsActive = false;
+        ReleaseFiles(queue);
     }
 
     /// <param name="outcome">Changed if the end of the agent has cut the run short.</param>

@@ -1,4 +1,5 @@
 using System;
+using Serf.Cluster.Files;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -51,4 +52,12 @@ internal interface IHandlerObserver
 
     /// <summary>The runs that the end of the agent waits for are over.</summary>
     void Drained();
+
+    /// <summary>Passes a claim to <see cref="FileExchange.Claim"/>, on the node's thread.</summary>
+    void ClaimFiles(FileClaim claim) => claim.Fail("this node cannot receive files", isFinal: true);
+
+    /// <summary>Passes a claim to <see cref="FileExchange.Release"/>, on the node's thread.</summary>
+    void ReleaseFiles(FileClaim claim)
+    {
+    }
 }

@@ -279,6 +279,11 @@ internal sealed class StoredEventQueue : HandlerSource
             : invocation with { Source = this, Attempt = Progress.Begin(position), IsInterrupted = false };
     }
 
+    /// <summary>The run that has begun waits for files, and does not count as begun until it is resumed.</summary>
+    public void Suspend() => Progress.Unbegin(_running!.Value, _interruptedAge);
+
+    public void Resume() => Progress.Begin(_running!.Value);
+
     /// <summary>The agent is shutting down.</summary>
     public void Leave()
     {

@@ -67,7 +67,9 @@ internal sealed record HistoryEntry(
         userEvent.Payload,
         userEvent.Origin.Sender)
     {
-        Target = userEvent.Target?.ToString() ?? "",
+        Target = userEvent.Files is { IsFetchOnly: true }
+            ? "fetching the files on " + (userEvent.Target?.ToString() ?? "all nodes")
+            : userEvent.Target?.ToString() ?? "",
         SenderName = userEvent.Sender.ToString(),
         Unchecked = userEvent.Signature is null ? null : userEvent,
     };

@@ -103,6 +103,9 @@ internal sealed record EventReport(
     /// </summary>
     public string Nearest { get; init; } = "";
 
+    /// <summary>The thousandths of the event's files that the node has; null unless a run waits for them.</summary>
+    public int? Fetched { get; init; }
+
     /// <summary>The signer of the event, by this node's setting; empty for none.</summary>
     public string Signer { get; init; } = "";
 

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
@@ -15,7 +16,7 @@ namespace Serf.Cluster.Results;
 /// </summary>
 internal sealed class ResultCollector(
     NodeContext node, IMemberView members, MembershipParts membership, UserEventState eventState, PeerClient peers,
-    WorkQueueCoordinator workQueue)
+    WorkQueueCoordinator workQueue, FileExchange files)
     : NodePart(node)
 {
     /// <summary>
@@ -52,7 +53,7 @@ internal sealed class ResultCollector(
         new(node, members, membership.EarlyIntents, membership.Lost, eventState);
 
     public ResultResponder Responder =>
-        field ??= new ResultResponder(Node, members, membership.Persisted, eventState, _sender, HandleOwnReport);
+        field ??= new ResultResponder(Node, members, membership.Persisted, eventState, _sender, files, HandleOwnReport);
 
     public override Instant Deadline =>
         Instant.Min(

@@ -66,7 +66,8 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
     private const byte HasSigner = 0x10;
     private const byte StateBits = 0x0F;
 
-    // Prefixes of the status byte, in this order. The ID of another event follows all but the last.
+    // Prefixes of the status byte, in this order. The ID of another event follows all but the first and the last.
+    private const byte Fetching = 14;
     private const byte Replaced = 10;
     private const byte OutOfOrder = 12;
     private const byte OutOfAnyOrder = 13;
@@ -85,6 +86,12 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
     {
         Varint.Write(token, output);
         Varint.WriteText(node, output);
+        if (report.Fetched is { } fetched)
+        {
+            output.WriteByte(Fetching);
+            Varint.Write((ulong)fetched, output);
+        }
+
         WriteId(Replaced, report.ReplacedBy, output);
         WriteId(report.AllowsAnyOrder ? OutOfAnyOrder : OutOfOrder, report.OutOfOrderWith, output);
         output.Write(report.HasRunJob ? [HasRunJob] : []);
@@ -116,6 +123,8 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
         token = parts.Number();
         node = parts.Text();
         byte state = (byte)parts.Fixed(sizeof(byte));
+        int? fetched = state == Fetching ? (int)parts.Number(1000) : null;
+        state = fetched is null ? state : (byte)parts.Fixed(sizeof(byte));
         EventId? newer = state == Replaced ? new EventId(parts.Number(), parts.Number()) : null;
         state = newer is null ? state : (byte)parts.Fixed(sizeof(byte));
         bool allowsAnyOrder = state == OutOfAnyOrder;
@@ -137,6 +146,7 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
             : new EventReport((RunState)(state & StateBits), results, (state & KeepsEvents) != 0)
             {
                 IsJob = (state & IsJob) != 0,
+                Fetched = fetched,
                 ReplacedBy = newer,
                 HasRunJob = hasRunJob,
                 Nearest = nearest,

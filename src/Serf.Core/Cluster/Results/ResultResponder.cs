@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
@@ -16,7 +17,7 @@ namespace Serf.Cluster.Results;
 /// <param name="loopback">Receives the answers for this node itself, with their tokens.</param>
 internal sealed class ResultResponder(
     NodeContext node, IMemberView members, PersistedMembers persisted, UserEventState eventState, MemberSender sender,
-    Action<EventReport, ulong, Instant> loopback)
+    FileExchange files, Action<EventReport, ulong, Instant> loopback)
     : NodePart(node)
 {
     /// <summary>Answers about runs that are looked up or sent at the same time.</summary>
@@ -80,6 +81,12 @@ internal sealed class ResultResponder(
             bool isNew = found.State == RunState.Unknown && requester.Id.Time < eventState.NewSince;
             EventReport report =
                 isNew ? found with { State = RunState.JoinedLater } : Review(found, requester.Id);
+            if (requester.Member.Release.KnowsFiles && !report.IsFinal
+                && files.FetchedOf(report.ReplacedBy ?? requester.Id) is { } fetched)
+            {
+                report = report with { Fetched = fetched };
+            }
+
             if (report.IsFinal && _requesters.GetValueOrDefault(requester.Id) == requester)
             {
                 _requesters.Remove(requester.Id);

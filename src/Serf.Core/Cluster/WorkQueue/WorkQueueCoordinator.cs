@@ -277,6 +277,21 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
     public void OnHandlerResumed(List<EventFilter> filters, ulong first, Instant now) =>
         _classifier.OnHandlerResumed(filters, first, now);
 
+    /// <summary>The IDs of the files that open jobs have.</summary>
+    public HashSet<ByteString> FilesOfJobs()
+    {
+        HashSet<ByteString> ids = new(ByteString.Comparer);
+        foreach (JobQueue queue in _table.Queues.FindAll(static one => one.IsDeclared))
+        {
+            foreach (Job job in queue.Open)
+            {
+                _ = job.Event.Files is { } files && ids.Add(files.Id);
+            }
+        }
+
+        return ids;
+    }
+
     /// <summary>The event is a job that has neither ended nor failed.</summary>
     public bool IsOpen(EventId id) =>
         _table.Find(id) is { Queue.IsDeclared: true, State.Phase: not JobPhase.Failed };

@@ -82,6 +82,8 @@ internal static class RpcCommands
     public static readonly RpcCommand<HistoryRequest> History =
         new("history", RpcResponseForm.Opening) { IsReadOnly = true };
     public static readonly RpcCommand<RotateKeysRequest> RotateKeys = new("rotate-keys", RpcResponseForm.Body);
+    public static readonly RpcCommand<UploadRequest> Upload = new("upload", RpcResponseForm.Body);
+    public static readonly RpcCommand<UploadPieceRequest> UploadPiece = new("upload-piece");
     public static readonly RpcCommand<InviteRequest> Invite = new("invite", RpcResponseForm.Body);
     public static readonly RpcCommand<OnceRequest> Once = new("once", RpcResponseForm.Body);
     public static readonly RpcCommand<OnceRunRequest> OnceRun = new("once-run");

@@ -277,7 +277,8 @@ internal record struct HandlerList(IReadOnlyList<HandlerState> Handlers, long Ev
 /// The outcome of the last run: <c>ok</c>, the reason for a failure, or empty for none.
 /// </param>
 /// <param name="Pause">
-/// Why the next run waits: <c>until TIME</c>, or <c>for process 123 of an earlier agent</c>. Empty otherwise.
+/// Why the next run waits: <c>until TIME</c>, <c>for process 123 of an earlier agent</c>, or
+/// <c>for app.tar.gz: 40% of 96 MB</c>. Empty otherwise.
 /// </param>
 internal record struct HandlerState(
     string Events, string Command, bool IsWorker, bool IsRunning, long Waiting, long Position,
@@ -287,6 +288,9 @@ internal record struct HandlerState(
     /// When the run in progress began, in milliseconds of the agent's monotonic clock. It is not sent.
     /// </summary>
     public long BegunAt { get; init; }
+
+    /// <summary>The event of the run in progress if that has files; otherwise null. It is not sent.</summary>
+    public EventId? WithFiles { get; init; }
 
     /// <summary>The work queues whose jobs wait for the handler; null for none. It is not sent.</summary>
     public List<ByteString>? Queues { get; init; }
@@ -356,7 +360,11 @@ internal record struct RunsRecord(
     {
         (IsJob, HasRunJob, ReplacedBy) = (report.IsJob, report.HasRunJob, report.ReplacedBy?.ToString());
         (OutOfOrderWith, AllowsAnyOrder) = (report.OutOfOrderWith?.ToString(), report.AllowsAnyOrder);
+        Unfetched = report.Fetched is { } fetched ? Math.Max(1000 - fetched, 1) : 0;
     }
+
+    /// <summary>The thousandths of the files that the node is still fetching; 0 if it fetches none.</summary>
+    public int Unfetched { get; set; }
 
     /// <inheritdoc cref="EventReport.OutOfOrderWith"/>
     public string? OutOfOrderWith { get; set; }
@@ -394,6 +402,7 @@ internal record struct RunsRecord(
                 ReplacedBy = EventId.TryParse(ReplacedBy, out EventId newer) ? newer : null,
                 OutOfOrderWith = EventId.TryParse(OutOfOrderWith, out EventId other) ? other : null,
                 AllowsAnyOrder = AllowsAnyOrder,
+                Fetched = Unfetched is > 0 and <= 1000 ? 1000 - Unfetched : null,
             };
     }
 
@@ -422,6 +431,7 @@ internal record struct RunsRecord(
         Results = fields.Records(3, "Results"u8, Results);
         Signer = fields.Includes(Signer is { Length: > 0 }) ? fields.Text(5, "Signer"u8, Signer ?? "") : "";
         State = fields.Text(1, "State"u8, State);
+        Unfetched = fields.Includes(Unfetched > 0) ? fields.Number(11, "Unfetched"u8, Unfetched) : 0;
     }
 }
 

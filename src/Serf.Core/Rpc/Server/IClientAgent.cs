@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
@@ -42,6 +43,8 @@ internal interface IClientAgent
 
     /// <summary>The work queues of the cluster.</summary>
     IJobQueues Jobs { get; }
+
+    FileUploads Uploads => new(store: null);
 
     /// <summary>Ordered by name.</summary>
     IReadOnlyList<MemberInfo> Members();

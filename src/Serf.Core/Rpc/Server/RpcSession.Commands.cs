@@ -79,6 +79,8 @@ internal sealed partial class RpcSession
         { RpcCommands.Runs, static (session, request) => session.FollowRuns(request) },
         { RpcCommands.History, static (session, request) => session.ReadHistory(request) },
         { RpcCommands.RotateKeys, static (session, request) => session.RotateKeys(request) },
+        { RpcCommands.Upload, static (session, request) => session.Upload(request) },
+        { RpcCommands.UploadPiece, static (session, request) => session.UploadPiece(request) },
         { RpcCommands.Invite, static (session, request) => session.Invite(request) },
         { RpcCommands.Once, static (session, request) => session.Once(request) },
         { RpcCommands.OnceRun, static (session, request) => session.ReportOnceRun(request) },
@@ -175,6 +177,25 @@ internal sealed partial class RpcSession
         ulong sequence = _header.Sequence;
         _agent.RotateKeys(request, (error, lines) => Send(
             error, sequence, new RotateKeysReply(lines.ConvertAll(ByteString.FromText))));
+    }
+
+    private void Upload(UploadRequest request)
+    {
+        byte[] missing = [];
+        CallCompleted onCompleted = Begin((error, _) => Reply(error, new UploadReply(missing)));
+        _agent.Uploads.Begin(request.Manifest ?? [], (error, bits) =>
+        {
+            missing = bits;
+            onCompleted(error, 0, _agent.Clock);
+        });
+    }
+
+    private void UploadPiece(UploadPieceRequest request)
+    {
+        CallCompleted onCompleted = Begin();
+        _agent.Uploads.Put(
+            new(request.Id ?? []), request.Number, request.Bytes ?? [], error => onCompleted(error, 0, _agent.Clock),
+            _now);
     }
 
     private void Invite(InviteRequest request)

@@ -358,7 +358,7 @@ internal sealed partial class RpcSession
 
     private readonly record struct QueryToResponse(ulong Id, QueryEvent Query);
 
-    /// <summary>An open stream. It gets the events that at least one filter matches.</summary>
+    /// <summary>An open stream. It gets the events that a filter matches, except those with files.</summary>
     private sealed record EventStream(
         ulong Sequence, List<EventFilter> Filters, bool IsPassive, bool WantsGaps, bool WantsReports)
     {
@@ -367,6 +367,7 @@ internal sealed partial class RpcSession
         public bool HasUserEvents => Filters.Exists(static filter => filter.Type is "*" or "user");
 
         public bool Matches(SerfEvent serfEvent) =>
-            serfEvent.Admission?.Rejection is null && Filters.Exists(filter => filter.Matches(serfEvent));
+            serfEvent.Admission?.Rejection is null && serfEvent is not UserEvent { Files: not null }
+            && Filters.Exists(filter => filter.Matches(serfEvent));
     }
 }

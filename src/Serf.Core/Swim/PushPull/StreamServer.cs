@@ -1,3 +1,4 @@
+using System;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Swim.FailureDetection;
@@ -9,7 +10,8 @@ namespace Serf.Swim.PushPull;
 
 /// <summary>Answers the messages that peers send over streams.</summary>
 internal sealed class StreamServer(
-    SwimContext node, StreamTable streams, PushPullExchange exchange, DeltaExchange comparison, PingResponder pings)
+    SwimContext node, StreamTable streams, PushPullExchange exchange, DeltaExchange comparison, PingResponder pings,
+    UserMessages messages)
     : IStreamHandler
 {
     public const string UnknownTypeText = "Received invalid msgType";
@@ -36,7 +38,11 @@ internal sealed class StreamServer(
                 ServePing(stream, now);
                 break;
             case MessageType.User:
-                ServeUserMessage(stream, now);
+                if (stream.Call is null && ServeUserMessage(stream, now))
+                {
+                    return;
+                }
+
                 break;
             default:
                 Report(stream, $"{UnknownTypeText} ({(int)stream.Reader.Type})", now);
@@ -48,7 +54,7 @@ internal sealed class StreamServer(
 
     void IStreamHandler.Ended(SwimStream stream, string? error, Instant now)
     {
-        if (error is not null)
+        if (error is not null && stream.Call is null)
         {
             string prefix = stream.Reader.Error == StreamError.UnknownType ? "" : "failed to receive: ";
             Report(stream, prefix + error, now);
@@ -67,14 +73,24 @@ internal sealed class StreamServer(
         }
     }
 
-    private void ServeUserMessage(SwimStream stream, Instant now)
+    /// <returns>Whether the stream stays open for a response.</returns>
+    private bool ServeUserMessage(SwimStream stream, Instant now)
     {
-        MsgpackReader reader = new(stream.Reader.Body);
-        if (WireCodec.Read(ref reader, out UserStreamHeader header) == ReadStatus.Ok
-            && header.MessageSize > 0)
+        ReadOnlySpan<byte> message = UserMessages.Read(stream);
+        if (message.IsEmpty)
         {
-            node.Observer.UserMessage(reader.Remaining, now);
-            node.Observer.UserMessagesEnded(now);
+            return false;
         }
+
+        StreamCall call = new(messages, stream);
+        if (node.Observer.TakesCall(message, call, now))
+        {
+            stream.Call = call;
+            return true;
+        }
+
+        node.Observer.UserMessage(message, now);
+        node.Observer.UserMessagesEnded(now);
+        return false;
     }
 }

@@ -96,6 +96,11 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
             ExtendTime(stream, now);
         }
 
+        if (stream.ResponseTimeout > TimeSpan.Zero)
+        {
+            _deadlines.Set(stream, now + stream.ResponseTimeout);
+        }
+
         stream.HasReceived = true;
         ReadStatus status = stream.Reader.Receive(bytes);
         if (status == ReadStatus.NeedMore)
@@ -249,12 +254,13 @@ internal sealed class StreamTable(SwimContext node) : SwimPart(node)
         _acceptedSize -= stream.CountedSize;
         _servedPushPullCount -= stream.IsServedPushPull ? 1 : 0;
         stream.Reader.Dispose();
+        stream.Call?.Close();
     }
 
     private void Complete(SwimStream stream, Instant now)
     {
         int size = stream.Reader.EncryptedSize;
-        if (size > 0)
+        if (size > 0 && stream.Reader.Type != MessageType.User)
         {
             Node.Metrics.Add(Metric.RemoteStateSize, size);
         }

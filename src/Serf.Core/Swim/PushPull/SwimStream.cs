@@ -16,7 +16,7 @@ internal enum StreamKind : byte
     /// <summary>This node pings a member that did not answer packets.</summary>
     Ping,
 
-    /// <summary>This node sends a user message. No answer comes back.</summary>
+    /// <summary>This node sends a user message, which may have a response.</summary>
     UserMessage,
 
     /// <summary>This node compares its state with a peer's, and both send what differs.</summary>
@@ -96,6 +96,15 @@ internal sealed class SwimStream : DeadlineEntry
     /// <summary><see cref="Message"/> is compressed already.</summary>
     public bool IsPacked { get; init; }
 
+    /// <summary>Own user message: how long its response may be silent; zero if none comes.</summary>
+    public TimeSpan ResponseTimeout { get; init; }
+
+    /// <summary>Own user message: its response.</summary>
+    public ByteBuffer? Response { get; set; }
+
+    /// <summary>Accepted: the user message that waits for its response, or for the peer to close.</summary>
+    public StreamCall? Call { get; set; }
+
     /// <summary>Forgets the message that was read, and begins with the next one.</summary>
     public void ReadNext()
     {
@@ -110,4 +119,5 @@ internal sealed class SwimStream : DeadlineEntry
 /// Null on success, or an error such as <c>dial tcp 10.0.0.1:7946: connect: connection refused</c>.
 /// </param>
 /// <param name="IsItself">The address led back to this node.</param>
-internal readonly record struct PeerOutcome(string? Error, bool IsItself = false);
+/// <param name="Response">The response to a user message. The receiver disposes of it.</param>
+internal readonly record struct PeerOutcome(string? Error, bool IsItself = false, ByteBuffer? Response = null);

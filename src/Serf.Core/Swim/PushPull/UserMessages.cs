@@ -1,5 +1,6 @@
 using System;
 using Serf.Primitives;
+using Serf.Wire.Codec;
 using Serf.Wire.Framing;
 using Serf.Wire.Messages;
 
@@ -23,11 +24,12 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
         return packet.Send(compresses);
     }
 
+    /// <param name="responseTimeout">See <see cref="SwimStream.ResponseTimeout"/>.</param>
     /// <returns><see cref="StreamId.None"/> if peers would refuse the message, or too many streams are
     /// open.</returns>
     public StreamId SendStream(
         in NodeAddress target, ReadOnlySpan<byte> message, Instant now, Action<PeerOutcome> onCompleted,
-        bool isPacked)
+        bool isPacked, TimeSpan responseTimeout = default)
     {
         if (message.Length > Limits.StreamSizeMax || !streams.CanDial)
         {
@@ -37,23 +39,49 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
         SwimStream stream = new(StreamKind.UserMessage, target, node.Options)
         {
             Message = message.ToArray(), OnCompleted = onCompleted, IsPacked = isPacked,
+            ResponseTimeout = responseTimeout,
         };
-        return streams.Dial(stream, now + node.Options.TcpTimeout);
+        return streams.Dial(stream, now + (responseTimeout > TimeSpan.Zero ? responseTimeout : node.Options.TcpTimeout));
+    }
+
+    /// <returns>The user message that a stream has brought; empty if it is damaged.</returns>
+    public static ReadOnlySpan<byte> Read(SwimStream stream)
+    {
+        MsgpackReader reader = new(stream.Reader.Body);
+        return stream.Reader.Type == MessageType.User
+            && WireCodec.Read(ref reader, out UserStreamHeader header) == ReadStatus.Ok && header.MessageSize > 0
+            ? reader.Remaining
+            : default;
+    }
+
+    public void Write(SwimStream stream, ReadOnlySpan<byte> message, bool isPacked)
+    {
+        using ByteBuffer output = new();
+        GossipStreamWriter writer = streams.BeginMessage(stream, output, message.Length, isPacked);
+        writer.Write([(byte)MessageType.User]);
+        writer.Write(node.Encode(new UserStreamHeader { MessageSize = message.Length }));
+        writer.Write(message);
+        streams.EndMessage(stream, output);
     }
 
     void IStreamHandler.Connected(SwimStream stream, Instant now)
     {
-        // No answer comes back. The message is considered sent when the host has its bytes, and the host
-        // limits the time for writing them.
-        using ByteBuffer output = new();
-        GossipStreamWriter writer = streams.BeginMessage(stream, output, stream.Message.Length, stream.IsPacked);
-        writer.Write([(byte)MessageType.User]);
-        writer.Write(node.Encode(new UserStreamHeader { MessageSize = stream.Message.Length }));
-        writer.Write(stream.Message);
-        streams.EndMessage(stream, output);
+        // Without a response, the message is considered sent when the host has its bytes, and the host limits the
+        // time for writing them.
+        Write(stream, stream.Message, stream.IsPacked);
+        if (stream.ResponseTimeout == TimeSpan.Zero)
+        {
+            streams.Close(stream, null, now);
+        }
+    }
+
+    void IStreamHandler.Complete(SwimStream stream, Instant now)
+    {
+        stream.Response = new ByteBuffer();
+        stream.Response.Write(Read(stream));
         streams.Close(stream, null, now);
     }
 
     void IStreamHandler.Ended(SwimStream stream, string? error, Instant now) =>
-        stream.OnCompleted!(new PeerOutcome(error));
+        stream.OnCompleted!(new PeerOutcome(error, Response: stream.Response));
 }

@@ -8,6 +8,7 @@ using Serf.Agent.Lifecycle;
 using Serf.Agent.Logging;
 using Serf.Agent.State;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
@@ -51,6 +52,8 @@ internal sealed class ClientApi(
     string? IClientAgent.NotReadyReason => router.Joins.NotReadyReason;
 
     IJobQueues IClientAgent.Jobs => _node.Jobs;
+
+    FileUploads IClientAgent.Uploads => _node.Files.Uploads;
 
     IReadOnlyList<KeyValuePair<string, List<string>>> IClientAgent.ProtectedNames => settings.Protection.Names;
 
@@ -198,7 +201,8 @@ internal sealed class ClientApi(
         {
             EventRejection? invalid = router.Joins.NotReadyReason is { } notReadyReason
                 ? new EventRejection(EventRejectionKind.Overload, RpcNames.NotJoined + notReadyReason)
-                : EventRejection.Invalid(target.Check(_node.MembersOfCluster(MonotonicClock.Now)));
+                : EventRejection.Invalid(target.Check(_node.MembersOfCluster(MonotonicClock.Now))
+                    ?? (target.Files is { } files ? _node.Files.Uploads.Check(files.Id) : null));
             if (invalid is not null)
             {
                 sent(default, invalid);
@@ -260,7 +264,7 @@ internal sealed class ClientApi(
 
     HandlerList IClientAgent.Handlers()
     {
-        List<HandlerState> all = [.. router.Handlers.List()];
+        List<HandlerState> all = new List<HandlerState>(router.Handlers.List()).ConvertAll(WithFetch);
         return new(
             all.ConvertAll(
                 one => one.Queues is null ? one : one with { Waiting = one.Waiting + CountJobs(one, all) }),
@@ -321,6 +325,17 @@ internal sealed class ClientApi(
         entries.AddRange(set.Entries);
         return Tags.From(entries);
     }
+
+    private HandlerState WithFetch(HandlerState handler) =>
+        handler.WithFiles is { } id && _node.Files.AwaitedBy(id) is { } set
+            ? handler with
+            {
+                IsRunning = false,
+                Pause = set.Manifest is null
+                    ? $"for {set}"
+                    : $"for {set}: {_node.Files.FetchedOf(id) / 10}% of {FileManifest.SizeText(set.Size)}",
+            }
+            : handler;
 
     // The open jobs of a handler's queues, except those that its entries show as running.
     private long CountJobs(HandlerState handler, List<HandlerState> all)

@@ -353,6 +353,13 @@ internal static class Settings
         Help = "How long the event store keeps an event after this node receives it.",
     };
 
+    public static readonly SizeSetting FileStoreSize = new("file_store_size", Events)
+    {
+        Default = 2L << 30,
+        Help = "Maximum size of the files of events, which are kept in the event store for `event_store_age`. To make "
+            + "room, the oldest are dropped, unless a handler or a job still needs them.",
+    };
+
     public static readonly NumberSetting HandlerRetries = new("handler_retries", Events)
     {
         Help = "How many times to retry a handler that fails on a user event. Requires `event_store`. The "

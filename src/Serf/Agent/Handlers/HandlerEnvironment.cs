@@ -32,7 +32,7 @@ internal sealed unsafe class HandlerEnvironment
         "SERF_USER_EVENT"u8.ToArray(), "SERF_USER_LTIME"u8.ToArray(),
         "SERF_EVENT_ID"u8.ToArray(), "SERF_EVENT_ATTEMPT"u8.ToArray(), "SERF_EVENT_TIME"u8.ToArray(),
         "SERF_QUERY_NAME"u8.ToArray(), "SERF_QUERY_LTIME"u8.ToArray(), "SERF_SENDER"u8.ToArray(),
-        "SERF_SIGNER"u8.ToArray(), "SERF_RETRY_SIGNER"u8.ToArray(),
+        "SERF_SIGNER"u8.ToArray(), "SERF_RETRY_SIGNER"u8.ToArray(), "SERF_FILE"u8.ToArray(),
         "NOTIFY_SOCKET"u8.ToArray(), "WATCHDOG_USEC"u8.ToArray(), "WATCHDOG_PID"u8.ToArray(),
 
         Encoding.ASCII.GetBytes(AgentOptions.EventStoreVariable),
@@ -176,6 +176,7 @@ internal sealed unsafe class HandlerEnvironment
         UserEvent user => Add("SERF_USER_EVENT="u8, user.Name.Span)
             && AddNumber("SERF_USER_LTIME="u8, user.LamportTime)
             && AddSender(user.Sender.Span)
+            && (invocation.FilePath is not { } file || Add("SERF_FILE="u8, ByteText.ToBytes(file)))
             && (!(invocation.IsStored || invocation.IsRepeat) || AddStored(user, invocation.Attempt)),
         QueryEvent query => Add("SERF_QUERY_NAME="u8, query.Name.Span)
             && AddNumber("SERF_QUERY_LTIME="u8, query.LamportTime)

@@ -86,6 +86,7 @@ internal sealed partial class HandlerLoop
             queue is { TakesJobs: true, Running: UserEvent heldJob } ? heldJob.Id.ToString() : "")
         {
             BegunAt = queue.BegunAt,
+            WithFiles = queue.Claim?.Event.Id,
             Queues = queue.SlotNumber == 0 ? queue.Slot?.Names : null,
         });
     }

@@ -114,7 +114,7 @@ internal sealed class HandlerResultStore(
     }
 
     private static bool MayRun(UserEvent userEvent) =>
-        userEvent is { IsForThisNode: true, Admission: null or { Rejection: null } }
+        userEvent is { IsForThisNode: true, Admission: null or { Rejection: null }, Files: not { IsFetchOnly: true } }
         && (userEvent.ExpiresAt == long.MaxValue
             || DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() <= userEvent.ExpiresAt);
 

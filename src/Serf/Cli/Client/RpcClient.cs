@@ -57,6 +57,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     [
         RpcCommands.Join, RpcCommands.ForceLeave, RpcCommands.Tags, RpcCommands.ListKeys,
         RpcCommands.InstallKey, RpcCommands.UseKey, RpcCommands.RemoveKey, RpcCommands.RotateKeys,
+        RpcCommands.Upload, RpcCommands.UploadPiece,
     ];
 
     private readonly RpcClientProtocol _calls = new();
@@ -172,10 +173,26 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     {
         (ByteString name, byte[]? payload, bool coalesce, uint lifetime) = request;
         RpcResponse response = request.Target is { } target
-            ? Call(RpcCommands.PublishTo, new(name, payload, coalesce, lifetime, target.Nodes, target.Tags))
+            ? Call(RpcCommands.PublishTo, new(name, payload, coalesce, lifetime, target.Nodes, target.WireTags))
             : Call(RpcCommands.Publish, request);
         return Read<PublishReply>(response).Id;
     }
+
+    /// <inheritdoc cref="UploadReply" path="/param"/>
+    public byte[] Upload(byte[] manifest) => Read<UploadReply>(Call(RpcCommands.Upload, new(manifest))).Missing ?? [];
+
+    /// <summary>Sends a command, and leaves its reply to <see cref="Confirm"/>.</summary>
+    /// <returns>The number of the request.</returns>
+    public ulong Post<TRequest>(RpcCommand<TRequest> command, in TRequest request)
+        where TRequest : struct, IRecord
+    {
+        ulong sequence = _calls.Send(command, request);
+        Send();
+        return sequence;
+    }
+
+    /// <summary>Waits for the reply to the earliest request of <see cref="Post"/> that has none yet.</summary>
+    public void Confirm(RpcCommand command, ulong sequence) => _ = Accepted(RespondTo(command, sequence));
 
     public InviteReply Invite(InviteRequest request) => Read<InviteReply>(Call(RpcCommands.Invite, request));
 

@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cli.Client;
+using Serf.Cli.Files;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Results;
@@ -27,6 +28,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<string> _format = flags.AddText("format", "text");
     private readonly Flag<List<string>> _nodes = flags.AddList("node");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
+    private readonly Flag<List<string>> _files = flags.AddList("file");
     private readonly RolloutFlags _rollout = new(flags);
     private readonly SignFlag _sign = new(flags);
 
@@ -51,6 +53,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
           -expires=TIME             Do not run handlers after this time, such as 10m; a
                                     node that comes back later skips the event.
                                     Default: no limit, or 24h with -sign.
+        {{FileUpload.Help}}
           -format=text|json         Output format for -wait; json prints one object per
                                     line. Default: text.
           -node=NODE                Run handlers only on this node. May be repeated.
@@ -73,6 +76,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
           Deploy a commit everywhere and see where it fails:
 
           $ serf event -wait deploy 1a2b3c4
+
+          Ship an archive, which the handler finds at $SERF_FILE:
+            $ serf event -file=app.tar.gz -wait deploy v1.2.3
 
           Deploy to three web servers at a time, stopping if one fails:
 
@@ -104,9 +110,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         TimeSpan timeout = TimeoutOf(_wait);
         EventTarget target = new(_nodes.Value.ConvertAll(ByteString.FromText), Tags.From(ReadPairs(_tags)));
         bool isRollout = _rollout.IsWanted();
-        if (isRetry && (isRollout || !target.IsEverybody))
+        if (isRetry && (isRollout || !target.IsEverybody || _files.IsSet))
         {
-            throw Misuse("-retry cannot be used with -node, -tag or -batch.");
+            throw Misuse("-retry cannot be used with -node, -tag, -file or -batch.");
         }
 
         if (_printsId.Value && (isRetry || isRollout || _wait.IsSet))
@@ -115,11 +121,29 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         using SigningKey? key = _sign.Open(context);
-        if (!isRetry && !isRollout && !_wait.IsSet)
+        bool waits = isRetry || isRollout || _wait.IsSet;
+        if (!waits && expectation is not null)
         {
-            return expectation is null ? Send(context, target) : throw Misuse("-expect needs -wait.");
+            throw Misuse("-expect needs -wait.");
         }
 
+        using FileUpload? upload = _files.IsSet ? new(_files.Value, context) : null;
+        if (upload is not null)
+        {
+            target = target.With(new EventFiles(upload.Id, IsFetchOnly: false));
+            using RpcClient uploader = Connect(context, "Error sending event: ");
+            ClusterSelection.AwaitJoin(context, uploader, timeout, PollInterval);
+            upload.Send(uploader);
+        }
+
+        return waits ? SendAndWait(context, target, upload, expectation, timeout, isJson) : Send(context, target);
+    }
+
+    private int SendAndWait(
+        CliContext context, EventTarget target, FileUpload? upload, Expectation? expectation, TimeSpan timeout,
+        bool isJson)
+    {
+        (bool isRetry, bool isRollout) = (_retry.IsSet, _rollout.IsWanted());
         using RpcClient client =
             Connect(context, isRetry ? "Error retrying event: " : "Error sending event: ");
         using Interrupt interrupt = new(client.Interrupt, onAnySignal: true);
@@ -131,7 +155,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         if (isRollout)
         {
             using NewerEvents newer = new(() => Connect(context, Failure), Flags.Arguments[0]);
-            EventBatches batches = new(context, client, newer, Request(target), follow, _sign, isJson);
+            EventBatches batches = new(context, client, newer, Request(target), follow, _sign, isJson) { Upload = upload };
             return new Rollout(
                 context, ["event", .. Words], _rollout, expectation ?? Expectation.All, selection, batches)
                 .Run(client);
@@ -146,6 +170,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         Failure = isRetry ? Failure : "Error waiting for event: ";
         ResultPrinter printer = new(context, isJson, isRetry, expectation ?? Expectation.All)
         {
+            Fetching = new FetchProgress(upload?.Manifest.Size ?? 0),
             Expected = members.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => $"{one.Name}"),
         };
         return printer.Run(client, follow, isRetry ? null : Flags.Arguments[0]);
@@ -228,6 +253,6 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         _coalesce.Value,
         (uint)Math.Min(Math.Ceiling(_expires.Value.TotalSeconds), uint.MaxValue))
     {
-        Target = target.IsEverybody ? null : target,
+        Target = target.Bytes.IsEmpty ? null : target,
     };
 }

@@ -75,7 +75,7 @@ internal sealed class HandlersCommand(FlagSet flags) : ClientCommand(flags)
                 handler.Command,
                 handler.Waiting.ToString(CultureInfo.InvariantCulture),
                 handler.Position < 0 ? "-" : handler.Position.ToString(CultureInfo.InvariantCulture),
-                handler.Job.Length > 0 ? $"{last}, running now: {handler.Job}"
+                handler is { Job.Length: > 0, IsRunning: true } ? $"{last}, running now: {handler.Job}"
                     : handler.IsRunning ? last + ", running now"
                     : handler.Pause.Length > 0 ? $"{last}, waits {handler.Pause}"
                     : last,

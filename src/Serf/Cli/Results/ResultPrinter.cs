@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Agent.Handlers;
 using Serf.Agent.Json;
 using Serf.Cli.Client;
+using Serf.Cli.Files;
 using Serf.Cli.Formatting;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
@@ -34,6 +35,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
 
     /// <summary>Nodes that should respond, for the progress line.</summary>
     public List<string> Expected { get; init; } = [];
+
+    /// <summary>Describes the nodes that fetch the files of the event, for the progress line.</summary>
+    public FetchProgress Fetching { get; init; } = new(size: 0);
 
     /// <summary>The outcome of the rollout that this event is a batch of. It decides who counts.</summary>
     public EventOutcome? Rollout { get; init; }
@@ -111,6 +115,8 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             RunState.Down when isRetry => "down, cannot retry now",
             RunState.Down => "down",
             RunState.Silent => "no answer",
+            RunState.Waiting or RunState.Taken when report.Fetched is { } fetched =>
+                $"not finished, has fetched {fetched / 10}% of the files",
             RunState.Waiting => "not finished",
             RunState.Taken => "has the item, not finished",
             RunState.Unknown => "does not know the event",
@@ -192,7 +198,8 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
 
             // Only one row can be erased.
             context.Output.Write(_erase + ScreenText.Cut(
-                $"{ended} of {counted} nodes done, {failed} failed{names}", Terminal.Size.Columns - 1));
+                $"{ended} of {counted} nodes done, {failed} failed{Fetching.Describe(Reports.Values)}{names}",
+                Terminal.Size.Columns - 1));
         }
     }
 

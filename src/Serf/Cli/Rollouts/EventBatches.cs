@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cli.Client;
+using Serf.Cli.Files;
 using Serf.Cli.Results;
 using Serf.Cli.Signing;
 using Serf.Cluster;
@@ -24,7 +25,7 @@ internal sealed class EventBatches(
     private const int EventRoom = 470;
 
     // Each batch repeats the tag filters, because a node that is down may come back with other tags.
-    private readonly EventTarget _filters = new([], request.Target?.Tags ?? Tags.Empty);
+    private readonly EventTarget _filters = new([], request.Target?.WireTags ?? Tags.Empty);
     private readonly Dictionary<string, string> _idOfNode = [];
     private string _id = "";
     private string? _disorder;
@@ -38,10 +39,33 @@ internal sealed class EventBatches(
 
     private List<string> Expected { get; set; } = [];
 
+    /// <summary>The files of the event; null for none.</summary>
+    public FileUpload? Upload { get; init; }
+
+    public List<KeyValuePair<string, EventReport>> Prepare(List<RpcMember> members)
+    {
+        if (Upload is null)
+        {
+            return [];
+        }
+
+        HashSet<string> names = [.. members.ConvertAll(static member => member.Name.ToString())];
+        List<KeyValuePair<string, EventReport>> reports =
+            [.. Prefetch.Run(context, client, Upload, request.Target!, follow, Publish)];
+        return reports.FindAll(one => names.Contains(one.Key) && Prefetch.HasFailed(one.Value));
+
+        string Publish(EventTarget target)
+        {
+            string id = client.Publish(sign.Sign(request with { Target = target, Coalesce = false }));
+            newer.RecordOwn(id);
+            return id;
+        }
+    }
+
     public void Send(List<RpcMember> batch)
     {
         // Each batch starts only after the previous one has finished, so there is nothing to coalesce.
-        EventTarget target = new(batch.ConvertAll(static member => member.Name), _filters.Tags);
+        EventTarget target = new(batch.ConvertAll(static member => member.Name), _filters.WireTags);
         _id = client.Publish(sign.Sign(request with { Target = target, Coalesce = false }));
         batch.ForEach(member => _idOfNode[member.Name.ToString()] = _id);
         Expected = batch.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => one.Name.ToString());

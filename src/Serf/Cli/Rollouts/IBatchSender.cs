@@ -16,6 +16,10 @@ internal interface IBatchSender
     /// <summary>Bytes available for the names of nodes in one message.</summary>
     int NameRoom { get; }
 
+    /// <summary>Has the nodes fetch the files of the event, if it has any.</summary>
+    /// <returns>The reports of the live nodes that could not.</returns>
+    List<KeyValuePair<string, EventReport>> Prepare(List<RpcMember> members) => [];
+
     /// <exception cref="CommandException">Nothing was sent.</exception>
     void Send(List<RpcMember> batch);
 

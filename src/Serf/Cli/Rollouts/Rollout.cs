@@ -45,7 +45,7 @@ internal sealed class Rollout(
         string? error;
         try
         {
-            error = RunBatches();
+            error = SpreadFiles() ?? RunBatches();
         }
         catch (RpcClientException) when (client.IsInterrupted)
         {
@@ -124,6 +124,19 @@ internal sealed class Rollout(
                 + "Nothing was sent. Leave them out with -tag, remove them with 'serf force-leave', or add "
                 + "-expect=alive to start anyway"));
         }
+    }
+
+    /// <returns>Null if the batches may begin.</returns>
+    private string? SpreadFiles()
+    {
+        foreach ((string node, EventReport report) in sender.Prepare(_rest))
+        {
+            // No batch names the node, so it cannot be among those that still run.
+            _outcome.Add(node, report.IsFinal ? report : new(RunState.NotRun, []));
+            _rest.RemoveAll(member => NameOf(member) == node);
+        }
+
+        return FailureCount() > _failureCountMax ? "not all nodes have the files, so no handler was started" : null;
     }
 
     /// <returns>Null if all batches have run; else why not, or nothing if the summary shows that.</returns>

@@ -20,6 +20,9 @@ internal readonly record struct FileStat(
     private const int KindLink = 0xA000;
     private const int KindSocket = 0xC000;
 
+    /// <summary>When the content was last changed, in milliseconds since 1970.</summary>
+    public long ChangedAt { get; init; }
+
     public bool IsLink => (Mode & KindMask) == KindLink;
 
     public bool IsDirectory => (Mode & KindMask) == KindDirectory;
@@ -251,6 +254,28 @@ internal static unsafe partial class Libc
         }
     }
 
+    /// <summary>Removes a directory if it is empty.</summary>
+    public static void RemoveDirectory(string path)
+    {
+        fixed (byte* name = PathBytes(path))
+        {
+            _ = name is null ? 0 : RemoveDirectory(name);
+        }
+    }
+
+    /// <returns>The bytes of a file system, and those that any user may still fill; null if unknown.</returns>
+    public static (long Total, long Free)? DiskSpace(string path)
+    {
+        // struct statvfs: two block sizes, and then the numbers of all, free and available blocks.
+        long* record = stackalloc long[32];
+        fixed (byte* name = PathBytes(path))
+        {
+            return name is null || GetDiskSpace(name, record) != 0 || record[2] == 0
+                ? null
+                : (record[2] * record[1], record[4] * record[1]);
+        }
+    }
+
     /// <summary>Copies owner, group and permissions of another file, as far as this process may.</summary>
     public static void TakeOver(int descriptor, in FileStat stat)
     {
@@ -346,7 +371,10 @@ internal static unsafe partial class Libc
         uint* mode = half + (isArm ? 4 : 6);
         uint* user = half + (isArm ? 6 : 7);
         uint linkCount = isArm ? half[5] : (uint)record[2];
-        stat = new(record[0], record[1], (long)record[6], (ushort)*mode, user[0], user[1], linkCount);
+        stat = new(record[0], record[1], (long)record[6], (ushort)*mode, user[0], user[1], linkCount)
+        {
+            ChangedAt = ((long)record[11] * 1000) + ((long)record[12] / 1_000_000),
+        };
         return true;
     }
 
@@ -389,6 +417,12 @@ internal static unsafe partial class Libc
 
     [LibraryImport("libc", EntryPoint = "rename", SetLastError = true)]
     private static partial int Rename(byte* from, byte* to);
+
+    [LibraryImport("libc", EntryPoint = "rmdir")]
+    private static partial int RemoveDirectory(byte* path);
+
+    [LibraryImport("libc", EntryPoint = "statvfs")]
+    private static partial int GetDiskSpace(byte* path, long* record);
 
     [LibraryImport("libc", EntryPoint = "unlink")]
     private static partial int Unlink(byte* path);

@@ -149,6 +149,19 @@ internal static partial class Sodium
         return result == 0 ? plain : null;
     }
 
+    /// <summary>Computes BLAKE2b with a result of 32 bytes.</summary>
+    public static byte[] Hash(ReadOnlySpan<byte> bytes)
+    {
+        Initialize();
+        byte[] hash = new byte[32];
+        _ = Blake2b(hash, (nuint)hash.Length, bytes, (ulong)bytes.Length, 0, 0);
+        return hash;
+    }
+
+    [LibraryImport(Library, EntryPoint = "crypto_generichash_blake2b")]
+    private static partial int Blake2b(
+        Span<byte> hash, nuint hashSize, ReadOnlySpan<byte> bytes, ulong size, nint key, nuint keySize);
+
     [LibraryImport(Library, EntryPoint = "crypto_box_seed_keypair")]
     private static partial int MakeBoxKeyPair(Span<byte> publicKey, Span<byte> secretKey, ReadOnlySpan<byte> seed);
 

@@ -1,0 +1,32 @@
+using System;
+using Serf.Primitives;
+
+namespace Serf.Cluster;
+
+/// <summary>
+/// The files of an event (<c>docs/protocol/files.md#event</c>). They are named in its target, as a filter on a tag that
+/// no node has. A signature therefore covers them, and a program that does not know files runs no handler.
+/// </summary>
+/// <param name="Id">The hash of their manifest.</param>
+/// <param name="IsFetchOnly">Nodes fetch the files for their handlers, and do not run these.</param>
+internal sealed record EventFiles(ByteString Id, bool IsFetchOnly)
+{
+    public const int IdSize = 32;
+
+    public static ByteString TagName { get; } = ByteString.FromText("\0file");
+
+    public ByteString TagValue => ByteString.FromText((IsFetchOnly ? "f" : "x")
+        + Convert.ToBase64String(Id.Span).TrimEnd('=').Replace('+', '-').Replace('/', '_'));
+
+    /// <returns>Null if the value is not valid.</returns>
+    public static EventFiles? Parse(ByteString value)
+    {
+        string text = value.ToString();
+        byte[] id = new byte[IdSize];
+        return text is ['f' or 'x', .. string encoded]
+            && Convert.TryFromBase64String(encoded.Replace('-', '+').Replace('_', '/') + "=", id, out _)
+            && new EventFiles(new(id), text[0] == 'f') is { } files && files.TagValue == value
+            ? files
+            : null;
+    }
+}

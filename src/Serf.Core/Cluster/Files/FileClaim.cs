@@ -1,0 +1,36 @@
+using System;
+using System.IO;
+
+namespace Serf.Cluster.Files;
+
+/// <summary>A run's request for the files of its event. They are not dropped until it is released.</summary>
+/// <param name="isReplaceable">A newer event of the same name makes the fetch pointless.</param>
+/// <param name="onEnded">Called once on the node's thread, unless the claim is released before.</param>
+internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<FileClaim> onEnded)
+{
+    public UserEvent Event => userEvent;
+
+    public bool IsReplaceable => isReplaceable;
+
+    /// <summary>The first file, once all are complete and verified.</summary>
+    public string? Path { get; private set; }
+
+    public string? Error { get; private set; }
+
+    /// <summary>Another attempt would end the same way.</summary>
+    public bool IsFinal { get; private set; }
+
+    public bool IsWaiting => Path is null && Error is null;
+
+    public void Grant(string path)
+    {
+        Path = path;
+        onEnded(this);
+    }
+
+    public void Fail(string error, bool isFinal = false)
+    {
+        (Error, IsFinal) = (error, isFinal);
+        onEnded(this);
+    }
+}

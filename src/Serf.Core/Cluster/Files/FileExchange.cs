@@ -1,0 +1,203 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Cluster.Store;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Files;
+
+/// <summary>Gets the files that the runs of this node claim, and serves those that it has.</summary>
+internal sealed class FileExchange : NodePart
+{
+    // Each has eight pieces in memory. Further claims wait.
+    private const int FetchCountMax = 2;
+    private const int NameCountMax = 1024;
+
+    private readonly IMemberView _members;
+    private readonly PeerClient _peers;
+    private readonly FileStore? _store;
+    private readonly List<FileFetch> _fetches = [];
+
+    // The sets that have claims, in the order of their first one.
+    private readonly List<FileSet> _claimed = [];
+
+    // The newest event with files that replaces earlier ones, by name and target.
+    private readonly Dictionary<ByteString, EventId> _newest = new(ByteString.Comparer);
+
+    /// <inheritdoc cref="FileStore" path="/param"/>
+    public FileExchange(NodeContext node, IMemberView members, PeerClient peers, Func<HashSet<ByteString>> jobFiles)
+        : base(node)
+    {
+        (_members, _peers) = (members, peers);
+        _store = node.Effects.FileHost is { } host ? new FileStore(node, host, jobFiles) : null;
+        Server = new PieceServer(node, _store);
+        Uploads = new FileUploads(_store);
+    }
+
+    public PieceServer Server { get; }
+
+    public FileUploads Uploads { get; }
+
+    public override Instant Deadline =>
+        Instant.Min(_store?.Deadline ?? Instant.Never, Earliest(_fetches, static fetch => fetch.Deadline));
+
+    /// <inheritdoc cref="FileStore.Start"/>
+    public void Start(ulong storeEnd, Instant now) => _store?.Start(storeEnd, now);
+
+    /// <summary>The node has accepted an event with files. Handlers have not received it yet.</summary>
+    public void OnEventAccepted(UserEvent userEvent, EventFiles files, Instant now)
+    {
+        bool mayRun = userEvent is { IsForThisNode: true, Admission: null or { Rejection: null } };
+        if (_store?.Find(files.Id) is { } set)
+        {
+            set.UploadEnd = set.IsComplete && userEvent.Sender == Node.Name ? now : set.UploadEnd;
+            set.EventEnd = mayRun && userEvent.Position != EventStore.NoPosition ? userEvent.Position + 1 : set.EventEnd;
+        }
+
+        if (mayRun && userEvent.Coalesce && !files.IsFetchOnly
+            && userEvent.LamportTime > _newest.GetValueOrDefault(userEvent.MergeName).Time)
+        {
+            if (_newest.Count >= NameCountMax)
+            {
+                _newest.Clear();
+            }
+
+            _newest[userEvent.MergeName] = userEvent.Id;
+            Node.Later(ContinueAll);
+        }
+    }
+
+    public void Claim(FileClaim claim, Instant now)
+    {
+        if (_store is null)
+        {
+            claim.Fail("this node has no event store, so it cannot receive files", isFinal: true);
+            return;
+        }
+
+        FileSet set = _store.Use(claim.Event.Files!.Id, now);
+        set.Claims.Add(claim);
+        _claimed.AddRange(set.Claims.Count == 1 ? [set] : []);
+        Continue(set, now);
+    }
+
+    /// <summary>The run has ended, or will not take place.</summary>
+    public void Release(FileClaim claim, Instant now)
+    {
+        if (_store?.Find(claim.Event.Files!.Id) is not { } set || !set.Claims.Remove(claim))
+        {
+            return;
+        }
+
+        // The handler may have changed or moved the files.
+        set.IsChecked &= claim.Path is null || claim.Event.Files.IsFetchOnly;
+        _ = set.Claims.Count == 0 && _claimed.Remove(set);
+        StopIfUnwanted(set, now);
+        if (set.PresentSize == 0 && !set.IsComplete)
+        {
+            _store.DropIfSpare(set, now);
+        }
+    }
+
+    /// <returns>The files that a run of the event waits for; null for none.</returns>
+    public FileSet? AwaitedBy(EventId id) =>
+        _claimed.Find(set => set.Claims.Exists(claim => claim.IsWaiting && claim.Event.Id == id));
+
+    /// <returns>The thousandths of those files that are here.</returns>
+    public int? FetchedOf(EventId id) =>
+        AwaitedBy(id) is { } set ? (int)(set.PresentSize * 1000 / Math.Max(set.Size, 1)) : null;
+
+    public override void Advance(Instant now)
+    {
+        if (_store?.Deadline <= now)
+        {
+            _store.Advance(now);
+        }
+
+        _fetches.FindAll(fetch => fetch.Deadline <= now).ForEach(fetch => fetch.Advance(now));
+    }
+
+    private static List<FileClaim> Waiting(FileSet set) => set.Claims.FindAll(static claim => claim.IsWaiting);
+
+    private void ContinueAll(Instant now) =>
+        _claimed.FindAll(static set => set.Checking is null).ForEach(set => Continue(set, now));
+
+    private void Continue(FileSet set, Instant now)
+    {
+        if (Waiting(set).Count > 0)
+        {
+            _store!.Check(set, at => Checked(set, at), now);
+        }
+    }
+
+    private void Checked(FileSet set, Instant now)
+    {
+        if (set.IsComplete)
+        {
+            _store!.Seal(set, (error, at) => Sealed(set, error, at), now);
+            return;
+        }
+
+        foreach (FileClaim claim in Waiting(set))
+        {
+            if (claim.IsReplaceable && _newest.TryGetValue(claim.Event.MergeName, out EventId newer)
+                && newer.Time > claim.Event.LamportTime)
+            {
+                claim.Fail($"skipped, because the newer event {newer} replaces it", isFinal: true);
+            }
+        }
+
+        StopIfUnwanted(set, now);
+        if (Waiting(set) is [{ } first, ..] && _fetches.Count < FetchCountMax
+            && !_fetches.Exists(fetch => fetch.Set == set))
+        {
+            _fetches.Add(new FileFetch(Node, _members, _peers, _store!, set, first.Event, Fetched, now));
+        }
+    }
+
+    private void Sealed(FileSet set, string? error, Instant now)
+    {
+        if (error is not null)
+        {
+            Waiting(set).ForEach(claim => claim.Fail(error));
+        }
+        else if (set is { IsSealed: true, IsChecked: true, Checking: null })
+        {
+            Waiting(set).ForEach(claim => claim.Grant(_store!.PathOf(set)));
+        }
+        else
+        {
+            Continue(set, now);
+        }
+    }
+
+    private void Fetched(FileFetch fetch, string? error, Instant now)
+    {
+        _fetches.Remove(fetch);
+        if (error is not null)
+        {
+            Waiting(fetch.Set).ForEach(claim => claim.Fail(error));
+        }
+
+        if (fetch.HasDiskError)
+        {
+            // The event store needs the room more than a part of a file does.
+            fetch.Set.Claims.RemoveAll(static claim => claim.Path is null);
+            _claimed.RemoveAll(static set => set.Claims.Count == 0);
+            _store!.DropIfSpare(fetch.Set, now);
+        }
+
+        ContinueAll(now);
+    }
+
+    private void StopIfUnwanted(FileSet set, Instant now)
+    {
+        if (Waiting(set).Count == 0 && _fetches.Find(fetch => fetch.Set == set) is { } unwanted)
+        {
+            unwanted.Stop();
+            _fetches.Remove(unwanted);
+            ContinueAll(now);
+        }
+    }
+}

@@ -1,0 +1,77 @@
+using System;
+using System.Collections.Generic;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Files;
+
+/// <summary>What this node has of the files with one ID.</summary>
+internal sealed class FileSet(ByteString id)
+{
+    private bool[] _has = [];
+
+    public ByteString Id => id;
+
+    /// <summary>Null until it is read from the disk, uploaded or fetched.</summary>
+    public FileManifest? Manifest { get; private set; }
+
+    /// <summary>The room that the files take or will take.</summary>
+    public long Size { get; set; }
+
+    /// <summary>The bytes of the pieces that are verified.</summary>
+    public long PresentSize { get; private set; }
+
+    public bool IsComplete => Manifest?.Size == PresentSize;
+
+    /// <summary>The pieces have been verified since the start, and since a handler last had them.</summary>
+    public bool IsChecked { get; set; }
+
+    /// <summary>Those who wait for the check in progress; null if there is none.</summary>
+    public List<Action<Instant>>? Checking { get; set; }
+
+    /// <summary>The files are complete, read-only and synced.</summary>
+    public bool IsSealed { get; set; }
+
+    /// <summary>Milliseconds since 1970.</summary>
+    public long UsedAt { get; set; }
+
+    /// <summary>The position after the last stored event for this node that has these files.</summary>
+    public ulong EventEnd { get; set; }
+
+    /// <summary>Until then a client uploads the files, or is about to send their event.</summary>
+    public Instant UploadEnd { get; set; } = Instant.LongAgo;
+
+    /// <summary>A client has uploaded the files here.</summary>
+    public bool IsOrigin { get; set; }
+
+    public Instant ServedAt { get; set; } = Instant.LongAgo;
+
+    /// <summary>How often each piece was sent, and the bytes of all that, since the last pause.</summary>
+    public int[] SentCounts { get; private set; } = [];
+
+    /// <inheritdoc cref="SentCounts"/>
+    public long SentSize { get; set; }
+
+    public List<FileClaim> Claims { get; } = [];
+
+    public bool Has(long piece) => piece < _has.Length && _has[piece];
+
+    public void Adopt(FileManifest manifest)
+    {
+        if (Manifest is null)
+        {
+            (Manifest, Size) = (manifest, manifest.Size);
+            (_has, SentCounts) = (new bool[manifest.PieceCount], new int[manifest.PieceCount]);
+        }
+    }
+
+    public void Mark(int piece, bool isPresent)
+    {
+        if (_has[piece] != isPresent)
+        {
+            _has[piece] = isPresent;
+            PresentSize += (isPresent ? 1 : -1) * Manifest!.PieceAt(piece).Size;
+        }
+    }
+
+    public override string ToString() => Manifest?.ToString() ?? "the files of this event";
+}

@@ -1,0 +1,128 @@
+using System;
+using Serf.Primitives;
+using Serf.Swim.PushPull;
+
+namespace Serf.Cluster.Files;
+
+/// <summary>Sends pieces to the members that ask for them (<c>docs/protocol/files.md#fetching</c>).</summary>
+/// <param name="store">Null if the node keeps no files.</param>
+internal sealed class PieceServer(NodeContext node, FileStore? store)
+{
+    /// <summary>Pieces in transit. More would only lengthen the queue of the link, and delay gossip.</summary>
+    private const int SlotCount = 8;
+
+    // The origin sends one and a half copies and this much, so that it alone serves a small file.
+    private const int OriginAllowance = 512 * 1024;
+
+    // After this pause, a request begins a new transfer.
+    private static readonly TimeSpan _pause = TimeSpan.FromSeconds(10);
+
+    private int _usedSlotCount;
+
+    /// <summary>The bytes of all pieces that were sent.</summary>
+    public long SentSize { get; private set; }
+
+    public void Handle(PieceRequest request, StreamCall call, Instant now)
+    {
+        if (call.IsClosed || store?.Find(request.Id) is not { } set)
+        {
+            Respond(call, PieceStatus.NotFetching);
+            return;
+        }
+
+        if (set.Manifest is null)
+        {
+            store.Check(set, static _ => { }, now);
+        }
+
+        if (now > set.ServedAt + _pause)
+        {
+            Array.Clear(set.SentCounts);
+            set.SentSize = 0;
+        }
+
+        bool isForManifest = request.Wanted.Length == 0;
+        int piece = set.Manifest is null ? -1 : isForManifest ? 0 : Choose(set, request);
+        if (piece < 0)
+        {
+            bool isGrowing = set.Checking is not null || set.Claims.Exists(static claim => claim.IsWaiting);
+            Respond(call, isGrowing ? PieceStatus.NothingYet : PieceStatus.NotFetching);
+        }
+        else if (_usedSlotCount == SlotCount || (!isForManifest && !request.Insists && HasSentItsShare(set, piece)))
+        {
+            Respond(call, PieceStatus.Busy);
+        }
+        else
+        {
+            set.ServedAt = now;
+            Send(set, isForManifest ? null : piece, call);
+        }
+    }
+
+    private static bool HasSentItsShare(FileSet set, int piece) =>
+        set.IsOrigin && set.SentCounts[piece] > 0 && set.SentSize >= (set.Size * 3 / 2) + OriginAllowance;
+
+    private static void Respond(StreamCall call, PieceStatus status)
+    {
+        using ByteBuffer message = new();
+        new PieceResponse(status).Write(message);
+        call.Respond(message.Written);
+    }
+
+    /// <returns>The wanted piece that was sent least often; -1 if the set has none.</returns>
+    private int Choose(FileSet set, PieceRequest request)
+    {
+        int count = request.Wanted.Length * 8;
+        int start = node.Random.Next(count);
+        int best = -1;
+        for (int step = 0; step < count; step++)
+        {
+            int piece = request.Lane + ((start + step) % count * PieceRequest.LaneCount);
+            bool isBetter =
+                request.Wants(piece) && set.Has(piece) && (best < 0 || set.SentCounts[piece] < set.SentCounts[best]);
+            best = isBetter ? piece : best;
+        }
+
+        return best;
+    }
+
+    /// <param name="piece">Null for the manifest.</param>
+    private void Send(FileSet set, int? piece, StreamCall call)
+    {
+        // The slot is free when the disk has read the piece and the requester has closed the stream.
+        int openCount = 2;
+        _usedSlotCount++;
+        call.OnClosed = EndStep;
+        ByteBuffer message = new();
+        new PieceResponse(PieceStatus.Piece, piece ?? 0).Write(message);
+        if (piece is not { } number)
+        {
+            message.Write(set.Manifest!.Bytes);
+            Finish(isRead: true);
+            return;
+        }
+
+        int size = set.Manifest!.PieceAt(number).Size;
+        set.SentCounts[number]++;
+        set.SentSize += size;
+        SentSize += size;
+        store!.Read(set, number, message, Finish);
+
+        void Finish(bool isRead)
+        {
+            if (isRead)
+            {
+                call.Respond(message.Written);
+            }
+            else
+            {
+                Respond(call, PieceStatus.NotFetching);
+            }
+
+            message.Dispose();
+            EndStep();
+        }
+
+        void EndStep() => _usedSlotCount -= --openCount == 0 ? 1 : 0;
+    }
+}

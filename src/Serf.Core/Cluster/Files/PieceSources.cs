@@ -1,0 +1,95 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Files;
+
+/// <summary>Chooses the members that one fetch asks, and sets aside those that do not help.</summary>
+internal sealed class PieceSources(NodeContext node, IMemberView members, UserEvent userEvent)
+{
+    private static readonly TimeSpan _listLifetime = TimeSpan.FromMilliseconds(500);
+    private static readonly TimeSpan _asideMax = TimeSpan.FromSeconds(10);
+
+    private readonly Dictionary<ByteString, Source> _known = new(ByteString.Comparer);
+
+    // The live members that are likely to have pieces, and the others.
+    private List<Source> _selected = [];
+    private List<Source> _others = [];
+    private Instant _listedAt = Instant.LongAgo;
+
+    /// <summary>Every member is alive, and has said that it cannot help.</summary>
+    public bool DoAllLack => members.Failed.Count == 0 && _selected.Count + _others.Count > 0
+        && _selected.TrueForAll(static one => one.Lacks) && _others.TrueForAll(static one => one.Lacks);
+
+    /// <returns>The sender of the event; null if it is not alive.</returns>
+    public Source? Sender(Instant now)
+    {
+        Update(now);
+        return _selected.Find(source => IsSender(source.Member));
+    }
+
+    /// <param name="isStalled">The likely members may all lack what is wanted, so the others are asked too.</param>
+    /// <returns>A random member; null if all are set aside.</returns>
+    public Source? Pick(bool isStalled, Instant now)
+    {
+        Update(now);
+        return isStalled && node.Random.Next(2) == 0
+            ? PickFrom(_others, now) ?? PickFrom(_selected, now)
+            : PickFrom(_selected, now) ?? PickFrom(_others, now);
+    }
+
+    /// <summary>The member does not answer, or is not fetching. It may just not have begun yet.</summary>
+    public void SetAside(Source source, bool lacks, Instant now)
+    {
+        source.Lacks = lacks;
+        if (now >= source.AsideUntil)
+        {
+            TimeSpan first = TimeSpan.FromMilliseconds(Math.Max(50, 2 * members.Count));
+            source.Delay = source.Delay == default ? first : source.Delay * 4;
+            source.Delay = source.Delay < _asideMax ? source.Delay : _asideMax;
+            source.AsideUntil = now + source.Delay;
+        }
+    }
+
+    private bool IsSender(ClusterMember member) => userEvent.Sender.IsEmpty
+        ? EventOrigin.HashOf(member.Name.Span) == userEvent.Origin.Sender
+        : member.Name == userEvent.Sender;
+
+    private Source? PickFrom(List<Source> sources, Instant now)
+    {
+        List<Source> free = sources.FindAll(source => now >= source.AsideUntil);
+        return free.Count == 0 ? null : free[node.Random.Next(free.Count)];
+    }
+
+    private void Update(Instant now)
+    {
+        if (now < _listedAt + _listLifetime)
+        {
+            return;
+        }
+
+        (_listedAt, _selected, _others) = (now, [], []);
+        foreach (ClusterMember member in members.FindOthers(
+            static one => one is { Status: MemberStatus.Alive, Release.KnowsFiles: true }))
+        {
+            Source source = _known[member.Name] =
+                _known.GetValueOrDefault(member.Name) is { } known && known.Member == member ? known : new(member);
+            bool isLikely = IsSender(member) || userEvent.Target?.Selects(member.Name, member.Tags) != false;
+            (isLikely ? _selected : _others).Add(source);
+        }
+    }
+
+    /// <summary>One member, as far as this fetch knows it.</summary>
+    internal sealed class Source(ClusterMember member)
+    {
+        public ClusterMember Member => member;
+
+        /// <summary><see cref="Instant.Never"/> after a wrong piece.</summary>
+        public Instant AsideUntil { get; set; } = Instant.LongAgo;
+
+        public TimeSpan Delay { get; set; }
+
+        public bool Lacks { get => field || AsideUntil == Instant.Never; set; }
+    }
+}

@@ -1,0 +1,86 @@
+using System.Collections.Generic;
+using Serf.Cluster.Files;
+using Serf.Primitives.Diagnostics;
+
+namespace Serf.Cluster.Handlers;
+
+// Runs whose events have files. Such a run holds its handler's turn while the files are fetched, but does not count
+// as begun: if the agent ends meanwhile, the next one starts it as if nothing had happened.
+internal sealed partial class HandlerScheduler
+{
+    private readonly List<HandlerQueue> _fetching = [];
+
+    private void AwaitFiles(HandlerQueue queue, HandlerInvocation invocation, UserEvent userEvent)
+    {
+        if (OutcomeWithoutRun(queue, invocation) is { } known)
+        {
+            Complete(queue, invocation, known);
+            return;
+        }
+
+        (invocation.Source as StoredEventQueue)?.Suspend();
+        _fetching.Add(queue);
+        bool isReplaceable = userEvent.Coalesce && invocation is { Lease: null, IsRepeat: false };
+        queue.Claim = new FileClaim(userEvent, isReplaceable, claim => host.Post(() => OnFiles(queue, claim)));
+        observer.ClaimFiles(queue.Claim);
+    }
+
+    private void OnFiles(HandlerQueue queue, FileClaim claim)
+    {
+        if (queue.Claim != claim || host.IsEnding)
+        {
+            return;
+        }
+
+        HandlerInvocation invocation = EndWait(queue);
+        ChangeCount++;
+        if (claim.Error is { } error)
+        {
+            observer.Report(
+                claim.IsFinal ? LogLevel.Info : LogLevel.Err,
+                $"agent: Script '{queue.Command}' does not run for {Describe(invocation)}: {error}");
+            Complete(queue, invocation, new RunOutcome(error) { IsFinal = claim.IsFinal && invocation.Lease is null });
+        }
+        else if (claim.Event.Files!.IsFetchOnly)
+        {
+            Complete(queue, invocation, RunOutcome.Success);
+        }
+        else
+        {
+            Launch(queue, queue.RunningInvocation = invocation with { FilePath = claim.Path });
+        }
+    }
+
+    private HandlerInvocation EndWait(HandlerQueue queue)
+    {
+        _fetching.Remove(queue);
+        (queue.RunningInvocation!.Source as StoredEventQueue)?.Resume();
+        return queue.RunningInvocation;
+    }
+
+    private void SkipFetch(HandlerQueue queue)
+    {
+        if (_fetching.Contains(queue) && !queue.TakesJobs)
+        {
+            Complete(queue, EndWait(queue), new RunOutcome("skipped") { IsFinal = true });
+        }
+    }
+
+    /// <summary>Leaves the runs that wait for files to the next agent, or to other nodes.</summary>
+    private void GiveBackFetches()
+    {
+        while (_fetching is [.., { } queue])
+        {
+            GiveBack(queue, EndWait(queue));
+        }
+    }
+
+    private void ReleaseFiles(HandlerQueue queue)
+    {
+        if (queue.Claim is { } claim)
+        {
+            queue.Claim = null;
+            observer.ReleaseFiles(claim);
+        }
+    }
+}

@@ -1,0 +1,184 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cluster.Files;
+using Serf.Linux.Interop;
+using Serf.Linux.Runtime;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Files;
+
+/// <summary>The files of the flag <c>-file</c>: hashes them, and uploads what the agent lacks.</summary>
+internal sealed class FileUpload : IDisposable
+{
+    /// <summary>The help text for the flag.</summary>
+    public const string Help = """
+          -file=PATH                Send this file along; SERF_FILE is its path on each
+                                    node. May be repeated. Default: none.
+        """;
+
+    // Pieces that are sent before the first is confirmed, so that a long round trip does not limit the rate.
+    private const int WindowCount = 8;
+    private const int ProgressMilliseconds = 200;
+
+    private readonly CliContext _context;
+    private readonly List<(string Path, int Descriptor, FileStat Stat)> _files = [];
+    private readonly byte[] _piece = new byte[FileManifest.PieceSize];
+    private long _shownAt = Environment.TickCount64;
+
+    /// <exception cref="CommandException">A file cannot be sent.</exception>
+    public FileUpload(List<string> paths, CliContext context)
+    {
+        _context = context;
+        try
+        {
+            paths.ForEach(Open);
+            Manifest = FileManifest.Read(FileManifest.Encode(_files.ConvertAll(Describe)))!;
+            Id = new(Sodium.Hash(Manifest.Bytes));
+        }
+        catch (CommandException)
+        {
+            Dispose();
+            throw;
+        }
+    }
+
+    public FileManifest Manifest { get; }
+
+    public ByteString Id { get; }
+
+    /// <summary>Returns when the agent has synced the files.</summary>
+    public void Send(RpcClient client)
+    {
+        try
+        {
+            byte[] missing = client.Upload(Manifest.Bytes);
+            if (missing.Length > 0)
+            {
+                SendPieces(client, missing);
+            }
+
+            _files.ForEach(ThrowIfChanged);
+            if (missing.Length > 0 && client.Upload(Manifest.Bytes).Length > 0)
+            {
+                throw new RpcClientException("the agent has dropped a part of the upload. Try again");
+            }
+
+            string size = FileManifest.SizeText(Manifest.Size);
+            _context.Error.Write(Erase()
+                + (missing.Length > 0 ? $"Uploaded {Manifest}, {size}\n" : $"The agent already has {Manifest}\n"));
+        }
+        catch (RpcClientException exception) when (exception.Message == FileStore.WrongPiece)
+        {
+            _files.ForEach(ThrowIfChanged);
+            throw Error(Manifest.ToString(), "the content changed during the upload. No event was sent");
+        }
+        catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
+        {
+            throw new RpcClientException("-file needs an agent of Serf.Native 1.16 or later");
+        }
+    }
+
+    public void Dispose() => _files.ForEach(static file => _ = Libc.CloseDescriptor(file.Descriptor));
+
+    private CommandException Error(string path, string reason) =>
+        new(Erase() + VisibleText.Of($"Error: cannot send {path}: {reason}"));
+
+    private string Erase() => _context.IsTerminal ? "\r\x1b[K" : "";
+
+    private void Open(string path)
+    {
+        string name = Path.GetFileName(path);
+        int descriptor = Libc.OpenFile(path, Libc.OpenNonBlocking);
+        if (descriptor < 0)
+        {
+            throw Error(path, Errno.Text(-descriptor));
+        }
+
+        _ = Libc.TryStat(descriptor, out FileStat stat);
+        long size = stat.Size;
+        _files.ForEach(file => size += file.Stat.Size);
+        string? error = !stat.IsRegular ? "it is not a regular file. Put it into an archive first"
+            : !FileManifest.IsName(name) ? "a name has only letters, digits and . _ + ~ -, and begins with a letter, "
+                + "a digit or _. Rename it, or link to it"
+            : _files.Exists(file => Path.GetFileName(file.Path) == name) ? "another file has the same name"
+            : _files.Count == FileManifest.FileCountMax ? $"an event has at most {FileManifest.FileCountMax} files"
+            : size > FileManifest.SizeMax ? "the files of an event have at most 4 GiB together"
+            : null;
+        _files.Add((path, descriptor, stat));
+        if (error is not null)
+        {
+            throw Error(path, error);
+        }
+    }
+
+    private (ManifestEntry File, byte[] Hashes) Describe((string Path, int Descriptor, FileStat Stat) file)
+    {
+        using ByteBuffer hashes = new();
+        for (long offset = 0; offset < file.Stat.Size; offset += FileManifest.PieceSize)
+        {
+            hashes.Write(Sodium.Hash(Read(file, offset)));
+            Show("Reading", file.Path, offset, file.Stat.Size);
+        }
+
+        return (new ManifestEntry(Path.GetFileName(file.Path), file.Stat.Size), hashes.Written.ToArray());
+    }
+
+    private byte[] Read((string Path, int Descriptor, FileStat Stat) file, long offset)
+    {
+        long size = Math.Min(FileManifest.PieceSize, file.Stat.Size - offset);
+        byte[] bytes = size == _piece.Length ? _piece : new byte[size];
+        int error = Libc.ReadAt(file.Descriptor, offset, bytes, out int count);
+        return count == size ? bytes : throw Error(file.Path, error == 0 ? ChangedText : Errno.Text(error));
+    }
+
+    private static string ChangedText => "it changed during the upload. No event was sent";
+
+    private void ThrowIfChanged((string Path, int Descriptor, FileStat Stat) file)
+    {
+        if (!Libc.TryStat(file.Descriptor, out FileStat now)
+            || (now.Size, now.ChangedAt) != (file.Stat.Size, file.Stat.ChangedAt))
+        {
+            throw Error(file.Path, ChangedText);
+        }
+    }
+
+    private void SendPieces(RpcClient client, byte[] missing)
+    {
+        Queue<ulong> unconfirmed = new();
+        for (int number = 0; number < Math.Min(Manifest.PieceCount, missing.Length * 8); number++)
+        {
+            if ((missing[number / 8] & (1 << (number % 8))) != 0)
+            {
+                FilePiece piece = Manifest.PieceAt(number);
+                unconfirmed.Enqueue(client.Post(
+                    RpcCommands.UploadPiece, new(Id.Span.ToArray(), number, Read(_files[piece.File], piece.Offset))));
+                Show("Uploading", Manifest.ToString(), (long)number * FileManifest.PieceSize, Manifest.Size);
+            }
+
+            if (unconfirmed.Count == WindowCount)
+            {
+                client.Confirm(RpcCommands.UploadPiece, unconfirmed.Dequeue());
+            }
+        }
+
+        while (unconfirmed.TryDequeue(out ulong sequence))
+        {
+            client.Confirm(RpcCommands.UploadPiece, sequence);
+        }
+    }
+
+    private void Show(string verb, string name, long done, long size)
+    {
+        if (_context.IsTerminal && Environment.TickCount64 >= _shownAt + ProgressMilliseconds)
+        {
+            _shownAt = Environment.TickCount64;
+            string text = $"{verb} {name}: {FileManifest.SizeText(Math.Min(done, size))} of {FileManifest.SizeText(size)}";
+            _context.Output.Write(Erase() + ScreenText.Cut(VisibleText.Of(text), Terminal.Size.Columns - 1));
+        }
+    }
+}
