@@ -3,131 +3,28 @@
 # own and then as a replacement for HashiCorp Serf's package. It then does the same with an archive of the current
 # build. The test runs in a separate Debian system with systemd as PID 1, in its own namespaces and without outside
 # network access. It needs root, debootstrap and a Debian mirror. NEWER is a package from a later build; by default, the
-# same program is repackaged with a higher version. Variables:
-#
-#   SUITE=bookworm   the Debian release
-#   ROOT=            a directory that caches the base system between runs; the test works on a copy
+# same program is repackaged with a higher version. systems.sh describes the variables.
 set -eu
 
 package=$(realpath "$1")
 newer=${2:+$(realpath "$2")}
-suite=${SUITE:-bookworm}
 here=$(dirname "$(realpath "$0")")
 name=serf-native
-directory=$(mktemp -d)
-root=$directory/root
-base=${ROOT:-$directory/base}
-seconds_max=60
-first=
-boot=
+. "$here/systems.sh"
 
-finish() {
-    status=$?
-    trap - EXIT INT TERM
-    [ -z "$first" ] || kill -KILL "$first" 2>/dev/null || :
-    [ -z "$boot" ] || wait "$boot" 2>/dev/null || :
-    rm -rf "$directory"
-    exit "$status"
-}
-trap finish EXIT INT TERM
-
-say() {
-    printf '\n# %s\n' "$*"
-}
-
-fail() {
-    echo "FAILED: $*" >&2
-    inside 'systemctl status --no-pager serf; journalctl --no-pager -n 30 -u serf' >&2 || :
-    exit 1
-}
-
-# inside COMMANDS: runs the commands in the test system, and returns the exit code of the last one.
-inside() {
-    nsenter -t "$first" -m -p -u -i -C -n --root --wd \
-        env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin DEBIAN_FRONTEND=noninteractive sh -c "$1"
-}
-
-check() {
-    inside "$2" >"$directory/out" 2>&1 || {
-        cat "$directory/out" >&2
-        fail "$1"
-    }
-    echo "ok: $1"
-}
-
-# await WHAT COMMANDS: retries the commands until they succeed.
-await() {
-    tries=$((seconds_max * 5))
-    until inside "$2" >/dev/null 2>&1; do
-        tries=$((tries - 1))
-        [ "$tries" -gt 0 ] || fail "waited $seconds_max seconds: $1"
-        sleep 0.2
-    done
-    echo "ok: $1"
-}
-
-make_base() {
-    debootstrap --variant=minbase --include=adduser,init-system-helpers,systemd,systemd-sysv,dbus,procps \
-        "$suite" "$base" >&2
-    chroot "$base" apt-get clean
-    chroot "$base" apt-get install -y -qq --no-install-recommends --download-only serf >&2
-}
-
-# Mount what a container manager would mount, then boot the system.
-start_system() {
-    mkdir "$root"
-    cp -a "$base/." "$root"
-    cp "$package" "$root/root/new.deb"
-    if [ -n "$newer" ]; then
-        cp "$newer" "$root/root/newer.deb"
-    else
-        dpkg-deb -R "$package" "$directory/newer"
-        sed -i 's/^Version: .*/&.1/' "$directory/newer/DEBIAN/control"
-        dpkg-deb --root-owner-group -b "$directory/newer" "$root/root/newer.deb" >/dev/null
-    fi
-    SOURCE_DATE_EPOCH=0 sh "$here/archive.sh" "$here/../out" "$directory" 0 any >&2
-    tar -C "$root/root" -xf "$directory/serf-native-0-linux-any.tar.gz"
-    cat >"$directory/boot.sh" <<'BOOT'
-set -eu
-cd "$1"
-mount --make-rprivate /
-mount --bind . .
-cd "$1"
-ip link set lo up
-ip link add eth0 type veth peer name eth1
-ip address add 10.77.9.1/24 dev eth0
-ip link set eth0 up
-ip link set eth1 up
-# No host answers, and no error comes back.
-ip neighbour add 10.77.9.8 lladdr 02:00:00:00:00:08 dev eth0
-ip neighbour add 10.77.9.9 lladdr 02:00:00:00:00:09 dev eth0
-mount -t proc proc proc
-mount -t sysfs -o ro sysfs sys
-mount -t cgroup2 cgroup2 sys/fs/cgroup
-mount -t tmpfs tmpfs run
-mount -t tmpfs tmpfs tmp
-mount -t tmpfs -o mode=755 tmpfs dev
-for device in null zero full random urandom tty; do
-    touch "dev/$device"
-    mount --bind "/dev/$device" "dev/$device"
-done
-mkdir dev/shm dev/pts
-mount -t devpts -o newinstance,ptmxmode=0666 devpts dev/pts
-ln -s pts/ptmx dev/ptmx
-exec env -i container=other PATH=/usr/sbin:/usr/bin:/sbin:/bin chroot . /lib/systemd/systemd
-BOOT
-    unshare --pid --fork --kill-child --mount --uts --ipc --cgroup --net sh "$directory/boot.sh" "$root" \
-        >"$directory/boot.log" 2>&1 &
-    boot=$!
-    until first=$(cat "/proc/$boot/task/$boot/children" | tr -d ' ') && [ -n "$first" ]; do
-        kill -0 "$boot" || fail "$(cat "$directory/boot.log")"
-        sleep 0.1
-    done
-    await 'the system is up' 'systemctl is-system-running | grep -Eq "running|degraded"'
-}
-
-[ -d "$base/var/lib/dpkg" ] || make_base
-start_system
+create one
+root=$directory/one
+cp "$package" "$root/root/new.deb"
+if [ -n "$newer" ]; then
+    cp "$newer" "$root/root/newer.deb"
+else
+    dpkg-deb -R "$package" "$directory/newer"
+    sed -i 's/^Version: .*/&.1/' "$directory/newer/DEBIAN/control"
+    dpkg-deb --root-owner-group -b "$directory/newer" "$root/root/newer.deb" >/dev/null
+fi
+SOURCE_DATE_EPOCH=0 sh "$here/archive.sh" "$here/../out" "$directory" 0 any >&2
+tar -C "$root/root" -xf "$directory/serf-native-0-linux-any.tar.gz"
+boot one 10.77.9.1
 
 say "Alone"
 check 'it installs' 'dpkg -i /root/new.deb'
