@@ -15,7 +15,8 @@ internal abstract class ClientCommand(FlagSet flags) : Command(flags)
     /// <summary>The help text for the connection flags and their environment variables.</summary>
     protected const string ConnectionHelp = """
           -rpc-addr=ADDRESS         Agent address: HOST:PORT or unix:///PATH.
-                                    Default: $SERF_RPC_ADDR, or 127.0.0.1:7373.
+                                    Default: $SERF_RPC_ADDR, the socket of
+                                    "serf init", or 127.0.0.1:7373.
           -rpc-auth=TOKEN           RPC token; visible in the process list.
                                     Default: $SERF_RPC_AUTH.
           -rpc-auth-file=PATH       RPC token file. Default: $SERF_RPC_AUTH_FILE.

@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Threading;
 using Serf.Agent.Invites;
 using Serf.Cli.Client;
 using Serf.Cli.Parsing;
@@ -13,6 +14,9 @@ namespace Serf.Cli.Commands;
 /// <summary><c>serf invite</c>: makes, lists and cancels the tokens with which new nodes join.</summary>
 internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
 {
+    private const int StartMillisecondsMax = 5000;
+    private const int PollMilliseconds = 100;
+
     private readonly Flag<string> _address = flags.AddText("address");
     private readonly Flag<string> _cancel = flags.AddText("cancel");
     private readonly Flag<string> _directory = flags.AddText("dir");
@@ -90,9 +94,26 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
         return VisibleText.Of($"{invite.Id}  {state}  {names.Count} of {invite.Uses} used{users}", hasLines: false);
     }
 
+    // This command often follows the start of the agent in the background.
+    private RpcClient AwaitAgent(CliContext context)
+    {
+        for (long end = Environment.TickCount64 + StartMillisecondsMax; ; Thread.Sleep(PollMilliseconds))
+        {
+            try
+            {
+                return Connect(context, "Error: ");
+            }
+            catch (RpcClientException exception) when (exception.IsAway && Environment.TickCount64 < end
+                && !exception.Message.Contains("permission denied", StringComparison.Ordinal))
+            {
+                // The loop tries again.
+            }
+        }
+    }
+
     private string Ask(CliContext context)
     {
-        using RpcClient client = Connect(context, "Error: ");
+        using RpcClient client = AwaitAgent(context);
         int uses = _list.Value || _cancel.IsSet ? 0 : (int)_uses.Value;
         InviteReply reply = client.Invite(new InviteRequest(uses, _expires.Value, _address.Value, _cancel.Value));
         if (uses == 0)
