@@ -62,6 +62,7 @@ def install_recipe() -> str:
     page = (HERE / "../../docs/recipes.md").read_text()
     blocks = {Path(name).name: text for name, text in re.findall(r"```\w+ (/\S+)\n(.*?)```", page, re.DOTALL)}
     writer = blocks["write-haproxy"].replace("/run/serf-haproxy", str(Path.cwd()))
+    writer = re.sub(r" *(user|group) haproxy\n", "", writer)  # a user namespace has no such user
     write_program("write-haproxy", writer.replace("bind :80", f"bind {ADDRESS['lb']}:8000"))
     write_program("deploy", blocks["deploy"])
     write_program("install-app", f"""#!/bin/sh

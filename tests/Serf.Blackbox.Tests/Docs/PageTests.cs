@@ -48,37 +48,6 @@ public sealed partial class PageTests : BlackboxTest
         Assert.All(shown.Append("finished"), line => Assert.True(printed.Contains(line), $"{line}\nis not in\n{output}"));
     }
 
-    [IsolatedTheory("ip")]
-    [InlineData("docs/setup.md")]
-    public void Three_servers_without_systemd_print_what_the_page_shows(string path)
-    {
-        Runbook page = new(Path.Combine(Binaries.RepositoryRoot(), path));
-        using PageShell shell = new(Folder);
-        Assert.Equal("", shell.Run($"mkdir out; ln -s '{Binaries.Ours}' out/serf\n{page["key"]}"));
-        foreach (int number in new[] { 1, 2, 3 })
-        {
-            // The three servers share one host here, so each agent needs its own name and addresses.
-            string own = $"serf.json -node=web{number} -bind=10.0.0.{number} -rpc-addr=127.0.0.{number}:7373";
-            Assert.Equal("", shell.Run($"""
-                ip address add 10.0.0.{number}/32 dev lo
-                export HOME='{Folder}/web{number}'
-                mkdir -p ~/serf && cp -p '{Folder}/keyring.json' ~/serf && cd ~/serf
-                {page["files"]}
-                {page["start"].Replace("serf.json", own, StringComparison.Ordinal)}
-                """));
-        }
-
-        // The page shows this output once, for the packaged service with its tag and its path of the handler.
-        string deployed = page["deployed"]
-            .Replace("  role=web", "", StringComparison.Ordinal)
-            .Replace("/etc/serf/handlers/deploy", "./deploy.sh", StringComparison.Ordinal);
-        ILookup<bool, string> lines = deployed.Split('\n').ToLookup(line => line.StartsWith('$'));
-        string printed = shell.Run(string.Join('\n', lines[true].Select(line => line[2..])));
-        Assert.Equal(
-            lines[false].Select(line => TimeOrId().Replace(line, "*")).Order(),
-            TimeOrId().Replace(printed, "*").Split('\n').Select(line => line.TrimEnd()).Order());
-    }
-
     private void Follow(string page, int stepCountMin)
     {
         Walkthrough walkthrough = new(Path.Combine(Binaries.RepositoryRoot(), page));

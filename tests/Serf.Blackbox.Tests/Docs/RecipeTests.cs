@@ -247,7 +247,9 @@ public sealed partial class RecipeTests : BlackboxTest
 
     private void StartBalancer()
     {
-        Install("/usr/local/bin/write-haproxy");
+        // A user namespace has no user haproxy.
+        const string Script = "/usr/local/bin/write-haproxy";
+        Install(Script, Environment.IsPrivilegedProcess ? null : Regex.Replace(_page[Script], " *(user|group) haproxy\n", ""));
         StartAgent(1, "lb");
         StartUnit("serf-haproxy.service");
     }

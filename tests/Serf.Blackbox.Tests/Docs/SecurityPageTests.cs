@@ -112,7 +112,7 @@ public sealed class SecurityPageTests : BlackboxTest
     {
         WriteTools();
         Node[] nodes = [Create("web1"), Create("web2"), Create("web3")];
-        Shell(nodes[0], _setup["key"]);
+        Write("keyring.json", $"[\"{Keys.First}\"]\n");
         foreach (Node node in nodes)
         {
             File.Copy(PathOf("keyring.json"), node.Keyring);
@@ -134,7 +134,6 @@ public sealed class SecurityPageTests : BlackboxTest
     {
         Directory.CreateDirectory(PathOf("bin"));
         File.CreateSymbolicLink(PathOf("bin/serf"), Binaries.Ours);
-        Directory.CreateSymbolicLink(PathOf("out"), PathOf("bin"));
         WriteTool("sudo", "exec \"$@\"");
         WriteTool("systemctl", "[ \"$1 $2\" != 'disable --now' ] || set -- stop\nexec sh \"$FILES/service/$1\"");
         WriteTool("scp", $"cp '{Folder}'/\"${{1%%:*}}/${{1##*/}}\" \"$FILES/${{2##*/}}\"");

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Text.RegularExpressions;
@@ -9,8 +10,8 @@ namespace Serf.Blackbox.Docs;
 
 /// <summary>
 /// Follows docs/setup.md and the recipes that change its configuration, one after the other. Server N has the address
-/// 10.0.0.N and the directory webN as its root. Scripts replace sudo, apt, ssh, scp and systemctl, so the sandbox and
-/// the polkit rule are not tested.
+/// 10.0.0.N and the directory webN as its root. Scripts replace sudo, apt, ssh and systemctl, so the sandbox and
+/// the polkit rule are left to build/test-setup.sh.
 /// </summary>
 public sealed partial class SetupPageTests : BlackboxTest
 {
@@ -21,10 +22,20 @@ public sealed partial class SetupPageTests : BlackboxTest
         'restart serf')
             stop
             exec 9>running && flock 9
-            serf agent -config-dir=etc/serf -event-store=var/lib/serf/events -node=web$N -bind=10.0.0.$N \
-                -rpc-addr=$SERF_RPC_ADDR -retry-interval=1s >> serf.log 2>&1 &
+            serf agent -config-dir=etc/serf -retry-interval=1s >> serf.log 2>&1 &
             echo $! > pid
             serf wait -alive=0 > /dev/null ;;
+        esac
+        """;
+
+    // Without a service, init and join need to be told the directory, and do not start the agent.
+    private const string Sudo = """
+        case $1.$2 in
+        serf.init | serf.join)
+            command=$2
+            shift 2
+            serf $command -dir=etc/serf -node=web$N -bind=10.0.0.$N "$@" && systemctl restart serf ;;
+        *) exec "$@" ;;
         esac
         """;
 
@@ -38,12 +49,15 @@ public sealed partial class SetupPageTests : BlackboxTest
     public void The_setup_the_recipes_and_changes_of_machines_work_in_sequence()
     {
         WriteTools();
-        Run($"{_setup["key"]}{_setup["copy"]}");
         int[] first = [1, 2, 3];
-        Array.ForEach(first, SetUp);
-        Assert.Contains("encrypted = true", On(1, "serf wait -alive=3; serf info"), StringComparison.Ordinal);
-        On(1, "serf event -wait -expect=3 deploy v1");
-        Assert.Equal("v1\nv1\nv1\n", Run("cat web?/srv/myapp/version"));
+        Array.ForEach(first, Install);
+        Run(_setup["cluster"]);
+        Array.ForEach(first, AddHandler);
+        ILookup<bool, string> shown = _setup["deployed"].Split('\n').ToLookup(line => line.StartsWith('$'));
+        string printed = On(1, string.Join('\n', shown[true].Select(line => line[2..])));
+        Assert.Equal(Comparable(shown[false]), Comparable(printed.Replace(PathOf("web"), "", StringComparison.Ordinal).Split('\n')));
+        Assert.Contains("encrypted = true", On(1, "serf info"), StringComparison.Ordinal);
+        Assert.Equal("v1.2.3\nv1.2.3\nv1.2.3\n", Run("cat web?/srv/myapp/version"));
 
         Array.ForEach(first, FollowRecipes);
         On(1, $"serf wait -alive=3\n{_recipes["deploy"]}");
@@ -51,10 +65,11 @@ public sealed partial class SetupPageTests : BlackboxTest
         Assert.Equal("1\n", On(1, "serf handlers | grep -c user:deploy"));
 
         On(2, Page("security.md")["change"]);
-        Run(_setup["fetch"]);
-        SetUp(4);
+        Install(4);
+        Run(_setup["add"].Split('\n')[0]);
+        AddHandler(4);
         FollowRecipes(4);
-        On(1, _setup["catch-up"]);
+        Run(_setup["add"].Split('\n')[1]);
         Assert.Equal("v2\nv2\nv2\nv1.2.3\n", Run("cat web?/srv/myapp/version"));
 
         On(3, _setup["retire"]);
@@ -75,13 +90,19 @@ public sealed partial class SetupPageTests : BlackboxTest
     [GeneratedRegex(@"(?<![\w/])/(etc|srv|var)/")]
     private static partial Regex SystemPath();
 
+    /// <summary>A time, an ID, or what is left of a server's directory before the path of its handler.</summary>
+    [GeneratedRegex(@"(?<= after )[\d.]+m?s\b|\b\d+-[0-9a-f]{16}\b|\d(?=/etc/)")]
+    private static partial Regex Varying();
+
+    private static string[] Comparable(IEnumerable<string> lines) =>
+        [.. lines.Select(line => Varying().Replace(line, "").TrimEnd()).Order(StringComparer.Ordinal)];
+
     private void WriteTools()
     {
-        Run($"mkdir bin out jobs; touch out/serf-native_1.deb; ln -s '{Binaries.Ours}' out/serf");
-        WriteTool("sudo", """[ "$1" != -u ] || shift 2; exec "$@" """);
-        WriteTool("apt", "mkdir -p etc/serf var/lib/serf");
-        WriteTool("ssh", """cat "web${1##*.}$4" """);
-        WriteTool("scp", """to=web${3##*.}; mkdir -p "${to%:}"; cp "$1" "$2" "${to%:}" """);
+        Run("mkdir bin jobs");
+        WriteTool("sudo", Sudo);
+        WriteTool("apt", "mkdir -p etc/serf");
+        WriteTool("ssh", """cd $1; export N=${1#web} SERF_RPC_ADDR=unix://$PWD/etc/serf/serf.sock; shift; exec "$@" """);
         WriteTool("install-app", """echo "$1" > srv/myapp/version""");
         WriteTool("systemctl", Systemctl);
     }
@@ -89,12 +110,14 @@ public sealed partial class SetupPageTests : BlackboxTest
     private void WriteTool(string name, string command) => File.SetUnixFileMode(
         Write($"bin/{name}", $"#!/bin/sh\n{command}\n"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
 
-    private void SetUp(int server)
+    private void Install(int server)
     {
-        string[] steps = ["install", "handler", "sandbox", "configure"];
-        Run($"ip address add 10.0.0.{server}/32 dev lo");
-        On(server, string.Concat(steps.Select(step => _setup[step])).Replace("-o serf -g serf", "", StringComparison.Ordinal));
+        Run($"mkdir web{server}; ip address add 10.0.0.{server}/32 dev lo");
+        On(server, _setup["install"]);
     }
+
+    private void AddHandler(int server) =>
+        On(server, _setup["handler"] + _setup["sandbox"].Replace("-o serf -g serf", "", StringComparison.Ordinal));
 
     private void FollowRecipes(int server)
     {
@@ -112,7 +135,7 @@ public sealed partial class SetupPageTests : BlackboxTest
 
     private string On(int server, string commands) => Run($"""
         cd web{server}
-        export N={server} SERF_RPC_ADDR=127.0.0.{server}:7373
+        export N={server} SERF_RPC_ADDR=unix://$PWD/etc/serf/serf.sock
         {SystemPath().Replace(commands, path => PathOf($"web{server}") + path.Value)}
         """, $"web{server}");
 
