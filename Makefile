@@ -51,7 +51,7 @@ QUIET := --nologo -v quiet
 # Includes directories, whose modification time changes when a file is added or removed.
 SOURCES := $(shell find src rd.xml build/static-link.targets build/order.txt Directory.Build.props Directory.Build.targets Directory.Packages.props)
 
-.PHONY: all help run demo build test lint aot order blackbox partition soak endure network outcomes balancer deb sim model simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist packages install-test eviction tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
+.PHONY: all help run demo build test lint aot order blackbox partition soak endure network outcomes balancer image containers deb sim model simtrace simscale simfail fuzz bench compare crowd ssh check clean install uninstall dist packages install-test eviction tool-package texts prerequisites-aot prerequisites-test prerequisites-partition prerequisites-deb prerequisites-dist FORCE
 
 all: out/serf texts ## build the program: out/serf
 
@@ -145,6 +145,9 @@ eviction: prerequisites-test prerequisites-partition $(if $(SERF_BINARY),,out/se
 	sh build/isolated.sh python3 tests/cache/scenario.py '$(or $(SERF_BINARY),out/serf)' '$(PEER)' \
 	  artifacts/bin/Cache/debug/Cache.dll '$(MINUTES)' '$(SEED)'
 
+containers: out/serf ## test the image, the Compose file and the Kubernetes manifests with podman; needs root
+	sh tests/containers/run.sh out/serf
+
 sim: prerequisites-test ## simulate clusters: SEEDS=1..100 JOBS=2
 	dotnet build tests/Serf.Simulation -c Release $(QUIET)
 	dotnet artifacts/bin/Serf.Simulation/release/serf-sim.dll -seeds $(SEEDS) -jobs $(JOBS)
@@ -207,6 +210,9 @@ uninstall: ## stop the service and remove the files installed by `make install`
 
 deb: prerequisites-deb out/serf texts ## build the Debian package: out/serf-native_VERSION_ARCHITECTURE.deb
 	@sh build/deb.sh out out '$(VERSION)' $(PROCESSOR)
+
+image: out/serf ## build the container image `serf` from out/serf and busybox-static: ENGINE=docker or podman
+	@sh build/image.sh out/serf
 
 # Used by dist.sh: the .NET tool package for one architecture.
 tool-package: out/serf

@@ -13,6 +13,7 @@ namespace Serf.Blackbox.Harness;
 public sealed class ContainerImage
 {
     private readonly string _root;
+    private readonly List<string> _environment = [];
     private string[] _entryPoint = [];
     private string[] _command = [];
 
@@ -26,10 +27,7 @@ public sealed class ContainerImage
     {
         _root = root;
         Directory.CreateDirectory(root);
-        IEnumerable<string> lines = File.ReadLines(dockerfile)
-            .SkipWhile(line => !line.EndsWith($" AS {stage}", StringComparison.Ordinal))
-            .TakeWhile((line, index) => index == 0 || !line.StartsWith("FROM ", StringComparison.Ordinal));
-        foreach (string line in lines.Where(line => line.Length > 0 && line[0] != '#'))
+        foreach (string line in Instructions(dockerfile, stage))
         {
             string[] words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
             switch (words[0])
@@ -52,8 +50,10 @@ public sealed class ContainerImage
                 case "STOPSIGNAL":
                     StopSignal = words[1];
                     break;
-                case "FROM" when words[1] == "scratch":
-                case "ENV" or "WORKDIR" or "VOLUME" or "EXPOSE" or "HEALTHCHECK":
+                case "ENV":
+                    _environment.Add(words[1]);
+                    break;
+                case "WORKDIR" or "VOLUME" or "EXPOSE" or "HEALTHCHECK":
                     break;
                 default:
                     throw new NotSupportedException(line);
@@ -77,20 +77,35 @@ public sealed class ContainerImage
         return
         [
             "unshare", "--pid", "--fork", "--kill-child", "--mount", "--ipc", "--uts",
-            "chroot", $"--userspec={User}", _root, .. _entryPoint, .. arguments.Length > 0 ? arguments : _command,
+            .. Execute([.. _entryPoint, .. arguments.Length > 0 ? arguments : _command]),
         ];
     }
 
     /// <summary>The command that runs another program in the same root, as `docker exec` does.</summary>
-    public string[] Execute(params string[] command) => ["chroot", $"--userspec={User}", _root, .. command];
+    public string[] Execute(params string[] command) =>
+        ["env", .. _environment, "/usr/sbin/chroot", $"--userspec={User}", _root, .. command];
+
+    // The instructions of a stage, after those of the stages that it is based on.
+    private static string[] Instructions(string dockerfile, string stage)
+    {
+        string[] lines = [.. File.ReadLines(dockerfile)
+            .SkipWhile(line => !line.EndsWith($" AS {stage}", StringComparison.Ordinal))
+            .TakeWhile((line, index) => index == 0 || !line.StartsWith("FROM ", StringComparison.Ordinal))
+            .Where(line => line.Length > 0 && line[0] != '#')];
+        string parent = lines[0].Split(' ')[1];
+        return parent == "scratch" ? lines[1..] : [.. Instructions(dockerfile, parent), .. lines[1..]];
+    }
 
     private static string[] Words(string line) => JsonSerializer.Deserialize<string[]>(line[line.IndexOf('[')..])!;
 
     private static void Copy(string source, string target, string owner)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(target)!);
-        CliResult copy = CliResult.Of("cp", "-rL", source, target);
-        CliResult own = CliResult.Of("chown", "-R", owner, target);
+        CliResult copy = CliResult.Of("cp", "-rLT", source, target);
+        string[] copied = Directory.Exists(source)
+            ? [.. Directory.GetFileSystemEntries(source).Select(entry => Path.Combine(target, Path.GetFileName(entry)))]
+            : [target];
+        CliResult own = CliResult.Of("chown", ["-R", owner, .. copied]);
         if (copy.ExitCode + own.ExitCode != 0)
         {
             throw new InvalidOperationException($"{source}: {copy.Error}{own.Error}");

@@ -182,8 +182,7 @@ public sealed partial class PackagingTests : BlackboxTest
         string address = NextAddress();
         string rpc = $"-rpc-addr={address}:{Agent.RpcPort}";
         string[] run = image.Run(
-            "agent", "-node=contained", $"-bind={address}:{Agent.GossipPort}", rpc, $"-join={friend.Gossip}",
-            "-snapshot=/data/snapshot");
+            "agent", "-node=contained", $"-bind={address}:{Agent.GossipPort}", rpc, $"-join={friend.Gossip}");
         SerfProcess container = Keep(new SerfProcess(run[0], run[1..]));
         container.WaitForOutput("==> Log data will now stream in as it occurs:");
         friend.AwaitStatuses("contained=alive friend=alive");
@@ -192,7 +191,10 @@ public sealed partial class PackagingTests : BlackboxTest
         string[] members = image.Execute("/serf", "members", "-format=json", rpc);
         CliResult asked = CliResult.Of(members[0], members[1..]);
 
-        Assert.Equal(["/data/README", "/data/snapshot", "/data/snapshot.members", "/etc/group", "/etc/passwd", "/serf"], image.Files);
+        Assert.Equal(
+            ["/data/README", "/data/snapshot", "/data/snapshot.members", "/etc/group", "/etc/passwd", "/serf"],
+            image.Files.Where(file => !file.StartsWith("/data/events/", StringComparison.Ordinal)));
+        Assert.Contains("/data/events/head", image.Files);
         Assert.Equal("65532:65532", image.User);
         Assert.Equal($"NSpid:\t{id}\t1", status.Single(line => line.StartsWith("NSpid:", StringComparison.Ordinal)));
         Assert.Equal(

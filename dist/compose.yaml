@@ -1,0 +1,27 @@
+# An encrypted cluster of any size; see docs/install.md#compose.
+name: serf
+
+services:
+  serf:
+    # The image from `make image`. If there is none, it is built from the source.
+    image: serf
+    pull_policy: never
+    build:
+      context: ..
+      dockerfile: dist/Dockerfile
+    deploy:
+      replicas: 3
+    environment:
+      SERF_ENCRYPT_KEY: ${SERF_ENCRYPT_KEY:?set it to the output of serf keygen}
+      # The name of the service resolves to all of its containers.
+      SERF_AGENT_RETRY_JOIN: serf
+      # Replace this command with your own.
+      SERF_AGENT_EVENT_HANDLERS: user:deploy=tee /data/version
+      # A replaced container has a new name, so forget the old one soon.
+      SERF_AGENT_RECONNECT_TIMEOUT: 30s
+      SERF_AGENT_TOMBSTONE_TIMEOUT: 10m
+    restart: unless-stopped
+    read_only: true
+    tmpfs: [/tmp]
+    cap_drop: [ALL]
+    security_opt: [no-new-privileges]

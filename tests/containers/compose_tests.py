@@ -1,0 +1,50 @@
+"""dist/compose.yaml, through docker-compose and podman's socket."""
+import os
+
+from engine import KEY, ROOT, WORK, attempt, check, deploy, is_healthy, members, podman, run, server, wait_for
+
+COMPOSE = ["docker-compose", "-f", ROOT / "dist/compose.yaml"]
+
+
+def up(count: int, *options: str) -> list[str]:
+    """Returns the containers' short IDs, which are also their node names."""
+    run("env", f"SERF_ENCRYPT_KEY={KEY}", *COMPOSE, "up", "-d", "--no-build", *options)
+    names = podman("ps", "-q").split()
+    check(len(names) == count, f"{len(names)} containers run instead of {count}")
+    wait_for("all are healthy", lambda: all(map(is_healthy, names)))
+    return names
+
+
+def deploy_to(names: list[str], version: str) -> None:
+    deploy(names[0], version, f"{len(names)} of {len(names)} nodes succeeded")
+    for name in names:
+        check(podman("exec", name, "cat", "/data/version") == version, f"{name} does not have {version}")
+
+
+def compose() -> None:
+    with server("podman", "system", "service", "--time=0", os.environ["DOCKER_HOST"]):
+        wait_for("podman listens", (WORK / "podman.sock").exists)
+        keyless = attempt("env", "-u", "SERF_ENCRYPT_KEY", *COMPOSE, "up", "-d", "--no-build")
+        check(keyless.returncode != 0 and "serf keygen" in keyless.stderr, "the cluster starts without a key")
+        names = up(3)
+        check("Encrypted: true" in podman("logs", names[0]), "the gossip is not encrypted")
+        deploy_to(names, "v1")
+        deploy_to(up(6, "--scale=serf=6"), "v2")
+        deploy_to(up(2, "--scale=serf=2"), "v3")
+
+        # All containers get new names, and keep their volumes.
+        survivor, killed = up(2, "--scale=serf=2", "--force-recreate")
+        deploy_to([survivor, killed], "v4")
+
+        podman("kill", killed)
+        podman("rm", "-fv", killed)
+        wait_for("the killed node has failed", lambda: killed in members(survivor, "failed"))
+        names = up(2, "--scale=serf=2")
+        deploy(survivor, "v5", "2 of 3 nodes succeeded", code=1)
+        seconds = wait_for("it is forgotten", lambda: not any(members(name, "failed") for name in names))
+        print(f"  the killed node was forgotten {seconds:.0f} s later")
+        deploy_to(names, "v6")
+        deploy_to(names[::-1], "v7")
+
+
+TESTS = [compose]

@@ -1,0 +1,78 @@
+"""Commands, waits and checks that the container tests share."""
+import base64
+import contextlib
+import json
+import os
+import subprocess
+import time
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+WORK = Path("/run/test")
+KEY, WRONG_KEY = (base64.b64encode(os.urandom(32)).decode() for _ in range(2))
+
+
+class Failure(Exception):
+    pass
+
+
+def check(holds, finding: str) -> None:
+    if not holds:
+        raise Failure(finding)
+
+
+def attempt(*words, text: str = "") -> subprocess.CompletedProcess:
+    return subprocess.run([str(word) for word in words], input=text, text=True, capture_output=True, timeout=300)
+
+
+def run(*words, text: str = "") -> str:
+    result = attempt(*words, text=text)
+    check(result.returncode == 0, f"{result.args}: exit code {result.returncode}\n{result.stdout}{result.stderr}")
+    return result.stdout.strip()
+
+
+def podman(*words) -> str:
+    return run("podman", *words)
+
+
+def wait_for(what: str, condition, seconds: float = 90) -> float:
+    start = time.monotonic()
+    while not condition():
+        check(time.monotonic() - start < seconds, f"waited {seconds} s until {what}")
+        time.sleep(0.2)
+    return time.monotonic() - start
+
+
+@contextlib.contextmanager
+def server(*words):
+    log = WORK / f"{words[0]}.log"
+    with log.open("w") as output:
+        process = subprocess.Popen(words, stdout=output, stderr=output)
+    try:
+        yield
+    finally:
+        if process.poll() is not None:
+            print(log.read_text()[-2000:])
+        process.kill()
+        process.wait()
+
+
+def inspect(container: str, field: str) -> str:
+    return podman("container", "inspect", "-f", "{{" + field + "}}", container)
+
+
+def is_healthy(container: str) -> bool:
+    return attempt("podman", "healthcheck", "run", container).returncode == 0
+
+
+def members(container: str, status: str) -> set[str]:
+    result = attempt("podman", "exec", container, "serf", "members", "-format=json", f"-status={status}")
+    return {member["name"] for member in json.loads(result.stdout)["members"]} if result.returncode == 0 else set()
+
+
+def deploy(container: str, version: str, summary: str, code: int = 0) -> None:
+    result = attempt("podman", "exec", container, "serf", "event", "-wait=30s", "deploy", version)
+    output = result.stdout + result.stderr
+    check(result.returncode == code and summary in output,
+          f"deploy {version}: expected code {code} and '{summary}', got {result.returncode}\n{output}")
+    print(f"  deploy {version}: exit code {code}, {summary}")

@@ -1,0 +1,128 @@
+"""The image, as `docker run` starts it."""
+import re
+import shutil
+import time
+from datetime import datetime
+
+from engine import KEY, ROOT, WORK, WRONG_KEY, check, deploy, inspect, is_healthy, members, podman, run, wait_for
+
+
+def create(name: str, *flags: str, options=(), key: str = KEY, image: str = "serf") -> None:
+    podman("create", "--pull=never", "--network=test", f"--name={name}", f"--hostname={name}",
+           f"--env=SERF_ENCRYPT_KEY={key}", *options, image, "agent", *flags)
+
+
+def start(name: str, *flags: str, **more) -> None:
+    create(name, *flags, **more)
+    podman("start", name)
+    podman("exec", name, "serf", "wait", "-alive=0")
+
+
+def join_times(container: str) -> dict[str, float]:
+    """When this agent first saw each member, itself included."""
+    lines = re.findall(r"^(\S+) .*EventMemberJoin: (\S+)", podman("logs", "--timestamps", container), re.MULTILINE)
+    return {name: datetime.fromisoformat(stamp).timestamp() for stamp, name in reversed(lines)}
+
+
+def start_together() -> None:
+    names = [f"n{n}" for n in range(5)]
+    for name in names:
+        create(name, "-retry-join=cluster", options=["--network-alias=cluster"])
+    podman("start", names[0])
+    podman("exec", names[0], "serf", "wait", "-alive=0")
+    check(not is_healthy(names[0]), "a node is healthy while the join name resolves only to itself")
+    podman("stop", names[0])
+    podman("start", *names)
+    wait_for("all know each other", lambda: all(join_times(name).keys() == set(names) for name in names))
+    times = {name: join_times(name) for name in names}
+    last_start = max(times[name][name] for name in names)
+    seconds = max(max(seen.values()) for seen in times.values()) - last_start
+    print(f"  one cluster {seconds:.2f} s after the last agent started")
+    check(seconds < 3, "the cluster formed too late")
+    wait_for("all are healthy", lambda: all(map(is_healthy, names)))
+
+
+def health() -> None:
+    start("first")
+    start("second", "-retry-join=first")
+    start("wrong-key", "-retry-join=first", key=WRONG_KEY)
+    start("wrong-name", "-retry-join=frist")
+    wait_for("the members are healthy", lambda: is_healthy("first") and is_healthy("second"))
+    for _ in range(3):
+        for name in ("wrong-key", "wrong-name"):
+            check(not is_healthy(name), f"{name} is healthy")
+    check(members("first", "alive") == {"first", "second"}, "the cluster has other members")
+
+
+def restart() -> None:
+    handler = "-event-handler=user:deploy=cat >>/data/runs"
+    start("first", handler)
+    start("second", handler, options=["--volume=second:/data"])
+    podman("exec", "second", "serf", "join", "first")
+    deploy("first", "v1", "2 of 2 nodes succeeded")
+    podman("kill", "--signal=TERM", "second")
+    check(podman("wait", "second") == "0", "SIGTERM did not end the agent with code 0")
+    wait_for("the node has left", lambda: members("first", "left") == {"second"})
+    deploy("first", "v2", "1 of 1 nodes succeeded")
+
+    # It has no join address, so only the snapshot can bring it back.
+    podman("rm", "second")
+    start("second", handler, options=["--volume=second:/data"])
+    wait_for("the missed event has run", lambda: "v2" in podman("exec", "second", "cat", "/data/runs"))
+    deploy("first", "v3", "2 of 2 nodes succeeded")
+    runs = podman("exec", "second", "cat", "/data/runs").split()
+    check(runs == ["v1", "v2", "v3"], f"the handler ran for {runs}")
+
+
+def stop() -> None:
+    start("first")
+    for name, seconds, finishes in (("slow", 5, True), ("hanging", 600, False)):
+        start(name, "-retry-join=first", f"-event-handler=user:{name}=touch begun; sleep {seconds}; touch ended",
+              options=[f"--volume={name}:/data"])
+        data = podman("volume", "inspect", "-f", "{{.Mountpoint}}", name)
+        podman("exec", name, "serf", "wait", "-alive=2")
+        podman("exec", "first", "serf", "event", name)
+        wait_for("the handler runs", (WORK / data / "begun").exists)
+        begin = time.monotonic()
+        podman("stop", name)
+        code = inspect(name, ".State.ExitCode")
+        print(f"  {name} handler: stopped in {time.monotonic() - begin:.1f} s with code {code}")
+        check(code == "0", "the agent did not exit by itself")
+        check((WORK / data / "ended").exists() == finishes, f"the {name} handler's end is wrong")
+        check(name in members("first", "left"), f"{name} has not left")
+
+
+def run_lines() -> None:
+    """Flags override the image's settings, any user can run it, and a handler can call serf."""
+    start("first", "-node=web1", "-snapshot=/data/other", "-event-store=/data/store",
+          "-event-handler=user:deploy=serf tags -set version=$(cat) -set user=$(id -u)")
+    start("second", "-join=first", options=["--user=1000:1000", "--read-only"])
+    deploy("second", "v1", "1 of 1 nodes succeeded")
+    podman("exec", "second", "serf", "wait", "-name=web1", "-tag=version=v1", "-tag=user=65532")
+    files = podman("exec", "first", "ls", "/data").split()
+    check({"other", "store"} <= set(files) and not {"snapshot", "events"} & set(files), f"/data contains {files}")
+    podman("exec", "second", "ls", "/data/snapshot", "/data/events")
+
+
+def other_targets() -> None:
+    """There is no registry here, so the program replaces the build stage, and busybox replaces Alpine."""
+    (WORK / "build/build/out").mkdir(parents=True)
+    shutil.copy(ROOT / "out/image/usr/bin/serf", WORK / "build/build/out")
+    dockerfile = (ROOT / "dist/Dockerfile").read_text()
+    dockerfile = re.sub(r"(?s)FROM \S+ AS build\n.*?\n\n", "", dockerfile, count=1)
+    dockerfile = re.sub(r"FROM alpine:3 (AS alpine\n)RUN .*", r"FROM scratch \1COPY out/image/bin /bin", dockerfile)
+    (WORK / "Dockerfile").write_text(dockerfile)
+    start("first")
+    for target in ("program", "shell"):
+        podman("build", "--pull=never", "--format=docker", f"--build-context=build={WORK}/build", f"--target={target}",
+               "-f", WORK / "Dockerfile", "-t", target, ROOT)
+        start(target, "-retry-join=first", image=target)
+        wait_for(f"{target} is healthy", lambda: is_healthy(target))
+        check(podman("top", target, "user").split()[1] in ("serf", "65532"), f"{target} runs as another user")
+        data = inspect(target, "(index .Mounts 0).Source")
+        run("ls", f"{data}/snapshot", f"{data}/events")
+        podman("stop", target)
+        check(target in members("first", "left"), f"{target} has not left")
+
+
+TESTS = [start_together, health, restart, stop, run_lines, other_targets]
