@@ -51,6 +51,7 @@ def health() -> None:
     for _ in range(3):
         for name in ("wrong-key", "wrong-name"):
             check(not is_healthy(name), f"{name} is healthy")
+    check("Accepted client" not in podman("logs", "second"), "health checks fill the log")
     check(members("first", "alive") == {"first", "second"}, "the cluster has other members")
 
 

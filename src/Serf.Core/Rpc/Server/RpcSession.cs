@@ -79,6 +79,12 @@ internal sealed partial class RpcSession : IClientSession
     /// <summary>The client may only reload the agent, and needs no token for that.</summary>
     public bool IsForReload { get; init; }
 
+    /// <summary>
+    /// Called once, at the first sign that the client is more than a health check, which only makes the
+    /// handshake and asks whether the node is ready.
+    /// </summary>
+    public Action? FirstUse { get; set; }
+
     /// <summary>When <see cref="Advance"/> has something to do.</summary>
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
@@ -194,6 +200,11 @@ internal sealed partial class RpcSession : IClientSession
         }
 
         RpcCommand? command = _command.Command;
+        if (command != RpcCommands.Handshake && command != RpcCommands.Ready)
+        {
+            ReportUse();
+        }
+
         if (!_isHandshakeDone && command != RpcCommands.Handshake)
         {
             Reply(RpcNames.HandshakeRequired);
@@ -234,6 +245,12 @@ internal sealed partial class RpcSession : IClientSession
         {
             TakeBody(default);
         }
+    }
+
+    private void ReportUse()
+    {
+        FirstUse?.Invoke();
+        FirstUse = null;
     }
 
     private void TakeBody(ReadOnlySpan<byte> body)
@@ -384,6 +401,7 @@ internal sealed partial class RpcSession : IClientSession
 
     private void Fail(string reason)
     {
+        ReportUse();
         _agent.Log.Write(LogLevel.Err, "agent.ipc: " + reason);
 
         // The line may have gone to this client's own monitor, which may have ended the session.

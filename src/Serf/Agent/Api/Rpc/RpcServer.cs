@@ -22,11 +22,13 @@ internal sealed class RpcServer(ClientListener listener, IClientAgent agent, Nod
     protected override string LogPrefix => "agent.ipc: ";
 
     internal override IClientSession NewSession(ClientConnection connection, Instant now) =>
-        new RpcSession(agent, connection, Guard) { IsForReload = IsForReload };
+        new RpcSession(agent, connection, Guard)
+        {
+            IsForReload = IsForReload,
 
-    protected override void Accepted(ClientConnection connection)
-    {
-        agent.Metrics.Add(Metric.RpcAccepted, 1);
-        agent.Log.Write(LogLevel.Info, LogPrefix + "Accepted client: " + connection.ClientText);
-    }
+            // Health checks connect every few seconds, and would fill the log.
+            FirstUse = () => agent.Log.Write(LogLevel.Info, LogPrefix + "Accepted client: " + connection.ClientText),
+        };
+
+    protected override void Accepted(ClientConnection connection) => agent.Metrics.Add(Metric.RpcAccepted, 1);
 }

@@ -59,6 +59,9 @@ public sealed class RpcServerTests : IDisposable
         client.Flush();
 
         Assert.Equal("", client.Next().Error);
+        client.Calls.Send(RpcCommands.Members);
+        client.Flush();
+        Assert.Equal("", client.Next().Error);
         Assert.Equal($"Info agent.ipc: Accepted client: {client.Socket.LocalEndPoint}", _agent.NextLog());
     }
 
@@ -441,6 +444,9 @@ public sealed class RpcServerTests : IDisposable
         });
         using Client client = new(new UnixDomainSocketEndPoint(path));
         client.Calls.Send(RpcCommands.Handshake, new(RpcNames.Version));
+        client.Flush();
+        Assert.Equal("", client.Next().Error);
+        client.Calls.Send(RpcCommands.Members);
         client.Flush();
         Assert.Equal("", client.Next().Error);
         Assert.Equal($"Info agent.ipc: Accepted client: unix:pid={Environment.ProcessId},uid={UserId()}", _agent.NextLog());
