@@ -27,6 +27,9 @@ def play(item: dict, network: str = "test") -> None:
     mounts = [mount for container in item["spec"]["containers"] for mount in container["volumeMounts"]]
     for volume in item["spec"]["volumes"] + mounts:
         volume["name"] += "-" + item["metadata"]["name"]
+    # It would also publish every container port on the host.
+    for container in item["spec"]["containers"]:
+        del container["ports"]
     run("podman", "kube", "play", f"--network={network}", "-", text=yaml.safe_dump(item))
 
 
