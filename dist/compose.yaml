@@ -20,6 +20,8 @@ services:
       # A replaced container has a new name, so forget the old one soon.
       SERF_AGENT_RECONNECT_TIMEOUT: 30s
       SERF_AGENT_TOMBSTONE_TIMEOUT: 10m
+    # Keep SERF_AGENT_GRACE_PERIOD equal to this. Without it, some versions of podman kill the agent at once.
+    stop_grace_period: 10s
     restart: unless-stopped
     read_only: true
     tmpfs: [/tmp]

@@ -15,6 +15,11 @@ def up(count: int, *options: str) -> list[str]:
     return names
 
 
+def scale(count: int) -> list[str]:
+    # With podman 4, Compose would otherwise replace the containers that are already running.
+    return up(count, f"--scale=serf={count}", "--no-recreate")
+
+
 def deploy_to(names: list[str], version: str) -> None:
     deploy(names[0], version, f"{len(names)} of {len(names)} nodes succeeded")
     for name in names:
@@ -29,8 +34,8 @@ def compose() -> None:
         names = up(3)
         check("Encrypted: true" in podman("logs", names[0]), "the gossip is not encrypted")
         deploy_to(names, "v1")
-        deploy_to(up(6, "--scale=serf=6"), "v2")
-        deploy_to(up(2, "--scale=serf=2"), "v3")
+        deploy_to(scale(6), "v2")
+        deploy_to(scale(2), "v3")
 
         # All containers get new names, and keep their volumes.
         survivor, killed = up(2, "--scale=serf=2", "--force-recreate")
@@ -39,7 +44,7 @@ def compose() -> None:
         podman("kill", killed)
         podman("rm", "-fv", killed)
         wait_for("the killed node has failed", lambda: killed in members(survivor, "failed"))
-        names = up(2, "--scale=serf=2")
+        names = scale(2)
         deploy(survivor, "v5", "2 of 3 nodes succeeded", code=1)
         seconds = wait_for("it is forgotten", lambda: not any(members(name, "failed") for name in names))
         print(f"  the killed node was forgotten {seconds:.0f} s later")

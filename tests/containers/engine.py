@@ -3,8 +3,10 @@ import base64
 import contextlib
 import json
 import os
+import re
 import subprocess
 import time
+from datetime import datetime
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -68,6 +70,12 @@ def is_healthy(container: str) -> bool:
 def members(container: str, status: str) -> set[str]:
     result = attempt("podman", "exec", container, "serf", "members", "-format=json", f"-status={status}")
     return {member["name"] for member in json.loads(result.stdout)["members"]} if result.returncode == 0 else set()
+
+
+def join_times(container: str) -> dict[str, float]:
+    """When this agent first saw each member, itself included."""
+    lines = re.findall(r"^(\S+) .*EventMemberJoin: (\S+)", podman("logs", "--timestamps", container), re.MULTILINE)
+    return {name: datetime.fromisoformat(stamp).timestamp() for stamp, name in reversed(lines)}
 
 
 def deploy(container: str, version: str, summary: str, code: int = 0) -> None:

@@ -2,9 +2,10 @@
 import re
 import shutil
 import time
-from datetime import datetime
+from pathlib import Path
 
-from engine import KEY, ROOT, WORK, WRONG_KEY, check, deploy, inspect, is_healthy, members, podman, run, wait_for
+from engine import (KEY, ROOT, WORK, WRONG_KEY, check, deploy, inspect, is_healthy, join_times, members, podman, run,
+                    wait_for)
 
 
 def create(name: str, *flags: str, options=(), key: str = KEY, image: str = "serf") -> None:
@@ -16,12 +17,6 @@ def start(name: str, *flags: str, **more) -> None:
     create(name, *flags, **more)
     podman("start", name)
     podman("exec", name, "serf", "wait", "-alive=0")
-
-
-def join_times(container: str) -> dict[str, float]:
-    """When this agent first saw each member, itself included."""
-    lines = re.findall(r"^(\S+) .*EventMemberJoin: (\S+)", podman("logs", "--timestamps", container), re.MULTILINE)
-    return {name: datetime.fromisoformat(stamp).timestamp() for stamp, name in reversed(lines)}
 
 
 def start_together() -> None:
@@ -83,13 +78,13 @@ def stop() -> None:
         data = podman("volume", "inspect", "-f", "{{.Mountpoint}}", name)
         podman("exec", name, "serf", "wait", "-alive=2")
         podman("exec", "first", "serf", "event", name)
-        wait_for("the handler runs", (WORK / data / "begun").exists)
+        wait_for("the handler runs", (Path(data) / "begun").exists)
         begin = time.monotonic()
         podman("stop", name)
         code = inspect(name, ".State.ExitCode")
         print(f"  {name} handler: stopped in {time.monotonic() - begin:.1f} s with code {code}")
         check(code == "0", "the agent did not exit by itself")
-        check((WORK / data / "ended").exists() == finishes, f"the {name} handler's end is wrong")
+        check((Path(data) / "ended").exists() == finishes, f"the {name} handler's end is wrong")
         check(name in members("first", "left"), f"{name} has not left")
 
 

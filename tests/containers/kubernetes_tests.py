@@ -6,7 +6,7 @@ import os
 
 import yaml
 
-from engine import KEY, ROOT, WORK, attempt, check, deploy, inspect, members, podman, run, server, wait_for
+from engine import KEY, ROOT, WORK, attempt, check, deploy, inspect, join_times, members, podman, run, server, wait_for
 
 MANIFESTS = ROOT / "dist/kubernetes"
 OBJECTS = {item["kind"]: item for file in MANIFESTS.glob("*.yaml") for item in yaml.safe_load_all(file.read_text())}
@@ -58,6 +58,9 @@ def pods() -> None:
             wait_for(f"{name} is ready", lambda: passes(f"{name}-serf", kind, "readinessProbe"))
             check(passes(f"{name}-serf", kind, "livenessProbe"), f"{name} is not live")
     check(members("serf-0-serf", "alive") == {*seeds, *webs}, "the ready pods are not one cluster")
+    seconds = join_times("web-a-serf")["serf-0"] - join_times("serf-0-serf")["serf-0"]
+    print(f"  the waiting sidecar joined {seconds:.2f} s after the first agent of the service started")
+    check(seconds < 3, "the sidecar joined too late")
 
     def pages() -> list[str]:
         return [podman("exec", "serf-0-serf", "wget", "-qO-", f"http://{name}:8080/") for name in webs]
