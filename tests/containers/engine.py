@@ -68,8 +68,8 @@ def is_healthy(container: str) -> bool:
 
 
 def members(container: str, status: str) -> set[str]:
-    result = attempt("podman", "exec", container, "serf", "members", "-format=json", f"-status={status}")
-    return {member["name"] for member in json.loads(result.stdout)["members"]} if result.returncode == 0 else set()
+    text = podman("exec", container, "serf", "members", "-format=json", f"-status={status}")
+    return {member["name"] for member in json.loads(text)["members"] or []}
 
 
 def join_times(container: str) -> dict[str, float]:
