@@ -33,6 +33,15 @@ for directory in /run /dev/shm /var/lib/containers; do
 done
 mkdir -p /run/test/docker
 echo "{}" >/run/test/docker/config.json
+# Containers would inherit this machine's name server, and wait for it. scenario.py answers at this address.
+ip address add 192.0.2.53/32 dev lo
+echo "nameserver 192.0.2.53" >/run/test/resolv.conf
+if [ -e /etc/resolv.conf ] || [ ! -L /etc/resolv.conf ]; then
+    mount --bind /run/test/resolv.conf /etc/resolv.conf
+else
+    # A link into /run, whose target the mount above has hidden.
+    install -D /run/test/resolv.conf "$(realpath -m /etc/resolv.conf)"
+fi
 export HOME=/run/test CONTAINERS_CONF=/run/test/containers.conf CONTAINERS_STORAGE_CONF=/run/test/storage.conf
 export DOCKER_HOST=unix:///run/test/podman.sock DOCKER_CONFIG=/run/test/docker KUBECONFIG=/run/test/kubeconfig
 unset CONTAINER_HOST CONTAINER_CONNECTION DOCKER_CONTEXT

@@ -1,5 +1,7 @@
 """scenario.py PROGRAM [TEST...]: tests the image, the Compose file and the manifests of dist. Start it with run.sh."""
+import socket
 import sys
+import threading
 import time
 
 import compose_tests
@@ -8,6 +10,15 @@ import kubernetes_tests
 from engine import ROOT, Failure, attempt, podman, run
 
 TESTS = {test.__name__: test for module in (image_tests, compose_tests, kubernetes_tests) for test in module.TESTS}
+
+
+def deny_names() -> None:
+    """The name server behind podman's own: no other name exists."""
+    with socket.socket(type=socket.SOCK_DGRAM) as port:
+        port.bind(("192.0.2.53", 53))
+        while True:
+            query, sender = port.recvfrom(4096)
+            port.sendto(query[:2] + b"\x81\x83" + query[4:], sender)
 
 
 def passes(name: str) -> bool:
@@ -34,6 +45,7 @@ def passes(name: str) -> bool:
 def main(program: str, *names: str) -> int:
     if not TESTS.keys() >= set(names):
         sys.exit("The tests are: " + " ".join(TESTS))
+    threading.Thread(target=deny_names, daemon=True).start()
     run("env", "ENGINE=podman", "sh", ROOT / "build/image.sh", program)
     failed = [name for name in names or TESTS if not passes(name)]
     print("Failed: " + " ".join(failed) if failed else "All passed")
