@@ -192,7 +192,7 @@ public sealed partial class PackagingTests : BlackboxTest
         CliResult asked = CliResult.Of(members[0], members[1..]);
 
         Assert.Equal(
-            ["/data/README", "/data/snapshot", "/data/snapshot.members", "/etc/group", "/etc/passwd", "/serf"],
+            ["/data/README", "/data/snapshot", "/etc/group", "/etc/passwd", "/serf"],
             image.Files.Where(file => !file.StartsWith("/data/events/", StringComparison.Ordinal)));
         Assert.Contains("/data/events/head", image.Files);
         Assert.Equal("65532:65532", image.User);
