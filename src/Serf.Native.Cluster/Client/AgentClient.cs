@@ -4,6 +4,7 @@ using System.Linq;
 using System.Threading;
 using System.Threading.Tasks;
 using Serf.Cluster.Once;
+using Serf.Cluster.Operations;
 using Serf.Cluster.Queries;
 using Serf.Native.Front;
 using Serf.Primitives;
@@ -168,7 +169,7 @@ internal sealed class AgentClient(SerfClientOptions options) : IClusterBackend
     public ValueTask DisposeAsync() => new(_link.Completion);
 
     private static void CheckChange(RpcResponse reply) =>
-        _ = AgentErrors.IsLateBroadcast(reply) ? reply : AgentErrors.Check(reply);
+        _ = OperationParts.IsLateBroadcast(reply.Error) ? reply : AgentErrors.Check(reply);
 
     private static async Task<RpcResponse> RetryOverloadAsync(
         SemaphoreSlim gate, Func<Task<RpcResponse>> call, CancellationToken cancel)

@@ -46,10 +46,6 @@ internal static class AgentErrors
     public static bool IsBadTarget(RpcResponse reply) =>
         BeginsWithAny(reply, "no member is named", "no member matches");
 
-    /// <summary>The change has taken effect in the agent, which has not finished gossiping it.</summary>
-    public static bool IsLateBroadcast(RpcResponse reply) =>
-        reply.Error is "timeout waiting for update broadcast" or "timed out broadcasting node removal";
-
     /// <summary>Refuses a request for which the agent would close the connection.</summary>
     public static void CheckSize<TRequest>(RpcCommand command, in TRequest request)
         where TRequest : struct, IRecord

@@ -4,6 +4,7 @@ using System.Threading;
 using System.Threading.Tasks;
 using Serf.Cluster;
 using Serf.Cluster.Once;
+using Serf.Cluster.Operations;
 using Serf.Cluster.Queries;
 using Serf.Native.Front;
 using Serf.Primitives;
@@ -46,7 +47,7 @@ internal abstract class NodeBackend : IClusterBackend
         null,
         (call, now) =>
         {
-            Runner.Node.BeginForceLeave(member.Span, prune, call.Ender(ClusterError.Rejected), now);
+            Runner.Node.BeginForceLeave(member.Span, prune, call.EndChange, now);
             return true;
         },
         cancel).ConfigureAwait(false);
@@ -125,7 +126,7 @@ internal abstract class NodeBackend : IClusterBackend
         }
         else
         {
-            Runner.Node.BeginSetTags(tags, call.Ender(ClusterError.Rejected), now);
+            Runner.Node.BeginSetTags(tags, call.EndChange, now);
         }
 
         return true;
@@ -197,6 +198,9 @@ internal abstract class NodeBackend : IClusterBackend
     {
         public CallCompleted Ender(ClusterError kind) =>
             (error, count, _) => End(error is null ? null : new ClusterException(kind, error.TrimEnd()), count);
+
+        public void EndChange(string? error, int count, Instant now) =>
+            Ender(ClusterError.Rejected)(OperationParts.IsLateBroadcast(error) ? null : error, count, now);
 
         public void End(Exception? error, int result = 0)
         {

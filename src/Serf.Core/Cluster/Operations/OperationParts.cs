@@ -8,6 +8,9 @@ namespace Serf.Cluster.Operations;
 /// <summary>The parts behind the host's calls that change the membership: join, leave, force-leave and tags.</summary>
 internal sealed class OperationParts
 {
+    private const string ForceLeaveTimeout = "timed out broadcasting node removal";
+    private const string TagsTimeout = "timeout waiting for update broadcast";
+
     private readonly NodeContext _node;
     private readonly IMemberView _members;
     private readonly IntentTracker _intents;
@@ -18,8 +21,8 @@ internal sealed class OperationParts
     public OperationParts(NodeContext node, IMemberView members, IntentTracker intents, GossipParts gossip)
     {
         (_node, _members, _intents, _broadcasts) = (node, members, intents, gossip.Broadcasts);
-        _forceLeaves = new BroadcastWaiters(node, "timed out broadcasting node removal");
-        _tagChanges = new BroadcastWaiters(node, "timeout waiting for update broadcast");
+        _forceLeaves = new BroadcastWaiters(node, ForceLeaveTimeout);
+        _tagChanges = new BroadcastWaiters(node, TagsTimeout);
         Joins = new JoinOperations(node, members, gossip.Peers, intents);
         Leave = new LeaveOperation(node, members, intents, gossip.Broadcasts);
         Tags = new LocalTags(node, _tagChanges);
@@ -33,6 +36,9 @@ internal sealed class OperationParts
 
     /// <summary>The parts with timers, except <see cref="Leave"/>.</summary>
     public NodePart[] Parts => [_forceLeaves, _tagChanges, Joins];
+
+    /// <summary>Whether the error says that a change has taken effect, and that its gossip has not ended.</summary>
+    public static bool IsLateBroadcast(string? error) => error is ForceLeaveTimeout or TagsTimeout;
 
     /// <inheritdoc cref="SerfNode.BeginForceLeave"/>
     public void BeginForceLeave(ReadOnlySpan<byte> name, bool prune, CallCompleted onCompleted, Instant now)
