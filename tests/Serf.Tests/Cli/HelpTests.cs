@@ -92,7 +92,7 @@ public sealed class HelpTests
     public void A_command_that_asks_an_agent_tells_how_to_reach_it(string name)
     {
         string help = Create(name).Help;
-        bool asks = name is not ("agent" or "completion" or "decode" or "keygen" or "settings" or "version");
+        bool asks = name is not ("agent" or "completion" or "decode" or "init" or "keygen" or "settings" or "version");
 
         foreach (string word in new[]
         {

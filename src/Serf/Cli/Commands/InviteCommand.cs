@@ -35,8 +35,9 @@ internal sealed class InviteCommand(FlagSet flags) : ClientCommand(flags)
 
           -address=ADDRESS          Address at which new nodes reach this one.
                                     Default: its advertised address.
-          -cancel=ID                Make an invite of this node worthless.
+          -cancel=ID                Cancel an invite of this node. Default: none.
           -dir=DIR                  The directory given to "serf init" or "serf join".
+                                    Default: none.
           -expires=TIME             How long the token is valid. Default: 15m.
           -list                     List this node's invites. Default: false.
           -uses=NUMBER              Number of nodes that may join. Default: 1.

@@ -19,8 +19,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<TimeSpan> _timeout = flags.AddDuration("timeout", TimeSpan.FromMinutes(1));
 
     public override string Help => $$"""
-        Usage: serf join [options] ADDRESS ...
-               serf join [options] TOKEN
+        Usage: serf join [options] ADDRESS ... | TOKEN
 
           Joins the agent to a cluster by contacting one or more existing members. The
           agent tries every address, but only one needs to respond. An address is HOST
@@ -28,18 +27,16 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
           pass a comma-separated list of addresses.
 
           With a token from "serf invite", sets this host up as a new node instead, as
-          "serf init" does for the first one. "-" reads the token from stdin.
+          "serf init" does for the first one. "-" reads the token from stdin. The
+          options from -advertise to -timeout apply only then.
 
         Options:
 
+        {{SetupFlags.Help}}
+          -timeout=TIME             How long to try the inviting node. Default: 1m.
           -replay                   Also deliver recent user events from before the
                                     join. Default: false.
         {{ConnectionHelp}}
-
-        Options with a token:
-
-        {{SetupFlags.Help}}
-          -timeout=TIME             How long to try the inviting node. Default: 1m.
 
         Examples:
 

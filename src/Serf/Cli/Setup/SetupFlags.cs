@@ -10,12 +10,14 @@ internal sealed class SetupFlags(FlagSet flags)
 {
     public const string Help = """
           -advertise=ADDRESS        Address at which other nodes reach this one.
+                                    Default: an address of this host.
           -bind=ADDRESS             Address for gossip. Default: 0.0.0.0:7946.
           -dir=DIR                  Put all files into this directory. Default: the
                                     packaged service's directories, or else ~/.serf.
           -event-handler=SPEC       Handler, as for "serf agent". May be repeated.
+                                    Default: none.
           -node=NAME                Name of this node. Default: the host name.
-          -tag=KEY=VALUE            Tag for this node. May be repeated.
+          -tag=KEY=VALUE            Tag for this node. May be repeated. Default: none.
         """;
 
     private readonly Flag<string> _advertise = flags.AddText("advertise");
