@@ -64,6 +64,7 @@ internal static class Program
 
         // By default there is such a thread for each processor, and one is enough.
         Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_THREAD_COUNT", "1");
+        ThreadLimit.ReportWhenReached();
         Libc.ShareArena();
         Libc.FillStandardDescriptors();
         if (arguments is not ["agent", ..])

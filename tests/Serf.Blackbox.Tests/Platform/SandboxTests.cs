@@ -41,6 +41,29 @@ public sealed class SandboxTests : BlackboxTest
         Assert.Equal(1, agent.ExitCode);
     }
 
+    // The limit does not bind root, and it counts all processes of a user. So strace refuses the threads.
+    [ToolFact("strace")]
+    public void A_thread_that_cannot_start_is_an_error_and_no_crash()
+    {
+        foreach (int first in (int[])[2, 3, 5])
+        {
+            using Process agent = Process.Start(new ProcessStartInfo(
+                "strace",
+                ["-o", "/dev/null", "-e", $"inject=clone,clone3:error=EAGAIN:when={first}+", Binaries.Ours, "agent",
+                    "-bind=127.0.0.1:0", "-rpc-addr=127.0.0.1:0"])
+            {
+                RedirectStandardOutput = true,
+                RedirectStandardError = true,
+            })!;
+
+            string error = agent.StandardError.ReadToEnd();
+            agent.WaitForExit();
+
+            Assert.StartsWith("Cannot start a thread. ", error, StringComparison.Ordinal);
+            Assert.Equal(1, agent.ExitCode);
+        }
+    }
+
     [Theory]
     [InlineData(500_000)]
     [InlineData(2_200_000)]
