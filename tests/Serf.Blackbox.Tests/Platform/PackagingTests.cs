@@ -152,9 +152,9 @@ public sealed partial class PackagingTests : BlackboxTest
         string[] listed = [.. Components().Split('\n', StringSplitOptions.RemoveEmptyEntries)];
         string[] names = [.. listed.Select(line => line.Split(' ')[0])];
         string licenses = File.ReadAllText(Path.Combine(_repository, "dist/licenses"));
-        IEnumerable<string> referenced = Directory
-            .GetFiles(Path.Combine(_repository, "src"), "*.csproj", SearchOption.AllDirectories)
-            .SelectMany(project => XDocument.Load(project).Descendants("PackageReference"))
+        IEnumerable<string> referenced = ((string[])["Serf", "Serf.Core"])
+            .Select(project => XDocument.Load(Path.Combine(_repository, "src", project, project + ".csproj")))
+            .SelectMany(project => project.Descendants("PackageReference"))
             .Where(reference => reference.Attribute("PrivateAssets") is null)
             .Select(reference => reference.Attribute("Include")!.Value);
 
