@@ -1,5 +1,4 @@
 using System;
-using System.IO;
 
 namespace Serf.Cluster.Files;
 
