@@ -68,6 +68,7 @@ internal sealed class Options
 
     public string Report { get; } = "artifacts/compare.md";
 
-    public bool Wants(string measure) => Filter.Split(',')
-        .Any(pattern => FileSystemName.MatchesSimpleExpression(pattern.Trim(), measure));
+    /// <summary>A pattern such as <c>files</c> also selects <c>files-small</c>.</summary>
+    public bool Wants(string measure) => Filter.Split(',').Any(pattern =>
+        FileSystemName.MatchesSimpleExpression(pattern.Trim(), measure) || pattern.Trim() == measure.Split('-')[0]);
 }

@@ -23,6 +23,7 @@ internal static class Program
         new FalseAlarms(), new Leave(), new DatagramCost(), new Flood(), new ManyMembers(),
         new MixedCluster(), new FileSize(), new StoredEvents(), new WorkQueue(), new QueueScaling(),
         new EventLatency(30, isProduction: true), new EventRate(isProduction: true), new LibraryRate(),
+        new FileSpread(7, megabits: 40), new FileSpread(30, megabits: 40), new SmallFile(), new LargeFile(),
     ];
 
     private static int Main(string[] words)

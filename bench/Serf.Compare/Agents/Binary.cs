@@ -29,4 +29,7 @@ internal sealed class Binary
 
     /// <summary>It is a build of this program, and not HashiCorp Serf.</summary>
     public bool IsNative { get; }
+
+    public bool SendsFiles =>
+        Command.Run(TimeSpan.FromSeconds(10), Path, "event", "-h").Output.Contains("-file=", StringComparison.Ordinal);
 }

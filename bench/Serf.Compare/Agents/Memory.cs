@@ -1,6 +1,7 @@
 using System;
 using System.Globalization;
 using System.IO;
+using System.Linq;
 
 namespace Serf.Compare.Agents;
 
@@ -36,9 +37,13 @@ internal readonly record struct Memory(long Resident, long PrivateDirty, long Pr
         return new Memory(resident, dirty, proportional);
     }
 
+    /// <returns>The most resident memory since the start; 0 if the process has ended.</returns>
+    public static long PeakOf(int process) => File.ReadLines($"/proc/{process}/status")
+        .Where(line => line.StartsWith("VmHWM:", StringComparison.Ordinal)).Sum(SizeIn);
+
     private static long SizeIn(string line)
     {
-        string[] words = line.Split(' ', StringSplitOptions.RemoveEmptyEntries);
+        string[] words = line.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries);
         return 1024 * long.Parse(words[1], CultureInfo.InvariantCulture);
     }
 }

@@ -13,8 +13,7 @@ namespace Serf.Compare.Agents;
 internal sealed class SshServer : IDisposable
 {
     public const string Program = "/usr/sbin/sshd";
-
-    private const int Port = 17022;
+    public const int Port = 17022;
 
     private static readonly TimeSpan _limit = TimeSpan.FromSeconds(20);
 
@@ -47,6 +46,7 @@ internal sealed class SshServer : IDisposable
             UsePAM no
             PermitUserRC no
             MaxStartups 1000
+            Subsystem sftp internal-sftp
             SetEnv HOME={Folder}
             """);
 
@@ -64,7 +64,8 @@ internal sealed class SshServer : IDisposable
             ControlPath {PathOf("%h")}
             ControlPersist 300
             """);
-        _process = ChildProcess.Start([Program, "-D", "-e", "-f", server], PathOf("log"));
+        Words = [Program, "-D", "-e", "-f", server];
+        _process = ChildProcess.Start(Words, PathOf("log"));
         long start = Stopwatch.GetTimestamp();
         Socket? probe;
         while ((probe = LoopbackSocket.TryConnect([127, 21, 0, 1], Port)) is null)
@@ -85,6 +86,9 @@ internal sealed class SshServer : IDisposable
 
     /// <summary>The file for <c>ssh -F</c>. Connections stay open until <see cref="Disconnect"/>.</summary>
     public string ClientSettings { get; }
+
+    /// <summary>The command that starts such a server in another network namespace.</summary>
+    public string[] Words { get; }
 
     public static string[] Targets(int count) =>
         [.. Enumerable.Range(0, count).Select(number => $"127.21.{number / 250}.{(number % 250) + 1}")];

@@ -62,6 +62,9 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", EntryPoint = "close")]
     public static partial int Close(int descriptor);
 
+    [LibraryImport("libc", EntryPoint = "setns")]
+    public static partial int SetNamespace(int descriptor, int kind);
+
     [LibraryImport("libc", EntryPoint = "pipe2")]
     public static partial int Pipe(int* ends, int flags);
 
