@@ -7,8 +7,8 @@ namespace Serf.Primitives;
 internal sealed class ByteBuffer : IDisposable
 {
     /// <summary>
-    /// Memory up to this size is pooled. Larger pieces are needed rarely, and a pool would keep them
-    /// permanently.
+    /// Memory up to this size is pooled. Larger pieces are needed rarely, and that pool would keep them
+    /// permanently. See <see cref="LargeArrays"/>.
     /// </summary>
     private const int PooledBufferSizeMax = 1 << 17;
 
@@ -106,9 +106,9 @@ internal sealed class ByteBuffer : IDisposable
     {
         long wanted = Math.Max((long)Length + size, 2L * Length);
         int rented = (int)Math.Min(wanted, Array.MaxLength);
-        byte[] larger = rented > PooledBufferSizeMax
-            ? GC.AllocateUninitializedArray<byte>(rented)
-            : ArrayPool<byte>.Shared.Rent(rented);
+        byte[] larger = rented <= PooledBufferSizeMax ? ArrayPool<byte>.Shared.Rent(rented)
+            : rented <= LargeArrays.Size ? LargeArrays.Rent()
+            : GC.AllocateUninitializedArray<byte>(rented);
         _bytes.AsSpan(0, Length).CopyTo(larger);
         Return();
         _bytes = larger;
@@ -119,6 +119,10 @@ internal sealed class ByteBuffer : IDisposable
         if (_bytes.Length is > 0 and <= PooledBufferSizeMax)
         {
             ArrayPool<byte>.Shared.Return(_bytes);
+        }
+        else if (_bytes.Length == LargeArrays.Size)
+        {
+            LargeArrays.Return(_bytes);
         }
     }
 }

@@ -116,6 +116,9 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
     public void Read(FileSet set, int number, ByteBuffer output, Action<bool> onRead)
     {
         FilePiece piece = set.Manifest!.PieceAt(number);
+
+        // The memory is rented on the thread that will return it.
+        _ = output.GetSpan(piece.Size);
         host.Run(() =>
         {
             int size = host.Read(set.Id, piece.Name, piece.Offset, output.GetSpan(piece.Size)[..piece.Size]);
