@@ -31,11 +31,14 @@ internal sealed class EventTarget
         Files = EventFiles.Parse(tags[EventFiles.TagName.Span]);
         List<KeyValuePair<ByteString, ByteString>> entries = [.. tags.Entries];
         WireTags = tags;
-        tags = entries.RemoveAll(tag => Files is not null && tag.Key == EventFiles.TagName) > 0 ? Tags.From(entries) : tags;
+        bool namesFiles = entries.RemoveAll(static tag => tag.Key == EventFiles.TagName) > 0;
+        tags = Files is null ? tags : Tags.From(entries);
         (_nodes, _tags) = ([.. nodes], tags);
         QueryParameters filters = new() { Name = default, FilterNodes = nodes, FilterTags = tags };
-        Error = tags.Count > TagCountMax
-            ? $"an event takes at most {TagCountMax} tag filters"
+
+        // As a filter, an invalid ID could match the missing tag, and handlers would run without their files.
+        Error = namesFiles && Files is null ? "the ID of the files is not valid"
+            : tags.Count > TagCountMax ? $"an event takes at most {TagCountMax} tag filters"
             : QuerySelection.TryCreate(filters, out _selection, out string? error) ? null : error;
     }
 
@@ -163,8 +166,8 @@ internal sealed class EventTarget
         List<MemberInfo> unable = known.FindAll(member => foreign.Contains(member)
             || (member.Release is { IsKnown: true, KnowsFiles: false }
                 && (IsEverybody || Selects(member.Name, member.Tags))));
-        List<string> names = unable[..Math.Min(unable.Count, NameCountMax)].ConvertAll(
-            static member => $"{member.Name} ({(member.Release.IsKnown ? member.Release.ToString() : "HashiCorp Serf")})");
+        List<string> names = unable[..Math.Min(unable.Count, NameCountMax)].ConvertAll(static member =>
+            $"{member.Name} ({(member.Release.IsKnown ? member.Release.ToString() : "HashiCorp Serf")})");
         return unable.Count == 0 ? null
             : $"these members cannot receive files, which needs Serf.Native 1.16 or later: {string.Join(", ", names)}"
                 + (unable.Count > NameCountMax ? $" and {unable.Count - NameCountMax} more" : "");

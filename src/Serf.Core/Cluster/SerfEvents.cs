@@ -86,7 +86,8 @@ internal sealed class UserEvent : SerfEvent
             if (MergeName.Span[Name.Length..].IndexOf(EventFiles.TagName.Span) >= 0
                 && EventTarget.In(MergeName) is { Files: { } files } target)
             {
-                (Files, MergeName) = (files, target.AddFiltersTo(Name));
+                // An event that runs no handler must not replace one that does.
+                (Files, MergeName, Coalesce) = (files, target.AddFiltersTo(Name), coalesce && !files.IsFetchOnly);
             }
         }
     }
@@ -167,6 +168,10 @@ internal sealed class UserEvent : SerfEvent
 
     /// <summary>The same on every node.</summary>
     public EventId Id => new(LamportTime, _hash != 0 ? _hash : _hash = EventId.Of(0, WireName.Span, Payload).Hash);
+
+    /// <summary>Older events with the same <see cref="MergeName"/> need not fetch their files.</summary>
+    public bool ReplacesFiles =>
+        this is { Files: not null, Coalesce: true, IsForThisNode: true, Admission: null or { Rejection: null } };
 
     /// <summary>Compares the target with this node, before other threads get the event.</summary>
     public void CheckTarget(ByteString node, Tags tags) => _isSelected = Target?.Selects(node, tags) == true;

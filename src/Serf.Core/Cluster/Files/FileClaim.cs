@@ -11,6 +11,9 @@ internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<
 
     public bool IsReplaceable => isReplaceable;
 
+    /// <summary>Such an event, if the handler knows one. After a restart, the node knows none.</summary>
+    public UserEvent? Replacement { get; init; }
+
     /// <summary>The first file, once all are complete and verified.</summary>
     public string? Path { get; private set; }
 

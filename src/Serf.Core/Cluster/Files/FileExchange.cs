@@ -51,21 +51,15 @@ internal sealed class FileExchange : NodePart
         bool mayRun = userEvent is { IsForThisNode: true, Admission: null or { Rejection: null } };
         if (_store?.Find(files.Id) is { } set)
         {
-            set.UploadEnd = set.IsComplete && userEvent.Sender == Node.Name ? now : set.UploadEnd;
-            set.EventEnd = mayRun && userEvent.Position != EventStore.NoPosition ? userEvent.Position + 1 : set.EventEnd;
-        }
-
-        if (mayRun && userEvent.Coalesce && !files.IsFetchOnly
-            && userEvent.LamportTime > _newest.GetValueOrDefault(userEvent.MergeName).Time)
-        {
-            if (_newest.Count >= NameCountMax)
+            set.EventEnd = Math.Max(set.EventEnd, mayRun ? EndOf(userEvent) : 0);
+            if (set.IsComplete && userEvent.Sender == Node.Name)
             {
-                _newest.Clear();
+                set.UploadEnd = now;
+                set.OfferedAt = SelectsOthers(userEvent) ? now : set.OfferedAt;
             }
-
-            _newest[userEvent.MergeName] = userEvent.Id;
-            Node.Later(ContinueAll);
         }
+
+        RecordNewest(userEvent);
     }
 
     public void Claim(FileClaim claim, Instant now)
@@ -76,7 +70,10 @@ internal sealed class FileExchange : NodePart
             return;
         }
 
+        RecordNewest(claim.Replacement);
         FileSet set = _store.Use(claim.Event.Files!.Id, now);
+        set.EventEnd = set.EventEnd == EndOf(claim.Event) ? 0 : set.EventEnd;
+        set.LikelyEnd = Math.Max(set.LikelyEnd, EndOf(claim.Event));
         set.Claims.Add(claim);
         _claimed.AddRange(set.Claims.Count == 1 ? [set] : []);
         Continue(set, now);
@@ -100,6 +97,9 @@ internal sealed class FileExchange : NodePart
         }
     }
 
+    /// <summary>A run uses the files, or waits for them.</summary>
+    public bool IsClaimed(ByteString id) => _claimed.Exists(set => set.Id == id);
+
     /// <returns>The files that a run of the event waits for; null for none.</returns>
     public FileSet? AwaitedBy(EventId id) =>
         _claimed.Find(set => set.Claims.Exists(claim => claim.IsWaiting && claim.Event.Id == id));
@@ -119,6 +119,27 @@ internal sealed class FileExchange : NodePart
     }
 
     private static List<FileClaim> Waiting(FileSet set) => set.Claims.FindAll(static claim => claim.IsWaiting);
+
+    private static ulong EndOf(UserEvent userEvent) =>
+        userEvent.Position == EventStore.NoPosition ? 0 : userEvent.Position + 1;
+
+    private bool SelectsOthers(UserEvent userEvent) => _members.FindOthers(member =>
+        member.Status == MemberStatus.Alive && userEvent.Target?.Selects(member.Name, member.Tags) != false).Count > 0;
+
+    private void RecordNewest(UserEvent? userEvent)
+    {
+        if (userEvent is { ReplacesFiles: true }
+            && userEvent.LamportTime > _newest.GetValueOrDefault(userEvent.MergeName).Time)
+        {
+            if (_newest.Count >= NameCountMax)
+            {
+                _newest.Clear();
+            }
+
+            _newest[userEvent.MergeName] = userEvent.Id;
+            Node.Later(ContinueAll);
+        }
+    }
 
     private void ContinueAll(Instant now) =>
         _claimed.FindAll(static set => set.Checking is null).ForEach(set => Continue(set, now));

@@ -55,7 +55,8 @@ internal sealed class FileFetch : TimedPart
     {
         get
         {
-            Instant next = Instant.Never;
+            // A member that sends a byte now and then keeps its request open.
+            Instant next = _progressAt + _stallMax;
             _lanes.ForEach(lane => next = Instant.Min(next, lane.DueAt));
             return next;
         }
@@ -66,14 +67,19 @@ internal sealed class FileFetch : TimedPart
 
     public override void Advance(Instant now)
     {
-        foreach (Lane lane in _lanes.FindAll(one => one.DueAt <= now))
+        if (now >= _progressAt + _stallMax)
+        {
+            End(Set.IsComplete ? null : $"no live node has {Set}", now);
+        }
+
+        foreach (Lane lane in _lanes.FindAll(one => one.DueAt <= now && !_isOver))
         {
             lane.DueAt = Instant.Never;
             if (Set.IsComplete)
             {
                 End(null, now);
             }
-            else if (now > _progressAt + _stallMax || (now > _progressAt + _lackTime && _sources.DoAllLack))
+            else if (now > _progressAt + _lackTime && _sources.ConfirmLack(_progressAt, now))
             {
                 End($"no live node has {Set}", now);
             }

@@ -34,8 +34,17 @@ internal sealed class FileSet(ByteString id)
     /// <summary>Milliseconds since 1970.</summary>
     public long UsedAt { get; set; }
 
-    /// <summary>The position after the last stored event for this node that has these files.</summary>
+    /// <summary>The position after the last stored event with these files, until a run has claimed them.</summary>
     public ulong EventEnd { get; set; }
+
+    /// <summary>
+    /// A retry or another handler may need the files for an event before this position. Which one is not known, so
+    /// a run that needs the room now comes first.
+    /// </summary>
+    public ulong LikelyEnd { get; set; }
+
+    /// <summary>When this node last sent an event with these files that selects other members.</summary>
+    public Instant OfferedAt { get; set; } = Instant.LongAgo;
 
     /// <summary>Until then a client uploads the files, or is about to send their event.</summary>
     public Instant UploadEnd { get; set; } = Instant.LongAgo;

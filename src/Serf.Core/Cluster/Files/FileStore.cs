@@ -25,6 +25,9 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
 
     private static readonly TimeSpan _expiryInterval = TimeSpan.FromMinutes(10);
 
+    // The only copy stays this long after its event, and after each request.
+    private static readonly TimeSpan _offerTime = TimeSpan.FromSeconds(10);
+
     private readonly Dictionary<ByteString, FileSet> _sets = new(ByteString.Comparer);
 
     /// <param name="storeEnd">Any earlier event may need any of the files.</param>
@@ -32,7 +35,7 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
     {
         foreach (StoredFiles stored in host.List())
         {
-            _sets[stored.Id] = new(stored.Id) { Size = stored.Size, UsedAt = stored.UsedAt, EventEnd = storeEnd };
+            _sets[stored.Id] = new(stored.Id) { Size = stored.Size, UsedAt = stored.UsedAt, LikelyEnd = storeEnd };
             DueAt = now + _expiryInterval;
         }
     }
@@ -106,7 +109,7 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
                 : host.Write(set.Id, piece.Name, piece.Offset, bytes()),
             (error, now) =>
             {
-                set.Mark(number, error is null || set.Has(number));
+                set.Mark(number, (error is null && !isPresent) || set.Has(number));
                 onWritten(error, now);
             });
     }
@@ -147,7 +150,7 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
             },
             (error, end) =>
             {
-                set.IsSealed = error is null && set.IsComplete;
+                set.IsSealed = error is null && set is { IsComplete: true, Checking: null };
                 onSealed(error, end);
             });
     }
@@ -164,11 +167,14 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
     public override void Advance(Instant now)
     {
         long oldest = Node.WallTime - (long)host.AgeMax.TotalMilliseconds;
-        Spare(now).FindAll(set => set.UsedAt < oldest).ForEach(Drop);
+        Spare(isForRun: false, now).FindAll(set => set.UsedAt < oldest).ForEach(Drop);
         DueAt = _sets.Count == 0 ? Instant.Never : now + _expiryInterval;
     }
 
     private static long RoomOf(FileSet set) => set.Size + SetOverhead;
+
+    private static bool IsOnlyCopy(FileSet set, Instant now) => set.OfferedAt != Instant.LongAgo
+        && set.SentSize < set.Size && now < Instant.Max(set.OfferedAt, set.ServedAt) + _offerTime;
 
     private bool Matches(FilePiece piece, ReadOnlySpan<byte> bytes) =>
         bytes.Length == piece.Size && piece.Hash.Span.SequenceEqual(host.Hash(bytes));
@@ -237,7 +243,9 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
         }
 
         long room = set.IsComplete ? manifest.Size : Math.Min(storeRoom, diskRoom);
-        List<FileSet> spare = room >= manifest.Size ? [] : Spare(now).FindAll(other => other != set);
+        List<FileSet> spare = room >= manifest.Size
+            ? []
+            : Spare(isForRun: set.Claims.Count > 0, now).FindAll(other => other != set);
         int count = 0;
         for (; room < manifest.Size && count < spare.Count; count++)
         {
@@ -255,17 +263,21 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
         return null;
     }
 
+    /// <param name="isForRun">See <see cref="FileSet.LikelyEnd"/>. Such files come last.</param>
     /// <returns>The files that nothing on this node needs, the oldest first.</returns>
-    private List<FileSet> Spare(Instant now)
+    private List<FileSet> Spare(bool isForRun, Instant now)
     {
         HashSet<ByteString> ofJobs = jobFiles();
         ulong firstNeeded = host.FirstNeeded;
         List<FileSet> spare = new List<FileSet>(_sets.Values).FindAll(set => set.Claims.Count == 0
             && set.Checking is null && set.EventEnd <= firstNeeded && !ofJobs.Contains(set.Id)
-            && now >= set.UploadEnd);
-        spare.Sort(static (left, right) =>
-            left.UsedAt != right.UsedAt ? left.UsedAt.CompareTo(right.UsedAt) : left.Id.CompareTo(right.Id));
+            && now >= set.UploadEnd && !IsOnlyCopy(set, now) && (isForRun || !IsLikely(set)));
+        spare.Sort((left, right) => IsLikely(left) != IsLikely(right) ? (IsLikely(left) ? 1 : -1)
+            : left.UsedAt != right.UsedAt ? left.UsedAt.CompareTo(right.UsedAt)
+            : left.Id.CompareTo(right.Id));
         return spare;
+
+        bool IsLikely(FileSet set) => set.LikelyEnd > firstNeeded;
     }
 
     private void Drop(FileSet set)

@@ -18,9 +18,29 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
     private List<Source> _others = [];
     private Instant _listedAt = Instant.LongAgo;
 
-    /// <summary>Every member is alive, and has said that it cannot help.</summary>
-    public bool DoAllLack => members.Failed.Count == 0 && _selected.Count + _others.Count > 0
+    // When all members were last asked again.
+    private Instant _doubtedAt = Instant.LongAgo;
+
+    // Every member is alive, and has said that it cannot help.
+    private bool DoAllLack => members.Failed.Count == 0 && _selected.Count + _others.Count > 0
         && _selected.TrueForAll(static one => one.Lacks) && _others.TrueForAll(static one => one.Lacks);
+
+    /// <summary>A member that was set aside may have got the files since, so all are asked once more.</summary>
+    /// <returns>Whether all members have said twice that they cannot help.</returns>
+    public bool ConfirmLack(Instant progressAt, Instant now)
+    {
+        if (DoAllLack && _doubtedAt < progressAt)
+        {
+            _doubtedAt = now;
+            foreach (Source source in (List<Source>)[.. _selected, .. _others])
+            {
+                source.Lacks = false;
+                source.AsideUntil = source.AsideUntil == Instant.Never ? Instant.Never : now;
+            }
+        }
+
+        return DoAllLack;
+    }
 
     /// <returns>The sender of the event; null if it is not alive.</returns>
     public Source? Sender(Instant now)

@@ -5,7 +5,8 @@ using Serf.Primitives.Diagnostics;
 namespace Serf.Cluster.Handlers;
 
 // Runs whose events have files. Such a run holds its handler's turn while the files are fetched, but does not count
-// as begun: if the agent ends meanwhile, the next one starts it as if nothing had happened.
+// as begun: if the agent ends meanwhile, the next one starts it as if nothing had happened. Nor does it count
+// against the limit of processes, so other handlers do not wait for the transfer.
 internal sealed partial class HandlerScheduler
 {
     private readonly List<HandlerQueue> _fetching = [];
@@ -20,14 +21,20 @@ internal sealed partial class HandlerScheduler
 
         (invocation.Source as StoredEventQueue)?.Suspend();
         _fetching.Add(queue);
+        _processCount -= queue.IsWorker ? 0 : 1;
         bool isReplaceable = userEvent.Coalesce && invocation is { Lease: null, IsRepeat: false };
-        queue.Claim = new FileClaim(userEvent, isReplaceable, claim => host.Post(() => OnFiles(queue, claim)));
+        queue.Claim = new FileClaim(userEvent, isReplaceable, claim => host.Post(() => OnFiles(queue, claim)))
+        {
+            Replacement = (invocation.Source as StoredEventQueue)?.FindReplacement(userEvent),
+        };
         observer.ClaimFiles(queue.Claim);
     }
 
     private void OnFiles(HandlerQueue queue, FileClaim claim)
     {
-        if (queue.Claim != claim || host.IsEnding)
+        bool lacksProcess = claim is { Path: not null, Event.Files.IsFetchOnly: false } && !queue.IsWorker
+            && _processCount >= ProcessCountMax;
+        if (queue.Claim != claim || !_fetching.Contains(queue) || host.IsEnding || lacksProcess)
         {
             return;
         }
@@ -51,9 +58,22 @@ internal sealed partial class HandlerScheduler
         }
     }
 
+    /// <summary>Starts the runs that have their files, and have waited for another process to end.</summary>
+    private void StartFetched()
+    {
+        if (_fetching.Count > 0)
+        {
+            foreach (HandlerQueue queue in _fetching.FindAll(static one => one.Claim!.Path is not null))
+            {
+                OnFiles(queue, queue.Claim!);
+            }
+        }
+    }
+
     private HandlerInvocation EndWait(HandlerQueue queue)
     {
         _fetching.Remove(queue);
+        _processCount += queue.IsWorker ? 0 : 1;
         (queue.RunningInvocation!.Source as StoredEventQueue)?.Resume();
         return queue.RunningInvocation;
     }

@@ -176,6 +176,7 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
     /// <returns>Whether more could start in the next turn.</returns>
     public bool StartReady()
     {
+        StartFetched();
         for (int turn = 0; turn < Limits.HandlerCountMax; turn++)
         {
             if (host.IsEnding || Ready.Count == 0 || _processCount >= ProcessCountMax)

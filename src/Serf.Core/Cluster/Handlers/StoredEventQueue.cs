@@ -279,6 +279,19 @@ internal sealed class StoredEventQueue : HandlerSource
             : invocation with { Source = this, Attempt = Progress.Begin(position), IsInterrupted = false };
     }
 
+    /// <returns>The newest waiting event whose files replace those of this one; null for none.</returns>
+    public UserEvent? FindReplacement(UserEvent userEvent)
+    {
+        UserEvent newest = userEvent;
+        foreach (HandlerInvocation waiting in _waiting)
+        {
+            newest = waiting.Event is UserEvent { ReplacesFiles: true } other
+                && other.MergeName == userEvent.MergeName && other.LamportTime > newest.LamportTime ? other : newest;
+        }
+
+        return newest == userEvent ? null : newest;
+    }
+
     /// <summary>The run that has begun waits for files, and does not count as begun until it is resumed.</summary>
     public void Suspend() => Progress.Unbegin(_running!.Value, _interruptedAge);
 
