@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.Store.Replication;
@@ -215,6 +216,8 @@ internal static class MessageDecoder
             SerfMessageType.Once => ("once", ReadOwn(type, body, decoded)),
             SerfMessageType.ResultRequest => ("runsRequest", ReadOwn(type, body, decoded)),
             SerfMessageType.ResultResponse => ("runsAnswer", ReadOwn(type, body, decoded)),
+            SerfMessageType.PieceRequest => ("fileRequest", ReadOwn(type, body, decoded)),
+            SerfMessageType.PieceResponse => ("filePiece", ReadFilePiece(message, decoded)),
             _ when JobMessage.HasType(type) =>
                 JobMessageDecoder.Read(type, body, decoded),
             _ => ((string?)null, (string?)null),
@@ -356,6 +359,13 @@ internal static class MessageDecoder
             SerfMessageType.VoteRequest => VoteMessageDecoder.Request(body),
             SerfMessageType.VoteResponse => VoteMessageDecoder.Respond(body),
             SerfMessageType.Once => VoteMessageDecoder.Message(body),
+            SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request =>
+            [
+                new("ID", request.Id.Span.ToArray()),
+                new("Insists", request.Insists),
+                new("Lane", (long)request.Lane),
+                new("Wanted", request.Wanted),
+            ],
             SerfMessageType.ResultRequest when ResultRequest.TryRead(body, out ResultRequest request) =>
             [
                 new("Token", request.Token),
@@ -381,6 +391,24 @@ internal static class MessageDecoder
             return Reason(isRequest ? ReadStatus.NeedMore : ReadStatus.Mismatch);
         }
 
+        decoded.Add("fields", new DecodedObject(null, fields));
+        return null;
+    }
+
+    private static string? ReadFilePiece(ReadOnlySpan<byte> message, DecodedObject decoded)
+    {
+        if (PieceResponse.Read(message) is not { } piece)
+        {
+            return Reason(ReadStatus.Mismatch);
+        }
+
+        string[] statuses = ["piece", "busy", "nothing-yet", "not-fetching"];
+        List<DecodedField> fields =
+        [
+            new("Status", ByteString.FromText(statuses[(int)piece.Status])),
+            new("Number", (long)piece.Number),
+            new("Size", (long)(message.Length - piece.Offset)),
+        ];
         decoded.Add("fields", new DecodedObject(null, fields));
         return null;
     }

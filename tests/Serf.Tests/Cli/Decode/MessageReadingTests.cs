@@ -147,6 +147,13 @@ public sealed class MessageReadingTests
     [InlineData(
         "c905090affff", """{"message":"storePiece","fields":{"Token":5,"Next":9,"Size":10,"PackedSize":2}}""")]
     [InlineData(
+        "dc20" + "0101010101010101010101010101010101010101010101010101010101010101" + "01030105",
+        """
+        {"message":"fileRequest","fields":{"ID":"0101010101010101010101010101010101010101010101010101010101010101",
+        "Insists":true,"Lane":3,"Wanted":"05"}}
+        """)]
+    [InlineData("dd000bffff", """{"message":"filePiece","fields":{"Status":"piece","Number":11,"Size":2}}""")]
+    [InlineData(
         "ca0503040040" + "6e31",
         """
         {"message":"runsRequest","fields":{"Token":5,"Event":"3-0000000000000004","Retry":0,"OutputSize":64,"Node":"n1"}}
