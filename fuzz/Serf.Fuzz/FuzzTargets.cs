@@ -38,6 +38,8 @@ internal static class FuzzTargets
         ("store", new StoreTarget()),
         ("invite", new InviteTarget()),
         ("votes", new VoteTarget()),
+        ("manifest", new ManifestTarget()),
+        ("pieces", new PieceTarget()),
         ("signatures", new SignatureTarget()),
     ];
 

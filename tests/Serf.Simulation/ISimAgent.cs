@@ -1,7 +1,9 @@
 using System;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Once;
+using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 
@@ -15,6 +17,12 @@ internal interface ISimAgent
 
     /// <inheritdoc cref="ISerfEffects.WallTime"/>
     long WallTime { get; }
+
+    /// <inheritdoc cref="ISerfEffects.FileHost"/>
+    IFileHost? FileHost => null;
+
+    /// <inheritdoc cref="ISerfEffects.Gate"/>
+    SignatureGate? Gate => null;
 
     SerfOptions Adjust(SerfOptions options);
 

@@ -1,6 +1,7 @@
 using System;
 using System.Globalization;
 using Serf.Simulation.Failures;
+using Serf.Simulation.Files;
 using Serf.Simulation.Once;
 using Serf.Simulation.Scale;
 
@@ -14,6 +15,7 @@ internal static class Program
         "usage: serf-sim -seed N [-log]\n"
         + "       serf-sim -seeds A..B [-jobs N] [-trace]\n"
         + "       serf-sim -once A..B\n"
+        + "       serf-sim -files A..B [-log]\n"
         + "       serf-sim -nodes N [-converged] [-seed N] [-loss P] [-killed] [-deaths N] [-work MICROSECONDS]\n"
         + "                        [-profile lan|wan|local] [-svg FILE]\n"
         + "       serf-sim -failures NODES [-seeds COUNT] [-jobs N] [-only killed,silent,...] [-suspicion N] [-log SEED]\n";
@@ -23,6 +25,8 @@ internal static class Program
         CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
         return arguments is ["-once", string range] && TryParseRange(range, out (ulong First, ulong Last) seeds)
                 ? OnceWorld.RunMany(seeds.First, seeds.Last)
+            : arguments is ["-files", string worlds, .. [] or ["-log"]] && TryParseRange(worlds, out seeds)
+                ? FileWorld.RunMany(seeds.First, seeds.Last, logs: arguments.Length > 2)
             : Array.IndexOf(arguments, "-failures") >= 0 ? FailureCommand.Run(arguments) ?? Misused()
             : Array.IndexOf(arguments, "-nodes") < 0 ? RunSeeds(arguments)
             : ScaleCommand.Run(arguments) ?? Misused();

@@ -1,7 +1,9 @@
 using System;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Once;
+using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
@@ -19,6 +21,10 @@ internal sealed partial class SimHost
     long ISerfEffects.WallTime => _agent?.WallTime ?? Store?.WallTime ?? SimStore.TimeOf(_world.Now);
 
     VoteStore? ISerfEffects.Votes => _agent?.Votes;
+
+    IFileHost? ISerfEffects.FileHost => _agent?.FileHost;
+
+    SignatureGate? ISerfEffects.Gate => _agent?.Gate;
 
     /// <summary>Sends an event whose result comes when it is on disk.</summary>
     public void BeginUserEvent(ByteString name, byte[] payload, bool coalesce, Action<string?> ended) => Enter(() =>

@@ -1,0 +1,51 @@
+using System.Collections.Generic;
+using System.Linq;
+using Serf.Simulation.Files;
+using Xunit;
+
+namespace Serf.Core.Tests.Simulation;
+
+/// <summary>A few worlds that send files; <c>serf-sim -files</c> runs as many as there is time for.</summary>
+public sealed class FileWorldTests
+{
+    [Fact]
+    public void The_first_worlds_keep_the_promises_through_all_kinds_of_trouble()
+    {
+        SortedDictionary<string, int> sights = [];
+
+        Assert.Empty(Enumerable.Range(1, 20).Select(seed => new FileWorld((ulong)seed, sights).Run()).OfType<string>().ToList());
+        Assert.All(
+            [
+                "crash in a disk step", "deploy skipped", "disk full", "encode succeeded", "files dropped", "files lost",
+                "handler altered a file", "machine replaced", "prefetch", "signature refused",
+            ],
+            sight => Assert.True(sights.GetValueOrDefault(sight) > 0, $"{sight} was not seen"));
+    }
+
+    [Fact]
+    public void A_seed_repeats_its_world()
+    {
+        (SortedDictionary<string, int> first, SortedDictionary<string, int> second) = ([], []);
+
+        Assert.Equal(new FileWorld(4, first).Run(), new FileWorld(4, second).Run());
+        Assert.Equal(first, second);
+    }
+
+    [Fact]
+    public void The_only_copy_is_not_dropped_for_the_next_upload()
+    {
+        FileCluster cluster = new(seed: 1, machineCountMax: 2);
+        cluster.World.Chaos.Skip();
+        FileMachine sender = cluster.Add(static machine => (machine.HandlerCount, machine.StoreSize) = (0, 1_500_000));
+        FileMachine receiver = cluster.Add();
+        cluster.Run(5);
+        FileSend first = cluster.Plan(new SentFiles(cluster.World.Random, 1_000_000));
+        SentFiles next = new(cluster.World.Random, 1_000_000);
+        cluster.Isolate([1], seconds: 1);
+
+        Assert.Null(cluster.SendAndWait(sender.Agent!, first));
+        Assert.StartsWith("no room for", cluster.SendAndWait(sender.Agent!, cluster.Plan(next)));
+        cluster.RunUntil(() => receiver.Succeeded.Count > 0 ? null : "the first files are lost");
+        Assert.Null(cluster.SendAndWait(sender.Agent!, cluster.Plan(next)));
+    }
+}
