@@ -44,7 +44,7 @@ internal sealed class FileHandlers : IHandlerHost, IHandlerObserver
         store.FirstNeeded = () => FirstNeeded;
         agent.Host.Serf.ConfigureJobs(Machine.Rules(), Machine.ProcessCountMax, World.Now);
         _runs.Configure(Machine.Rules(), store.End);
-        Post(_runs.Table.SaveCheckpoints);
+        Save();
     }
 
     public bool IsBusy => _runs.Count > 0;
@@ -124,6 +124,9 @@ internal sealed class FileHandlers : IHandlerHost, IHandlerObserver
     {
         _agent.Host.Require(_cluster.Checker.Claim(Machine, claim.Event));
         _node.Post(() => _agent.Host.Serf.Files.Claim(claim, World.Now));
+
+        // The agent saves the progress from time to time, also during a fetch.
+        Post(_runs.Table.SaveCheckpoints);
     }
 
     void IHandlerObserver.ReleaseFiles(FileClaim claim) => _node.Post(() => _agent.Host.Serf.Files.Release(claim, World.Now));
@@ -155,6 +158,12 @@ internal sealed class FileHandlers : IHandlerHost, IHandlerObserver
     void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) => _node.Post(() => work(_agent.Host.Serf.WorkQueue, World.Now));
 
     private HandlerInvocation Invocation(UserEvent userEvent) => new(userEvent, _agent.Host.Name, _agent.Host.Serf.Tags);
+
+    private void Save()
+    {
+        Post(_runs.Table.SaveCheckpoints);
+        _cluster.After(3, () => _agent.Host.Enter(Save));
+    }
 
     private void Count(HandlerQueue queue)
     {

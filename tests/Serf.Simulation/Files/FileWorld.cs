@@ -122,7 +122,7 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
     // Every write, sync and removal of a sender or a receiver, whose store is full.
     private void CrashInEachStep()
     {
-        int victim = _random.Below(2);
+        int victim = (int)(seed / 10 % 2);
         for (int step = 1; ; step++)
         {
             FileCluster cluster = Found(3, static machine => machine.StoreSize = 2 * Piece);
