@@ -43,7 +43,11 @@ internal sealed class HandlerCallbacks(
 
     public void Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
     {
-        router.Http?.Runs.Add(command, outcome);
+        if (!(invocation.IsFetchOnly && outcome.IsSuccess))
+        {
+            router.Http?.Runs.Add(command, outcome);
+        }
+
         OnEnded(invocation, command, outcome, isOver);
     }
 

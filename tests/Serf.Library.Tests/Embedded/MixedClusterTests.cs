@@ -79,6 +79,23 @@ public sealed class MixedClusterTests
         Assert.True(result.Code == code && Regex.IsMatch(result.Output, output), $"{result}");
     }
 
+    [Theory]
+    [InlineData("-wait=50s")]
+    [InlineData("-batch=1")]
+    public async Task A_hosted_handler_fails_an_event_with_files(string mode)
+    {
+        using AgentProcess agent = new(AgentProcess.Ours, "agent");
+        await agent.StartAsync($"-event-store={agent.Folder}/store");
+        await using TestHost host = await TestHost.StartAsync(
+            "app", static serf => serf.AddEventHandler<Deploy>("deploy"), "Profile=local");
+        await agent.SucceedAsync("join", host.Address);
+
+        await System.IO.File.WriteAllTextAsync($"{agent.Folder}/app.tar", "content");
+        (int Code, string Output) result = await agent.RunAsync("event", mode, $"-file={agent.Folder}/app.tar", "deploy", "good");
+
+        Assert.True(result.Code == 1 && Regex.IsMatch(result.Output, "app: failed.*cannot receive files"), $"{result}");
+    }
+
     [Fact]
     public async Task A_node_without_handlers_does_not_fail_event_wait()
     {

@@ -53,6 +53,15 @@ internal sealed class FileUploads(FileStore? store)
         });
     }
 
+    /// <summary>Unfinished files may make room for others at once. Until then, a new upload resumes them.</summary>
+    public void OnClientGone(ByteString id)
+    {
+        if (store?.Find(id) is { IsComplete: false } set)
+        {
+            set.UploadEnd = Instant.LongAgo;
+        }
+    }
+
     /// <returns>Null, or why an event with these files must not be sent.</returns>
     public string? Check(ByteString id) =>
         store?.Find(id) is { IsComplete: true } ? null : "the agent does not have the files of this event";

@@ -32,6 +32,12 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
     /// <summary>The first file of the event; null for none.</summary>
     public string? FilePath { get; init; }
 
+    /// <summary>The node fetches the files of the event, and does not start the handler.</summary>
+    public bool IsFetchOnly => Event is UserEvent { Files.IsFetchOnly: true };
+
+    /// <summary>The run may be repeated, so the handler is told the ID of the event and the attempt.</summary>
+    public bool HasAttempts => IsStored || IsRepeat || Lease is not null;
+
     /// <summary>The event is in the event store.</summary>
     public bool IsStored => Event is UserEvent { Position: not EventStore.NoPosition };
 }

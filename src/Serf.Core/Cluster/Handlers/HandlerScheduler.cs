@@ -258,7 +258,7 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
     {
         bool isOver = EndStored(queue, invocation, ref outcome);
         observer.Ended(invocation, queue.Command, outcome, isOver);
-        queue.LastStatus = outcome.Failure ?? "ok";
+        queue.LastStatus = outcome.Failure ?? (invocation.IsFetchOnly ? queue.LastStatus : "ok");
         Free(queue);
 
         // Go to the back of the line, so that a busy handler does not starve other handlers.

@@ -15,11 +15,15 @@ internal sealed record HandlerResult(
 {
     private const byte OverFlag = 1;
     private const byte RetrySignerFlag = 2;
+    private const byte FetchOnlyFlag = 4;
 
     public bool IsSuccess => Failure.Length == 0;
 
     /// <summary>Who signed the retry that caused this run; empty for none.</summary>
     public string RetrySigner { get; init; } = "";
+
+    /// <summary>The node only had to fetch the files of a rollout, so the handler has not run.</summary>
+    public bool IsFetchOnly { get; init; }
 
     internal void Write(ByteBuffer output, int outputSizeMax = int.MaxValue)
     {
@@ -28,7 +32,8 @@ internal sealed record HandlerResult(
         Varint.WriteText(ByteText.ToBytes(Failure), output);
         Varint.Write((ulong)Duration.TotalMilliseconds, output);
         Varint.Write((ulong)EndedAt, output);
-        output.WriteByte((byte)((IsOver ? OverFlag : 0) | (RetrySigner.Length > 0 ? RetrySignerFlag : 0)));
+        output.WriteByte((byte)((IsOver ? OverFlag : 0) | (RetrySigner.Length > 0 ? RetrySignerFlag : 0)
+            | (IsFetchOnly ? FetchOnlyFlag : 0)));
         Varint.WriteText(Output.AsSpan(Math.Max(Output.Length - outputSizeMax, 0)), output);
         if (RetrySigner.Length > 0)
         {
@@ -49,6 +54,7 @@ internal sealed record HandlerResult(
             IsOver: ((flags = parts.Fixed(sizeof(byte))) & OverFlag) != 0,
             Output: parts.Text().ToArray())
         {
+            IsFetchOnly = (flags & FetchOnlyFlag) != 0,
             RetrySigner = (flags & RetrySignerFlag) != 0 ? ByteText.FromBytes(parts.Text()) : "",
         };
     }

@@ -7,8 +7,8 @@ namespace Serf.Cluster.History;
 /// change of a member.</summary>
 /// <param name="At">Milliseconds since 1970.</param>
 /// <param name="Kind"><c>event</c>, <c>run</c>, <c>query</c>, <c>query-run</c>, <c>done</c>, <c>gap</c>,
-/// <c>force-leave</c>, <c>once</c>, a change of keys such as <c>use-key</c>, or the type of a member
-/// event.</param>
+/// <c>fetch</c>, <c>fetch-run</c>, <c>force-leave</c>, <c>once</c>, a change of keys such as <c>use-key</c>, or
+/// the type of a member event.</param>
 /// <param name="Name">The name of the event or the member; empty for a run from the event store.</param>
 /// <param name="Id">The ID of the event; the default for a member.</param>
 /// <param name="Payload">Null for none.</param>
@@ -33,6 +33,12 @@ internal sealed record HistoryEntry(
     public const string ForceLeave = "force-leave";
     public const string Once = "once";
 
+    /// <summary>An event that only spreads the files of a rollout, and its result on a node.</summary>
+    public const string Fetch = "fetch";
+
+    /// <inheritdoc cref="Fetch"/>
+    public const string FetchRun = "fetch-run";
+
     /// <summary>The job of a <c>done</c> entry had run before.</summary>
     public bool IsAgain { get; init; }
 
@@ -53,6 +59,12 @@ internal sealed record HistoryEntry(
 
     public bool IsOfQuery => Kind is Query or QueryRun;
 
+    /// <summary>The entry describes a user event.</summary>
+    public bool IsOfEvent => Kind is Event or Fetch;
+
+    /// <summary>The entry describes a result for a user event.</summary>
+    public bool IsOfRun => Kind is Run or FetchRun;
+
     public static HistoryEntry Of(JobCompletion completion, bool isAgain) =>
         new(completion.At, Done, "", completion.Id, Sender: completion.Node, Detail: completion.OutcomeText)
         {
@@ -61,15 +73,13 @@ internal sealed record HistoryEntry(
 
     public static HistoryEntry Of(UserEvent userEvent, long now) => new(
         userEvent.AcceptedAt != 0 ? userEvent.AcceptedAt : now,
-        Event,
+        userEvent.Files is { IsFetchOnly: true } ? Fetch : Event,
         userEvent.Name.ToString(),
         userEvent.Id,
         userEvent.Payload,
         userEvent.Origin.Sender)
     {
-        Target = userEvent.Files is { IsFetchOnly: true }
-            ? "fetching the files on " + (userEvent.Target?.ToString() ?? "all nodes")
-            : userEvent.Target?.ToString() ?? "",
+        Target = userEvent.Target?.ToString() ?? "",
         SenderName = userEvent.Sender.ToString(),
         Unchecked = userEvent.Signature is null ? null : userEvent,
     };
@@ -84,7 +94,7 @@ internal sealed record HistoryEntry(
     /// <param name="name">The name of the event, if it is known.</param>
     public static HistoryEntry Of(EventId id, HandlerResult result, string name = "") => new(
         result.EndedAt,
-        Run,
+        result.IsFetchOnly ? FetchRun : Run,
         name,
         id,
         Detail: result.Failure,

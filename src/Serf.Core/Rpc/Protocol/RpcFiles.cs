@@ -1,11 +1,26 @@
+using System.Collections.Generic;
+using Serf.Primitives;
+using Serf.Primitives.Text;
 using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Rpc.Protocol;
 
 /// <summary>Body of <c>upload</c>.</summary>
-internal record struct UploadRequest(byte[]? Manifest) : IRecord
+/// <param name="FilterNodes">
+/// With the tags, the target of the event that will follow, so that the agent can refuse it at once. Optional.
+/// </param>
+internal record struct UploadRequest(
+    byte[]? Manifest, IReadOnlyList<ByteString>? FilterNodes = null, Tags? FilterTags = null) : IRecord
 {
-    void IRecord.Visit<TFields>(ref TFields fields) => Manifest = fields.Bytes(0, "Manifest"u8, Manifest);
+    public static int EntryCountMax => Limits.RpcListCountMax;
+
+    void IRecord.Visit<TFields>(ref TFields fields)
+    {
+        FilterNodes = fields.Texts(1, "FilterNodes"u8, FilterNodes ?? []);
+        FilterTags = fields.Tags(2, "FilterTags"u8, FilterTags ?? Tags.Empty);
+        Manifest = fields.Bytes(0, "Manifest"u8, Manifest);
+    }
 }
 
 /// <summary>Reply to <c>upload</c>.</summary>

@@ -7,6 +7,7 @@ using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Rpc.Protocol;
 using Serf.Wire.Codec;
+using Serf.Wire.Messages;
 
 namespace Serf.Rpc.Server;
 
@@ -181,6 +182,13 @@ internal sealed partial class RpcSession
 
     private void Upload(UploadRequest request)
     {
+        EventTarget target = new(request.FilterNodes ?? [], request.FilterTags ?? Tags.Empty);
+        if (target.Files is not null && target.Check(_agent.MembersOfCluster()) is { } refusal)
+        {
+            Reply(refusal, new UploadReply([]));
+            return;
+        }
+
         byte[] missing = [];
         CallCompleted onCompleted = Begin((error, _) => Reply(error, new UploadReply(missing)));
         _agent.Uploads.Begin(request.Manifest ?? [], (error, bits) =>
@@ -193,8 +201,9 @@ internal sealed partial class RpcSession
     private void UploadPiece(UploadPieceRequest request)
     {
         CallCompleted onCompleted = Begin();
+        _uploadId = new(request.Id ?? []);
         _agent.Uploads.Put(
-            new(request.Id ?? []), request.Number, request.Bytes ?? [], error => onCompleted(error, 0, _agent.Clock),
+            _uploadId, request.Number, request.Bytes ?? [], error => onCompleted(error, 0, _agent.Clock),
             _now);
     }
 

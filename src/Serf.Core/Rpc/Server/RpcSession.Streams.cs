@@ -331,6 +331,11 @@ internal sealed partial class RpcSession
         _recordStreams.Clear();
         _queries.Clear();
         _agent.ReleaseTags(this);
+        if (!_uploadId.IsEmpty)
+        {
+            _agent.Uploads.OnClientGone(_uploadId);
+        }
+
         if (_rollout is not null)
         {
             _agent.EndRollout(_rollout);

@@ -37,6 +37,9 @@ internal sealed partial class RpcSession : IClientSession
     // Null until the client sends a batch.
     private QueryRollout? _rollout;
 
+    // The files of the last piece that the client has uploaded.
+    private ByteString _uploadId;
+
     // The time of the request that is handled.
     private Instant _now;
     private ByteString _heldToken;

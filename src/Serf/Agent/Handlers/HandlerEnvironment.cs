@@ -177,7 +177,7 @@ internal sealed unsafe class HandlerEnvironment
             && AddNumber("SERF_USER_LTIME="u8, user.LamportTime)
             && AddSender(user.Sender.Span)
             && (invocation.FilePath is not { } file || Add("SERF_FILE="u8, ByteText.ToBytes(file)))
-            && (!(invocation.IsStored || invocation.IsRepeat) || AddStored(user, invocation.Attempt)),
+            && (!invocation.HasAttempts || AddStored(user, invocation.Attempt)),
         QueryEvent query => Add("SERF_QUERY_NAME="u8, query.Name.Span)
             && AddNumber("SERF_QUERY_LTIME="u8, query.LamportTime)
             && AddSender(query.SourceNode.Span),

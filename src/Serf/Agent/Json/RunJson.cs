@@ -25,6 +25,7 @@ internal static class RunJson
         _ = report.IsOutOfOrder ? json.Text("out_of_order_with"u8, $"{report.OutOfOrderWith}") : json;
         _ = report.Signer.Length > 0 ? json.Text("signer"u8, report.Signer) : json;
         _ = report is { IsJob: true, State: RunState.Ended } ? json.Key("job"u8).Bool(true) : json;
+        _ = report.Fetched is { } fetched ? json.Number("fetched_percent"u8, fetched / 10) : json;
         json.Key("results"u8);
         json.BeginArray();
         foreach (HandlerResult result in report.Results)
@@ -35,6 +36,7 @@ internal static class RunJson
             json.Text("failure"u8, result.Failure);
             json.Number("milliseconds"u8, (long)result.Duration.TotalMilliseconds);
             json.Text("output"u8, result.Output);
+            _ = result.IsFetchOnly ? json.Key("fetch_only"u8).Bool(true) : json;
             _ = result.RetrySigner.Length > 0 ? json.Text("retry_signer"u8, result.RetrySigner) : json;
             json.EndObject();
         }

@@ -70,6 +70,7 @@ internal sealed class HandlerResultStore(
             output.Length > Limits.RunOutputSizeMax ? output[^Limits.RunOutputSizeMax..] : output,
             isOver)
         {
+            IsFetchOnly = run.IsFetchOnly,
             RetrySigner = run.Retry?.Signer?.Name ?? "",
         };
     }

@@ -182,7 +182,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
             }
 
             GiveAdded(entry.At);
-            bool isNew = entry.Kind != HistoryEntry.Event || Request.Name.Length == 0
+            bool isNew = !entry.IsOfEvent || Request.Name.Length == 0
                 || _events.Add(entry.Id);
             if (isNew && entry.At >= Request.Since)
             {
@@ -259,7 +259,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
                 return;
             }
 
-            _ = entry.Kind == HistoryEntry.Event && Request.Name.Length > 0 && _events.Add(entry.Id);
+            _ = entry.IsOfEvent && Request.Name.Length > 0 && _events.Add(entry.Id);
             if (TryReport())
             {
                 Sink.Add(entry);
@@ -272,18 +272,18 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
 
         // Completions, and runs in the store, name their event by its ID only.
         private bool IsNamed(HistoryEntry entry) => Request.Name.Length == 0
-            || ((entry.IsOfQuery || entry.Kind is HistoryEntry.Event or HistoryEntry.Run)
+            || ((entry.IsOfQuery || entry.IsOfEvent || entry.IsOfRun)
                 && entry.Name == Request.Name)
             || (entry.Kind == HistoryEntry.Once
                 && (entry.Name + "@").StartsWith(Request.Name + "@", StringComparison.Ordinal))
-            || (entry.Kind is HistoryEntry.Run or HistoryEntry.Done && _events.Contains(entry.Id));
+            || ((entry.IsOfRun || entry.Kind == HistoryEntry.Done) && _events.Contains(entry.Id));
 
         // The store records a different time for an event than its delivery time. The ID alone identifies an
         // event.
         private static (EventId, long, string, string) KeyOf(HistoryEntry entry) => entry.Kind switch
         {
-            HistoryEntry.Event => (entry.Id, 0, entry.Kind, ""),
-            HistoryEntry.Run => (entry.Id, entry.At, entry.Kind, entry.Command),
+            HistoryEntry.Event or HistoryEntry.Fetch => (entry.Id, 0, entry.Kind, ""),
+            HistoryEntry.Run or HistoryEntry.FetchRun => (entry.Id, entry.At, entry.Kind, entry.Command),
             HistoryEntry.Query or HistoryEntry.QueryRun =>
                 (new EventId(entry.QueryTime, 0), entry.At, entry.SenderName, entry.Command),
             HistoryEntry.Once => (entry.Id, entry.At, entry.Detail, entry.Name),

@@ -55,9 +55,10 @@ internal sealed class HistoryView
         bool isShown = _node.Length == 0 || entry.Kind switch
         {
             HistoryEntry.Gap => true,
-            HistoryEntry.Run => _isOwn || entry.SenderName == _node,
+            HistoryEntry.Run or HistoryEntry.FetchRun => _isOwn || entry.SenderName == _node,
             HistoryEntry.QueryRun => _isOwn,
-            HistoryEntry.Event or HistoryEntry.Query or HistoryEntry.Done => NodeOf(entry) == _node,
+            HistoryEntry.Event or HistoryEntry.Fetch or HistoryEntry.Query or HistoryEntry.Done =>
+                NodeOf(entry) == _node,
             HistoryEntry.Once => PartsOfRun(entry).Node == _node,
             _ => entry.Name == _node,
         };
@@ -77,7 +78,7 @@ internal sealed class HistoryView
         json.BeginObject();
         json.Text("time"u8, Timestamps.Text(entry.At));
         json.Text("kind"u8, entry.Kind);
-        if (entry.Kind is not (HistoryEntry.Run or HistoryEntry.Done))
+        if (!entry.IsOfRun && entry.Kind != HistoryEntry.Done)
         {
             json.Text("name"u8, entry.Name);
         }
@@ -93,7 +94,7 @@ internal sealed class HistoryView
             json.Text("sender"u8, entry.SenderName);
         }
 
-        ReadOnlySpan<byte> signerKey = entry.Kind == HistoryEntry.Run ? "retry_signer"u8 : "signer"u8;
+        ReadOnlySpan<byte> signerKey = entry.IsOfRun ? "retry_signer"u8 : "signer"u8;
         _ = entry.Signer.Length > 0 ? json.Text(signerKey, entry.Signer) : json;
         switch (entry.Kind)
         {
@@ -101,12 +102,12 @@ internal sealed class HistoryView
                 json.Text("payload"u8, entry.Payload ?? []);
                 _ = entry.Detail.Length > 0 ? json.Text("note"u8, entry.Detail) : json;
                 break;
-            case HistoryEntry.Event:
+            case HistoryEntry.Event or HistoryEntry.Fetch:
                 json.Text("payload"u8, entry.Payload ?? []);
                 json.Text("sender"u8, NodeOf(entry));
                 _ = entry.Target.Length > 0 ? json.Text("target"u8, entry.Target) : json;
                 break;
-            case HistoryEntry.Run or HistoryEntry.QueryRun:
+            case HistoryEntry.Run or HistoryEntry.FetchRun or HistoryEntry.QueryRun:
                 json.Text("command"u8, entry.Command);
                 json.Text("failure"u8, entry.Detail);
                 json.Number("milliseconds"u8, (long)entry.Duration.TotalMilliseconds);

@@ -37,7 +37,7 @@ internal sealed class RemoteRuns(
 
     void IHistorySink.Add(HistoryEntry entry)
     {
-        if (entry.Kind != HistoryEntry.Event)
+        if (!entry.IsOfEvent)
         {
             return;
         }

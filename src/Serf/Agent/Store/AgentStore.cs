@@ -107,7 +107,7 @@ internal sealed class AgentStore : IPastEvents, IStoreRunner
     public void Add(HistoryEntry entry)
     {
         // Runs are written with their output, by the other method. The node writes completions itself.
-        if (entry.IsOfQuery ? _takesQueries : entry.Kind is not (HistoryEntry.Run or HistoryEntry.Done))
+        if (entry.IsOfQuery ? _takesQueries : !entry.IsOfRun && entry.Kind != HistoryEntry.Done)
         {
             Record(record => AuxiliaryRecords.Write(entry, record));
         }

@@ -22,8 +22,13 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
     // A twentieth of the disk stays free, but no more than this.
     private const long ReserveMax = 2L << 30;
 
+    private const int HeldCountMax = FileManifest.FileCountMax + 1;
+
     // Handlers may change their working directory.
     private readonly string _path = Path.GetFullPath(options.Get(Settings.EventStore)) + "/files";
+
+    // The files that were sealed last stay open, because a handler may move or delete the cluster's only copy.
+    private readonly List<(ByteString Id, string Name, int File)> _held = [];
     private DiskWorker? _disk;
 
     public long SizeMax { get; } = options.Get(Settings.FileStoreSize);
@@ -64,7 +69,8 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
 
     public int Read(ByteString id, string name, long offset, Span<byte> destination)
     {
-        int file = IsRegular(PathOf(id, name)) ? Libc.OpenFile(PathOf(id, name), Libc.OpenReadOnly) : -1;
+        bool isThere = IsRegular(PathOf(id, name)) || TryRestore(id, name);
+        int file = isThere ? Libc.OpenFile(PathOf(id, name), Libc.OpenReadOnly) : -1;
         int count = 0;
         _ = file < 0 ? 0 : Libc.ReadAt(file, offset, destination, out count);
         Descriptors.Close(ref file);
@@ -91,6 +97,11 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
 
         Descriptors.Close(ref file);
 
+        if (error == 0)
+        {
+            Hold(id, name);
+        }
+
         // The manifest is sealed last.
         if (error == 0 && name == FileStore.ManifestName)
         {
@@ -101,7 +112,11 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         return ErrorOf(name, error);
     }
 
-    public void Remove(ByteString id) => DirectoryTree.Remove(DirectoryOf(id));
+    public void Remove(ByteString id)
+    {
+        _held.FindAll(held => held.Id == id).ForEach(Release);
+        DirectoryTree.Remove(DirectoryOf(id));
+    }
 
     private static bool IsRegular(string path) =>
         Libc.TryStat(path, followsLinks: false, out FileStat stat) && stat.IsRegular;
@@ -117,6 +132,47 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
     }
 
     private string DirectoryOf(ByteString id) => $"{_path}/{Convert.ToHexStringLower(id.Span)}";
+
+    private void Hold(ByteString id, string name)
+    {
+        _held.FindAll(held => held.Id == id && held.Name == name).ForEach(Release);
+        if (_held.Count == HeldCountMax)
+        {
+            Release(_held[0]);
+        }
+
+        if (Libc.OpenFile(PathOf(id, name), Libc.OpenReadOnly) is >= 0 and int file)
+        {
+            _held.Add((id, name, file));
+        }
+    }
+
+    private void Release((ByteString Id, string Name, int File) held)
+    {
+        _held.RemoveAll(other => other.File == held.File);
+        _ = Libc.CloseDescriptor(held.File);
+    }
+
+    /// <summary>Copies a file that is still open back to its place. Whoever reads the copy verifies it.</summary>
+    private bool TryRestore(ByteString id, string name)
+    {
+        if (_held.FindAll(held => held.Id == id && held.Name == name) is not [{ } source]
+            || !Libc.TryStat(source.File, out FileStat stat) || stat.Size > Math.Min(Room(), SizeMax))
+        {
+            return false;
+        }
+
+        byte[] piece = new byte[FileManifest.PieceSize];
+        string? error = null;
+        for (long offset = 0; offset < stat.Size && error is null; offset += piece.Length)
+        {
+            _ = Libc.ReadAt(source.File, offset, piece, out int count);
+            error = Write(id, name, offset, piece.AsSpan(0, count));
+        }
+
+        Release(source);
+        return error is null && Seal(id, name, stat.Size) is null;
+    }
 
     /// <returns>The descriptor, or the negated error number.</returns>
     private int Open(ByteString id, string name)

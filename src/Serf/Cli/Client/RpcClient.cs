@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
+using Serf.Cluster;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Results;
 using Serf.Coordinates;
@@ -179,7 +180,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     }
 
     /// <inheritdoc cref="UploadReply" path="/param"/>
-    public byte[] Upload(byte[] manifest) => Read<UploadReply>(Call(RpcCommands.Upload, new(manifest))).Missing ?? [];
+    public byte[] Upload(byte[] manifest, EventTarget target) =>
+        Read<UploadReply>(Call(RpcCommands.Upload, new(manifest, target.Nodes, target.WireTags))).Missing ?? [];
 
     /// <summary>Sends a command, and leaves its reply to <see cref="Confirm"/>.</summary>
     /// <returns>The number of the request.</returns>

@@ -133,7 +133,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             target = target.With(new EventFiles(upload.Id, IsFetchOnly: false));
             using RpcClient uploader = Connect(context, "Error sending event: ");
             ClusterSelection.AwaitJoin(context, uploader, timeout, PollInterval);
-            upload.Send(uploader);
+            upload.Send(uploader, target);
         }
 
         return waits ? SendAndWait(context, target, upload, expectation, timeout, isJson) : Send(context, target);

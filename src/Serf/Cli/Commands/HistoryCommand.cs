@@ -165,11 +165,11 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         string sender = name.Length > 0 ? $", from {name}" : "";
         sender += entry.Signer.Length > 0 ? $", signed by {entry.Signer}" : "";
         string target = entry.Target.Length > 0 ? $", for {entry.Target}" : "";
-        string status = ResultPrinter.Status(entry.Detail, entry.Duration);
+        string status = ResultPrinter.Status(entry.Detail, entry.Duration, entry.Kind == HistoryEntry.FetchRun);
         string text = entry.Kind switch
         {
-            HistoryEntry.Event => $"{entry.Name}{payload}{sender}{target} ({entry.Id})",
-            HistoryEntry.Run => $"{entry.Command}: {status}"
+            HistoryEntry.Event or HistoryEntry.Fetch => $"{entry.Name}{payload}{sender}{target} ({entry.Id})",
+            HistoryEntry.Run or HistoryEntry.FetchRun => $"{entry.Command}: {status}"
                 + $"{(entry.Signer.Length > 0 ? ", retry signed by " + entry.Signer : "")} ({entry.Id})",
             HistoryEntry.Query =>
                 $"{entry.Name}{payload}{sender}{(entry.Detail.Length > 0 ? $" ({entry.Detail})" : "")}",

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.IO;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
+using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Linux.Interop;
 using Serf.Linux.Runtime;
@@ -52,18 +53,19 @@ internal sealed class FileUpload : IDisposable
     public ByteString Id { get; }
 
     /// <summary>Returns when the agent has synced the files.</summary>
-    public void Send(RpcClient client)
+    /// <param name="target">Of the event. If the agent would refuse it, nothing is uploaded.</param>
+    public void Send(RpcClient client, EventTarget target)
     {
         try
         {
-            byte[] missing = client.Upload(Manifest.Bytes);
+            byte[] missing = client.Upload(Manifest.Bytes, target);
             if (missing.Length > 0)
             {
                 SendPieces(client, missing);
             }
 
             _files.ForEach(ThrowIfChanged);
-            if (missing.Length > 0 && client.Upload(Manifest.Bytes).Length > 0)
+            if (missing.Length > 0 && client.Upload(Manifest.Bytes, target).Length > 0)
             {
                 throw new RpcClientException("the agent has dropped a part of the upload. Try again");
             }

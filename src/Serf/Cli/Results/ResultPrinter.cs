@@ -95,7 +95,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
 
         foreach (HandlerResult result in report.Results)
         {
-            string status = Status(result.Failure, result.Duration);
+            string status = Status(result.Failure, result.Duration, result.IsFetchOnly);
             string attempt = result.Attempt > 1 ? $", run {result.Attempt}" : "";
             string signer = report.Signer.Length > 0 ? $", signed by {report.Signer}" : "";
             signer += result.RetrySigner.Length > 0 ? $", retry signed by {result.RetrySigner}" : "";
@@ -137,8 +137,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     };
 
     /// <returns><c>ok after 2s</c>, <c>failed: REASON after 2s</c> or <c>refused: REASON</c>.</returns>
-    public static string Status(string failure, TimeSpan duration) =>
+    public static string Status(string failure, TimeSpan duration, bool isFetchOnly = false) =>
         failure.StartsWith(SignatureGate.Rejected, StringComparison.Ordinal) ? failure
+        : isFetchOnly ? failure.Length == 0 ? "has fetched the files" : "failed to fetch: " + failure
         : $"{(failure.Length == 0 ? "ok" : "failed: " + failure)} after {Shown(duration)}";
 
     public static string Shown(TimeSpan duration) =>

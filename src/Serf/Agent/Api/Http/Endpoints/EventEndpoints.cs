@@ -31,10 +31,12 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
         HttpParameters parameters = request.Parameters;
         bool isResumed = request.LastEventId.Length > 0;
         bool withMembers = false;
+        bool withFiles = false;
         ByteString types = parameters.Take("type");
         int recentCount = 0;
         int perNameCount = 0;
         HttpError? error = parameters.Take("members", ref withMembers)
+            ?? parameters.Take("files", ref withFiles)
             ?? parameters.Take("recent", Limits.HistoryCountMax, ref recentCount)
             ?? parameters.Take("per_name", EventsPerNameMax, ref perNameCount)
             ?? parameters.Rest();
@@ -53,7 +55,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
             : new HttpError(503, "too many clients follow events");
         if (error is null)
         {
-            EventFeed feed = new(request.Session, feeds, filters, results);
+            EventFeed feed = new(request.Session, feeds, filters, results) { WantsFiles = withFiles };
             string access = request.IsReadOnly ? "Serf-Access: read-only\r\n" : "";
             if (request.Session.Begin(EventStreamType, feed, access))
             {

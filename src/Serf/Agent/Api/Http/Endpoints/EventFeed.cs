@@ -42,6 +42,9 @@ internal sealed class EventFeed(
     private EventId? _last;
     private ulong? _lastPosition;
 
+    /// <summary>The client knows that an event can have files, which it does not receive.</summary>
+    public bool WantsFiles { get; init; }
+
     // A client that reconnects with it receives all later events.
     private EventId? SeenId => _isCurrent ? feeds.LastId : null;
 
@@ -324,7 +327,7 @@ internal sealed class EventFeed(
         {
             if (filters[index].Names(userEvent))
             {
-                return true;
+                return WantsFiles || userEvent.Files is null;
             }
         }
 

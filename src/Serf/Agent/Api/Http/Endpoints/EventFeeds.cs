@@ -183,6 +183,7 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         ByteString sender = userEvent.Sender.IsEmpty ? NameOf(userEvent.Origin.Sender) : userEvent.Sender;
         WorkerLine.WriteSender(sender, _json);
         WorkerLine.WriteSigner(Gate?.Review(userEvent, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), _json);
+        _ = userEvent.Files is { } files ? _json.Text("files"u8, files.IsFetchOnly ? "fetch" : "run") : _json;
         if (userEvent.Target is { } target)
         {
             _json.Text("target"u8, target.ToString());

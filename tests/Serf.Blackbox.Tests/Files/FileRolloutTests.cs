@@ -1,0 +1,87 @@
+using System;
+using System.Collections.Generic;
+using System.IO;
+using System.Linq;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Files;
+
+/// <summary>A rollout spreads its files first, and nobody takes that step for the deploy.</summary>
+public sealed class FileRolloutTests : FileCluster
+{
+    [Fact]
+    public void No_handler_starts_if_a_node_cannot_fetch()
+    {
+        Agent ci = Cluster();
+
+        AssertEnds(1, "web1: failed.*file_store_size", ci.Cli("event", "-batch=1", Archive(), "deploy", "v1"));
+
+        AssertEnds(0, "3 of 3", Deploy(ci, "deploy", "v2"));
+        Assert.Equal(["web1 v2 1", "web2 v2 1", "web3 v2 1"], Recorded("runs").Order());
+    }
+
+    [Fact]
+    public void The_resume_command_includes_a_node_that_could_not_fetch()
+    {
+        Agent ci = Cluster();
+        Write("after.sh", "[ $SERF_SELF_NAME != web2 ] || exit 3");
+
+        CliResult stopped = ci.Cli("event", "-batch=1", "-failures=1", Archive(), "deploy", "v1");
+        AssertEnds(1, "-also=web1", stopped);
+        Assert.Equal(["web2 v1 1 app.tar"], Recorded("runs"));
+
+        File.Delete(PathOf("after.sh"));
+        string resume = $"SERF_RPC_ADDR={ci.Rpc} {Binaries.Ours} {stopped.Error.Split("\n  serf ")[1]}";
+        AssertEnds(1, "web1: failed.*file_store_size", CliResult.Of("sh", "-c", resume));
+        Assert.Equal(["web2 v1 1 app.tar", "web3 v1 1 app.tar"], Recorded("runs").Skip(1));
+    }
+
+    [Fact]
+    public void Only_clients_that_ask_for_them_get_events_with_files_and_a_fetch_is_no_run()
+    {
+        Agent ci = Node("ci", null);
+        Agent web = Node("web", ci, Handler());
+        HttpPort port = Keep(new HttpPort(web.Address)).Follow("/v1/events?type=user:deploy");
+        HttpPort aware = Keep(new HttpPort(web.Address)).Follow("/v1/events?type=user:deploy,run&files=true");
+        using RpcConnection client = web.Connect();
+        client.Call("stream", new() { ["Type"] = "user:deploy" });
+
+        AssertEnds(0, "app.tar: on 1 of 1 nodes", ci.Cli("event", "-node=web", "-batch=1", Archive(), "deploy", "v1"));
+        Deploy(ci, "deploy", "last");
+
+        Assert.Equal(port.Await("\"last\""), port.Records.Single());
+        aware.Await("\"last\"");
+        Assert.Matches("""^.*"files":"fetch".*\n.*"files":"run".*\n.*"event":"run".*\n.*"last".*$""", string.Join('\n', aware.Records[..4]));
+        AssertEnds(0, @"^.* fetch +deploy v1.*\n.* fetch-run .*has fetched.*\n.* event +deploy v1", web.Cli("history", "-name=deploy"));
+        object? first = client.Receive(hasBody: true).Body!["Payload"];
+        Assert.Equal("last", first as string ?? System.Text.Encoding.UTF8.GetString((byte[])first!));
+    }
+
+    [BrowserFact]
+    public void The_dashboard_shows_a_fetch_and_does_not_call_it_a_deploy()
+    {
+        Agent ci = Node("ci", null, "-profile=wan");
+        Agent web = Node("web", ci, Handler(), "-profile=wan");
+        Browser browser = Keep(new Browser(PathOf("browser")));
+        browser.Open($"http://{web.Address}:{HttpPort.Port}/");
+        browser.AwaitText("#verdict", "All 2 members alive");
+
+        StallFetch(ci, web);
+        browser.AwaitText("#timeline", "1 fetching (0%)");
+        ci.Process.Send(Signal.Continue);
+        AssertEnds(0, "1 of 1", ci.Cli("event", "-batch=1", Archive(), "deploy", "v2"));
+
+        browser.AwaitText("#timeline", "Files for deploy v2\n1 fetched");
+        Assert.Empty(browser.Surprises);
+    }
+
+    private Agent Cluster()
+    {
+        Agent ci = Node("ci", null);
+        Node("web1", ci, Handler(), Setting("\"file_store_size\": \"100KiB\""));
+        Node("web2", ci, Handler());
+        Node("web3", ci, Handler());
+        return ci;
+    }
+}
