@@ -64,14 +64,17 @@ def install_recipe() -> str:
     writer = blocks["write-haproxy"].replace("/run/serf-haproxy", str(Path.cwd()))
     writer = re.sub(r" *(user|group) haproxy\n", "", writer)  # a user namespace has no such user
     write_program("write-haproxy", writer.replace("bind :80", f"bind {ADDRESS['lb']}:8000"))
-    write_program("deploy", blocks["deploy"])
+    write_program("deploy", blocks["deploy"].replace("/srv/myapp", str(Path.cwd())))
+    # A query cannot carry a file, so all handlers unpack this one.
+    subprocess.run(["tar", "-czf", "app.tar.gz", "deploy"], check=True)
     write_program("install-app", f"""#!/bin/sh
 name=$SERF_SELF_NAME
+version=$(basename "${{1%.*}}")
 if grep -q "server $name " haproxy.cfg; then echo "$name" >> undrained; fi
 if [ -e "$name.pid" ]; then kill "$(cat "$name.pid")"; rm "$name.pid"; fi
 sleep 0.5
 if [ -e "$name.broken" ]; then echo "no space left on device"; exit 1; fi
-exec '{sys.executable}' -S '{HERE}/server.py' "${{SERF_RPC_ADDR%:*}}" "$name $1" "$name.pid"
+exec '{sys.executable}' -S '{HERE}/server.py' "${{SERF_RPC_ADDR%:*}}" "$name $version" "$name.pid"
 """)
     watch = re.search(r"^ExecStart=(.*)", blocks["serf-haproxy.service"], re.MULTILINE)[1]
     return watch.replace("%%", "%").replace("/usr/local/bin/", "./")
@@ -82,7 +85,8 @@ def start_agent(name: str, key: str = KEY) -> None:
     words = ["serf", "agent", f"-node={name}", f"-bind={address}", f"-rpc-addr={address}:7373", f"-encrypt={key}"]
     words += [f"-retry-join={ADDRESS[seed]}" for seed in ("lb", "db01", "db02")] + ["-retry-interval=1s"]
     if name in WEBS:
-        words += ["-tag=role=web", f"-event-handler=user:deploy,query:deploy=SERF_RPC_ADDR={address}:7373 ./deploy"]
+        handler = f"SERF_RPC_ADDR={address}:7373 SERF_FILE=app.tar.gz ./deploy"
+        words += ["-tag=role=web", f"-event-handler=user:deploy,query:deploy={handler}"]
     with open(name + ".log", "a") as log:
         agents[name] = subprocess.Popen(words, stdout=log, stderr=log)
 

@@ -69,13 +69,14 @@ public sealed partial class RecipeTests : BlackboxTest
             kill "$(cat "$name.pid")"
             while curl -s "${SERF_RPC_ADDR%:*}:8080" > /dev/null; do sleep 0.1; done
             [ ! -e "$name.broken" ] || exit 1
-            exec python3 -S "$SERVER" "${SERF_RPC_ADDR%:*}" "$name $1" "$name.pid"
+            exec python3 -S "$SERVER" "${SERF_RPC_ADDR%:*}" "$name $(cat "$1/version")" "$name.pid"
             """);
         Install(Handler, _page[Handler].Replace("sleep 5", "sleep 2", StringComparison.Ordinal));
         Run($"export SERVER='{_server}'");
-        StartBalancer();
+        Run("mkdir -p srv/myapp build; echo v2 > build/version; head -c 1000000 /dev/urandom > build/program");
+        StartBalancer("-event-store=events1");
         int[] nodes = [2, 3, 4, 5, 6, 7];
-        Array.ForEach(nodes, node => StartWebServer(node, $"-event-handler=user:deploy={Relocated(Handler)}"));
+        Array.ForEach(nodes, node => StartWebServer(node, $"-event-store=events{node} -event-handler=user:deploy={Relocated(Handler)}"));
         AwaitServers([.. nodes.Select(node => $"web{node} v1")]);
         Run("touch web5.broken");
         Run("until [ -e stop ]; do curl -s -o /dev/null -w '%{http_code}\\n' 127.0.0.1; sleep 0.02; done > codes & load=$!");
@@ -88,6 +89,7 @@ public sealed partial class RecipeTests : BlackboxTest
         Run("rm web5.broken; python3 -S \"$SERVER\" 127.0.0.5 'web5 v1' web5.pid");
         Run(output.Split('\n').Single(line => line.StartsWith("  serf event ", StringComparison.Ordinal)));
         AwaitServers([.. nodes.Select(node => $"web{node} v2")]);
+        Run("for release in srv/myapp/v2.*; do diff -r build $release || echo $release >> differs; done; [ ! -e differs ]");
         Run("touch stop; wait $load");
         Assert.Equal(["200"], Recorded("codes").Distinct());
     }
@@ -245,12 +247,12 @@ public sealed partial class RecipeTests : BlackboxTest
         StartAgent(node, $"web{node}", $"-tag=role=web {flags}");
     }
 
-    private void StartBalancer()
+    private void StartBalancer(string flags = "")
     {
         // A user namespace has no user haproxy.
         const string Script = "/usr/local/bin/write-haproxy";
         Install(Script, Environment.IsPrivilegedProcess ? null : Regex.Replace(_page[Script], " *(user|group) haproxy\n", ""));
-        StartAgent(1, "lb");
+        StartAgent(1, "lb", flags);
         StartUnit("serf-haproxy.service");
     }
 

@@ -60,7 +60,7 @@ public sealed partial class SetupPageTests : BlackboxTest
         Assert.Equal("v1.2.3\nv1.2.3\nv1.2.3\n", Run("cat web?/srv/myapp/version"));
 
         Array.ForEach(first, FollowRecipes);
-        On(1, $"serf wait -alive=3\n{_recipes["deploy"]}");
+        On(1, $"serf wait -alive=3; mkdir build; echo v2 > build/version\n{_recipes["deploy"]}");
         Assert.Equal("v2\nv2\nv2\n", Run("cat web?/srv/myapp/version"));
         Assert.Equal("1\n", On(1, "serf handlers | grep -c user:deploy"));
 
@@ -69,7 +69,8 @@ public sealed partial class SetupPageTests : BlackboxTest
         Run(_setup["add"].Split('\n')[0]);
         AddHandler(4);
         FollowRecipes(4);
-        Run(_setup["add"].Split('\n')[1]);
+        On(4, "echo v1.2.3 > version; tar -czf app.tar.gz version");
+        Run(_setup["add"].Split('\n')[1].Replace("-wait", "-wait -file=app.tar.gz", StringComparison.Ordinal));
         Assert.Equal("v2\nv2\nv2\nv1.2.3\n", Run("cat web?/srv/myapp/version"));
 
         On(3, _setup["retire"]);
@@ -103,7 +104,7 @@ public sealed partial class SetupPageTests : BlackboxTest
         WriteTool("sudo", Sudo);
         WriteTool("apt", "mkdir -p etc/serf");
         WriteTool("ssh", """cd $1; export N=${1#web} SERF_RPC_ADDR=unix://$PWD/etc/serf/serf.sock; shift; exec "$@" """);
-        WriteTool("install-app", """echo "$1" > srv/myapp/version""");
+        WriteTool("install-app", """cp "$1/version" srv/myapp/version""");
         WriteTool("systemctl", Systemctl);
     }
 
