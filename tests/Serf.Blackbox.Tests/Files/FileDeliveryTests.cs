@@ -75,6 +75,26 @@ public sealed class FileDeliveryTests : FileCluster
         Assert.Equal(["web v0 1", "web v1 1 app.tar"], AwaitRecorded("runs", 2, Patience));
     }
 
+    [Theory]
+    [InlineData(true, "web v1 1 app.tar")]
+    [InlineData(false, "web v2 1")]
+    public void A_reload_or_a_skip_applies_to_the_run_that_waits_for_its_files(bool isReload, string next)
+    {
+        string Configure(string command) => Write("serf.json", $$"""{"event_handlers": ["user:deploy={{command}}"]}""");
+        string first = $"sh {PathOf("deploy.sh")}";
+        Agent ci = Node("ci", null, "-profile=wan");
+        Agent web = Node("web", ci, $"-config-file={Configure(first)}", "-profile=wan");
+        string id = StallFetch(ci, web);
+
+        Configure(first + " new");
+        AssertEnds(0, "Reload complete|passed over: 1", web.Cli(isReload ? ["reload"] : ["handlers", $"-skip={first}"]));
+        ci.Process.Send(Signal.Continue);
+        ci.Run("event", "-coalesce=false", "deploy", "v2");
+
+        Assert.Equal(next, AwaitRecorded("runs", 2, Patience)[1]);
+        AwaitOutput(web, isReload ? "deploy.sh new)" : "skipped", "history", $"-id={id}");
+    }
+
     [Fact]
     public void The_fetch_continues_when_a_killed_sender_returns()
     {

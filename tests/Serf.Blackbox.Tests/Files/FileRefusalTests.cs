@@ -72,7 +72,9 @@ public sealed class FileRefusalTests : FileCluster
         }
 
         Assert.Equal(["d.tar", "e.tar"], Stored("web"));
-        Assert.Equal(["b.tar", "c.tar", "d.tar", "e.tar"], Stored("ci"));
+
+        // No other node has the first a.tar, so the sender drops newer files instead.
+        Assert.Equal(["a.tar", "c.tar", "d.tar", "e.tar"], Stored("ci"));
     }
 
     [MountFact]

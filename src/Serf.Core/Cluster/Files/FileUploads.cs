@@ -32,7 +32,8 @@ internal sealed class FileUploads(FileStore? store)
 
             FileSet set = store.Use(id, now);
             (set.UploadEnd, set.IsOrigin, set.ServedAt) = (now + _idleTime, true, Instant.LongAgo);
-            store.Check(set, _ => store.Create(set, manifest, (error, at) => Created(set, error, onCompleted, at)), now);
+            store.Check(
+                set, _ => store.Create(set, manifest, (error, at) => Created(set, error, onCompleted, at)), now);
         });
     }
 

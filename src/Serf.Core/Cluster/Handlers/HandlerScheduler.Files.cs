@@ -78,11 +78,26 @@ internal sealed partial class HandlerScheduler
         return queue.RunningInvocation;
     }
 
-    private void SkipFetch(HandlerQueue queue)
+    private bool TrySkipFetch(HandlerQueue queue)
     {
-        if (_fetching.Contains(queue) && !queue.TakesJobs)
+        if (!_fetching.Contains(queue) || queue.TakesJobs)
         {
-            Complete(queue, EndWait(queue), new RunOutcome("skipped") { IsFinal = true });
+            return false;
+        }
+
+        Complete(queue, EndWait(queue), new RunOutcome("skipped") { IsFinal = true });
+        return true;
+    }
+
+    /// <summary>A command that a reload has removed does not start. Its successor, if any, takes the event.</summary>
+    private void GiveBackRemovedFetches()
+    {
+        while (_fetching.Find(static one => one is { Filters.Count: 0, RunningInvocation.Source: StoredEventQueue })
+            is { } queue)
+        {
+            HandlerInvocation invocation = EndWait(queue);
+            GiveBack(queue, invocation);
+            ActivateNext(queue, invocation);
         }
     }
 

@@ -145,10 +145,10 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
         {
             if (queue.Command == command && queue.Filters.Count > 0)
             {
-                SkipFetch(queue);
+                count = (count ?? 0) + (TrySkipFetch(queue) ? 1 : 0);
                 queues?.AddRange(queue.Slot?.Names ?? []);
                 List<HandlerInvocation> dropped = [];
-                count = (count ?? 0) + queue.Skip(StoredEnd, dropped);
+                count += queue.Skip(StoredEnd, dropped);
                 dropped.ForEach(run => observer.Dropped(run, command, "skipped"));
             }
         }
@@ -260,7 +260,11 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
         observer.Ended(invocation, queue.Command, outcome, isOver);
         queue.LastStatus = outcome.Failure ?? (invocation.IsFetchOnly ? queue.LastStatus : "ok");
         Free(queue);
+        ActivateNext(queue, invocation);
+    }
 
+    private void ActivateNext(HandlerQueue queue, HandlerInvocation invocation)
+    {
         // Go to the back of the line, so that a busy handler does not starve other handlers.
         Activate(queue);
         if (invocation.Source is { } source)
@@ -293,6 +297,7 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
             GiveBackFetches();
         }
 
+        GiveBackRemovedFetches();
         long next = ShareJobs();
         if (LeavesStored || host.IsEnding)
         {

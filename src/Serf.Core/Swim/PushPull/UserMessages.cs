@@ -41,7 +41,8 @@ internal sealed class UserMessages(SwimContext node, OutgoingPacket packet, Stre
             Message = message.ToArray(), OnCompleted = onCompleted, IsPacked = isPacked,
             ResponseTimeout = responseTimeout,
         };
-        return streams.Dial(stream, now + (responseTimeout > TimeSpan.Zero ? responseTimeout : node.Options.TcpTimeout));
+        return streams.Dial(
+            stream, now + (responseTimeout > TimeSpan.Zero ? responseTimeout : node.Options.TcpTimeout));
     }
 
     /// <returns>The user message that a stream has brought; empty if it is damaged.</returns>

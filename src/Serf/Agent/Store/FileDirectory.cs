@@ -42,14 +42,16 @@ internal sealed class FileDirectory(AgentOptions options, NodeMailbox mailbox, F
         List<StoredFiles> found = [];
         foreach (string name in NamesIn(_path))
         {
-            if (name.Length != 2 * EventFiles.IdSize || !Array.TrueForAll(name.ToCharArray(), char.IsAsciiHexDigitLower))
+            if (name.Length != 2 * EventFiles.IdSize
+                || !Array.TrueForAll(name.ToCharArray(), char.IsAsciiHexDigitLower))
             {
                 continue;
             }
 
             long size = 0;
             string directory = $"{_path}/{name}/";
-            NamesIn(directory).ForEach(file => size += Libc.TryStat(directory + file, out FileStat stat) ? stat.Size : 0);
+            NamesIn(directory).ForEach(
+                file => size += Libc.TryStat(directory + file, out FileStat stat) ? stat.Size : 0);
             _ = Libc.TryStat(directory + FileStore.ManifestName, out FileStat manifest);
             found.Add(new StoredFiles(new(Convert.FromHexString(name)), size, manifest.ChangedAt));
         }

@@ -155,7 +155,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         if (isRollout)
         {
             using NewerEvents newer = new(() => Connect(context, Failure), Flags.Arguments[0]);
-            EventBatches batches = new(context, client, newer, Request(target), follow, _sign, isJson) { Upload = upload };
+            EventBatches batches =
+                new(context, client, newer, Request(target), follow, _sign, isJson) { Upload = upload };
             return new Rollout(
                 context, ["event", .. Words], _rollout, expectation ?? Expectation.All, selection, batches)
                 .Run(client);

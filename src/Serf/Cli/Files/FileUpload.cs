@@ -179,7 +179,8 @@ internal sealed class FileUpload : IDisposable
         if (_context.IsTerminal && Environment.TickCount64 >= _shownAt + ProgressMilliseconds)
         {
             _shownAt = Environment.TickCount64;
-            string text = $"{verb} {name}: {FileManifest.SizeText(Math.Min(done, size))} of {FileManifest.SizeText(size)}";
+            string text =
+                $"{verb} {name}: {FileManifest.SizeText(Math.Min(done, size))} of {FileManifest.SizeText(size)}";
             _context.Output.Write(Erase() + ScreenText.Cut(VisibleText.Of(text), Terminal.Size.Columns - 1));
         }
     }
