@@ -31,7 +31,7 @@ public sealed partial class HandlerPageTests : BlackboxTest
         Agent agent =
             Start("n1", "-tag", "zone=a", $"-event-store={PathOf("events")}", $"-event-handler={recorder}");
 
-        agent.Run("event", "-coalesce=false", "deploy");
+        agent.Run("event", "-coalesce=false", $"-file={Write("app.tar", "")}", "deploy");
         agent.Run("query", "-timeout=100ms", "load");
 
         AwaitRecorded("runs", 3);
