@@ -8,8 +8,11 @@ namespace Serf.Cluster.Files;
 /// <param name="store">Null if the node keeps no files.</param>
 internal sealed class PieceServer(NodeContext node, FileStore? store)
 {
-    /// <summary>Pieces in transit. More would only lengthen the queue of the link, and delay gossip.</summary>
-    private const int SlotCount = 8;
+    /// <summary>
+    /// Pieces in transit. They share the link, and a member passes on only whole pieces, so more would slow the spread
+    /// and delay gossip. Fewer would leave a link with a long round trip idle.
+    /// </summary>
+    private const int SlotCount = 4;
 
     // The origin sends one and a half copies and this much, so that it alone serves a small file.
     private const int OriginAllowance = 512 * 1024;
