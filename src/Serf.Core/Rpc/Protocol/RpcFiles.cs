@@ -1,6 +1,5 @@
 using System.Collections.Generic;
 using Serf.Primitives;
-using Serf.Primitives.Text;
 using Serf.Wire.Codec;
 using Serf.Wire.Messages;
 
