@@ -35,7 +35,9 @@ put 755 "$from/serf" usr/bin/serf
 put 644 dist/serf.service lib/systemd/system/serf.service
 put 644 dist/serf.service usr/share/$name/serf.service
 put 644 dist/default etc/default/serf
-put 644 dist/serf.json usr/share/doc/$name/examples/serf.json
+for example in serf.json Dockerfile compose.yaml kubernetes/cluster.yaml kubernetes/sidecar.yaml; do
+    put 644 dist/$example usr/share/doc/$name/examples/$example
+done
 sh build/licenses.sh "$from/texts/components" >"$tree/copyright"
 put 644 "$tree/copyright" usr/share/doc/$name/copyright
 rm "$tree/copyright"
