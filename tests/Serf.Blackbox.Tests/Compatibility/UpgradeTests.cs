@@ -3,6 +3,8 @@ using System.Collections.Generic;
 using System.IO;
 using System.Linq;
 using System.Text.Json;
+using System.Threading;
+using System.Threading.Tasks;
 using Serf.Blackbox.Harness;
 using Xunit;
 using Xunit.Abstractions;
@@ -86,6 +88,13 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BlackboxTest
         };
         File.WriteAllText(node.PathOf("config", "serf.json"), JsonSerializer.Serialize(configuration));
         node.Service = Keep(new Service(node.PathOf("service"), node.Binary, "agent", $"-config-dir={node.PathOf("config")}"));
+        File.WriteAllText(node.PathOf("stop"), $"""
+            set -e
+            : >'{node.PathOf("stopping")}'
+            while [ -e '{node.PathOf("stopping")}' ]; do sleep 0.05; done
+            {node.Service.StopCommand}
+            : >'{node.PathOf("stopped")}'
+            """);
         return node;
     }
 
@@ -121,15 +130,40 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BlackboxTest
             node.Cli("tags", "-set", $"step={step}");
             stream.Close(number);
 
-            // A node that ends before its handlers have run loses events, in either program. An original that gossip
-            // has missed gets the event at a state exchange, but only while it is among the last 512.
+            // An original that gossip has missed gets the event at a state exchange, but only while it is among the
+            // last 512.
             stream.PauseDuring(() => _nodes.ForEach(other => AwaitHandled(other, stream.Taken)));
-            _runbook.Run(node.Variables, steps);
+            Task running = Task.Factory.StartNew(
+                () => _runbook.Run(node.Variables, steps),
+                CancellationToken.None,
+                TaskCreationOptions.LongRunning,
+                TaskScheduler.Default);
+            AllowStop(node, stream, running);
+            running.GetAwaiter().GetResult();
             stream.Open(number);
             Assert.StartsWith(version, node.Cli("version"), StringComparison.Ordinal);
             Assert.All(_nodes, other => Assert.Equal(1, Lines(other.Cli("members", "-tag", $"step={step}"))));
             Assert.All(_nodes, other => AwaitAnswer(other, $"{node.Name} {step}"));
         }
+    }
+
+    /// <summary>
+    /// A node that ends before its handlers have run loses events, in either program. So the stop waits for them, and
+    /// the events resume once the node is down.
+    /// </summary>
+    private void AllowStop(Node node, EventStream stream, Task running)
+    {
+        void Await(string file) => Eventually.True(
+            $"{node.Name} is {file}", TimeSpan.FromSeconds(60), () => running.IsCompleted || File.Exists(node.PathOf(file)));
+
+        Await("stopping");
+        stream.PauseDuring(() =>
+        {
+            AwaitHandled(node, stream.Taken);
+            File.Delete(node.PathOf("stopping"));
+            Await("stopped");
+            File.Delete(node.PathOf("stopped"));
+        });
     }
 
     /// <summary>
@@ -212,7 +246,7 @@ public sealed class UpgradeTests(ITestOutputHelper output) : BlackboxTest
             ["FILES"] = PathOf("files"),
             ["NODE"] = Name,
             ["START"] = Service.StartCommand,
-            ["STOP"] = Service.StopCommand,
+            ["STOP"] = $"sh {PathOf("stop")}",
             ["SERF_RPC_ADDR"] = Rpc,
             ["SERF_RPC_AUTH"] = Token,
         };
