@@ -218,8 +218,9 @@ public sealed class CliTests : BlackboxTest
         string[] commands =
         [
             "agent", "members", "event", "query", "join", "leave",
-            "completion", "decode", "force-leave", "handlers", "history", "info", "keygen", "keys", "monitor", "once",
-            "queue", "reachability", "reload", "rtt", "settings", "tags", "top", "version", "wait", "watch",
+            "completion", "decode", "force-leave", "handlers", "history", "info", "init", "invite", "keygen", "keys",
+            "monitor", "once", "queue", "reachability", "reload", "rtt", "settings", "tags", "top", "version", "wait",
+            "watch",
         ];
         string[] listed = text.Split('\n')
             .Where(line => line.StartsWith("    ", StringComparison.Ordinal) && char.IsAsciiLetter(line[4]))
