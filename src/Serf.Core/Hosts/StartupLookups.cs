@@ -23,11 +23,15 @@ internal sealed class StartupLookups(
     // In a larger cluster the delay grows in proportion, so that the load on the name server does not.
     private const double MemberCountMax = 16;
 
+    // A lookup whose question was lost waits for seconds, so the next ones do not wait for it.
+    private const int PendingCountMax = 3;
+
     private static readonly TimeSpan _delayMin = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan _delayMax = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan _duration = TimeSpan.FromMinutes(1);
 
     private Instant _startedAt;
+    private int _pendingCount;
 
     public Instant NextDeadline { get; private set; } = Instant.Never;
 
@@ -44,10 +48,11 @@ internal sealed class StartupLookups(
             return;
         }
 
-        // One lookup at a time, however slow the name server is.
-        NextDeadline = Instant.Never;
-        if (node.State == LifecycleState.Alive)
+        bool isAlive = node.State == LifecycleState.Alive;
+        NextDeadline = isAlive ? NextAfter(now) : Instant.Never;
+        if (isAlive && _pendingCount < PendingCountMax)
         {
+            _pendingCount++;
             resolve(Names(), Join);
         }
     }
@@ -57,12 +62,17 @@ internal sealed class StartupLookups(
 
     private void Join(IReadOnlyList<JoinTarget> targets, Instant now)
     {
+        _pendingCount--;
         node.JoinSeeds(targets, now, isQuiet: true);
+    }
+
+    private Instant NextAfter(Instant now)
+    {
         TimeSpan age = now - _startedAt;
         TimeSpan delay = TimeSpan.FromTicks(Math.Clamp(age.Ticks / DelayDivisor, _delayMin.Ticks, _delayMax.Ticks))
             * Math.Max(1, node.Swim.AliveCount / MemberCountMax);
 
         // The last lookup is at the end of the minute, also in a large cluster.
-        NextDeadline = age < _duration ? Instant.Min(now + delay, _startedAt + _duration) : Instant.Never;
+        return age < _duration ? Instant.Min(now + delay, _startedAt + _duration) : Instant.Never;
     }
 }
