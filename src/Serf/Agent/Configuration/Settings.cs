@@ -357,7 +357,7 @@ internal static class Settings
     {
         Default = 2L << 30,
         Help = "Maximum size of the files of events, which are kept in the event store for `event_store_age`. To make "
-            + "room, the oldest are dropped, unless a handler or a job still needs them.",
+            + "room, the oldest are dropped, last of all those that a retry or a lagging handler may need.",
     };
 
     public static readonly NumberSetting HandlerRetries = new("handler_retries", Events)
