@@ -62,6 +62,10 @@ internal sealed record Signer(string Name, ByteString Key)
         return null;
     }
 
+    /// <exception cref="SerfException"><see cref="Parse(string, out string)"/> refuses the text.</exception>
+    public static Signer Of(string text) =>
+        Parse(text, out string error) ?? throw new SerfException("Invalid signer: " + error);
+
     private static bool IsSshType(string word) =>
         word.Length <= NameSizeMax && word.Split('-') is ["ssh" or "ecdsa" or "sk", _, ..];
 }
@@ -82,8 +86,7 @@ internal sealed class Signers
     {
         foreach ((string name, List<string> texts) in entries)
         {
-            List<Signer> signers = texts.ConvertAll(static text =>
-                Signer.Parse(text, out string error) ?? throw new SerfException("Invalid signer: " + error));
+            List<Signer> signers = texts.ConvertAll(Signer.Of);
             if (name.EndsWith('*'))
             {
                 _prefixes.Add((ByteString.FromText(name[..^1]), signers));
@@ -98,6 +101,12 @@ internal sealed class Signers
     }
 
     public static Signers None { get; } = new([]);
+
+    /// <summary>
+    /// The setting <c>run_signers</c>: who may use <c>serf run</c>. It protects no name, and no entry for a name adds
+    /// to it, so the other members ignore it.
+    /// </summary>
+    public List<Signer> OfCommands { get; init; } = [];
 
     public bool IsEmpty => _names.Count + _prefixes.Count == 0;
 

@@ -32,6 +32,8 @@ internal sealed record AgentOptions
 
     private const string UnknownInterface = "route ip+net: no such network interface";
 
+    private const string StoreHint = "Set event_store to a directory, such as -event-store=/var/lib/serf/events";
+
     // Minimum retry interval and broadcast timeout.
     private static readonly TimeSpan _oneSecond = TimeSpan.FromSeconds(1);
 
@@ -63,7 +65,10 @@ internal sealed record AgentOptions
     public bool AllowsPlaintext =>
         !Get(Settings.EncryptVerifyIncoming) || !Get(Settings.EncryptVerifyOutgoing);
 
-    public Signers Signers => field ??= new(Get(Settings.Signers));
+    public Signers Signers => field ??= new(Get(Settings.Signers))
+    {
+        OfCommands = new List<string>(Get(Settings.RunSigners)).ConvertAll(Signer.Of),
+    };
 
     /// <summary>The keys in <see cref="Signers"/>, with the files that list them.</summary>
     public List<SignerListing> SignerListings { get; init; } = [];
@@ -241,6 +246,16 @@ internal sealed record AgentOptions
             Warnings = warnings,
         };
         options.CheckJobs();
+        if (config.Has(Settings.RunSigners) && !config.Has(Settings.EventStore))
+        {
+            // Without a store, nothing would record the commands that have run.
+            throw new SerfException("Invalid run_signers: serf run needs an event store"
+                + config.PlaceOf(Settings.RunSigners))
+            {
+                Hint = StoreHint,
+            };
+        }
+
         return options;
     }
 
@@ -264,7 +279,7 @@ internal sealed record AgentOptions
             // Without a store, a rolling restart would lose the queued jobs.
             throw new SerfException(Start + "needs an event store")
             {
-                Hint = "Set event_store to a directory, such as -event-store=/var/lib/serf/events",
+                Hint = StoreHint,
             };
         }
 

@@ -84,6 +84,10 @@ internal static class ConfigVariables
                 new(JsonKind.Bool, "", word is "true" or "1" ? "true" : "false", 1),
             NumberSetting when kind == JsonKind.Number => parsed,
 
+            ListSetting { HasSigners: true } => !text.TrimStart().StartsWith('[')
+                ? ListOf("", [.. Array.ConvertAll(ItemsOf(text), static item => TextOf("", item))])
+                : error is null ? parsed : throw new SerfException(error.Text),
+
             // A shell command can begin with a bracket too.
             ListSetting => kind == JsonKind.List ? parsed : ListOf("", [TextOf("", text)]),
             MapSetting or SignersSetting => !text.TrimStart().StartsWith('{')
@@ -97,7 +101,7 @@ internal static class ConfigVariables
     private static JsonValue MapOf(string text, bool hasLists)
     {
         List<JsonValue> pairs = [];
-        foreach (string pair in text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries))
+        foreach (string pair in ItemsOf(text))
         {
             int equals = pair.IndexOf('=', StringComparison.Ordinal);
             pairs.Add(equals > 0
@@ -111,6 +115,9 @@ internal static class ConfigVariables
             .ConvertAll(first => ListOf(first.Name, pairs.FindAll(pair => pair.Name == first.Name)));
         return new(JsonKind.Map, "", "", 1) { Items = items };
     }
+
+    private static string[] ItemsOf(string text) =>
+        text.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries);
 
     private static JsonValue TextOf(string name, string text) => new(JsonKind.Text, name, text, 1);
 

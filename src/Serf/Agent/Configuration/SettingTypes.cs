@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using Serf.Agent.Json;
+using Serf.Cluster.Signing;
 using Serf.Primitives.Text;
 
 namespace Serf.Agent.Configuration;
@@ -220,6 +221,9 @@ internal sealed class SizeSetting(string key, string topic)
 internal sealed class ListSetting(string key, string topic)
     : Setting<IReadOnlyList<string>>(key, topic, "list of strings", [])
 {
+    /// <summary>Whether each string must be a <see cref="Signer"/>. An error then never quotes it.</summary>
+    public bool HasSigners { get; init; }
+
     public override string FlagHelp => Summary + " May be repeated.";
 
     public override bool IsGiven(IReadOnlyList<string> value) => value.Count > 0;
@@ -230,6 +234,7 @@ internal sealed class ListSetting(string key, string topic)
         {
             string? meant = value.Kind != JsonKind.Text ? null
                 : value.Text.Length == 0 ? "[]"
+                : HasSigners ? "[\"PERSON:KEY\"]"
                 : $"[{GoText.Quote(value.Text)}]";
             decoding.AddError(
                 $"'{Key}': source data must be an array or slice, got {value.KindName}", value.Line, meant);
@@ -240,7 +245,11 @@ internal sealed class ListSetting(string key, string topic)
         for (int index = 0; index < value.Items.Count; index++)
         {
             JsonValue item = value.Items[index];
-            if (decoding.ExpectText(this, $"{index}", item))
+            if (HasSigners && Signer.Parse(item.Kind == JsonKind.Text ? item.Text : "", out string error) is null)
+            {
+                decoding.AddError($"'{Key}[{index}]': {error}", item.Line);
+            }
+            else if (decoding.ExpectText(this, $"{index}", item))
             {
                 decoding.RecordPlace(this, item, item.Text);
                 texts.Add(item.Text);

@@ -304,6 +304,15 @@ internal static class Settings
         WrongNames = ["signer", "signing_keys", "allowed_signers"],
     };
 
+    public static readonly ListSetting RunSigners = new("run_signers", Events)
+    {
+        Help = "Who may run any shell command on this node with `serf run`, as a list of `PERSON:PUBLIC_KEY` "
+            + "strings. It needs an event store. See [Commands](security.md#commands).",
+        HasSigners = true,
+        IsReloaded = true,
+        WrongNames = ["run_signer", "run_keys", "command_signers", "exec_signers", "authorized_keys"],
+    };
+
     public static readonly DurationSetting HandlerTimeout = new("handler_timeout", Events)
     {
         Flag = "handler-timeout=TIME",

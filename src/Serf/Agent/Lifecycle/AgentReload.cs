@@ -98,12 +98,14 @@ internal sealed class AgentReload(SerfAgent agent, AgentLog log)
         {
             AgentOptions options = AgentOptions.Load(arguments, AgentMachine.Local);
             GossipKeys.CheckSigners(options, keys);
-            if (!options.TakesJobs || agent.HasStore)
+            if (agent.HasStore || !(options.TakesJobs || options.Config.Has(Settings.RunSigners)))
             {
                 return options;
             }
 
-            _errors.Add("one: handlers need an event store; set one and restart");
+            _errors.Add(
+                (options.TakesJobs ? "one: handlers need" : "run_signers needs")
+                + " an event store; set one and restart");
             log.Console.Error($"{Failure}: {_errors[0]}");
         }
         catch (SerfException exception)

@@ -44,7 +44,7 @@ internal sealed class SignatureFile(string path, Action<Action> schedule, ILog l
     /// <exception cref="SerfException">The file cannot be read.</exception>
     public static SignatureGate OpenGate(AgentOptions options, Action<Action> schedule, ILog log)
     {
-        if (!options.Signers.IsEmpty)
+        if (!options.Signers.IsEmpty || options.Signers.OfCommands.Count > 0)
         {
             // Otherwise the node's thread would wait for the library at the first signed event.
             Sodium.Initialize();

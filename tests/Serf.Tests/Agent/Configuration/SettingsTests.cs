@@ -52,6 +52,7 @@ public sealed class SettingsTests
         {
             string value = member.Name == "signers"
                 ? """{"deploy":["anna:AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE="]}"""
+                : member.Name == "run_signers" ? """["bob:AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE="]"""
                 : Other(member.Value, number);
             file.Append(file.Length == 1 ? "" : ",").Append($"\"{member.Name}\":").Append(value);
             number++;
