@@ -31,6 +31,7 @@ public sealed class ConfigVariablesTests
                 DurationSetting => "7s",
                 SizeSetting => "7MiB",
                 MapSetting or SignersSetting => "a=anna:" + Key,
+                ListSetting { HasSigners: true } => "anna:" + Key,
                 _ => "7",
             };
             Assert.Equal([setting], Settings.All.Where(ConfigVariables.Load(Machine, new(), new()).Has));
@@ -46,6 +47,8 @@ public sealed class ConfigVariablesTests
     [InlineData("TAGS", "a=b=c, d=,", """{"tags":{"a":"b=c","d":""}}""")]
     [InlineData("TAGS", """{"a":"b,c"}""", """{"tags":{"a":"b,c"}}""")]
     [InlineData("SIGNERS", $"x=a:{Key},x=b:{Key}", $$$"""{"signers":{"x":["a:{{{Key}}}","b:{{{Key}}}"]}}""")]
+    [InlineData("RUN_SIGNERS", $"a:{Key}, b:{Key}", $$"""{"run_signers":["a:{{Key}}","b:{{Key}}"]}""")]
+    [InlineData("RUN_SIGNERS", $"[\"a,b:{Key}\"]", $$"""{"run_signers":["a,b:{{Key}}"]}""")]
     public void A_variable_means_what_a_file_does(string name, string value, string file)
     {
         _variables["SERF_AGENT_" + name] = value;
