@@ -29,6 +29,7 @@ internal sealed class InviteTarget : FuzzTarget
         AdmissionResponse response = new("")
         {
             Keys = [ByteString.Copy(_key)], Profile = "lan", Members = [ByteString.FromText("10.0.0.1:7946")],
+            SignerCount = 1, Signers = ["anna:" + Convert.ToBase64String(_key)],
         };
         Invite invite = new(_key, _key, expiresAt: 1000, uses: 2) { Admitted = { new InviteUse(_request, 900) } };
         yield return [0, .. Encoding.UTF8.GetBytes(new InviteToken(_key, _key, "10.0.0.1:7946").Text)];

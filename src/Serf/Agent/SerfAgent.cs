@@ -123,7 +123,7 @@ internal sealed class SerfAgent
         ReloadRequests = new ReloadRequests(notices, work => _loop.Post(work));
         AgentStats stats = new(options, _node, _effects, Handlers, LiveSettings, HasStore);
         _api = new ClientApi(options, _router, _tags, _leave, LiveSettings, ReloadRequests, stats, log, metrics);
-        _router.Invites = InviteRegistry.Open(options, keyring, _router, log);
+        _router.Invites = InviteRegistry.Open(options, () => LiveSettings.Protection.Commands, keyring, _router, log);
         _effects.Intercept = keyring is null ? null : new InviteServer(_router.Invites, _mailbox).Intercept;
     }
 
@@ -311,8 +311,8 @@ internal sealed class SerfAgent
         using ManualResetEventSlim done = new(false);
         _loop.Post(now =>
         {
+            protection.WriteTo(_log, LiveSettings.Protection);
             LiveSettings.Apply(options, protection);
-            protection.WriteTo(_log);
             _joins.Reload(options);
             _tags.Reload(options.Tags, now, failed, applied);
             done.Set();

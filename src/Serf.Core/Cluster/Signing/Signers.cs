@@ -66,7 +66,7 @@ internal sealed record Signer(string Name, ByteString Key)
     public static Signer Of(string text) =>
         Parse(text, out string error) ?? throw new SerfException("Invalid signer: " + error);
 
-    private static bool IsSshType(string word) =>
+    public static bool IsSshType(string word) =>
         word.Length <= NameSizeMax && word.Split('-') is ["ssh" or "ecdsa" or "sk", _, ..];
 }
 

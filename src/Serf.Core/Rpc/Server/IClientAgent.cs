@@ -70,6 +70,9 @@ internal interface IClientAgent
     /// <summary>The protected names in effect, in order, each with its signers as <c>NAME:KEY</c>.</summary>
     IReadOnlyList<KeyValuePair<string, List<string>>> ProtectedNames => [];
 
+    /// <summary>The setting <c>run_signers</c> in effect, as <c>NAME:KEY</c>.</summary>
+    IReadOnlyList<string> CommandSigners => [];
+
     void ForceLeave(CallCompleted onCompleted, ReadOnlySpan<byte> node, bool prune);
 
     void SetTags(CallCompleted onCompleted, Tags set, IReadOnlyList<ByteString> delete);

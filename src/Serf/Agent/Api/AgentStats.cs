@@ -48,6 +48,9 @@ internal sealed class AgentStats(
             ? [new("once", AgentOptions.ToTags(once))]
             : (Section[])[],
         .. ReloadStats(),
+        .. settings.Protection.Commands.Count > 0
+            ? [new("run_signers", settings.Protection.CommandSection)]
+            : (Section[])[],
         new("runtime", RuntimeStats()),
         new("serf", AgentOptions.ToTags(node.Stats(MonotonicClock.Now))),
         .. SignerStats(),

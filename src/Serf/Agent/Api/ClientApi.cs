@@ -57,6 +57,8 @@ internal sealed class ClientApi(
 
     IReadOnlyList<KeyValuePair<string, List<string>>> IClientAgent.ProtectedNames => settings.Protection.Names;
 
+    IReadOnlyList<string> IClientAgent.CommandSigners => settings.Protection.Commands;
+
     ByteString IClientAgent.AuthKey { get; } = ByteString.FromText(options.Get(Settings.RpcAuth));
 
     ByteString IClientAgent.ReadAuthKey { get; } = ByteString.FromText(options.Get(Settings.RpcReadAuth));

@@ -100,7 +100,14 @@ internal static class ConfigFile
             }
         }
 
-        if (!config.Has(Settings.Signers)
+        bool hasSigners = config.Has(Settings.Signers) || config.Has(Settings.RunSigners);
+        if (hasSigners && SecretFile.IsWritableByAll(path))
+        {
+            warnings.Warn("every user on this machine can change the file, and so become a signer");
+        }
+
+        // An empty run_signers is the way to allow nobody.
+        if (!hasSigners && json.AsSpan().IndexOf("\"run_signers\""u8) < 0
             && Path.GetFileName(path).Contains(Settings.Signers.Key, StringComparison.OrdinalIgnoreCase))
         {
             warnings.Warn("the file sets no signers, so it protects no handler");
@@ -194,7 +201,8 @@ internal static class ConfigFile
         try
         {
             return Libc.TryStat(path, out FileStat stat) && stat.IsRegular
-                && TextFile.Read(path, "", SkippedFileSizeMax).AsSpan().IndexOf("\"signers\""u8) >= 0;
+                && TextFile.Read(path, "", SkippedFileSizeMax) is { } text
+                && (text.AsSpan().IndexOf("\"signers\""u8) >= 0 || text.AsSpan().IndexOf("\"run_signers\""u8) >= 0);
         }
         catch (SerfException)
         {

@@ -9,7 +9,9 @@ namespace Serf.Agent.Configuration;
 internal static class SecretFile
 {
     private const uint OthersRead = 4;
+    private const uint OthersWrite = 2;
     private const uint OthersSearch = 1;
+    private const uint Sticky = 0x200;
 
     /// <param name="kind">The name of the secret in messages: <c>RPC token</c>.</param>
     /// <param name="secret">The text of a file that should contain nothing else; otherwise empty.</param>
@@ -34,17 +36,26 @@ internal static class SecretFile
     }
 
     /// <summary>The permissions of the file, and of all directories above it, let every user read.</summary>
-    public static bool IsReadableByAll(string path)
-    {
-        // The permissions of a pipe or a terminal say nothing about its content.
-        if (!Libc.TryStat(path, out FileStat below) || !below.IsRegular
-            || (below.Permissions & OthersRead) == 0)
-        {
-            return false;
-        }
+    /// <remarks>The permissions of a pipe or a terminal say nothing about its content.</remarks>
+    public static bool IsReadableByAll(string path) =>
+        Libc.TryStat(path, out FileStat file) && file.IsRegular && (file.Permissions & OthersRead) != 0
+        && IsReachableByAll(path, file);
 
+    /// <summary>Every user can write to the file, or replace it in its directory.</summary>
+    public static bool IsWritableByAll(string path) =>
+        Libc.TryStat(path, out FileStat file) && file.IsRegular
+        && ((file.Permissions & OthersWrite) != 0
+            || (Libc.TryStat(DirectoryOf(path), out FileStat directory)
+                && (directory.Mode & (OthersWrite | Sticky)) == OthersWrite))
+        && IsReachableByAll(path, file);
+
+    private static string DirectoryOf(string path) =>
+        Path.GetDirectoryName(Libc.TargetOf(path)) is { Length: > 0 } name ? name : ".";
+
+    private static bool IsReachableByAll(string path, FileStat below)
+    {
         // The root is its own parent.
-        string directory = Path.GetDirectoryName(Libc.TargetOf(path)) is { Length: > 0 } name ? name : ".";
+        string directory = DirectoryOf(path);
         while (Libc.TryStat(directory, out FileStat stat)
             && (stat.Device, stat.Inode) != (below.Device, below.Inode))
         {

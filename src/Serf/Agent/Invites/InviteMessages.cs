@@ -1,6 +1,7 @@
 using System;
 using System.Buffers.Binary;
 using System.Collections.Generic;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Wire.Codec;
@@ -87,6 +88,9 @@ internal sealed record AdmissionRequest(byte[] Key, ByteString Name, NodeAddress
 /// <param name="Refusal">Why the node is not admitted; empty if it is.</param>
 internal sealed record AdmissionResponse(string Refusal)
 {
+    /// <summary>A longer <c>run_signers</c> is not passed on. These need less than 40 kB.</summary>
+    public const int SignerCountMax = 256;
+
     /// <summary>The keyring, the primary key first.</summary>
     public List<ByteString> Keys { get; init; } = [];
 
@@ -96,6 +100,12 @@ internal sealed record AdmissionResponse(string Refusal)
 
     /// <summary>Addresses of some live members.</summary>
     public List<ByteString> Members { get; init; } = [];
+
+    /// <summary>The length of the inviter's <c>run_signers</c>; negative if its release does not tell.</summary>
+    public int SignerCount { get; init; } = -1;
+
+    /// <summary>Those of its entries that were sent and that this release understands, as <c>NAME:KEY</c>.</summary>
+    public List<string> Signers { get; init; } = [];
 
     /// <param name="nonce">The nonce of the request.</param>
     /// <returns>Null if the content is damaged, or belongs to another request.</returns>
@@ -109,7 +119,22 @@ internal sealed record AdmissionResponse(string Refusal)
             ClusterLabel = ByteText.FromBytes(reader.Text()),
             Profile = ByteText.FromBytes(reader.Text()),
             Members = ReadList(ref reader),
+            SignerCount = reader.Rest.IsEmpty ? -1 : (int)reader.Number(int.MaxValue),
         };
+        List<ByteString> signers = response.SignerCount < 0 ? [] : ReadList(ref reader);
+        if (signers.Count > Math.Clamp(response.SignerCount, 0, SignerCountMax))
+        {
+            return null;
+        }
+
+        foreach (ByteString text in signers)
+        {
+            if (Signer.Parse(ByteText.FromBytes(text.Span), out _, out string bare) is not null)
+            {
+                response.Signers.Add(bare);
+            }
+        }
+
         bool isUsable = response.Refusal.Length > 0
             || (response.Keys.Count > 0 && response.Keys.TrueForAll(static key => Keyring.IsKeySize(key.Length))
                 && ByteText.ToBytes(response.ClusterLabel).Length <= Label.SizeMax
@@ -134,6 +159,12 @@ internal sealed record AdmissionResponse(string Refusal)
         Varint.WriteText(ByteText.ToBytes(ClusterLabel), output);
         Varint.WriteText(ByteText.ToBytes(Profile), output);
         WriteList(Members, output);
+        if (SignerCount >= 0)
+        {
+            Varint.Write((ulong)SignerCount, output);
+            WriteList(Signers.ConvertAll(ByteString.FromText), output);
+        }
+
         return output.Written.ToArray();
     }
 

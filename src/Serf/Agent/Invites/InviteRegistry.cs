@@ -15,7 +15,9 @@ namespace Serf.Agent.Invites;
 /// <summary>Makes and cancels invites, and decides whom they admit. Node thread.</summary>
 /// <param name="file">Null if the node has no place for invites.</param>
 /// <param name="keyring">Null without encryption.</param>
-internal sealed class InviteRegistry(InviteFile? file, Keyring? keyring, AgentOptions options, EventRouter router)
+/// <param name="signers">Returns the setting <c>run_signers</c> in effect.</param>
+internal sealed class InviteRegistry(
+    InviteFile? file, Keyring? keyring, AgentOptions options, Func<List<string>> signers, EventRouter router)
 {
     private const int InviteCountMax = 256;
     private const int AddressCountMax = 5;
@@ -44,7 +46,8 @@ internal sealed class InviteRegistry(InviteFile? file, Keyring? keyring, AgentOp
         : null;
 
     /// <summary>Reads the invites of an agent. Main thread, before the node starts.</summary>
-    public static InviteRegistry Open(AgentOptions options, Keyring? keyring, EventRouter router, ILog log)
+    public static InviteRegistry Open(
+        AgentOptions options, Func<List<string>> signers, Keyring? keyring, EventRouter router, ILog log)
     {
         string path = options.Config.Has(Settings.KeyringFile) ? options.Get(Settings.KeyringFile) + InviteFile.Suffix
             : options.Config.Has(Settings.EventStore) ? options.Get(Settings.EventStore) + "/invites"
@@ -53,7 +56,7 @@ internal sealed class InviteRegistry(InviteFile? file, Keyring? keyring, AgentOp
             ? null
             : new(path, options.Get(Settings.NodeName), work => router.Loop.Post(work));
         file?.Load(log);
-        return new InviteRegistry(file, keyring, options, router);
+        return new InviteRegistry(file, keyring, options, signers, router);
     }
 
     public Invite? Find(ReadOnlySpan<byte> key)
@@ -245,6 +248,7 @@ internal sealed class InviteRegistry(InviteFile? file, Keyring? keyring, AgentOp
 
         List<MemberInfo> others = router.Node.Members()
             .FindAll(member => member.Status == MemberStatus.Alive && member.Name != router.Node.Name);
+        List<string> people = signers();
         return new AdmissionResponse("")
         {
             Keys = keys,
@@ -252,6 +256,8 @@ internal sealed class InviteRegistry(InviteFile? file, Keyring? keyring, AgentOp
             Profile = options.Get(Settings.Profile),
             Members = others[..Math.Min(others.Count, AddressCountMax - 1)]
                 .ConvertAll(static member => ByteString.FromText(member.Address.Canonical().ToString())),
+            SignerCount = people.Count,
+            Signers = people.Count <= AdmissionResponse.SignerCountMax ? people : [],
         };
     }
 

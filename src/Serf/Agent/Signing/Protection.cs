@@ -8,7 +8,7 @@ using Serf.Wire.Messages;
 
 namespace Serf.Agent.Signing;
 
-/// <summary>The protected names and their signers, as the log, statistics and metrics show them.</summary>
+/// <summary>Who may sign names and commands, as the log, statistics and metrics show it.</summary>
 internal sealed class Protection
 {
     public Protection(AgentOptions options)
@@ -24,14 +24,28 @@ internal sealed class Protection
         {
             if (seen.Add((listing.Name, listing.Text)))
             {
-                names[listing.Name].Add(listing.Text);
+                (listing.IsForCommands ? Commands : names[listing.Name]).Add(listing.Text);
             }
         }
 
         Names = [.. names];
         Section = AgentOptions.ToTags(
             Names.ConvertAll(static entry => KeyValuePair.Create(entry.Key, TextOf(entry.Value))));
+        SortedDictionary<string, string> people = new(StringComparer.Ordinal);
+        foreach (string text in Commands)
+        {
+            string[] parts = text.Split(':', 2);
+            people[parts[0]] = people.TryGetValue(parts[0], out string? keys) ? $"{keys}, {parts[1]}" : parts[1];
+        }
+
+        CommandSection = AgentOptions.ToTags(people);
     }
+
+    /// <inheritdoc cref="Rpc.Server.IClientAgent.CommandSigners"/>
+    public List<string> Commands { get; } = [];
+
+    /// <summary>The section <c>run_signers</c> of the statistics.</summary>
+    public Tags CommandSection { get; }
 
     /// <inheritdoc cref="Rpc.Server.IClientAgent.ProtectedNames"/>
     public List<KeyValuePair<string, List<string>>> Names { get; }
@@ -39,8 +53,18 @@ internal sealed class Protection
     /// <summary>The section <c>signers</c> of the statistics.</summary>
     public Tags Section { get; }
 
-    public void WriteTo(ILog log)
+    /// <param name="previous">What a reload replaces; null at the start.</param>
+    public void WriteTo(ILog log, Protection? previous = null)
     {
+        if (Commands.Count > 0 || previous?.Commands.Count > 0)
+        {
+            int more = Commands.Count - Limits.ShownSignerCountMax;
+            string list = more > 0
+                ? $"{TextOf(Commands[..Limits.ShownSignerCountMax])} and {more} more: see serf info"
+                : TextOf(Commands);
+            log.Write(LogLevel.Info, "agent: Signers of commands: " + list);
+        }
+
         int count = Math.Min(Names.Count, Limits.ShownSignerCountMax);
         foreach ((string name, List<string> signers) in Names[..count])
         {

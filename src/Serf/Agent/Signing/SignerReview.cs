@@ -82,7 +82,7 @@ internal sealed class SignerReview(AgentOptions options)
             {
                 _warnings.Add(
                     $"The key of {listing.Signer.Name} was removed in one place, but can still sign "
-                    + GoText.Quote(listing.Name) + listing.Place);
+                    + listing.Subject + listing.Place);
             }
         }
 
@@ -118,9 +118,11 @@ internal sealed class SignerReview(AgentOptions options)
             (string, ByteString) key = (listing.Name, listing.Signer.Key);
             if (!first.TryAdd(key, listing))
             {
-                _warnings.Add(
-                    $"Two files list the key of {listing.Signer.Name} for {GoText.Quote(listing.Name)}; "
-                    + $"to revoke it, remove it from both{first[key].Place}{listing.Place}");
+                (string one, string other) = (first[key].Signer.Name, listing.Signer.Name);
+                _warnings.Add((one == other
+                    ? $"Two files list the key of {one} for {listing.Subject}; to revoke it, remove it from both"
+                    : $"{one} and {other} have the same key for {listing.Subject}; to revoke it, remove both")
+                    + first[key].Place + (listing.Place == first[key].Place ? "" : listing.Place));
             }
         }
     }

@@ -25,6 +25,9 @@ internal sealed class InitCommand(FlagSet flags) : Command(flags)
           Use the packaged service:
             $ sudo serf init -tag=role=web
 
+          Let yourself use "serf run" here, and on the nodes that join:
+            $ ssh web1 sudo serf init -signer=- < ~/.ssh/id_ed25519.pub
+
           Use a binary that you have copied to this host:
             $ serf init -event-handler=user:deploy=/opt/deploy.sh
         """;

@@ -14,6 +14,7 @@ namespace Serf.Cli.Commands;
 /// <summary><c>serf join</c>: makes the agent join a cluster.</summary>
 internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
 {
+    private readonly Flag<bool> _noSigners = flags.AddBool("no-signers");
     private readonly Flag<bool> _replay = flags.AddBool("replay");
     private readonly SetupFlags _setup = new(flags);
     private readonly Flag<TimeSpan> _timeout = flags.AddDuration("timeout", TimeSpan.FromMinutes(1));
@@ -28,11 +29,14 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
 
           With a token from "serf invite", sets this host up as a new node instead, as
           "serf init" does for the first one. "-" reads the token from stdin. The
-          options from -advertise to -timeout apply only then.
+          options from -advertise to -timeout apply only then. Whoever may use "serf
+          run" on the inviting node may then use it here too.
 
         Options:
 
         {{SetupFlags.Help}}
+          -no-signers               Do not take over who may use "serf run" from the
+                                    inviting node. Default: false.
           -timeout=TIME             How long to try the inviting node. Default: 1m.
           -replay                   Also deliver recent user events from before the
                                     join. Default: false.
@@ -67,7 +71,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("The token must be the only argument.");
         }
 
-        if (_setup.IsAnySet || _timeout.IsSet)
+        if (_setup.IsAnySet || _timeout.IsSet || _noSigners.IsSet)
         {
             throw Misuse($"These options need a token from \"serf invite\", which begins with {InviteToken.Prefix}");
         }
@@ -101,7 +105,7 @@ internal sealed class JoinCommand(FlagSet flags) : ClientCommand(flags)
         string text = Flags.Arguments[0] == "-" ? SecretText.Resolve("-", context) : string.Concat(Flags.Arguments);
         InviteToken token = InviteToken.Parse(text) ?? throw new SerfException(
             "the token is incomplete; copy it again, or run 'serf invite' on a member for a new one");
-        new NodeSetup(_setup, context).Join(token, _timeout.Value);
+        new NodeSetup(_setup, context).Join(token, _timeout.Value, inherits: !_noSigners.Value);
         return 0;
     }
 }

@@ -22,6 +22,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     private const int StartMillisecondsMax = 30_000;
     private const int PollMilliseconds = 100;
 
+    private readonly SetupSigners _signers = flags.ReadSigners(context);
     private readonly NodePlace _place = NodePlace.Choose(flags.Directory, context);
 
     /// <summary>Makes this host the first node of a new cluster.</summary>
@@ -40,26 +41,40 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
             }
         }
 
+        _signers.Write(files);
         string text = "Created an encrypted cluster.";
         Finish(files, text, memberCount: 1, (own, _) => $"{text} The agent is running on {own.Address.Canonical()}.");
     }
 
     /// <summary>Makes this host a node of the cluster that the token is from.</summary>
-    public void Join(InviteToken token, TimeSpan timeout)
+    /// <param name="inherits">Whether to take over the inviter's <c>run_signers</c>.</param>
+    public void Join(InviteToken token, TimeSpan timeout, bool inherits)
     {
+        AdmissionResponse? admission = null;
         using SetupFiles files = new(_place, token.InviterKey);
         if (!files.IsWritten)
         {
             InviteClient client = new(token, timeout, context.Error);
             AgentOptions options = Prepare(files);
             ChooseAddress(files, options, client.Reach());
-            WithoutService(() => files.Write(Enter(files, client, token.Address)));
+            WithoutService(() =>
+            {
+                admission = Enter(files, client, token.Address);
+                _signers.ThrowIfIn(admission.ToKeyring());
+                files.Write(admission.ToKeyring());
+            });
         }
         else
         {
-            RenewKeys(files, new InviteClient(token, TimeSpan.Zero, context.Error));
+            admission = RenewKeys(files, new InviteClient(token, TimeSpan.Zero, context.Error));
         }
 
+        if (inherits)
+        {
+            _signers.Inherit(admission);
+        }
+
+        _signers.Write(files);
         Finish(
             files,
             $"Admitted as {files.Load().Get(Settings.NodeName)}. The node joins when its agent starts.",
@@ -81,8 +96,8 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         }
     }
 
-    /// <returns>The keys of the cluster, once it has admitted this node and can reach it.</returns>
-    private static Keyring Enter(SetupFiles files, InviteClient client, string inviter)
+    /// <returns>The response, once the cluster has admitted this node and can reach it.</returns>
+    private static AdmissionResponse Enter(SetupFiles files, InviteClient client, string inviter)
     {
         AgentOptions options = files.Check();
         AgentNetwork network = NetworkOf(options);
@@ -102,7 +117,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
 
                 // The inviter may have sent what this release cannot start with.
                 _ = files.Check();
-                return admission.ToKeyring();
+                return admission;
             }
 
             if (attempt == PortCheckCountMax)
@@ -113,7 +128,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
     }
 
     // The keys may have been rotated since the interrupted run. A node that has joined meanwhile is refused.
-    private static void RenewKeys(SetupFiles files, InviteClient client)
+    private static AdmissionResponse? RenewKeys(SetupFiles files, InviteClient client)
     {
         AgentOptions options = files.Load();
         AgentNetwork network = NetworkOf(options);
@@ -126,10 +141,11 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         catch (SerfException)
         {
             // The written keys are probably still right, and other members can let the node in.
-            return;
+            return null;
         }
 
         files.WriteKeys(admission.ToKeyring());
+        return admission;
     }
 
     /// <returns>Null if no agent runs.</returns>
@@ -159,7 +175,7 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         AgentOptions options = files.Check();
 
         // The service may have flags, or an operator has joined it by hand.
-        using RpcClient? agent = _place.IsService ? TryConnect(files.Load()) : null;
+        using RpcClient? agent = _place.IsService ? TryConnect(options) : null;
         if (agent is not null && (IsEncrypted(agent) || LiveMembers(agent).Count > 1))
         {
             throw new SerfException(IsEncrypted(agent)

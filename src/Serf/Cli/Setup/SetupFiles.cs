@@ -1,10 +1,12 @@
 using System;
+using System.Collections.Generic;
 using System.IO;
 using Serf.Agent.Configuration;
 using Serf.Agent.Files;
 using Serf.Agent.Invites;
 using Serf.Agent.Json;
 using Serf.Agent.Lifecycle;
+using Serf.Cluster.Signing;
 using Serf.Hosts;
 using Serf.Linux.Interop;
 using Serf.Primitives;
@@ -16,7 +18,8 @@ namespace Serf.Cli.Setup;
 /// <summary>
 /// Writes the keyring and the configuration of a new node. The file <c>join.key</c> exists from before the first
 /// of them until the setup has ended, so the same command can finish an interrupted setup. The configuration is
-/// renamed into place last, so an agent finds either all of it or nothing.
+/// renamed into place after the keyring, so an agent finds either both or nothing. The signers follow it, so a setup
+/// that is given up before then leaves nobody a right.
 /// </summary>
 internal sealed class SetupFiles : IDisposable
 {
@@ -162,6 +165,38 @@ internal sealed class SetupFiles : IDisposable
 
     public void WriteKeys(Keyring keyring) =>
         Write(_place.KeyringPath, ByteText.ToBytes(KeyringText.Of(keyring)), Private);
+
+    public string SignerPath(string name) => $"{_place.ConfigDirectory}/run-signer-{name}.json";
+
+    /// <summary>Whether the key was in <c>run_signers</c> before this run.</summary>
+    public bool Had(ByteString key) =>
+        new List<string>(_existing.Get(Settings.RunSigners)).Exists(entry => Signer.Of(entry).Key == key);
+
+    /// <summary>Writes a file for each person, so that deleting it takes the right away. It replaces no file.</summary>
+    /// <param name="entries">For <c>run_signers</c>. A key that is listed already is skipped.</param>
+    public void WriteSigners(List<string> entries)
+    {
+        HashSet<ByteString> keys = new(ByteString.Comparer);
+        entries = entries.FindAll(entry => Signer.Of(entry).Key is { } key && !Had(key) && keys.Add(key));
+        while (entries is [string first, ..])
+        {
+            string person = Signer.Of(first).Name;
+            Predicate<string> isOwn = entry => entry.StartsWith(person + ":", StringComparison.Ordinal);
+            string name = new(Array.ConvertAll(
+                person.ToCharArray(),
+                static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '.' or '@' ? letter : '_'));
+            string path = SignerPath(name);
+            for (int number = 2; Exists(path); number++)
+            {
+                path = SignerPath($"{name}.{number}");
+            }
+
+            using JsonWriter json = new(isIndented: true);
+            json.BeginObject().Key(ByteText.ToBytes(Settings.RunSigners.Key)).Texts(entries.FindAll(isOwn));
+            Write(path, ByteText.ToBytes(json.EndObject() + "\n"), Readable);
+            entries.RemoveAll(isOwn);
+        }
+    }
 
     /// <summary>Forgets the key of <see cref="Begin"/>, which could open a recorded response.</summary>
     public void End()

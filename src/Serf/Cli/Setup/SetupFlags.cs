@@ -17,6 +17,10 @@ internal sealed class SetupFlags(FlagSet flags)
           -event-handler=SPEC       Handler, as for "serf agent". May be repeated.
                                     Default: none.
           -node=NAME                Name of this node. Default: the host name.
+          -signer=[NAME:]KEY        Let this person run any command here with "serf
+                                    run". KEY is an ssh-ed25519 public key or one from
+                                    "serf keygen -sign", its file, or - for stdin. May
+                                    be repeated. Default: none.
           -tag=KEY=VALUE            Tag for this node. May be repeated. Default: none.
         """;
 
@@ -25,12 +29,17 @@ internal sealed class SetupFlags(FlagSet flags)
     private readonly Flag<string> _directory = flags.AddText("dir");
     private readonly Flag<List<string>> _handlers = flags.AddList("event-handler");
     private readonly Flag<string> _node = flags.AddText("node");
+    private readonly Flag<List<string>> _signers = flags.AddList("signer");
     private readonly Flag<List<string>> _tags = flags.AddList("tag");
 
     public string Directory => _directory.Value;
 
     public bool IsAnySet =>
-        _advertise.IsSet || _bind.IsSet || _directory.IsSet || _handlers.IsSet || _node.IsSet || _tags.IsSet;
+        _advertise.IsSet || _bind.IsSet || _directory.IsSet || _handlers.IsSet || _node.IsSet || _tags.IsSet
+        || _signers.IsSet;
+
+    public SetupSigners ReadSigners(CliContext context) =>
+        new(_signers.Value.ConvertAll(value => SignerArgument.Resolve(value, context)), context);
 
     public AgentConfig Read()
     {

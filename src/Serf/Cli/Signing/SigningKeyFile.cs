@@ -9,7 +9,8 @@ namespace Serf.Cli.Signing;
 /// <summary>The text of a private key file. See docs/protocol/signatures.md#key-files.</summary>
 internal static class SigningKeyFile
 {
-    private const string Mark = "serf-signing-key";
+    public const string Mark = "serf-signing-key";
+
     private const string Version = "1";
     private const string Plain = "plain";
     private const string Encrypted = "argon2id";

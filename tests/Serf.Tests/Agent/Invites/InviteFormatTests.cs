@@ -71,6 +71,31 @@ public sealed class InviteFormatTests
     }
 
     [Fact]
+    public void A_response_without_the_fields_for_signers_differs_from_one_with_no_signers()
+    {
+        byte[] earlier = [1, 7, 0, 1, 32, .. _first, 0, 0, 0];
+
+        Assert.Equal(-1, AdmissionResponse.Read(earlier, [7])!.SignerCount);
+        Assert.Equal(0, AdmissionResponse.Read([.. earlier, 0, 0], [7])!.SignerCount);
+        Assert.Null(AdmissionResponse.Read([.. earlier, 1], [7]));
+        Assert.Equal([.. earlier, 0, 0], new AdmissionResponse("") { Keys = [ByteString.Copy(_first)], SignerCount = 0 }.ToBytes([7]));
+    }
+
+    [Fact]
+    public void Only_valid_signers_are_taken_from_a_response_and_only_a_bounded_number()
+    {
+        string key = Convert.ToBase64String(_second);
+        AdmissionResponse? Sent(int count, params string[] signers) => AdmissionResponse.Read(
+            new AdmissionResponse("") { Keys = [ByteString.Copy(_first)], SignerCount = count, Signers = [.. signers] }.ToBytes([7]), [7]);
+
+        AdmissionResponse response = Sent(3, $"anna:{key}\n", $"\u001b[2J:{key}", "bob:ssh-future AAAA")!;
+
+        Assert.Equal((3, $"anna:{key}"), (response.SignerCount, Assert.Single(response.Signers)));
+        Assert.Null(Sent(0, $"anna:{key}"));
+        Assert.Null(Sent(257, [.. Enumerable.Repeat($"anna:{key}", 257)]));
+    }
+
+    [Fact]
     public void The_token_neither_opens_a_response_nor_makes_one()
     {
         (BoxKey inviter, BoxKey invite, BoxKey joiner) = (new(_first), new(_second), new(BoxKey.NewSeed()));

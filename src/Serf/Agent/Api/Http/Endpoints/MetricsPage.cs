@@ -46,6 +46,7 @@ internal sealed class MetricsPage(
             WriteCluster();
             WriteStatistics();
             WriteSigners();
+            WriteCommandSigners();
             WriteTotals(metrics.Totals(out (Metric Metric, ByteString Name)[] names), names);
             WriteHandlers();
             WriteJobs(now);
@@ -115,7 +116,7 @@ internal sealed class MetricsPage(
         foreach ((string section, Tags list) in agent.Stats())
         {
             // The signers may be many, and have their own metrics.
-            foreach ((ByteString key, ByteString value) in section == "signers" ? [] : list.Entries)
+            foreach ((ByteString key, ByteString value) in section is "signers" or "run_signers" ? [] : list.Entries)
             {
                 stats[$"{section}.{key}"] = value.ToString();
             }
@@ -183,6 +184,19 @@ internal sealed class MetricsPage(
                         ("signer", parts[0]), ("key", parts[1]));
                 }
             }
+        }
+    }
+
+    private void WriteCommandSigners()
+    {
+        IReadOnlyList<string> signers = agent.CommandSigners;
+        Begin("serf_run_signers", Gauge, "Entries in the setting run_signers.");
+        Add("serf_run_signers", signers.Count);
+        Begin("serf_run_signer_info", Gauge, "1 for each key that may sign commands.");
+        for (int index = 0; index < Math.Min(signers.Count, Limits.ShownSignerCountMax); index++)
+        {
+            string[] parts = signers[index].Split(':', 2);
+            Add("serf_run_signer_info", 1, ("signer", parts[0]), ("key", parts[1]));
         }
     }
 

@@ -1,0 +1,81 @@
+using System;
+using System.IO;
+using Serf.Agent.Configuration;
+using Serf.Agent.Files;
+using Serf.Cli.Parsing;
+using Serf.Cli.Signing;
+using Serf.Cluster.Signing;
+using Serf.Linux.Interop;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+
+namespace Serf.Cli.Setup;
+
+/// <summary>The value of <c>-signer</c>: a public key or its file, perhaps after <c>NAME:</c>.</summary>
+internal static class SignerArgument
+{
+    private const int FileSizeMax = 64 * 1024;
+
+    /// <returns>An entry for <c>run_signers</c>.</returns>
+    /// <exception cref="SerfException">The reason. It never quotes a key.</exception>
+    public static string Resolve(string value, CliContext context)
+    {
+        ThrowIfPrivate(value);
+        (string name, string key) = Libc.CheckAccess(value) == 0 ? ("", value) : Split(TextFile.Bare(value));
+        string path = "";
+        if (key == "-" || Libc.CheckAccess(key) == 0 || !(IsSsh(key) || IsKey(key)))
+        {
+            path = SigningKey.ExpandHome(key, context);
+            string content = key == "-" ? SecretText.Resolve(key, context) : ReadFile(path);
+            ThrowIfPrivate(content);
+            (string listed, key) = Split(content);
+            name = name.Length > 0 ? name : listed;
+        }
+
+        if (key.Contains('\n', StringComparison.Ordinal))
+        {
+            throw Error("expected one public key, but found several lines. Repeat the flag for each key");
+        }
+
+        name = name.Length > 0 ? name : NameOf(key, path);
+        string entry = $"{(name.Length > 0 ? name : "the signer")}:{key}";
+        return Signer.Parse(entry, out string error, out string bare) is null ? throw Error(error)
+            : name.Length > 0 ? bare
+            : throw Error("the key does not say whose it is. Put a name before it, as in -signer=NAME:KEY");
+    }
+
+    private static SerfException Error(string text) => new("-signer: " + text);
+
+    private static bool IsKey(string text) => Signer.Parse("key:" + text, out _) is not null;
+
+    private static bool IsSsh(string text) => text.Split(' ') is [string type, _, ..] && Signer.IsSshType(type);
+
+    // The comment of an SSH key may have a colon too.
+    private static (string Name, string Key) Split(string text) =>
+        !IsSsh(text) && text.Split(':', 2) is [string name, string key] ? (name, key.Trim()) : ("", text);
+
+    // "anna@laptop" in the comment, or else "anna.pub".
+    private static string NameOf(string key, string path)
+    {
+        string file = Path.GetFileName(path);
+        return key.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries) is [_, _, string comment, ..]
+            && IsSsh(key) && comment.Split('@', ':')[0] is { Length: > 0 } user ? user
+            : file.EndsWith(".pub", StringComparison.Ordinal) && !file.StartsWith("id_", StringComparison.Ordinal)
+                ? file[..^".pub".Length].Split(':')[0]
+            : "";
+    }
+
+    private static string ReadFile(string path) => TextFile.Bare(ByteText.FromBytes(TextFile.Read(
+        path, "-signer: expected a public key or its file: ", FileSizeMax, SecretMask.PathOfSecret(path))));
+
+    private static void ThrowIfPrivate(string text)
+    {
+        if (text.Contains("PRIVATE KEY", StringComparison.Ordinal)
+            || text.Contains("PuTTY-User-Key-File", StringComparison.Ordinal)
+            || text.Contains(SigningKeyFile.Mark + " ", StringComparison.Ordinal))
+        {
+            throw Error("this is a private key, which belongs only on its owner's machine. Pass the public key: "
+                + "the .pub file of an SSH key, or the output of 'serf keygen -public=FILE'");
+        }
+    }
+}
