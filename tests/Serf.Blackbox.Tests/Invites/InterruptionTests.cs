@@ -53,7 +53,9 @@ public sealed class InterruptionTests : InviteTest
     [ToolFact("strace")]
     public void A_join_that_dies_at_any_step_is_finished_by_the_same_command()
     {
-        Machine web1 = First();
+        Machine web1 = Blank("web1");
+        Succeed(web1.Init("-signer=anna:" + Convert.ToBase64String(new byte[32])));
+        web1.Start();
         int killCount = 0;
         foreach (string call in new[] { "fsync", "/^rename", "/^unlink", "sendto" })
         {
@@ -140,7 +142,8 @@ public sealed class InterruptionTests : InviteTest
         }
 
         Assert.Equal(inviter.Keys, machine.Keys);
-        Assert.Equal([machine.Configuration, machine.Keyring], Directory.GetFiles(machine.Folder).Order(StringComparer.Ordinal));
+        string signer = Path.Combine(machine.Folder, "run-signer-anna.json");
+        Assert.Equal([machine.Configuration, machine.Keyring, signer], Directory.GetFiles(machine.Folder).Order(StringComparer.Ordinal));
         Succeed(machine.Cli("agent", "-check", $"-config-dir={machine.Folder}"));
         return first.ExitCode != 0;
     }
