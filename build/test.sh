@@ -1,6 +1,6 @@
 #!/bin/sh
 # test.sh PROJECT [ARGUMENTS]: builds and runs a project's tests. It prints the number of passed tests at least every
-# ten seconds, and prints failures immediately. The last line comes from `dotnet test`: Passed! or Failed!, with the
+# ten seconds, and prints failures immediately and again at the end. The last line is Passed! or Failed!, with the
 # counts. If no test finishes for five minutes, the run is aborted and the hanging test is named.
 set -eu
 
@@ -26,7 +26,7 @@ trap 'rm -f "$status"' EXIT
     dotnet test "$project" --nologo --logger 'console;verbosity=normal' --results-directory artifacts/results \
         --blame-hang-timeout 5m --blame-hang-dump-type none "$@" 2>&1 || echo "$?" >"$status"
     kill "$ticker"
-} | awk $unbuffered -v name="$name" '
+} | awk $unbuffered -v name="$name" -v failures="awk -f '$(dirname "$0")/failures.awk'" '
     BEGIN { told = systime() }
     $0 == "tick" {
         if (systime() - told >= 5) {
@@ -48,8 +48,9 @@ trap 'rm -f "$status"' EXIT
         next
     }
     /^\[xUnit.net / && !/FAIL/ || /Sequence file will not be generated/ { next }
-    { print; fflush() }
+    { print; fflush(); print | failures }
     END {
+        close(failures)
         # An aborted run has no total. Count the unfinished test as failed.
         if ("Total" in count && count["Total"] == "Unknown") count["Total"] = count["Passed:"] + count["Skipped:"] + ++count["Failed:"]
         if ("Total" in count) {
