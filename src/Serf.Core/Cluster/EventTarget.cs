@@ -29,15 +29,18 @@ internal sealed class EventTarget
     public EventTarget(IReadOnlyList<ByteString> nodes, Tags tags)
     {
         Files = EventFiles.Parse(tags[EventFiles.TagName.Span]);
+        Command = RemoteCommand.Parse(tags[RemoteCommand.TagName.Span]);
         List<KeyValuePair<ByteString, ByteString>> entries = [.. tags.Entries];
         WireTags = tags;
-        bool namesFiles = entries.RemoveAll(static tag => tag.Key == EventFiles.TagName) > 0;
-        tags = Files is null ? tags : Tags.From(entries);
+        entries.RemoveAll(tag => (tag.Key == EventFiles.TagName && Files is not null)
+            || (tag.Key == RemoteCommand.TagName && Command is not null));
+        tags = HasOptions ? Tags.From(entries) : tags;
         (_nodes, _tags) = ([.. nodes], tags);
         QueryParameters filters = new() { Name = default, FilterNodes = nodes, FilterTags = tags };
 
         // As a filter, an invalid ID could match the missing tag, and handlers would run without their files.
-        Error = namesFiles && Files is null ? "the ID of the files is not valid"
+        Error = entries.Exists(static tag => tag.Key == EventFiles.TagName) ? "the ID of the files is not valid"
+            : entries.Exists(static tag => tag.Key == RemoteCommand.TagName) ? "the command's options are not valid"
             : tags.Count > TagCountMax ? $"an event takes at most {TagCountMax} tag filters"
             : QuerySelection.TryCreate(filters, out _selection, out string? error) ? null : error;
     }
@@ -49,11 +52,17 @@ internal sealed class EventTarget
 
     public Tags Tags => _tags;
 
-    /// <summary>The filters on tags, and the entry for <see cref="Files"/>.</summary>
+    /// <summary>The filters on tags, and the entries for <see cref="Files"/> and <see cref="Command"/>.</summary>
     public Tags WireTags { get; }
 
     /// <summary>Null for none.</summary>
     public EventFiles? Files { get; }
+
+    /// <summary>Null unless the event is a command.</summary>
+    public RemoteCommand? Command { get; }
+
+    /// <summary>The target says more than which nodes are meant.</summary>
+    public bool HasOptions => Files is not null || Command is not null;
 
     /// <summary>There is no filter.</summary>
     public bool IsEverybody => _nodes.Count + _tags.Count == 0;
@@ -85,6 +94,9 @@ internal sealed class EventTarget
 
     public EventTarget With(EventFiles files) =>
         new(_nodes, Tags.From([.. WireTags.Entries, KeyValuePair.Create(EventFiles.TagName, files.TagValue)]));
+
+    public EventTarget With(RemoteCommand command) =>
+        new(_nodes, Tags.From([.. WireTags.Entries, KeyValuePair.Create(RemoteCommand.TagName, command.TagValue)]));
 
     /// <inheritdoc cref="Bytes"/>
     public static ByteString Encode(IReadOnlyList<ByteString> nodes, Tags tags) =>
@@ -140,9 +152,10 @@ internal sealed class EventTarget
 
         string more = others.Count > 1 ? $" and {others.Count - 1} more do" : " does";
         return Error ?? (others.Count > 0
-            ? "an event for some nodes only needs Serf.Native 1.11 or later on all members, and "
+            ? (Command is null ? "an event for some nodes only" : "a command")
+                + " needs Serf.Native 1.11 or later on all members, and "
                 + $"'{others[0].Name}'{more} not show that version. A query has no such limit"
-            : known.Exists(member => (IsEverybody && Files is not null) || Selects(member.Name, member.Tags)
+            : known.Exists(member => (IsEverybody && HasOptions) || Selects(member.Name, member.Tags)
                 || (member.HasUnknownTags && Names(member.Name))) ? null
             : $"no member matches {this}");
     }

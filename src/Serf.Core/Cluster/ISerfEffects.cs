@@ -4,6 +4,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Cluster.Results;
+using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Wire.Crypto;
@@ -25,6 +26,9 @@ internal interface ISerfEffects
 
     /// <summary>The results of the host's handlers; null if it has none.</summary>
     IHandlerResultStore? Runs => null;
+
+    /// <summary>The output of the host's handlers; null if it keeps none.</summary>
+    IOutputStore? Outputs => null;
 
     /// <summary>Null if the host checks no signatures.</summary>
     SignatureGate? Gate => null;

@@ -4,6 +4,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Primitives;
+using Serf.Wire.Framing;
 using Serf.Wire.Messages;
 
 namespace Serf.Cluster;
@@ -83,11 +84,14 @@ internal sealed class UserEvent : SerfEvent
             Name = EventTarget.NameIn(MergeName);
             Signature = signature;
             _signedName = MergeName;
-            if (MergeName.Span[Name.Length..].IndexOf(EventFiles.TagName.Span) >= 0
-                && EventTarget.In(MergeName) is { Files: { } files } target)
+            ReadOnlySpan<byte> rest = MergeName.Span[Name.Length..];
+            if ((rest.IndexOf(EventFiles.TagName.Span) >= 0 || rest.IndexOf(RemoteCommand.TagName.Span) >= 0)
+                && EventTarget.In(MergeName) is { HasOptions: true } target)
             {
+                (Files, Command, MergeName) = (target.Files, target.Command, target.AddFiltersTo(Name));
+
                 // An event that runs no handler must not replace one that does.
-                (Files, MergeName, Coalesce) = (files, target.AddFiltersTo(Name), coalesce && !files.IsFetchOnly);
+                Coalesce = coalesce && Command is null && Files is not { IsFetchOnly: true };
             }
         }
     }
@@ -99,6 +103,9 @@ internal sealed class UserEvent : SerfEvent
 
     /// <summary>Null for none.</summary>
     public EventFiles? Files { get; }
+
+    /// <summary>Null unless the payload is a command of <c>serf run</c>. No handler receives such an event.</summary>
+    public RemoteCommand? Command { get; }
 
     /// <summary>The name with the filters of the target. Events are merged by it.</summary>
     public ByteString MergeName { get; }

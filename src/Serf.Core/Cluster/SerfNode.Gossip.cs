@@ -2,6 +2,7 @@ using System;
 using Serf.Cluster.Files;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Cluster.Results.Output;
 using Serf.Cluster.Store.Replication;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -74,6 +75,12 @@ internal sealed partial class SerfNode : ISwimObserver
 
     bool ISwimObserver.TakesCall(ReadOnlySpan<byte> message, StreamCall call, Instant now)
     {
+        if (message[0] == (byte)SerfMessageType.OutputRequest && OutputRequest.Read(message[1..]) is { } output)
+        {
+            _node.Later(_ => _outputs.Responder.HandleCall(output, call));
+            return true;
+        }
+
         if (message[0] != (byte)SerfMessageType.PieceRequest || PieceRequest.Read(message[1..]) is not { } request)
         {
             return false;
@@ -182,6 +189,12 @@ internal sealed partial class SerfNode : ISwimObserver
                 when ResultResponse.Read(body, out ulong token, out ReadOnlySpan<byte> from) is { } report:
                 _results.HandleReport(report, token, from, now);
                 return true;
+            case SerfMessageType.OutputRequest when OutputRequest.Read(body) is { } output:
+                _outputs.Responder.HandleRequest(output);
+                return true;
+            case SerfMessageType.OutputResponse when OutputResponse.Read(body.ToArray()) is { } output:
+                _outputs.HandleResponse(output, now);
+                return true;
             case SerfMessageType type when JobMessage.HasType(type):
                 return _workQueue.HandleMessage(type, body, now);
             case SerfMessageType.VoteRequest or SerfMessageType.VoteResponse or SerfMessageType.Once:
@@ -190,7 +203,8 @@ internal sealed partial class SerfNode : ISwimObserver
                 return _queries.Responder.Forward(body, now);
             case SerfMessageType.Leave or SerfMessageType.Join or SerfMessageType.Query
                 or SerfMessageType.QueryResponse or SerfMessageType.StoreRequest or SerfMessageType.StoreResponse
-                or SerfMessageType.ResultRequest or SerfMessageType.ResultResponse or SerfMessageType.PieceRequest:
+                or SerfMessageType.ResultRequest or SerfMessageType.ResultResponse or SerfMessageType.PieceRequest
+                or SerfMessageType.OutputRequest or SerfMessageType.OutputResponse:
                 return false;
             default:
                 _node.ThrottledLog.Write(

@@ -13,6 +13,7 @@ using Serf.Cluster.PushPull;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Reconnect;
 using Serf.Cluster.Results;
+using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Snapshot;
 using Serf.Cluster.Store;
@@ -50,6 +51,7 @@ internal sealed partial class SerfNode
     private readonly ReconnectParts _reconnect;
     private readonly OperationParts _operations;
     private readonly WorkQueueCoordinator _workQueue;
+    private readonly OutputExchange _outputs;
     private readonly ResultCollector _results;
     private readonly OnceCoordinator _once;
     private readonly CoordinateTracker? _coordinates;
@@ -90,7 +92,8 @@ internal sealed partial class SerfNode
         _workQueue = new WorkQueueCoordinator(_node, _eventState, _members, gossip.Peers, store?.Store, _events.Stored);
         Files = new FileExchange(_node, _members, gossip.Peers, _workQueue.FilesOfJobs);
         _storeEnd = store?.Store.End ?? 0;
-        _results = new ResultCollector(_node, _members, _membership, _eventState, gossip.Peers, _workQueue, Files);
+        _outputs = new OutputExchange(_node, _members, gossip.Peers);
+        _results = new(_node, _members, _membership, _eventState, gossip.Peers, _workQueue, Files, _outputs);
         _once = new OnceCoordinator(_node, _members, _membership.EarlyIntents, gossip.Peers);
         _coordinates = options.DisableCoordinates ? null : new CoordinateTracker(_node, _members);
 
@@ -99,7 +102,7 @@ internal sealed partial class SerfNode
             _operations.Leave, _membership.Tracker, _membership.Intents, .. _reconnect.Parts, _broadcasts,
             .. _events.Parts, _dispatcher, gossip.LongEvents, _membership.JoinSync, .. _operations.Parts,
             .. _queries.Parts, _results, _once, _workQueue, _membership.Persisted, .. _events.Stored?.Parts ?? [],
-            Files,
+            Files, _outputs,
         ];
         SetClocks(memberClock, snapshot);
     }
@@ -351,14 +354,18 @@ internal sealed partial class SerfNode
         TimeSpan limit,
         IResultSink sink,
         Instant now,
-        ByteString only = default) =>
-        _results.Watch(id, follows, retry, outputSizeMax, limit, sink, now, only);
+        ByteString only = default,
+        TimeSpan? unknownLimit = null) =>
+        _results.Watch(id, follows, retry, outputSizeMax, limit, sink, now, only, unknownLimit);
 
     /// <summary>A member waits for the results of some event, and wants <see cref="OnResultsChanged"/>.</summary>
     public bool AreRunsAwaited => _results.Responder.IsAwaited;
 
     /// <summary>The handlers have received an event, or one of them has ended.</summary>
     public void OnResultsChanged(EventId id, Instant now) => _results.Responder.OnResultsChanged(id, now);
+
+    /// <summary>There is output for which <see cref="IOutputStore.Read"/> was asked in vain.</summary>
+    public void OnOutput(EventId id, Instant now) => _outputs.Responder.OnOutput(id, now);
 
     public void AbandonRunWatch(IResultSink sink) => _results.Abandon(sink);
 

@@ -21,6 +21,9 @@ internal sealed class ByteBuffer : IDisposable
 
     public ReadOnlySpan<byte> Written => _bytes.AsSpan(0, Length);
 
+    /// <summary>The same bytes. They are valid until the next change.</summary>
+    public ReadOnlyMemory<byte> WrittenMemory => _bytes.AsMemory(0, Length);
+
     /// <summary>The written bytes, still writable, to patch a length for example.</summary>
     public Span<byte> WrittenForUpdate => _bytes.AsSpan(0, Length);
 

@@ -164,7 +164,7 @@ internal sealed class NodeRunner : ISerfEffects
             string? sender = userEvent.Sender.IsEmpty ? null : TextOf(userEvent.Sender, ref _lastSender);
             _results.Deliver(
                 userEvent,
-                userEvent.IsForThisNode
+                userEvent is { IsForThisNode: true, Command: null }
                     ? new ClusterEvent(TextOf(userEvent.Name, ref _lastName), userEvent.Payload, sender, IsGap: false)
                     : null);
         }

@@ -18,6 +18,7 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Once;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
+using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Cluster.WorkQueue;
@@ -75,7 +76,10 @@ internal sealed class EventRouter : ISerfEffects
         Loop.Add(_losses);
         _queryResponder = new QueryHandlerResponder(Node, log);
         _queryHistory = new QueryHistory(log, RecordEntry);
-        _results = new(Handlers, Past, StoredInvocationOf, work => Loop.Post(_ => work()), gate, new(Node));
+        _results = new(Handlers, Past, StoredInvocationOf, work => Loop.Post(_ => work()), gate, new(Node))
+        {
+            FirstPosition = store?.Events.End ?? 0,
+        };
     }
 
     public SerfNode Node { get; }
@@ -117,6 +121,8 @@ internal sealed class EventRouter : ISerfEffects
 
     IHandlerResultStore? ISerfEffects.Runs => _results;
 
+    IOutputStore? ISerfEffects.Outputs => field ??= new OutputReader(Handlers, Loop);
+
     SignatureGate? ISerfEffects.Gate => _gate;
 
     VoteStore? ISerfEffects.Votes => _store?.Votes;
@@ -137,7 +143,7 @@ internal sealed class EventRouter : ISerfEffects
     {
         _losses.Advance(MonotonicClock.Now);
         _log.Write(LogLevel.Info, Describe(serfEvent));
-        int runCount = Handlers.IsEmpty && _store is null
+        int runCount = Handlers.IsEmpty && _store is null && serfEvent is not UserEvent { Command: not null }
             ? 0
             : Handlers.Invoke(InvocationOf(serfEvent));
         bool isStreamed = false;
@@ -249,7 +255,9 @@ internal sealed class EventRouter : ISerfEffects
         userEvent.CheckTarget(Node.Name, Node.Tags);
         if (userEvent is { Admission: null, Position: not EventStore.NoPosition })
         {
-            userEvent.Admission = _gate.Admit(userEvent, WallTime);
+            // A command is admitted only when it arrives.
+            userEvent.Admission =
+                userEvent.Command is null ? _gate.Admit(userEvent, WallTime) : _gate.IdentifyCommand(userEvent);
         }
 
         return InvocationOf(userEvent);

@@ -8,6 +8,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Primitives.Text;
 
 namespace Serf.Agent;
 
@@ -43,7 +44,7 @@ internal sealed class HandlerCallbacks(
 
     public void Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
     {
-        if (!(invocation.IsFetchOnly && outcome.IsSuccess))
+        if (!(invocation.IsFetchOnly && outcome.IsSuccess) && !invocation.IsCommand)
         {
             router.Http?.Runs.Add(command, outcome);
         }
@@ -53,6 +54,14 @@ internal sealed class HandlerCallbacks(
 
     public void Dropped(HandlerInvocation invocation, string command, string reason) =>
         OnEnded(invocation, command, new RunOutcome(reason), isOver: true);
+
+    /// <summary>An earlier agent has ended during a command. On the main thread, before the node starts.</summary>
+    public void Interrupted(EventId id, string command)
+    {
+        string failure = RunOutcome.Interrupted.Failure!;
+        log.Write(LogLevel.Warn, $"agent: Command {id}: {failure}: {GoText.Quote(command)}");
+        store!.Add(id, new HandlerResult(command, 1, failure, default, router.WallTime, [], IsOver: true));
+    }
 
     private void OnEnded(HandlerInvocation invocation, string command, RunOutcome outcome, bool isOver)
     {

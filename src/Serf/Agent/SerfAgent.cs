@@ -1,5 +1,6 @@
 using System;
 using System.Buffers.Binary;
+using System.IO;
 using System.Threading;
 using Serf.Agent.Addressing;
 using Serf.Agent.Api;
@@ -9,6 +10,7 @@ using Serf.Agent.Configuration;
 using Serf.Agent.Discovery;
 using Serf.Agent.Files;
 using Serf.Agent.Handlers;
+using Serf.Agent.Handlers.Output;
 using Serf.Agent.Invites;
 using Serf.Agent.Keys;
 using Serf.Agent.Lifecycle;
@@ -111,7 +113,7 @@ internal sealed class SerfAgent
         _router = new EventRouter(
             options, log, notices, _mailbox, _store, gate, Bound.Port,
             effects => NewNode(effects, serfOptions, keyring),
-            router => NewHandlers(new HandlerCallbacks(router, _store, runOnDisk, notices, log, metrics), gate));
+            router => NewHandlers(router, new(router, _store, runOnDisk, notices, log, metrics), gate));
         (_node, _loop, _joins) = (_router.Node, _router.Loop, _router.Joins);
         _store?.Start(_loop, Handlers);
         _tags = new AgentTags(options, _node, _loop, log);
@@ -411,13 +413,17 @@ internal sealed class SerfAgent
             _store is null ? null : (_store.Events, _store));
     }
 
-    private HandlerRunner NewHandlers(HandlerCallbacks callbacks, SignatureGate gate)
+    private HandlerRunner NewHandlers(EventRouter router, HandlerCallbacks callbacks, SignatureGate gate)
     {
         HandlerRunner handlers =
             new(callbacks) { Loop = { RpcAddress = _rpcPort.Address, Scheduler = { Gate = gate } } };
+        string path = _store is null ? "" : Path.GetFullPath(_options.Get(Settings.EventStore));
+        handlers.Loop.Outputs = new OutputStore(
+            _store is null ? "" : path + "/output", id => router.Loop.Post(now => router.Node.OnOutput(id, now)));
         if (_store is not null)
         {
             handlers.UseStore(_store.Checkpoints);
+            handlers.UseCommands(path + "/commands", callbacks.Interrupted);
         }
 
         return handlers;

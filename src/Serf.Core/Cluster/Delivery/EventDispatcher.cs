@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -61,7 +62,7 @@ internal sealed class EventDispatcher : NodePart
         Node.Metrics.Add(Metric.UserEvents, 1);
         Node.Metrics.Add(Metric.UserEventsByName, userEvent.Name.Span, 1);
         Node.Snapshot?.RecordUserEvent(userEvent.LamportTime, now);
-        if (Node.Effects.Gate is { Signers.IsEmpty: false } gate)
+        if (Node.Effects.Gate is { } gate && (!gate.Signers.IsEmpty || userEvent.Command is not null))
         {
             userEvent.Admission = gate.Admit(userEvent, Node.Effects.WallTime);
         }
@@ -78,7 +79,7 @@ internal sealed class EventDispatcher : NodePart
         else
         {
             // An older event must not run after this one, and undo it.
-            if (userEvent is { IsForThisNode: true, Admission: null or { Rejection: null } })
+            if (userEvent is { IsForThisNode: true, Command: null, Admission: null or { Rejection: null } })
             {
                 _users?.ReleaseBefore(userEvent);
             }

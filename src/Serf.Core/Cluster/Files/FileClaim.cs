@@ -1,4 +1,6 @@
 using System;
+using System.Collections.Generic;
+using System.IO;
 
 namespace Serf.Cluster.Files;
 
@@ -15,7 +17,10 @@ internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<
     public UserEvent? Replacement { get; init; }
 
     /// <summary>The first file, once all are complete and verified.</summary>
-    public string? Path { get; private set; }
+    public string? Path => Paths is [{ } first, ..] ? first : null;
+
+    /// <summary>All of them.</summary>
+    public List<string> Paths { get; private set; } = [];
 
     public string? Error { get; private set; }
 
@@ -24,9 +29,9 @@ internal sealed class FileClaim(UserEvent userEvent, bool isReplaceable, Action<
 
     public bool IsWaiting => Path is null && Error is null;
 
-    public void Grant(string path)
+    public void Grant(List<string> paths)
     {
-        Path = path;
+        Paths = paths;
         onEnded(this);
     }
 

@@ -50,7 +50,7 @@ internal sealed class FileStore(NodeContext node, IFileHost host, Func<HashSet<B
         return set;
     }
 
-    public string PathOf(FileSet set) => host.PathOf(set.Id, set.Manifest!.Files[0].Name);
+    public List<string> PathsOf(FileSet set) => set.Manifest!.Files.ConvertAll(file => host.PathOf(set.Id, file.Name));
 
     /// <summary>Finds out which pieces the disk has, unless that is known.</summary>
     public void Check(FileSet set, Action<Instant> onChecked, Instant now)

@@ -32,6 +32,12 @@ internal sealed record HandlerInvocation(SerfEvent Event, ByteString SelfName, T
     /// <summary>The first file of the event; null for none.</summary>
     public string? FilePath { get; init; }
 
+    /// <summary>The working directory of a command; null for that of the agent.</summary>
+    public string? Directory { get; init; }
+
+    /// <summary>The event is a command of <c>serf run</c>.</summary>
+    public bool IsCommand => Event is UserEvent { Command: not null };
+
     /// <summary>The node fetches the files of the event, and does not start the handler.</summary>
     public bool IsFetchOnly => Event is UserEvent { Files.IsFetchOnly: true };
 

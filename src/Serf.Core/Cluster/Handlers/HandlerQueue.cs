@@ -59,6 +59,12 @@ internal sealed class HandlerQueue
     /// <summary>The command keeps running, and receives one event at a time.</summary>
     public bool IsWorker { get; init; }
 
+    /// <summary>The queue exists for one command of <c>serf run</c>.</summary>
+    public bool IsCommand { get; init; }
+
+    /// <summary>How much a run counts against the limit of processes.</summary>
+    public int ProcessCount => IsWorker || IsCommand ? 0 : 1;
+
     /// <summary>
     /// All filters are <c>one:NAME</c>. A command that also has other filters is split into two handlers.
     /// </summary>

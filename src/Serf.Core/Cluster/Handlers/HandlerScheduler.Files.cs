@@ -21,7 +21,7 @@ internal sealed partial class HandlerScheduler
 
         (invocation.Source as StoredEventQueue)?.Suspend();
         _fetching.Add(queue);
-        _processCount -= queue.IsWorker ? 0 : 1;
+        _processCount -= queue.ProcessCount;
         bool isReplaceable = userEvent.Coalesce && invocation is { Lease: null, IsRepeat: false };
         queue.Claim = new FileClaim(userEvent, isReplaceable, claim => host.Post(() => OnFiles(queue, claim)))
         {
@@ -32,7 +32,7 @@ internal sealed partial class HandlerScheduler
 
     private void OnFiles(HandlerQueue queue, FileClaim claim)
     {
-        bool lacksProcess = claim is { Path: not null, Event.Files.IsFetchOnly: false } && !queue.IsWorker
+        bool lacksProcess = claim is { Path: not null, Event.Files.IsFetchOnly: false } && queue.ProcessCount > 0
             && _processCount >= ProcessCountMax;
         if (queue.Claim != claim || !_fetching.Contains(queue) || host.IsEnding || lacksProcess)
         {
@@ -73,19 +73,19 @@ internal sealed partial class HandlerScheduler
     private HandlerInvocation EndWait(HandlerQueue queue)
     {
         _fetching.Remove(queue);
-        _processCount += queue.IsWorker ? 0 : 1;
+        _processCount += queue.ProcessCount;
         (queue.RunningInvocation!.Source as StoredEventQueue)?.Resume();
         return queue.RunningInvocation;
     }
 
-    private bool TrySkipFetch(HandlerQueue queue)
+    private bool TrySkipFetch(HandlerQueue queue, string failure)
     {
         if (!_fetching.Contains(queue) || queue.TakesJobs)
         {
             return false;
         }
 
-        Complete(queue, EndWait(queue), new RunOutcome("skipped") { IsFinal = true });
+        Complete(queue, EndWait(queue), new RunOutcome(failure) { IsFinal = true });
         return true;
     }
 

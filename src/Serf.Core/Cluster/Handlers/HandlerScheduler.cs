@@ -32,7 +32,18 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
     /// <summary>
     /// The agent is shutting down, and the next agent continues with the events in the store.
     /// </summary>
-    public bool LeavesStored { get; set; }
+    public bool LeavesStored
+    {
+        get;
+        set
+        {
+            field = value;
+            if (value)
+            {
+                StopCommands();
+            }
+        }
+    }
 
     /// <summary>
     /// The agent ends the runs of jobs. They have not failed: other nodes begin them again.
@@ -145,7 +156,7 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
         {
             if (queue.Command == command && queue.Filters.Count > 0)
             {
-                count = (count ?? 0) + (TrySkipFetch(queue) ? 1 : 0);
+                count = (count ?? 0) + (TrySkipFetch(queue, "skipped") ? 1 : 0);
                 queues?.AddRange(queue.Slot?.Names ?? []);
                 List<HandlerInvocation> dropped = [];
                 count += queue.Skip(StoredEnd, dropped);
@@ -203,7 +214,7 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
     {
         Count++;
         ChangeCount++;
-        _processCount += queue.IsWorker ? 0 : 1;
+        _processCount += queue.ProcessCount;
         queue.BegunAt = host.Now;
         HandlerInvocation invocation = queue.Take();
         ReadStored(queue);
@@ -227,6 +238,12 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
 
     private void Launch(HandlerQueue queue, HandlerInvocation invocation)
     {
+        if (queue.IsCommand && invocation.Directory is null)
+        {
+            PrepareCommand(queue, invocation);
+            return;
+        }
+
         if (invocation.Source is StoredEventQueue source)
         {
             // If the agent is killed, the next one knows of this run.
@@ -257,6 +274,11 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
     public void Complete(HandlerQueue queue, HandlerInvocation invocation, RunOutcome outcome)
     {
         bool isOver = EndStored(queue, invocation, ref outcome);
+        if (queue.IsCommand)
+        {
+            LogCommand(queue, invocation, outcome.IsSuccess ? LogLevel.Info : LogLevel.Warn, outcome.Failure ?? "ok");
+        }
+
         observer.Ended(invocation, queue.Command, outcome, isOver);
         queue.LastStatus = outcome.Failure ?? (invocation.IsFetchOnly ? queue.LastStatus : "ok");
         Free(queue);
@@ -395,6 +417,11 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
         }
         else
         {
+            if (queue.IsCommand)
+            {
+                LogCommand(queue, invocation, LogLevel.Info, "starting");
+            }
+
             host.Start(queue, invocation);
         }
     }
@@ -420,7 +447,8 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
                 }
                 else if (error is not null && !invocation.IsInterrupted)
                 {
-                    Complete(queue, invocation, new RunOutcome(error, IsAttempt: false));
+                    string prefix = queue.IsCommand ? SignatureGate.Rejected + "cannot save the signature: " : "";
+                    Complete(queue, invocation, new RunOutcome(prefix + error, IsAttempt: false));
                 }
                 else
                 {
@@ -434,6 +462,11 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
     private void GiveBack(HandlerQueue queue, HandlerInvocation invocation)
     {
         _ = invocation.Source?.End(invocation, new RunOutcome("", IsAttempt: false), Retries);
+        if (queue.IsCommand)
+        {
+            DropCommand(queue, invocation, ShuttingDown);
+        }
+
         Free(queue);
     }
 
@@ -441,7 +474,8 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
     {
         Count--;
         ChangeCount++;
-        _processCount -= queue.IsWorker ? 0 : 1;
+        _processCount -= queue.ProcessCount;
+        ReleaseCommand(queue);
         queue.RunningInvocation = null;
         queue.IsActive = false;
         ReleaseFiles(queue);
@@ -503,7 +537,7 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
     private RunOutcome? OutcomeWithoutRun(HandlerQueue queue, HandlerInvocation invocation) =>
         invocation.IsInterrupted ? invocation.Source!.InterruptedOutcome
         : IsExpired(queue, invocation) ? RunOutcome.Expired
-        : RejectionOf(queue, invocation);
+        : CancellationOf(queue) ?? RejectionOf(queue, invocation);
 
     private RunOutcome? RejectionOf(HandlerQueue queue, HandlerInvocation invocation)
     {

@@ -114,6 +114,9 @@ internal sealed record EventReport(
     /// </summary>
     public EventTarget? Target { get; init; }
 
+    /// <summary>The event is a command of <c>serf run</c>. Other nodes do not receive this field.</summary>
+    public bool IsCommand { get; init; }
+
     /// <summary>The report for a member of a release before 1.13.</summary>
     public EventReport WithoutReplacement => ReplacedBy is not null ? new(RunState.Merged, [], KeepsEvents)
         : this with
@@ -132,6 +135,10 @@ internal sealed record EventReport(
             : State == RunState.Elsewhere ? RunState.NoHandler
             : State,
     };
+
+    /// <summary>The report of a node that does not run a command.</summary>
+    public static EventReport RefusalOfCommand(string reason) =>
+        new(RunState.Ended, [new HandlerResult("", 1, SignatureGate.Rejected + reason, default, 0, [], IsOver: true)]);
 
     /// <summary>The last run of every handler.</summary>
     public List<HandlerResult> LastResults

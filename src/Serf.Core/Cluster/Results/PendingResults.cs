@@ -50,6 +50,12 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <summary>The nodes that the event is for; null for all, and if this node does not know.</summary>
     public EventTarget? Target { get; set; }
 
+    /// <inheritdoc cref="EventReport.IsCommand"/>
+    public bool IsCommand { get; set; }
+
+    /// <summary>From then on, a node that does not know the event, or has never answered, is not waited for.</summary>
+    public Instant UnknownUntil { get; init; } = Instant.Never;
+
     /// <summary>Comparisons of the member list that are under way.</summary>
     public int ComparisonCount { get; set; }
 
@@ -79,7 +85,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// </summary>
     public void BeginVerification(Instant now)
     {
-        if (!_isVerifying && Follows && !IsJob)
+        if (!_isVerifying && Follows && !IsJob && !IsCommand)
         {
             _isVerifying = true;
             Unverified.AddRange(_successes

@@ -4,6 +4,7 @@ using Serf.Cluster.Files;
 using Serf.Cluster.Gossip;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
+using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -16,7 +17,7 @@ namespace Serf.Cluster.Results;
 /// </summary>
 internal sealed class ResultCollector(
     NodeContext node, IMemberView members, MembershipParts membership, UserEventState eventState, PeerClient peers,
-    WorkQueueCoordinator workQueue, FileExchange files)
+    WorkQueueCoordinator workQueue, FileExchange files, OutputExchange outputs)
     : NodePart(node)
 {
     /// <summary>
@@ -64,12 +65,15 @@ internal sealed class ResultCollector(
     /// If true, asks until all handlers have ended; otherwise until every node has answered.
     /// </param>
     /// <param name="only">The one member to ask; empty for all.</param>
+    /// <param name="unknownLimit">How long an unaware or silent node is waited for; null for no limit.</param>
     /// <returns>Null, or the reason why the event is not watched. The sink is not called then.</returns>
     public string? Watch(
         EventId id, bool follows, RetryRequest retry, int outputSizeMax, TimeSpan limit, IResultSink sink,
-        Instant now, ByteString only)
+        Instant now, ByteString only, TimeSpan? unknownLimit)
     {
-        if (_watches.Count >= Limits.RunWatchCountMax)
+        OutputFollower? follower = null;
+        if (_watches.Count >= Limits.RunWatchCountMax
+            || (sink is IOutputSink { WantsOutput: true } reader && (follower = outputs.Follow(reader)) is null))
         {
             return "too many events are waited for";
         }
@@ -80,7 +84,7 @@ internal sealed class ResultCollector(
             id = again;
         }
 
-        PendingResults pending = new(id, Node.Random.NextUInt64(), sink, now)
+        PendingResults pending = new(id, Node.Random.NextUInt64(), follower ?? sink, now)
         {
             Follows = follows,
             Retry = retry,
@@ -93,7 +97,9 @@ internal sealed class ResultCollector(
             SettlesAt = now,
             JoinsUntil = now + RecentIntents.JoinTime,
             Only = only,
+            UnknownUntil = unknownLimit is { } wait ? now + wait : Instant.Never,
         };
+        follower?.Watch = pending;
         Selection.Apply(pending, now);
         _watches.Add(pending);
         return null;
@@ -117,7 +123,11 @@ internal sealed class ResultCollector(
         }
     }
 
-    public void Abandon(IResultSink sink) => _watches.RemoveAll(pending => pending.Sink == sink);
+    public void Abandon(IResultSink sink)
+    {
+        IResultSink direct = outputs.Abandon(sink) ?? sink;
+        _watches.RemoveAll(pending => pending.Sink == direct);
+    }
 
     /// <summary>A member asks about this node.</summary>
     public void HandleRequest(in ResultRequest request)
@@ -154,7 +164,8 @@ internal sealed class ResultCollector(
             }
             else
             {
-                AddReport(pending, member.Name, Selection.Review(pending, member, report), report.IsFinal, now);
+                bool isFinal = report.IsFinal || (report.State == RunState.Unknown && now >= pending.UnknownUntil);
+                AddReport(pending, member.Name, Selection.Review(pending, member, report), isFinal, now);
             }
         }
     }
@@ -235,7 +246,7 @@ internal sealed class ResultCollector(
         {
             pending.HasOwnReport = true;
             pending.SendAt = now;
-            pending.Target = report.Target;
+            (pending.Target, pending.IsCommand) = (report.Target, report.IsCommand);
             Selection.Apply(pending, now);
             bool isDecisive = pending.Follows || HandlerProbe.IsProbe(pending.Id);
             if (isDecisive && report.Target is not { Nodes.Count: > 0 })
@@ -285,7 +296,7 @@ internal sealed class ResultCollector(
             pending.Sink.Reported(name, report);
         }
 
-        if (isNew || wasUnverified)
+        if (isNew || wasUnverified || now >= pending.UnknownUntil)
         {
             EndIfComplete(pending, now);
         }
@@ -295,7 +306,7 @@ internal sealed class ResultCollector(
     private void AwaitDelayedEvents(PendingResults pending, ClusterMember member, Instant now)
     {
         bool isLate = now > pending.BegunAt + _settleTime && pending.IsUnheard(member.Name);
-        if (isLate && pending is { Follows: true, IsJob: false } && pending.SettlesAt <= now)
+        if (isLate && pending is { Follows: true, IsJob: false, IsCommand: false } && pending.SettlesAt <= now)
         {
             pending.SettlesAt = now + _settleTime;
             peers.Exchange(member.Address, now, static (_, _) => { });
@@ -340,7 +351,7 @@ internal sealed class ResultCollector(
     // A member that is down may stay down for days. It can be asked for its results when it is back.
     private bool MayRespond(PendingResults pending, Instant now) => pending.Open().Exists(
         name => members.Find(name.Span) is { } member
-            ? member.Status == MemberStatus.Alive
+            ? member.Status == MemberStatus.Alive && (now < pending.UnknownUntil || !pending.IsUnheard(name))
             : now < pending.JoinsUntil && !Selection.IsGone(name));
 
     private void End(PendingResults pending)

@@ -1,6 +1,7 @@
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -52,6 +53,16 @@ internal sealed class ResultSelection(
     /// </summary>
     public EventReport Review(PendingResults pending, ClusterMember member, EventReport report)
     {
+        // To an earlier release, a command is an event for other nodes. A node without a store has no handler for it.
+        if (pending.IsCommand && report.State == RunState.NoHandler
+            && !(member.Release.RunsCommands && report.KeepsEvents)
+            && pending.Target?.Selects(member.Name, member.Tags) != false)
+        {
+            return EventReport.RefusalOfCommand(member.Release.RunsCommands
+                ? SignatureGate.NoCommands
+                : $"not supported by release {member.Release}; it needs 1.17");
+        }
+
         // A handler that was waiting for the event has been removed.
         bool hasLostHandler = pending.LastOf(member.Name) is { State: RunState.Waiting, ReplacedBy: null };
         if (report.State == RunState.NoHandler && (hasLostHandler || WasDeselected(pending, member)))
@@ -76,7 +87,8 @@ internal sealed class ResultSelection(
 
     /// <summary>The member has an event store, and was gone before the event was sent.</summary>
     public bool WillReceive(PendingResults pending, ClusterMember? member) =>
-        member is { KeepsEvents: true } && WasPresent(pending) && member.GoneAt <= pending.Id.Time;
+        !pending.IsCommand && member is { KeepsEvents: true } && WasPresent(pending)
+        && member.GoneAt <= pending.Id.Time;
 
     private static bool WasDeselected(PendingResults pending, ClusterMember member) =>
         FormerTags.Deselect(member.FormerTags, member, pending.Target, pending.Id.Time);

@@ -9,10 +9,11 @@ internal enum SignedKind : byte
     Event = 1,
     Query = 2,
     Retry = 3,
+    Stop = 4,
 }
 
 /// <summary>The parts of an event, a query or a retry that a signature covers.</summary>
-/// <param name="Name">The name; for a retry, the ID of the event.</param>
+/// <param name="Name">The name; for a retry or a stop, the ID of the event.</param>
 /// <param name="Target">See <see cref="EventTarget.Bytes"/>; empty for all nodes.</param>
 internal readonly record struct SignedContent(
     SignedKind Kind, ByteString Name, ByteString Target = default, byte[]? Payload = null);

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Store;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Cluster.Signing;
 
@@ -29,6 +30,8 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     /// <summary>The prefix of the failure message of a refused run.</summary>
     public const string Rejected = "refused: ";
 
+    public const string NoCommands = "run_signers is not set";
+
     private const long LeadMillisecondsMax = 10 * 60 * 1000;
     private const string Expired = "the signature has expired";
     private const string Replayed = "the signature was used before";
@@ -44,9 +47,19 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
 
     /// <summary>Checks a live event, or an event that is read from the store for a handler.</summary>
     /// <returns>Null if the name needs no signature.</returns>
-    public Admission? Admit(UserEvent userEvent, long wallTime) => _signers.Of(userEvent.Name) is { } signers
-        ? Admit(signers, userEvent.Signature, userEvent.Content, PlaceOf(userEvent), wallTime)
-        : null;
+    public Admission? Admit(UserEvent userEvent, long wallTime) =>
+        userEvent.Command is not null ? AdmitCommand(userEvent, wallTime)
+        : _signers.Of(userEvent.Name) is { } signers
+            ? Admit(signers, userEvent.Signature, userEvent.Content, PlaceOf(userEvent), wallTime)
+            : null;
+
+    /// <summary>Checks who has signed a command. It records nothing, and allows no run.</summary>
+    public Admission IdentifyCommand(UserEvent command) => VerifyCommand(command.Signature, command.Content);
+
+    /// <summary>Checks a request to stop a command. It does no harm when it is late or repeated.</summary>
+    public Admission AdmitStop(EventId id, Signature signature) => VerifyCommand(signature, StopOf(id));
+
+    public static SignedContent StopOf(EventId id) => new(SignedKind.Stop, ByteString.FromText(id.ToString()));
 
     /// <summary>
     /// Checks a job that is about to run or to be retried, and sets its admission. The job may have come from
@@ -99,6 +112,11 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     /// <inheritdoc cref="Admit(UserEvent, long)"/>
     public Admission? Review(UserEvent userEvent, long wallTime)
     {
+        if (userEvent.Command is not null)
+        {
+            return userEvent.Admission ?? IdentifyCommand(userEvent);
+        }
+
         List<Signer>? signers = _signers.Of(userEvent.Name);
         Admission? found = userEvent.Admission;
         found ??= signers is null ? null : Recall(signers, userEvent, wallTime);
@@ -123,8 +141,10 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     /// <returns>Null if the handler may run.</returns>
     public string? RejectionOf(HandlerInvocation invocation, long wallTime)
     {
-        List<Signer>? signers = _signers.IsEmpty ? null : invocation.Event switch
+        List<Signer>? signers = invocation.Event switch
         {
+            UserEvent { Command: not null } => _signers.OfCommands,
+            _ when _signers.IsEmpty => null,
             UserEvent user => _signers.Of(user.Name),
             QueryEvent query => _signers.Of(query.Name),
             _ => null,
@@ -184,6 +204,31 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         return found with { Rejection = rejection, Number = rejection is null ? used.AddedCount : 0 };
     }
 
+    // A valid signature is used up even if the command is refused: nobody expects it to start after that.
+    private Admission AdmitCommand(UserEvent command, long wallTime)
+    {
+        Admission found = IdentifyCommand(command);
+        if (found.Rejection is not null || used.Find(command.Signature!) is not null)
+        {
+            return found with { Rejection = found.Rejection ?? Replayed };
+        }
+
+        Signature signature = command.Signature!;
+        used.Add(signature, command.Position, wallTime);
+        long age = wallTime - signature.SignedAt;
+        string? rejection = Math.Abs(age) > signature.ExpiresAt - signature.SignedAt
+            ? $"{(age > 0 ? "expired" : "not valid yet")}; by this node's clock it was signed "
+                + $"{GoDuration.ToText(TimeSpan.FromSeconds(Math.Abs(age) / 1000))} {(age > 0 ? "ago" : "from now")}"
+            : signature.SignedAt < Math.Max(used.OpenedAt, used.Floor) ? "it was signed before this agent started"
+            : null;
+        return found with { Rejection = rejection, Number = used.AddedCount };
+    }
+
+    private Admission VerifyCommand(Signature? signature, in SignedContent content) =>
+        _signers.OfCommands is { Count: > 0 } signers
+            ? Verify(signers, signature, content, "the key is not in run_signers")
+            : new(null, NoCommands);
+
     private string? TimeError(Signature signature, long wallTime) =>
         wallTime > signature.ExpiresAt ? Expired
         : signature.SignedAt > wallTime + LeadMillisecondsMax
@@ -192,14 +237,15 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         : file is null ? "it was signed before the start of this agent, which has no event store or snapshot"
         : "the signature is older than those that this node remembers";
 
-    private Admission Verify(List<Signer> signers, Signature? signature, in SignedContent content)
+    private Admission Verify(
+        List<Signer> signers, Signature? signature, in SignedContent content,
+        string rejection = "the key is not among the signers of this name")
     {
         if (signature is null)
         {
             return new(null, "it is not signed");
         }
 
-        string rejection = "the key is not among the signers of this name";
         foreach (Signer signer in signers)
         {
             if (signer.Key.Span.StartsWith(signature.KeyHint))

@@ -46,7 +46,7 @@ internal sealed class UsedSignatures
         ReadOnlySpan<byte> content, ISignatureFile? file, long wallTime,
         int countMax = Limits.UsedSignatureCountMax)
     {
-        (_file, _countMax) = (file, countMax);
+        (_file, _countMax, OpenedAt) = (file, countMax, wallTime);
         Floor = file is null ? wallTime : 0;
         if (content.IsEmpty)
         {
@@ -68,6 +68,9 @@ internal sealed class UsedSignatures
                 (long)parts.Fixed(sizeof(ulong))));
         }
     }
+
+    /// <summary>When the agent started, in milliseconds since 1970.</summary>
+    public long OpenedAt { get; }
 
     /// <summary>Signatures from before this time may have been used and forgotten.</summary>
     public long Floor { get; private set; }

@@ -197,7 +197,7 @@ internal sealed class JobClassifier(
         bool hasStore = table.Journal is not null;
 
         // Without a store, the event gets another ID at the first contact, and nobody is told.
-        if (!hasStore && !eventState.IsContacted)
+        if ((!hasStore && !eventState.IsContacted) || userEvent.Command is not null)
         {
             return;
         }
@@ -258,7 +258,7 @@ internal sealed class JobClassifier(
             return known;
         }
 
-        if (table.Completions.Contains(id))
+        if (table.Completions.Contains(id) || userEvent.Command is not null)
         {
             return null;
         }
@@ -295,8 +295,9 @@ internal sealed class JobClassifier(
             return null;
         }
 
-        ByteString name = new UserEvent(0, ByteString.Copy(wireName), null, coalesce: false).Name;
-        return table.Find(name) is not { IsDeclared: true } queue ? null
+        UserEvent sent = new(0, ByteString.Copy(wireName), null, coalesce: false);
+        ByteString name = sent.Name;
+        return sent.Command is not null || table.Find(name) is not { IsDeclared: true } queue ? null
             : table.Journal?.Error is { } error ? new EventRejection(EventRejectionKind.Unwritten, error)
             : table.HasRoomFor(queue, registry.SendingRoom) ? null
             : new EventRejection(

@@ -6,6 +6,8 @@ using Serf.Cluster.History;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Cluster.Signing;
+using Serf.Cluster.WorkQueue;
 using Serf.Coordinates;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -340,6 +342,8 @@ internal record struct RunsRecord(
     ByteString Node, string State, bool KeepsEvents, IReadOnlyList<ResultRecord> Results, string Nearest = "",
     string Signer = "") : IRecord
 {
+    public const string OutputState = "output";
+
     private static readonly (RunState State, string Name)[] _states =
     [
         (RunState.Unknown, "unknown"), (RunState.NoHandler, "no-handler"), (RunState.Merged, "merged"),
@@ -362,6 +366,12 @@ internal record struct RunsRecord(
         (OutOfOrderWith, AllowsAnyOrder) = (report.OutOfOrderWith?.ToString(), report.AllowsAnyOrder);
         Unfetched = report.Fetched is { } fetched ? Math.Max(1000 - fetched, 1) : 0;
     }
+
+    /// <summary>The next bytes that the node has printed, in a record of the state <c>output</c>.</summary>
+    public byte[]? Output { get; set; }
+
+    /// <summary>The bytes that are missing before them; negative if their number is not known.</summary>
+    public long Skipped { get; set; }
 
     /// <summary>The thousandths of the files that the node is still fetching; 0 if it fetches none.</summary>
     public int Unfetched { get; set; }
@@ -422,6 +432,7 @@ internal record struct RunsRecord(
             OutOfOrderWith = fields.Text(9, "OutOfOrderWith"u8, OutOfOrderWith ?? "");
         }
 
+        Output = fields.Includes(Output is not null) ? fields.Bytes(12, "Output"u8, Output) : null;
         HasRunJob = fields.Flag(8, "RanItem"u8, HasRunJob, isOptional: true);
         if (fields.Includes(ReplacedBy is { Length: > 0 }))
         {
@@ -430,6 +441,7 @@ internal record struct RunsRecord(
 
         Results = fields.Records(3, "Results"u8, Results);
         Signer = fields.Includes(Signer is { Length: > 0 }) ? fields.Text(5, "Signer"u8, Signer ?? "") : "";
+        Skipped = fields.Includes(Skipped != 0) ? fields.Number(13, "Skipped"u8, Skipped) : 0;
         State = fields.Text(1, "State"u8, State);
         Unfetched = fields.Includes(Unfetched > 0) ? fields.Number(11, "Unfetched"u8, Unfetched) : 0;
     }

@@ -1,5 +1,6 @@
 using System.Collections.Generic;
 using Serf.Cluster;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Wire.Codec;
 using Serf.Wire.Messages;
@@ -262,14 +263,27 @@ internal record struct FollowRunsRequest(
     /// <summary>The client has the read-only token. Set by the agent, and not part of the body.</summary>
     public bool IsReadOnly { get; set; }
 
+    /// <summary>The client wants all output, while it is printed.</summary>
+    public bool WantsOutput { get; set; }
+
+    /// <summary>The event is a command that is to be stopped. <see cref="Signature"/> allows that.</summary>
+    public bool Stops { get; set; }
+
+    /// <summary>Nanoseconds that a node is waited for while it does not know the event; 0 for no limit.</summary>
+    public long UnknownTimeout { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Follow = fields.Flag(1, "Follow"u8, Follow);
         Id = fields.Text(0, "ID"u8, Id);
+        WantsOutput = fields.Flag(6, "Output"u8, WantsOutput, isOptional: true);
         OutputSize = fields.Number(4, "OutputSize"u8, OutputSize);
         Retry = fields.Flag(2, "Retry"u8, Retry);
         Signature = fields.Includes(Signature is not null) ? fields.Bytes(5, "Signature"u8, Signature) : null;
+        Stops = fields.Flag(7, "Stop"u8, Stops, isOptional: true);
         Timeout = fields.Number(3, "Timeout"u8, Timeout);
+        UnknownTimeout =
+            fields.Includes(UnknownTimeout != 0) ? fields.Number(8, "UnknownTimeout"u8, UnknownTimeout) : 0;
     }
 }
 

@@ -5,6 +5,7 @@ using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
+using Serf.Cluster.Results.Output;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
@@ -93,7 +94,7 @@ internal sealed partial class RpcSession
 
     private void FollowRuns(FollowRunsRequest request)
     {
-        if (request.Retry && Access != ClientAccess.Full)
+        if ((request.Retry || request.Stops) && Access != ClientAccess.Full)
         {
             RejectReader();
             return;
@@ -113,7 +114,7 @@ internal sealed partial class RpcSession
 
         request.IsReadOnly = Access != ClientAccess.Full;
         request.OutputSize = Math.Clamp(request.OutputSize, 0, Limits.RunOutputSizeMax);
-        RecordStream stream = new(this, _header.Sequence);
+        RecordStream stream = new(this, _header.Sequence) { WantsOutput = request.WantsOutput };
         TimeSpan limit = request.Timeout == 0 ? _pollTimeout : Duration(request.Timeout);
         Open(stream, _agent.FollowRuns(id, request, limit, stream));
     }
@@ -209,14 +210,32 @@ internal sealed partial class RpcSession
     }
 
     /// <summary>The records of one command.</summary>
-    private sealed class RecordStream(RpcSession session, ulong sequence) : IResultSink, IHistorySink
+    private sealed class RecordStream(RpcSession session, ulong sequence) : IOutputSink, IHistorySink
     {
+        // Bytes of output in one record. Larger arrays would burden the garbage collector of both sides.
+        private const int OutputSizeMax = 32 * 1024;
+
         public bool IsHistory { get; init; }
+
+        public bool WantsOutput { get; init; }
+
+        public bool HasRoomForOutput => HasRoom && session._output.PendingSize < Limits.RpcStreamSizeKept;
 
         public bool HasRoom => session._output.HasRoom;
 
         public void Reported(ByteString node, EventReport report) =>
             session.Send("", sequence, new RunsRecord(node, report), isRecord: true);
+
+        public void Printed(ByteString node, long skipped, ReadOnlySpan<byte> bytes)
+        {
+            for (; skipped != 0 || !bytes.IsEmpty; skipped = 0)
+            {
+                byte[] part = bytes[..Math.Min(bytes.Length, OutputSizeMax)].ToArray();
+                RunsRecord record = new(node, RunsRecord.OutputState, false, []) { Output = part, Skipped = skipped };
+                session.Send("", sequence, record, isRecord: true);
+                bytes = bytes[part.Length..];
+            }
+        }
 
         public void Add(HistoryEntry entry) =>
             session.Send("", sequence, new HistoryRecord(entry), isRecord: true);

@@ -331,6 +331,8 @@ internal enum SerfMessageType : byte
     JobTableRequest = 214,
     JobTableResponse = 215,
     Once = 216,
+    OutputRequest = 217,
+    OutputResponse = 218,
     PieceRequest = 220,
     PieceResponse = 221,
 }

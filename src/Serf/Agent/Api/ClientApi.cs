@@ -234,10 +234,13 @@ internal sealed class ClientApi(
             return "too many events are waited for";
         }
 
-        RetryRequest retry =
-            request.Retry ? new(Math.Max((ulong)Now, 1), Signature.Read(request.Signature)) : default;
+        RetryRequest retry = request.Retry || request.Stops
+            ? new(request.Retry ? Math.Max((ulong)Now, 1) : 0, Signature.Read(request.Signature))
+            : default;
+        TimeSpan? patience =
+            request.UnknownTimeout > 0 ? new(request.UnknownTimeout / TimeSpan.NanosecondsPerTick) : null;
         return _node.BeginRunWatch(
-            id, request.Follow, retry, request.OutputSize, limit, sink, MonotonicClock.Now);
+            id, request.Follow, retry, request.OutputSize, limit, sink, MonotonicClock.Now, unknownLimit: patience);
     }
 
     void IClientAgent.ReadHistory(HistoryRequest request, IHistorySink sink)

@@ -116,7 +116,7 @@ internal sealed partial class HandlerLoop
 
     private void ReportDrained()
     {
-        if (_isDraining && !HasWork() && !_running.Exists(process => process.IsPastLimit))
+        if (_isDraining && !HasWork() && !_running.Exists(process => process.IsPastLimit || process.Queue.IsCommand))
         {
             _isDraining = false;
             _observer.Drained();
@@ -197,6 +197,7 @@ internal sealed partial class HandlerLoop
         }
 
         Scheduler.End();
+        KillCommands();
         _running.ForEach(process => process.Release());
         _running.Clear();
         EndWorkers();

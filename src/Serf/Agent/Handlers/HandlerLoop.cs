@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Globalization;
 using Microsoft.Extensions.ObjectPool;
+using Serf.Agent.Handlers.Output;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
@@ -53,6 +54,9 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
 
     public HandlerScheduler Scheduler { get; }
 
+    /// <summary>Set before the thread starts.</summary>
+    public OutputStore Outputs { get; set; } = new("", static _ => { });
+
     public HandlerTable Table => Scheduler.Table;
 
     /// <summary>
@@ -85,6 +89,7 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     {
         Spawn.KeepExitStatuses();
         _environment = HandlerEnvironment.OfThisProcess(RpcAddress);
+        Outputs.Load();
         while (true)
         {
             // In this order: the last message follows the order to stop.
@@ -205,6 +210,10 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
         {
             _running.Add(process);
             RecordProcess(invocation, process.Process);
+            if (invocation.Directory is { } directory)
+            {
+                CommandDirectories.Record(directory, process.Process, queue.Command);
+            }
         }
         else
         {
@@ -237,6 +246,11 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
             if (outcome is { IsSuccess: true, Output: { } response } && invocation.Event is QueryEvent query)
             {
                 _observer.Respond(query, response);
+            }
+            else if (outcome.Output is { Length: > 0 } line && invocation.Event is UserEvent userEvent)
+            {
+                Outputs.Append(userEvent.Id, worker, line);
+                Outputs.Close(userEvent.Id, worker);
             }
 
             Scheduler.Complete(queue, invocation, outcome);
@@ -387,7 +401,11 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     private sealed class ProcessPolicy(HandlerLoop loop) : IPooledObjectPolicy<HandlerProcess>
     {
         public HandlerProcess Create() =>
-            new(loop._observer, loop.SlowMilliseconds) { GraceMilliseconds = loop.GraceMilliseconds };
+            new(loop._observer, loop.SlowMilliseconds)
+            {
+                GraceMilliseconds = loop.GraceMilliseconds,
+                Outputs = loop.Outputs,
+            };
 
         public bool Return(HandlerProcess process) => true;
     }

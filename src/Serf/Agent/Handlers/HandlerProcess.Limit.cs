@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
@@ -15,6 +16,7 @@ internal sealed unsafe partial class HandlerProcess
     private long _timeoutMilliseconds;
     private long _limitAtMilliseconds = long.MaxValue;
     private LimitStage _stage;
+    private string? _stopReason;
 
     // Whether the process has ended but is not reaped yet.
     private bool _hasEnded;
@@ -39,7 +41,7 @@ internal sealed unsafe partial class HandlerProcess
     private bool IsLimited => _timeoutMilliseconds > 0 || Queue.TakesJobs;
 
     // A run that timed out has failed, regardless of its exit code.
-    private string? LimitError => IsPastLimit ? LimitText(_timeoutMilliseconds) : null;
+    private string? LimitError => IsPastLimit ? _stopReason ?? LimitText(_timeoutMilliseconds) : null;
 
     /// <summary>The failure reason for a run that timed out.</summary>
     public static string LimitText(long milliseconds) => $"not finished within {Shown(milliseconds)}";
@@ -62,8 +64,9 @@ internal sealed unsafe partial class HandlerProcess
                 _limitAtMilliseconds = nowMilliseconds + GraceMilliseconds;
                 observer.Report(
                     LogLevel.Warn,
-                    $"agent: Script '{Queue.Command}' exceeded its timeout of {Shown(_timeoutMilliseconds)}, "
-                    + "terminating it");
+                    $"agent: Script '{Queue.Command}' "
+                    + (_stopReason is null ? $"exceeded its timeout of {Shown(_timeoutMilliseconds)}" : "is stopped")
+                    + ", terminating it");
                 SendToGroup(Libc.SignalTerminate);
 
                 // A stopped process receives SIGTERM only after it continues.
@@ -88,12 +91,23 @@ internal sealed unsafe partial class HandlerProcess
     }
 
     /// <summary>Times the run out now.</summary>
-    public void Expire(long nowMilliseconds)
+    /// <param name="reason">Its failure; null for that of a timeout.</param>
+    public void Expire(long nowMilliseconds, string? reason = null)
     {
         if (!IsPastLimit)
         {
+            _stopReason ??= reason;
             _timeoutMilliseconds = Math.Max(nowMilliseconds - _startedMilliseconds, 1);
             _limitAtMilliseconds = nowMilliseconds;
+        }
+    }
+
+    /// <summary>Kills the process group of a run with a timeout, and does not wait.</summary>
+    public void Kill()
+    {
+        if (_process != 0)
+        {
+            SendToGroup(Libc.SignalKill);
         }
     }
 
@@ -105,7 +119,7 @@ internal sealed unsafe partial class HandlerProcess
         _timeoutMilliseconds = timeoutMilliseconds;
         _limitAtMilliseconds =
             timeoutMilliseconds > 0 ? nowMilliseconds + timeoutMilliseconds : long.MaxValue;
-        _stage = LimitStage.Within;
+        (_stage, _stopReason) = (LimitStage.Within, null);
         _hasEnded = false;
     }
 

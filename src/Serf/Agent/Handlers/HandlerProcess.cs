@@ -1,7 +1,9 @@
 using System;
+using System.Collections.Generic;
 using System.Diagnostics;
 using System.Globalization;
 using System.Runtime.InteropServices;
+using Serf.Agent.Handlers.Output;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Linux.Interop;
@@ -38,6 +40,9 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
     private long _started;
     private bool _slowReported;
 
+    /// <summary>Receives the output of runs for user events; null for none.</summary>
+    public OutputStore? Outputs { get; init; }
+
     public HandlerQueue Queue => _queue!;
 
     public HandlerInvocation Invocation => _invocation!;
@@ -73,7 +78,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         _invocation = invocation;
         _startedMilliseconds = nowMilliseconds;
         _started = Stopwatch.GetTimestamp();
-        _slowReported = false;
+        _slowReported = queue.IsCommand;
         _waitError = null;
         _status = default;
         _output.Clear(invocation.Event is QueryEvent { WantsReport: true }
@@ -87,7 +92,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         if ((mistake ?? Launch(environment)) is { } error)
         {
             ReportError(error);
-            observer.Ran(queue.CommandBytes, Stopwatch.GetElapsedTime(_started));
+            RecordDuration(Stopwatch.GetElapsedTime(_started));
             Release();
             return new RunOutcome(error, IsAttempt: mistake is not null);
         }
@@ -137,13 +142,13 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
     {
         Invariant.Holds(IsFinished);
         TimeSpan duration = Stopwatch.GetElapsedTime(_started);
-        observer.Ran(Queue.CommandBytes, duration);
+        RecordDuration(duration);
         if (_inputDescriptor >= 0)
         {
             ReportInputError("file already closed");
         }
 
-        if (_output.TotalSize > _output.Limit)
+        if (_output.TotalSize > _output.Limit && !Queue.IsCommand)
         {
             string total = _output.TotalSize.ToString(CultureInfo.InvariantCulture);
             string kept = _output.Limit.ToString(CultureInfo.InvariantCulture);
@@ -157,7 +162,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         observer.Report(
             LogLevel.Debug, $"agent: Event '{label}' script output: {ByteText.FromBytes(output)}");
         string? failure = LimitError ?? _waitError ?? (_status.IsSuccess ? null : _status.ToString());
-        if (failure is not null)
+        if (failure is not null && !Queue.IsCommand)
         {
             ReportError(failure);
             ReportReason(output);
@@ -178,6 +183,11 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
     /// <summary>Closes the descriptors and forgets the process, which may keep running.</summary>
     public void Release()
     {
+        if (_invocation?.Event is UserEvent userEvent && _output.TotalSize > 0)
+        {
+            Outputs?.Close(userEvent.Id, this);
+        }
+
         Descriptors.Close(ref _exitDescriptor);
         Descriptors.Close(ref _inputDescriptor);
         Descriptors.Close(ref _outputDescriptor);
@@ -185,6 +195,15 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         _input.Dispose();
         _queue = null;
         _invocation = null;
+    }
+
+    // Metrics have a series for each handler, and commands are without number.
+    private void RecordDuration(TimeSpan duration)
+    {
+        if (!Queue.IsCommand)
+        {
+            observer.Ran(Queue.CommandBytes, duration);
+        }
     }
 
     // If a shell cannot run the command, the reason is on the last line of its output.
@@ -222,7 +241,8 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
         WriteInput();
         fixed (byte* command = Queue.CommandBytes)
         {
-            error = Spawn.Shell(command, environment.Block, input, output, IsLimited, out _process);
+            error = Spawn.Shell(
+                command, environment.Block, input, output, IsLimited, out _process, _invocation.Directory);
         }
 
         Descriptors.Close(ref input);
@@ -265,6 +285,10 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
             }
 
             _output.Append(scratch[..size]);
+            if (_invocation!.Event is UserEvent userEvent)
+            {
+                Outputs?.Append(userEvent.Id, this, scratch[..size], isKept: Queue.IsCommand);
+            }
         }
     }
 

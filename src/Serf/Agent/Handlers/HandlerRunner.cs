@@ -64,6 +64,14 @@ internal sealed class HandlerRunner : IDisposable
         _hasStore = true;
     }
 
+    /// <summary>Gives commands their working directories. Before the first <see cref="Configure"/>.</summary>
+    /// <inheritdoc cref="CommandDirectories.CleanUp" path="/param"/>
+    public void UseCommands(string path, Action<EventId, string> onInterrupted)
+    {
+        Loop.Directories = new CommandDirectories(path, _inbox.Post);
+        Loop.Directories.CleanUp(onInterrupted);
+    }
+
     /// <summary>Replaces the handlers. On the node's thread, or before it starts.</summary>
     public void Configure(IReadOnlyList<HandlerRule> handlers)
     {
@@ -103,6 +111,12 @@ internal sealed class HandlerRunner : IDisposable
     public int Invoke(HandlerInvocation invocation)
     {
         int count = _matcher.Count(invocation);
+        if (invocation.Event is UserEvent { Command: not null, IsForThisNode: true })
+        {
+            Do(scheduler => scheduler.BeginCommand(invocation));
+            count = 1;
+        }
+
         return Pass(new HandlerMessage(Invocation: invocation)) ? count : 0;
     }
 

@@ -52,6 +52,9 @@ internal sealed class HandlerResultStore(
     /// <summary>Somebody may be waiting for the end of a run. Any thread.</summary>
     public bool IsAsked => Volatile.Read(ref _askedAt) + AskedMilliseconds > Environment.TickCount64;
 
+    /// <summary>Earlier events were stored before the agent's start.</summary>
+    public ulong FirstPosition { get; init; }
+
     // A node that was down receives the event later, if events are durable.
     private RunState StateOfUnseen =>
         handlers.IsEmpty && !past.IsDurable ? RunState.NoHandler : RunState.Unknown;
@@ -116,6 +119,7 @@ internal sealed class HandlerResultStore(
 
     private static bool MayRun(UserEvent userEvent) =>
         userEvent is { IsForThisNode: true, Admission: null or { Rejection: null }, Files: not { IsFetchOnly: true } }
+        && userEvent.Command is null
         && (userEvent.ExpiresAt == long.MaxValue
             || DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() <= userEvent.ExpiresAt);
 
@@ -151,13 +155,19 @@ internal sealed class HandlerResultStore(
         entry.RepeatCount -= run.IsRepeat ? 1 : 0;
 
         // One slow handler can keep the results of many events here that other handlers have finished.
-        entry.Add(_entries.Count > 2 * Limits.HistoryCountMax ? result with { Output = [] } : result);
+        bool isAsked = entry.AskedAt + AskedMilliseconds > Environment.TickCount64;
+        entry.Add(_entries.Count > 2 * Limits.HistoryCountMax && !isAsked ? result with { Output = [] } : result);
         Settle(entry);
     }
 
     public void Find(EventId id, RetryRequest retry, Action<EventReport> found)
     {
         Volatile.Write(ref _askedAt, Environment.TickCount64);
+        if (retry.Stop is { } signature && gate.AdmitStop(id, signature) is { Signer: { } signer })
+        {
+            handlers.Do(scheduler => scheduler.StopCommand(id, signer.Name));
+        }
+
         if (HandlerProbe.IsProbe(id))
         {
             handlers.Do(scheduler =>
@@ -196,8 +206,34 @@ internal sealed class HandlerResultStore(
     private static string NameOf(string command) =>
         command.Length > TextSizeMax ? command[..TextSizeMax] : command;
 
+    private void Report(Entry entry, RetryRequest retry, Action<EventReport> found)
+    {
+        if (entry.Event.Command is null)
+        {
+            ReportHandlers(entry, retry, found);
+            return;
+        }
+
+        // A node that was killed may have no result, and must not claim that it has not started the command.
+        entry.AskedAt = Environment.TickCount64;
+        bool isLost = entry is { Results.Count: 0, RunCount: null, Event.IsForThisNode: true }
+            && entry.Event.Position < FirstPosition;
+        HandlerResult lost = new("", 1, RunOutcome.Interrupted.Failure!, default, 0, [], IsOver: true);
+        RunState state = entry.Results.Count > 0 || isLost ? RunState.Ended
+            : entry.RunCount > 0 ? RunState.Waiting
+            : entry.RunCount is null && entry.Event.IsForThisNode ? RunState.Unknown
+            : RunState.NoHandler;
+        EventReport report = new(state, isLost ? [lost] : [.. entry.Results], past.IsDurable)
+        {
+            Target = entry.Event.Target,
+            Signer = entry.Event.Admission?.Signer?.Name ?? "",
+            IsCommand = true,
+        };
+        found(retry.Number == 0 ? report : Rejected(report, SignatureGate.Rejected + "a command is never repeated"));
+    }
+
     // Only the handler thread knows which of them still have to run.
-    private void Report(Entry entry, RetryRequest retry, Action<EventReport> found) => handlers.Do(scheduler =>
+    private void ReportHandlers(Entry entry, RetryRequest retry, Action<EventReport> found) => handlers.Do(scheduler =>
     {
         EventHandling handling = scheduler.Table.Describe(entry.Event);
         post(() =>
@@ -281,6 +317,7 @@ internal sealed class HandlerResultStore(
     private void Repeat(Entry entry, List<HandlerResult> failures, Admission? admission)
     {
         HandlerInvocation again = invocation(entry.Event) with { IsRepeat = true, Retry = admission };
+        handlers.Do(_ => handlers.Loop.Outputs.Remove(entry.Event.Id));
         foreach (HandlerResult result in failures)
         {
             entry.RepeatCount++;

@@ -237,6 +237,9 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_adddup2")]
     public static partial int SpawnFileActionsAddDuplicate(byte* actions, int from, int to);
 
+    [LibraryImport("libc", EntryPoint = "posix_spawn_file_actions_addchdir_np")]
+    public static partial int SpawnFileActionsAddDirectory(byte* actions, byte* path);
+
     // LibraryImport cannot import the variable itself. The runtime's own library, which every program
     // contains, returns its value.
     [LibraryImport("libSystem.Native", EntryPoint = "SystemNative_GetEnviron")]

@@ -36,13 +36,16 @@ internal static unsafe class Spawn
     /// <param name="input">Becomes stdin.</param>
     /// <param name="output">Becomes stdout and stderr.</param>
     /// <param name="ownGroup">Makes the process the leader of a process group.</param>
+    /// <param name="directory">The working directory; null for that of this process.</param>
     public static int Shell(
-        byte* command, byte** environment, int input, int output, bool ownGroup, out int process)
+        byte* command, byte** environment, int input, int output, bool ownGroup, out int process,
+        string? directory = null)
     {
-        fixed (byte* shell = "/bin/sh\0"u8, option = "-c\0"u8)
+        ReadOnlySpan<byte> path = directory is null ? default : ByteText.ToBytes(directory + "\0");
+        fixed (byte* shell = "/bin/sh\0"u8, option = "-c\0"u8, place = path)
         {
             byte** arguments = stackalloc byte*[] { shell, option, command, null };
-            return Start(shell, arguments, environment, input, output, output, ownGroup, out process);
+            return Start(shell, arguments, environment, input, output, output, ownGroup, out process, directory: place);
         }
     }
 
@@ -104,7 +107,7 @@ internal static unsafe class Spawn
     /// <param name="errors">Becomes stderr; -1 to inherit this process's stderr.</param>
     private static int Start(
         byte* program, byte** arguments, byte** environment, int input, int output, int errors, bool ownGroup,
-        out int process, bool keepsIgnored = false)
+        out int process, bool keepsIgnored = false, byte* directory = null)
     {
         int started = 0;
         ulong* opaque = stackalloc ulong[((2 * OpaqueSize) + SignalSetSize) / sizeof(ulong)];
@@ -131,6 +134,11 @@ internal static unsafe class Spawn
         if (errors >= 0)
         {
             error = error != 0 ? error : Libc.SpawnFileActionsAddDuplicate(actions, errors, 2);
+        }
+
+        if (directory is not null)
+        {
+            error = error != 0 ? error : Libc.SpawnFileActionsAddDirectory(actions, directory);
         }
 
         if (error == 0)

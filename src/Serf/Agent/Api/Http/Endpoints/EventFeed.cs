@@ -327,7 +327,7 @@ internal sealed class EventFeed(
         {
             if (filters[index].Names(userEvent))
             {
-                return WantsFiles || userEvent.Files is null;
+                return WantsFiles || userEvent is { Files: null, Command: null };
             }
         }
 

@@ -1,0 +1,39 @@
+using System;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Results.Output;
+
+/// <summary>A part of what the handlers of one node have printed for one event.</summary>
+/// <param name="Offset">Of the first byte. It is later than the requested one if the bytes between are gone.</param>
+/// <param name="Size">All bytes so far, including those that are gone; 0 if the node has no such output.</param>
+internal readonly record struct OutputPiece(long Offset, ReadOnlyMemory<byte> Bytes, long Size);
+
+/// <summary>The host's copy of the output of its handlers. Calls come on the node's thread.</summary>
+internal interface IOutputStore
+{
+    /// <summary>If there are no bytes at the offset, the next ones cause <see cref="SerfNode.OnOutput"/>.</summary>
+    /// <param name="found">
+    /// Called later on the node's thread, and may call the node. The bytes are valid during the call.
+    /// </param>
+    void Read(EventId id, long offset, int sizeMax, Action<OutputPiece, Instant> found);
+}
+
+/// <summary>
+/// Receives the output of the nodes, in addition to their reports. A node's final report follows its last output. The
+/// sink must not call the node.
+/// </summary>
+internal interface IOutputSink : IResultSink
+{
+    /// <summary>The value of <c>skipped</c> if the number of bytes is not known.</summary>
+    const long UnknownSize = -1;
+
+    /// <summary>False if the sink needs only the reports.</summary>
+    bool WantsOutput { get; }
+
+    /// <summary>While this is false, nobody is asked for more output.</summary>
+    bool HasRoomForOutput { get; }
+
+    /// <param name="skipped">The bytes that are missing before these.</param>
+    /// <param name="bytes">They need not be whole lines; see <see cref="OutputLines"/>.</param>
+    void Printed(ByteString node, long skipped, ReadOnlySpan<byte> bytes);
+}

@@ -1,0 +1,64 @@
+using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+
+namespace Serf.Cluster.Results.Output;
+
+/// <summary>Serves the output of this node, and follows that of others for its clients.</summary>
+internal sealed class OutputExchange : NodePart
+{
+    // Each has a few megabytes in transit.
+    private const int FollowerCountMax = 32;
+
+    private readonly IMemberView _members;
+    private readonly PeerClient _peers;
+    private readonly List<OutputFollower> _followers = [];
+
+    public OutputExchange(NodeContext node, IMemberView members, PeerClient peers)
+        : base(node)
+    {
+        (_members, _peers) = (members, peers);
+        Responder = new OutputResponder(node, members, new MemberSender(node, peers), HandleResponse);
+    }
+
+    public OutputResponder Responder { get; }
+
+    public override Instant Deadline =>
+        Instant.Min(Responder.Deadline, Earliest(_followers, static follower => follower.Deadline));
+
+    /// <returns>The sink for the event's results; null if too many outputs are followed.</returns>
+    public OutputFollower? Follow(IOutputSink sink)
+    {
+        if (_followers.Count >= FollowerCountMax)
+        {
+            return null;
+        }
+
+        _followers.Add(new OutputFollower(Node, _members, _peers, Responder, sink));
+        return _followers[^1];
+    }
+
+    /// <returns>The follower of the sink; null if it has none.</returns>
+    public OutputFollower? Abandon(IResultSink sink)
+    {
+        OutputFollower? follower = _followers.Find(one => one.Sink == sink);
+        follower?.IsOver = true;
+        _followers.Remove(follower!);
+        return follower;
+    }
+
+    public void HandleResponse(OutputResponse response, Instant now) =>
+        _ = _followers.Exists(follower => follower.TryHandle(response, now));
+
+    public override void Advance(Instant now)
+    {
+        if (Responder.Deadline <= now)
+        {
+            Responder.Advance(now);
+        }
+
+        _followers.FindAll(follower => follower.Deadline <= now).ForEach(follower => follower.Advance(now));
+        _followers.RemoveAll(static follower => follower.IsOver);
+    }
+}

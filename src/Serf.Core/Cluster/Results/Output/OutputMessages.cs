@@ -1,0 +1,64 @@
+using System;
+using Serf.Cluster.Gossip;
+using Serf.Primitives;
+using Serf.Wire.Messages;
+
+namespace Serf.Cluster.Results.Output;
+
+/// <summary>Asks a node for what its handlers have printed for an event (<c>docs/protocol/run.md#output</c>).</summary>
+/// <param name="Token">Echoed in the response. Each offset is asked for with a new one.</param>
+/// <param name="IsImmediate">The node responds even if it has no output at the offset.</param>
+/// <param name="Node">The member that asks, in a request that was read.</param>
+internal sealed record OutputRequest(ulong Token, EventId Id, long Offset, bool IsImmediate, ByteString Node = default)
+    : IMemberMessage
+{
+    /// <returns>Null if the message is damaged.</returns>
+    public static OutputRequest? Read(ReadOnlySpan<byte> body)
+    {
+        VarintReader parts = new(body);
+        OutputRequest request = new(
+            parts.Number(), new EventId(parts.Number(), parts.Number()), (long)parts.Number(OutputResponse.OffsetMax),
+            parts.Number(1) == 1, ByteString.Copy(parts.Text()));
+        return parts.IsDamaged ? null : request;
+    }
+
+    public void Write(ReadOnlySpan<byte> from, ByteBuffer output)
+    {
+        output.WriteByte((byte)SerfMessageType.OutputRequest);
+        Varint.Write(Token, output);
+        Varint.Write(Id.Time, output);
+        Varint.Write(Id.Hash, output);
+        Varint.Write((ulong)Offset, output);
+        output.WriteByte(IsImmediate ? (byte)1 : (byte)0);
+        Varint.WriteText(from, output);
+    }
+}
+
+/// <summary>The response to an <see cref="OutputRequest"/>.</summary>
+/// <param name="Node">The member that responds, in a response that was read.</param>
+internal sealed record OutputResponse(ulong Token, OutputPiece Piece, ByteString Node = default) : IMemberMessage
+{
+    /// <summary>Leaves room for sums of offsets and sizes.</summary>
+    public const ulong OffsetMax = 1UL << 60;
+
+    /// <returns>Null if the message is damaged. Otherwise its bytes are a part of the body.</returns>
+    public static OutputResponse? Read(ReadOnlyMemory<byte> body)
+    {
+        VarintReader parts = new(body.Span);
+        (ulong token, ByteString node) = (parts.Number(), ByteString.Copy(parts.Text()));
+        (long offset, long size) = ((long)parts.Number(OffsetMax), (long)parts.Number(OffsetMax));
+        return parts.IsDamaged || offset + parts.Rest.Length > size
+            ? null
+            : new(token, new OutputPiece(offset, body[^parts.Rest.Length..], size), node);
+    }
+
+    public void Write(ReadOnlySpan<byte> from, ByteBuffer output)
+    {
+        output.WriteByte((byte)SerfMessageType.OutputResponse);
+        Varint.Write(Token, output);
+        Varint.WriteText(from, output);
+        Varint.Write((ulong)Piece.Offset, output);
+        Varint.Write((ulong)Piece.Size, output);
+        output.Write(Piece.Bytes.Span);
+    }
+}

@@ -1,0 +1,112 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster.Gossip;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Swim.PushPull;
+
+namespace Serf.Cluster.Results.Output;
+
+/// <summary>
+/// Sends this node's output to members that ask for it (<c>docs/protocol/run.md#output</c>). A request for output that
+/// does not exist yet is held until it does. Members ask again, so a request may be forgotten.
+/// </summary>
+/// <param name="loopback">Receives the responses for this node itself.</param>
+internal sealed class OutputResponder(
+    NodeContext node, IMemberView members, MemberSender sender, Action<OutputResponse, Instant> loopback)
+    : NodePart(node)
+{
+    /// <summary>Bytes of output in a packet, less the length of the node's name.</summary>
+    public const int PacketSize = 1100;
+
+    /// <summary>Bytes of output in a response over TCP.</summary>
+    public const int StreamSize = 250 * 1024;
+
+    private const int PacketSizeMin = 64;
+
+    // Bytes that are being read or sent. Requests beyond that get no response.
+    private const int OpenSizeMax = 16 * StreamSize;
+
+    private readonly List<OutputRequest> _held = [];
+    private readonly List<OutputRequest> _due = [];
+    private int _openSize;
+
+    public void HandleRequest(OutputRequest request)
+    {
+        // Only members get responses. Otherwise a forged request could direct them at a victim.
+        bool isSelf = request.Node == Node.Name;
+        int size = isSelf ? StreamSize : Math.Max(PacketSize - Node.Name.Length, PacketSizeMin);
+        if (members.Find(request.Node.Span) is not { } member || _openSize + size > OpenSizeMax)
+        {
+            return;
+        }
+
+        _held.RemoveAll(old => old.Token == request.Token);
+        _openSize += size;
+        Read(request, size, (piece, at) =>
+        {
+            _openSize -= size;
+            if (piece.Size == request.Offset && !request.IsImmediate)
+            {
+                _held.RemoveRange(0, _held.Count < Limits.RunWatchCountMax ? 0 : 1);
+                _held.Add(request);
+            }
+            else if (isSelf)
+            {
+                loopback(new OutputResponse(request.Token, piece, Node.Name), at);
+            }
+            else
+            {
+                sender.SendPacket(member, new OutputResponse(request.Token, piece));
+            }
+        });
+    }
+
+    /// <summary>A request has come over TCP.</summary>
+    public void HandleCall(OutputRequest request, StreamCall call)
+    {
+        // Without room, the response has no bytes. Its reader asks again after a pause.
+        int size = _openSize + StreamSize <= OpenSizeMax / 2 && !call.IsClosed ? StreamSize : 0;
+        _openSize += size;
+        int stepCount = 2;
+        call.OnClosed = EndStep;
+        Read(request, size, (piece, _) =>
+        {
+            using ByteBuffer message = new();
+            new OutputResponse(request.Token, piece).Write(Node.Name.Span, message);
+            call.Respond(message.Written);
+            EndStep();
+        });
+
+        void EndStep() => _openSize -= --stepCount == 0 ? size : 0;
+    }
+
+    /// <summary>A handler has printed something for the event.</summary>
+    public void OnOutput(EventId id, Instant now)
+    {
+        _due.AddRange(_held.FindAll(request => request.Id == id));
+        if (_held.RemoveAll(request => request.Id == id) > 0)
+        {
+            DueAt = Instant.Min(DueAt, now + ResultResponder.SpreadOf(Node, members));
+        }
+    }
+
+    public override void Advance(Instant now)
+    {
+        DueAt = Instant.Never;
+        _due.ForEach(HandleRequest);
+        _due.Clear();
+    }
+
+    private void Read(OutputRequest request, int size, Action<OutputPiece, Instant> found)
+    {
+        if (Node.Effects.Outputs is { } outputs)
+        {
+            outputs.Read(request.Id, request.Offset, size, found);
+        }
+        else
+        {
+            Node.Later(at => found(default, at));
+        }
+    }
+}

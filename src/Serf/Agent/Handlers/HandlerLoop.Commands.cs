@@ -1,0 +1,46 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+
+namespace Serf.Agent.Handlers;
+
+// What the commands of `serf run` need beyond a handler's process.
+internal sealed partial class HandlerLoop
+{
+    /// <summary>Null without an event store. Set before the thread starts.</summary>
+    public CommandDirectories? Directories { get; set; }
+
+    void IHandlerHost.Stop(HandlerQueue queue, string failure) =>
+        _running.Find(process => process.Queue == queue)?.Expire(Environment.TickCount64, failure);
+
+    void IHandlerHost.MakeDirectory(EventId id, List<string> files, Action<string, string?> onCompleted)
+    {
+        if (Directories is null)
+        {
+            onCompleted("", "this node has no event store");
+        }
+        else
+        {
+            Directories.Make(id, files, onCompleted);
+        }
+    }
+
+    void IHandlerHost.RemoveDirectory(string path)
+    {
+        if (path.Length > 0)
+        {
+            Directories!.Remove(path);
+        }
+    }
+
+    // The agent has not waited for them, after a second signal for example.
+    private void KillCommands()
+    {
+        foreach (HandlerProcess process in _running.FindAll(static process => process.Queue.IsCommand))
+        {
+            process.Kill();
+            Scheduler.Complete(process.Queue, process.Invocation, RunOutcome.Interrupted);
+        }
+    }
+}
