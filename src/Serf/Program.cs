@@ -46,6 +46,7 @@ internal static class Program
             static flags => new ReachabilityCommand(flags)),
         new("reload", "Reload the agent's configuration", static flags => new ReloadCommand(flags)),
         new("rtt", "Estimate the round-trip time between two members", static flags => new RttCommand(flags)),
+        new("run", "Run a signed shell command on the nodes", static flags => new RunCommand(flags)),
         new("settings", "Describe the agent's settings", static flags => new SettingsCommand(flags)),
         new("tags", "Change the local node's tags", static flags => new TagsCommand(flags)),
         new("top", "Show a live overview of the cluster", static flags => new TopCommand(flags)),

@@ -16,11 +16,18 @@ internal sealed class Interrupt : IDisposable
     private const int LaterMilliseconds = 500;
 
     private readonly List<PosixSignalRegistration> _registrations = [];
-    private readonly Action _action;
+    private readonly Action<int> _action;
     private long _first;
 
     /// <param name="onAnySignal">Treats every signal that would end the program like SIGINT.</param>
     public Interrupt(Action action, bool onAnySignal = false)
+        : this(_ => action(), onAnySignal)
+    {
+    }
+
+    /// <param name="action">Receives the number of the signal.</param>
+    /// <inheritdoc cref="Interrupt(Action, bool)" path="/param"/>
+    public Interrupt(Action<int> action, bool onAnySignal)
     {
         _action = action;
 
@@ -30,7 +37,7 @@ internal sealed class Interrupt : IDisposable
         // Any other signal that is ignored, as by nohup, stays ignored.
         foreach (int signal in onAnySignal ? Libc.FatalSignals() : [Libc.SignalInterrupt])
         {
-            _registrations.Add(PosixSignalRegistration.Create((PosixSignal)signal, Handle));
+            _registrations.Add(PosixSignalRegistration.Create((PosixSignal)signal, context => Handle(context, signal)));
         }
     }
 
@@ -47,14 +54,14 @@ internal sealed class Interrupt : IDisposable
     }
 
     // Two calls may run at the same time.
-    private void Handle(PosixSignalContext context)
+    private void Handle(PosixSignalContext context, int signal)
     {
         long now = Math.Max(Environment.TickCount64, 1);
         long first = Interlocked.CompareExchange(ref _first, now, 0);
         context.Cancel = first == 0 || now - first < LaterMilliseconds;
         if (first == 0)
         {
-            _action();
+            _action(signal);
         }
     }
 }

@@ -99,6 +99,28 @@ internal sealed class ClusterSelection(CliContext context, RpcClient client, Eve
         }
     }
 
+    /// <param name="subject">The flag or the command that needs it.</param>
+    /// <exception cref="CommandException">The agent would show no output.</exception>
+    public void RequireLiveOutput(List<RpcMember> members, string subject)
+    {
+        List<RpcMember> old =
+            members.FindAll(static member => !ProgramRelease.Parse(member.Release ?? "").RunsCommands);
+        if (old.Count > 0 && client.OwnName() is { } own && old.Exists(one => one.Name.ToString() == own))
+        {
+            throw new CommandException($"Error: {subject} needs an agent of Serf.Native 1.17 or later");
+        }
+    }
+
+    /// <summary>Otherwise "2 of 2 nodes succeeded" would hide a third node that is shut down.</summary>
+    public void MentionLeft(List<RpcMember> members)
+    {
+        if (members.FindAll(member => !IsRequired(member)) is { Count: > 0 } left)
+        {
+            string list = VisibleText.Of(NameList.Of(left.ConvertAll(static member => member.Name)));
+            Hint.Write(context, $"these members have left and are not counted: {list}");
+        }
+    }
+
     /// <summary>Names the members that a tag filter without anchors selects by only a part of the value.</summary>
     public void WarnOfPartialMatches(List<RpcMember> members)
     {

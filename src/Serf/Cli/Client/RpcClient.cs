@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
+using Serf.Agent.Invites;
 using Serf.Cluster;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Results;
@@ -308,12 +309,29 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         _recordsEnd = Environment.TickCount64 + (long)(timeout + responseTimeout).TotalMilliseconds;
 
     /// <summary>Asks for the results of an event, and passes on each report until the last one.</summary>
-    public void ReadReports(FollowRunsRequest request, Action<string, EventReport> take)
+    /// <param name="print">Receives the output, if the request wants it.</param>
+    public void ReadReports(
+        FollowRunsRequest request, Action<string, EventReport> take, Action<string, long, byte[]>? print = null)
     {
         Call(RpcCommands.Runs, request);
+        TakeReports(request, take, print);
+    }
+
+    /// <summary>As <see cref="ReadReports"/>, for a request that was sent already.</summary>
+    public void TakeReports(
+        FollowRunsRequest request, Action<string, EventReport> take, Action<string, long, byte[]>? print = null)
+    {
         EndRecordsWithin(TimeSpan.FromTicks(request.Timeout / TimeSpan.NanosecondsPerTick));
         bool isOver = Follow<RunsRecord>(record =>
         {
+            if (record.State == RunsRecord.OutputState)
+            {
+                // The agent sends the rest of the output only as fast as it is read.
+                print?.Invoke(record.Node.ToString(), record.Skipped, record.Output ?? []);
+                _recordsEnd = Math.Max(_recordsEnd, Environment.TickCount64 + (long)responseTimeout.TotalMilliseconds);
+                return !_isInterrupted;
+            }
+
             EventReport? report = record.ToReport();
             if (report is not null)
             {
@@ -322,7 +340,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
 
             return report is not null;
         });
-        if (!isOver)
+        if (!isOver || (print is not null && _isInterrupted))
         {
             throw new RpcClientException(ConnectionEnded, isAway: true);
         }

@@ -22,6 +22,7 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
     private readonly Flag<bool> _coalesce = flags.AddBool("coalesce", true);
     private readonly Flag<TimeSpan> _expires = flags.AddDuration("expires");
     private readonly Flag<string> _wait = flags.AddOptionalText("wait");
+    private readonly Flag<bool> _follow = flags.AddBool("follow");
     private readonly Flag<string> _expect = flags.AddText("expect");
     private readonly Flag<bool> _printsId = flags.AddBool("print-id");
     private readonly Flag<string> _retry = flags.AddText("retry");
@@ -54,6 +55,8 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                                     node that comes back later skips the event.
                                     Default: no limit, or 24h with -sign.
         {{FileUpload.Help}}
+          -follow                   Print the output of the handlers as it appears.
+                                    Implies -wait. Default: false.
           -format=text|json         Output format for -wait; json prints one object per
                                     line. Default: text.
           -node=NODE                Run handlers only on this node. May be repeated.
@@ -76,6 +79,9 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
           Deploy a commit everywhere and see where it fails:
 
           $ serf event -wait deploy 1a2b3c4
+
+          Watch the output of a deploy on all nodes:
+            $ serf event -follow deploy 1a2b3c4
 
           Ship an archive, which the handler finds at $SERF_FILE:
             $ serf event -file=app.tar.gz -wait deploy v1.2.3
@@ -115,13 +121,13 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
             throw Misuse("-retry cannot be used with -node, -tag, -file or -batch.");
         }
 
-        if (_printsId.Value && (isRetry || isRollout || _wait.IsSet))
+        if (_printsId.Value && (isRetry || isRollout || _wait.IsSet || _follow.Value))
         {
             throw Misuse("-print-id cannot be used with -wait, -retry or -batch, which print the ID anyway.");
         }
 
         using SigningKey? key = _sign.Open(context);
-        bool waits = isRetry || isRollout || _wait.IsSet;
+        bool waits = isRetry || isRollout || _wait.IsSet || _follow.Value;
         if (!waits && expectation is not null)
         {
             throw Misuse("-expect needs -wait.");
@@ -151,12 +157,22 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         ClusterSelection selection = new(context, client, target);
         FollowRunsRequest follow = new(
             _retry.Value, Follow: true, isRetry, timeout.Ticks * TimeSpan.NanosecondsPerTick,
-            ResultPrinter.OutputSizeMax, isRetry ? _sign.SignRetry(_retry.Value) : null);
+            _follow.Value ? Limits.RunOutputSizeMax : ResultPrinter.OutputSizeMax,
+            isRetry ? _sign.SignRetry(_retry.Value) : null);
+        OutputPrinter? output = _follow.Value ? new(context, isJson) : null;
+        if (output is not null)
+        {
+            selection.RequireLiveOutput(selection.All(), "-follow");
+        }
+
         if (isRollout)
         {
             using NewerEvents newer = new(() => Connect(context, Failure), Flags.Arguments[0]);
-            EventBatches batches =
-                new(context, client, newer, Request(target), follow, _sign, isJson) { Upload = upload };
+            EventBatches batches = new(context, client, newer, Request(target), follow, _sign, isJson)
+            {
+                Upload = upload,
+                Output = output,
+            };
             return new Rollout(
                 context, ["event", .. Words], _rollout, expectation ?? Expectation.All, selection, batches)
                 .Run(client);
@@ -166,25 +182,16 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
         selection.WarnOfOldAgent(members);
         members = isRetry ? [] : members.FindAll(selection.Matches);
         selection.WarnOfPartialMatches(members);
-        MentionLeft(context, members.FindAll(member => !selection.IsRequired(member)));
+        selection.MentionLeft(members);
         follow.Id = isRetry ? follow.Id : client.Publish(_sign.Sign(Request(target)));
         Failure = isRetry ? Failure : "Error waiting for event: ";
         ResultPrinter printer = new(context, isJson, isRetry, expectation ?? Expectation.All)
         {
+            Output = output,
             Fetching = new FetchProgress(upload?.Manifest.Size ?? 0),
             Expected = members.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => $"{one.Name}"),
         };
         return printer.Run(client, follow, isRetry ? null : Flags.Arguments[0]);
-    }
-
-    // Otherwise "2 of 2 nodes succeeded" would hide a third node that is shut down.
-    private static void MentionLeft(CliContext context, List<RpcMember> left)
-    {
-        if (left.Count > 0)
-        {
-            string list = VisibleText.Of(NameList.Of(left.ConvertAll(static member => member.Name)));
-            Hint.Write(context, $"these members have left and are not counted: {list}");
-        }
     }
 
     private int Send(CliContext context, EventTarget target)

@@ -6,11 +6,13 @@ using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Results;
+using Serf.Cluster;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Commands;
 
@@ -19,6 +21,10 @@ namespace Serf.Cli.Commands;
 /// </summary>
 internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
 {
+    // An event is followed for as long as its handlers run. A node that does not know it has three seconds to get it.
+    private const long FollowNanoseconds = 366 * TimeSpan.TicksPerDay * TimeSpan.NanosecondsPerTick;
+    private const long UnknownNanoseconds = 3 * TimeSpan.TicksPerSecond * TimeSpan.NanosecondsPerTick;
+
     private readonly Flag<TimeSpan> _since = flags.AddDuration("since", TimeSpan.FromHours(1));
     private readonly Flag<string> _name = flags.AddText("name");
     private readonly Flag<string> _node = flags.AddText("node");
@@ -40,7 +46,9 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
 
         Options:
 
-          -follow                   Keep printing new entries. Default: false.
+          -follow                   Keep printing new entries. With -id, print all
+                                    output as it appears, wait for the end, and exit as
+                                    "serf event -wait" does. Default: false.
           -format=text|json         Output format; json prints one object per line.
                                     Default: text.
           -id=ID                    Show this event's handler results and output from
@@ -76,6 +84,11 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         Hint.IgnoredArguments(context, Flags.Arguments);
         using RpcClient client = Connect(context, "Error reading history: ");
         using Interrupt interrupt = new(client.Interrupt);
+        if (_id.IsSet && _follow.Value)
+        {
+            return FollowEvent(client, context);
+        }
+
         if (_id.IsSet)
         {
             FollowRunsRequest request = new() { Id = _id.Value, OutputSize = Limits.RunOutputSizeMax };
@@ -98,6 +111,19 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         }
 
         return view.Error is { } error ? throw new CommandException(Failure + VisibleText.Of(error)) : 0;
+    }
+
+    private int FollowEvent(RpcClient client, CliContext context)
+    {
+        ClusterSelection selection = new(context, client, new EventTarget([], Tags.Empty));
+        selection.RequireLiveOutput(selection.All(), "-id with -follow");
+        FollowRunsRequest request =
+            new(_id.Value, Follow: true, Retry: false, FollowNanoseconds, Limits.RunOutputSizeMax)
+            {
+                UnknownTimeout = UnknownNanoseconds,
+            };
+        return new ResultPrinter(context, _isJson, isRetry: false, Expectation.All) { Output = new(context, _isJson) }
+            .Run(client, request, name: null);
     }
 
     private bool HandleRun(RunsRecord record, CliContext context)

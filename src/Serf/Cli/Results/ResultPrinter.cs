@@ -5,6 +5,8 @@ using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Formatting;
+using Serf.Cli.Rollouts;
+using Serf.Cli.Run;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
@@ -33,6 +35,15 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     // Nodes that share one line at the end.
     private readonly List<string> _folded = [];
 
+    // The nodes of a command by their status, while the output is grouped.
+    private readonly SortedDictionary<string, List<string>> _statuses = new(StringComparer.Ordinal);
+
+    /// <summary>Prints the live output; null for none.</summary>
+    public OutputPrinter? Output { get; init; }
+
+    /// <summary>Null unless the event is a command. Its statuses go to stderr, and a success has none.</summary>
+    public SentCommand? Command { get; init; }
+
     /// <summary>Nodes that should respond, for the progress line.</summary>
     public List<string> Expected { get; init; } = [];
 
@@ -54,13 +65,14 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         {
             Follow(client, request, static (_, _) => { });
         }
-        catch (RpcClientException) when (client.IsInterrupted)
+        catch (RpcClientException) when (client.IsInterrupted && Command is null)
         {
             isOver = false;
         }
 
-        context.Output.Write(
-            isJson ? "" : $"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded\n");
+        string total = $"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded";
+        context.Output.Write(isJson || Command is not null ? "" : total + "\n");
+        context.Error.Write(Command is null ? "" : $"{total} ({Command.Id})\n");
         return isOver ? ExpectFlag.Conclude(context, _outcome, name) : 1;
     }
 
@@ -69,18 +81,28 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     /// <exception cref="RpcClientException">Also after an interrupt.</exception>
     public void Follow(RpcClient client, FollowRunsRequest request, Action<string, EventReport> take)
     {
-        context.Output.Write(isJson ? "" : $"Event {VisibleText.Of(request.Id)}\n");
+        context.Output.Write(isJson || Command is not null ? "" : $"Event {VisibleText.Of(request.Id)}\n");
+        context.Error.Write(Command is null || Rollout is null ? "" : $"Command {Command.Id}\n");
+        request.WantsOutput = Output is not null;
         try
         {
-            client.ReadReports(request, (node, report) =>
-            {
-                take(node, report);
-                HandleReport(node, report);
-            });
+            client.ReadReports(
+                request,
+                (node, report) =>
+                {
+                    take(node, report);
+                    HandleReport(node, report);
+                },
+                Output is null ? null : (node, skipped, bytes) => Output.Add(node, skipped, bytes));
+            Command?.IsOver = new List<string>(Reports.Keys)
+                .TrueForAll(node => Reports[node].IsFinal || Command.Excludes(node));
         }
         finally
         {
-            PrintRest();
+            Output?.EndAll();
+
+            // The request to stop a command has the later news.
+            PrintRest(hasOpen: Command is null || !client.IsInterrupted);
             context.Output.Write(isJson ? "" : _erase);
         }
     }
@@ -148,6 +170,12 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     private void HandleReport(string node, EventReport report)
     {
         _outcome.Add(node, report);
+        Command?.Record(node, report);
+        if (report.IsFinal)
+        {
+            Output?.End(node);
+        }
+
         if (report.IsFinal && !(isJson && RunJson.ComesLast(report)))
         {
             Print(node, report);
@@ -170,6 +198,17 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             return;
         }
 
+        if (Command is not null)
+        {
+            PrintStatus(node, Command.StatusOf(node, report, hasDuration: !Output!.IsGrouped));
+            return;
+        }
+
+        // Live output has shown the last line.
+        report = Output is null ? report : report with
+        {
+            Results = new List<HandlerResult>(report.Results).ConvertAll(static result => result with { Output = [] }),
+        };
         bool isPlain = !report.IsCounted || (report is { IsSuccess: true, ReplacedBy: null }
             && report.LastResults.TrueForAll(static result => result.Attempt <= 1));
         if (isPlain && context.IsTerminal && Expected.Count > UnfoldedCountMax)
@@ -181,6 +220,20 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         foreach (string line in Lines(node, isRetry ? UpdatesOf(report) : report, isRetry))
         {
             context.Output.Write(_erase + VisibleText.Of(line) + "\n");
+        }
+    }
+
+    private void PrintStatus(string nodes, string? status, bool mayWait = true)
+    {
+        if (status is not null && mayWait && Output!.IsGrouped && Rollout is null)
+        {
+            _ = _statuses.TryGetValue(status, out List<string>? same);
+            (_statuses[status] = same ?? []).Add(nodes);
+        }
+        else if (status is not null)
+        {
+            context.Output.Write(_erase);
+            context.Error.Write(VisibleText.Of($"{nodes}: {status}") + "\n");
         }
     }
 
@@ -204,11 +257,14 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         }
     }
 
-    private void PrintRest()
+    private void PrintRest(bool hasOpen)
     {
-        foreach ((string node, EventReport report) in Reports)
+        new List<string>(Reports.Keys).FindAll(_ => hasOpen).ForEach(node => Print(node, Reports[node]));
+        foreach ((string status, List<string> nodes) in _statuses)
         {
-            Print(node, report);
+            nodes.Sort(StringComparer.Ordinal);
+            string names = NameList.Of(nodes, context.IsTerminal ? UnfoldedCountMax : int.MaxValue);
+            PrintStatus(names, status, mayWait: false);
         }
 
         _folded.Sort(StringComparer.Ordinal);

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Results;
+using Serf.Cli.Run;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.History;
@@ -14,25 +15,29 @@ using Serf.Wire.Messages;
 namespace Serf.Cli.Rollouts;
 
 /// <summary>Sends one event for each batch.</summary>
+/// <param name="newer">Null for commands, which do not replace each other.</param>
 /// <param name="request">Its target has the tag filters of the rollout.</param>
 /// <param name="follow">The request for a batch's results, without the ID.</param>
 internal sealed class EventBatches(
-    CliContext context, RpcClient client, NewerEvents newer, EventRequest request, FollowRunsRequest follow,
+    CliContext context, RpcClient client, NewerEvents? newer, EventRequest request, FollowRunsRequest follow,
     SignFlag sign, bool isJson)
     : IBatchSender
 {
-    // Bytes available for the name, payload and target at the default event size limit.
-    private const int EventRoom = 470;
+    /// <summary>Bytes available for the name, payload and target at the default event size limit.</summary>
+    public const int EventRoom = 470;
 
     // Each batch repeats the tag filters, because a node that is down may come back with other tags.
     private readonly EventTarget _filters = new([], request.Target?.WireTags ?? Tags.Empty);
     private readonly Dictionary<string, string> _idOfNode = [];
     private string _id = "";
     private string? _disorder;
+    private SentCommand? _command;
 
     public string Name => request.Name.ToString();
 
     public bool IsQuery => false;
+
+    public bool IsCommand => Commands is not null;
 
     public int NameRoom =>
         EventRoom - sign.Size - request.Name.Length - (request.Payload?.Length ?? 0) - _filters.Bytes.Length;
@@ -41,6 +46,12 @@ internal sealed class EventBatches(
 
     /// <summary>The files of the event; null for none.</summary>
     public FileUpload? Upload { get; init; }
+
+    /// <summary>Prints the live output; null for none.</summary>
+    public OutputPrinter? Output { get; init; }
+
+    /// <summary>Null unless the events are commands.</summary>
+    public CommandSender? Commands { get; init; }
 
     public List<KeyValuePair<string, EventReport>> Prepare(List<RpcMember> members)
     {
@@ -51,13 +62,14 @@ internal sealed class EventBatches(
 
         HashSet<string> names = [.. members.ConvertAll(static member => member.Name.ToString())];
         List<KeyValuePair<string, EventReport>> reports =
-            [.. Prefetch.Run(context, client, Upload, request.Target!, follow, Publish)];
+            [.. Prefetch.Run(context, client, Upload, request.Target!, follow, Announce)];
+        _command?.IsOver = true;
         return reports.FindAll(one => names.Contains(one.Key) && Prefetch.HasFailed(one.Value));
 
-        string Publish(EventTarget target)
+        string Announce(EventTarget target)
         {
-            string id = client.Publish(sign.Sign(request with { Target = target, Coalesce = false }));
-            newer.RecordOwn(id);
+            string id = Publish(target, members);
+            newer?.RecordOwn(id);
             return id;
         }
     }
@@ -66,14 +78,28 @@ internal sealed class EventBatches(
     {
         // Each batch starts only after the previous one has finished, so there is nothing to coalesce.
         EventTarget target = new(batch.ConvertAll(static member => member.Name), _filters.WireTags);
-        _id = client.Publish(sign.Sign(request with { Target = target, Coalesce = false }));
+        _id = Publish(target, batch);
         batch.ForEach(member => _idOfNode[member.Name.ToString()] = _id);
         Expected = batch.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => one.Name.ToString());
     }
 
+    /// <summary>Sends one event for all members, and prints its results.</summary>
+    /// <returns>The exit code.</returns>
+    public int RunAll(List<RpcMember> members, Expectation expectation)
+    {
+        _id = Publish(request.Target!, members);
+        ResultPrinter printer = new(context, isJson, isRetry: false, expectation)
+        {
+            Expected = members.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => one.Name.ToString()),
+            Output = Output,
+            Command = _command,
+        };
+        return printer.Run(client, follow with { Id = _id }, Name);
+    }
+
     public void Follow(EventOutcome outcome)
     {
-        newer.RecordOwn(_id);
+        newer?.RecordOwn(_id);
         PrinterFor(outcome).Follow(client, follow with { Id = _id }, (node, report) =>
         {
             RecordOrder(node, report);
@@ -102,6 +128,11 @@ internal sealed class EventBatches(
 
     public string? FindConflict(HashSet<string> nodes)
     {
+        if (newer is null)
+        {
+            return null;
+        }
+
         if (!newer.TryTake(out List<HistoryEntry> events))
         {
             return $"cannot tell whether a newer '{Name}' event was sent";
@@ -123,7 +154,20 @@ internal sealed class EventBatches(
     }
 
     private ResultPrinter PrinterFor(EventOutcome outcome) =>
-        new(context, isJson, isRetry: false, Expectation.All) { Expected = Expected, Rollout = outcome };
+        new(context, isJson, isRetry: false, Expectation.All)
+        {
+            Expected = Expected,
+            Rollout = outcome,
+            Output = Output,
+            Command = _command,
+        };
+
+    private string Publish(EventTarget target, List<RpcMember> members)
+    {
+        EventRequest sent = request with { Target = target, Coalesce = false };
+        _command = Commands?.Send(sent, members);
+        return _command?.Id ?? client.Publish(sign.Sign(sent));
+    }
 
     // A batch is not coalesced, so the node cannot know that its order matters.
     private void RecordOrder(string node, EventReport report) =>

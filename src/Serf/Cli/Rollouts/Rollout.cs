@@ -67,7 +67,8 @@ internal sealed class Rollout(
 
     private static string NameOf(RpcMember member) => member.Name.ToString();
 
-    private bool CanRun(RpcMember one) => ClusterSelection.IsAlive(one) && selection.MayHaveHandler(one);
+    private bool CanRun(RpcMember one) =>
+        ClusterSelection.IsAlive(one) && (sender.IsCommand || selection.MayHaveHandler(one));
 
     private void Plan(List<RpcMember> members)
     {
@@ -94,9 +95,10 @@ internal sealed class Rollout(
         _downAtStart.UnionWith(down.ConvertAll(NameOf));
         _nodes.UnionWith(_rest.ConvertAll(NameOf));
         CheckDown(down.FindAll(one => !left.Contains(one)).ConvertAll(NameOf), _rest.FindAll(CanRun).Count);
-        if (sender.IsQuery && down.Count > 0)
+        if ((sender.IsQuery || sender.IsCommand) && down.Count > 0)
         {
-            Warn("these members are down and will not receive the query", down.ConvertAll(NameOf));
+            string what = sender.IsQuery ? "receive the query" : "run the command";
+            Warn("these members are down and will not " + what, down.ConvertAll(NameOf));
             _rest.RemoveAll(left.Contains);
         }
         else if (down.Count > 0)
@@ -301,9 +303,11 @@ internal sealed class Rollout(
             string line = flags.ResumeCommand(command, _after, also, _outcome);
             List<string> open =
                 _outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down or NodeOutcome.Unknown);
+            open.RemoveAll(node => sender.IsCommand && _downAtStart.Contains(node));
             if (open.Count > 0 && !sender.IsQuery)
             {
-                Warn("these members have no result, and may run the handler twice if you resume with them", open);
+                string what = sender.IsCommand ? "command" : "handler";
+                Warn($"these members have no result, and may run the {what} twice if you resume with them", open);
             }
 
             string retry = failed.Count > 0 ? " and retry the failed nodes" : "";

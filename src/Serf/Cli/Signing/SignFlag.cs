@@ -28,13 +28,24 @@ internal sealed class SignFlag(FlagSet flags)
     public bool IsSet => _source.IsSet;
 
     /// <summary>The signature's size in a message, including the bytes for the name's length.</summary>
-    public int Size => _source.IsSet ? Signature.SizeInName + 2 : 0;
+    public int Size => _source.IsSet || _key is not null ? Signature.SizeInName + 2 : 0;
 
     /// <summary>Reads the key, and asks for its passphrase.</summary>
     /// <returns>The caller disposes of it; null without the flag.</returns>
     public SigningKey? Open(CliContext context) => _key = !_source.IsSet ? null
         : _source.Value.Length > 0 ? SigningKey.Open(_source.Value, context)
         : throw new CommandException("-sign needs a key.", isUsage: true);
+
+    /// <summary>As <see cref="Open"/>, for a command that is always signed.</summary>
+    public SigningKey OpenAny(CliContext context) => Open(context) ?? (_key = SigningKey.Open(
+        context.Environment("SERF_SIGN") is { Length: > 0 } source ? source
+        : context.Environment("SSH_AUTH_SOCK") is { Length: > 0 } ? "ssh-agent"
+        : throw new CommandException(
+            "Error: a command must be signed. Use -sign=KEY, set SERF_SIGN, or start ssh-agent. "
+            + "sudo passes these on only with --preserve-env"),
+        context));
+
+    public byte[] SignStop(EventId id) => Sign(SignatureGate.StopOf(id), _requestLimit)!.Bytes.ToArray();
 
     /// <summary>
     /// The expiry time moves into the signature, so the agent does not need an event store.

@@ -1,0 +1,192 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cli.Client;
+using Serf.Cli.Files;
+using Serf.Cli.Parsing;
+using Serf.Cli.Results;
+using Serf.Cli.Rollouts;
+using Serf.Cli.Run;
+using Serf.Cli.Signing;
+using Serf.Cluster;
+using Serf.Cluster.Results;
+using Serf.Primitives;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
+
+namespace Serf.Cli.Commands;
+
+/// <summary><c>serf run</c>: runs a shell command on the nodes that list the signer, and shows its output.</summary>
+internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
+{
+    private const string SendFailure = "Error running command: ";
+
+    // With more nodes than this, a terminal prints equal outputs once.
+    private const int UngroupedCountMax = 20;
+
+    // Time for a node to kill a command, and for its result to arrive.
+    private static readonly TimeSpan _reserve = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _joinTimeout = TimeSpan.FromMinutes(1);
+    private static readonly TimeSpan _timeoutMax = TimeSpan.FromDays(365);
+
+    private readonly Flag<string> _expect = flags.AddText("expect");
+    private readonly Flag<TimeSpan> _expires = flags.AddDuration("expires", TimeSpan.FromMinutes(1));
+    private readonly Flag<List<string>> _files = flags.AddList("file");
+    private readonly Flag<string> _format = flags.AddText("format", "text");
+    private readonly Flag<bool> _group = flags.AddBool("group");
+    private readonly Flag<List<string>> _nodes = flags.AddList("node");
+    private readonly Flag<List<string>> _tags = flags.AddList("tag");
+    private readonly RolloutFlags _rollout = new(flags);
+    private readonly SignFlag _sign = new(flags);
+    private readonly Flag<string> _stop = flags.AddText("stop");
+    private readonly Flag<TimeSpan> _timeout = flags.AddDuration("timeout", TimeSpan.FromHours(1));
+
+    public override string Help => $$"""
+        Usage: serf run [options] [--] COMMAND...
+
+          Runs a shell command on all nodes that list your key in "run_signers", and
+          prints its output as it appears. It runs as the agent's user, in a new
+          directory, with empty stdin. A node starts it at most once, and not after it
+          was down. Ctrl-C stops it everywhere. Exits with 0 only if it succeeds on
+          all selected nodes.
+
+        Options:
+
+          -expect=NUMBER            How many nodes must succeed: a number or a
+                                    percentage, such as 5 or 90%. "alive" ignores nodes
+                                    that were already down. Default: 100%.
+          -expires=TIME             How long after signing a node may start the command.
+                                    Clocks must agree within this time. Default: 1m.
+          -file=PATH                Put this file into the command's directory. May be
+                                    repeated. Default: none.
+          -format=text|json         Output format; json prints one object per line.
+                                    Default: text.
+          -group                    Print equal outputs once, at the end.
+                                    Default: in a terminal, above 20 nodes.
+          -node=NODE                Run only on this node. May be repeated.
+                                    Default: all nodes.
+          -tag=KEY=EXPRESSION       Run only on nodes with a matching tag. Matches
+                                    anywhere in the value. May be repeated; all must
+                                    match. Default: all nodes.
+        {{RolloutFlags.Help}}
+          -sign=KEY                 Sign with this key: a file from "serf keygen -sign",
+                                    fd:NUMBER or ssh-agent.
+                                    Default: $SERF_SIGN, or ssh-agent.
+          -stop=ID                  Stop an earlier command on all nodes. Default: none.
+          -timeout=TIME             Each node ends the command after this time.
+                                    Default: 1h.
+        {{ConnectionHelp}}
+
+        Examples:
+
+          Show the free space on the web servers:
+            $ serf run -tag='role=^web$' -- df -h /srv
+
+          Find the nodes that differ:
+            $ serf run -group -- uname -r
+
+          Deploy to one node at a time, stopping if one fails:
+            $ serf run -batch=1 -file=deploy.sh -file=app.tar.gz -- sh deploy.sh
+        """;
+
+    protected override bool TakesProgram => true;
+
+    protected override int Run(CliContext context)
+    {
+        bool isJson = IsJson(_format);
+        Expectation expectation = ExpectFlag.Parse(_expect) ?? Expectation.All;
+        EventTarget target = new(_nodes.Value.ConvertAll(ByteString.FromText), Tags.From(ReadPairs(_tags)));
+        string text = string.Join(' ', Flags.Arguments);
+        CheckFlags(target, text, isJson);
+        using SigningKey key = _sign.OpenAny(context);
+        if (_stop.IsSet)
+        {
+            _ = EventId.TryParse(_stop.Value, out EventId id);
+            using CommandStop stop = new(Connect(context, "Error stopping command: "), _sign, id);
+            return stop.Await(context, isJson, static _ => false) ? 0 : 1;
+        }
+
+        using FileUpload? upload = _files.IsSet ? new(_files.Value, context) : null;
+        using RpcClient client = Connect(context, SendFailure);
+        ClusterSelection.AwaitJoin(context, client, _joinTimeout, PollInterval);
+        target = target.With(new RemoteCommand((int)Math.Ceiling(_timeout.Value.TotalSeconds)));
+        target = upload is null ? target : target.With(new EventFiles(upload.Id, IsFetchOnly: false));
+        ClusterSelection selection = new(context, client, target);
+        List<RpcMember> members = selection.All();
+        selection.RequireLiveOutput(members, "serf run");
+        upload?.Send(client, target);
+        uint lifetime = (uint)Math.Ceiling(_expires.Value.TotalSeconds);
+        EventRequest request =
+            new(RemoteCommand.EventName, ByteText.ToBytes(text), Coalesce: false, lifetime) { Target = target };
+        members = members.FindAll(selection.Matches);
+        bool isLarge = context.IsTerminal && !isJson && !_rollout.IsWanted() && members.Count > UngroupedCountMax;
+        OutputPrinter output = new(context, isJson, _group.IsSet ? _group.Value : isLarge);
+        using CommandSender sender = new(client, () => Connect(context, SendFailure), _sign);
+        EventBatches batches = new(context, client, newer: null, request, Follow(), _sign, isJson)
+        {
+            Upload = upload,
+            Output = output,
+            Commands = sender,
+        };
+        bool isCutShort = true;
+        try
+        {
+            int status = _rollout.IsWanted()
+                ? new Rollout(context, ["run", .. Words], _rollout, expectation, selection, batches).Run(client)
+                : RunEverywhere(selection, members, batches, expectation);
+            isCutShort = false;
+            return client.IsInterrupted ? 1 : status;
+        }
+        catch (RpcClientException) when (client.IsInterrupted)
+        {
+            return 1;
+        }
+        finally
+        {
+            sender.Conclude(context, isJson, isCutShort);
+        }
+    }
+
+    private static int RunEverywhere(
+        ClusterSelection selection, List<RpcMember> members, EventBatches batches, Expectation expectation)
+    {
+        selection.WarnOfPartialMatches(members);
+        selection.MentionLeft(members);
+
+        // The signature would expire during a long transfer. A node that fails here fails again in the command.
+        _ = batches.Prepare(members);
+        return batches.RunAll(members, expectation);
+    }
+
+    private FollowRunsRequest Follow() => new(
+        "", Follow: true, Retry: false,
+        (_timeout.Value + _expires.Value + _reserve).Ticks * TimeSpan.NanosecondsPerTick, Limits.RunOutputSizeMax)
+    {
+        UnknownTimeout = (_expires.Value + _reserve).Ticks * TimeSpan.NanosecondsPerTick,
+    };
+
+    private void CheckFlags(EventTarget target, string text, bool isJson)
+    {
+        bool isRollout = _rollout.IsWanted();
+        string? error = _stop.IsSet
+            ? (text.Length > 0 || isRollout || !target.IsEverybody || _files.IsSet
+                ? "-stop cannot be used with a command, -node, -tag, -file or -batch."
+                : EventId.TryParse(_stop.Value, out _) ? null
+                : $"Invalid ID for -stop: '{_stop.Value}'. Example: 1843-52c0a1be77d3f219")
+            : text.Trim().Length == 0 ? "A command must be specified."
+            : _timeout.Value <= TimeSpan.Zero || _timeout.Value > _timeoutMax
+                ? "-timeout must be positive, and at most 8760h."
+            : _expires.Value <= TimeSpan.Zero || _expires.Value > TimeSpan.FromDays(1)
+                ? "-expires must be positive, and at most 24h."
+            : isJson && _group.Value ? "-group cannot be used with -format=json."
+
+            // The command would run on all nodes, or show a secret to them.
+            : Flags.IsMisplaced("node", "tag", "batch", "sign", "rpc-auth", "rpc-addr")
+                ? $"-{Flags.Misplaced} follows the command. Put flags before it, or begin the command with --."
+            : null;
+        if (error is not null)
+        {
+            throw Misuse(error);
+        }
+    }
+}

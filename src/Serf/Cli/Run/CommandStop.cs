@@ -1,0 +1,72 @@
+using System;
+using System.Collections.Generic;
+using Serf.Agent.Json;
+using Serf.Cli.Client;
+using Serf.Cli.Formatting;
+using Serf.Cli.Signing;
+using Serf.Cluster;
+using Serf.Cluster.Results;
+using Serf.Primitives.Text;
+using Serf.Rpc.Protocol;
+
+namespace Serf.Cli.Run;
+
+/// <summary>Stops one command on all nodes, and prints which of them have confirmed that.</summary>
+internal sealed class CommandStop : IDisposable
+{
+    // A node needs two seconds for SIGKILL, and two more if a process outside the group holds the output.
+    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _unknownTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly RpcClient _client;
+    private readonly FollowRunsRequest _request;
+
+    /// <summary>Has the agent ask the nodes. It repeats the request while the connection is open.</summary>
+    /// <param name="client">This object disposes of it.</param>
+    public CommandStop(RpcClient client, SignFlag sign, EventId id)
+    {
+        _client = client;
+        _request = new(id.ToString(), Follow: true, Retry: false, Nanoseconds(_timeout), 0, sign.SignStop(id))
+        {
+            Stops = true,
+            UnknownTimeout = Nanoseconds(_unknownTimeout),
+        };
+        client.Call(RpcCommands.Runs, _request);
+    }
+
+    /// <param name="isExcluded">Whether a node cannot have started the command.</param>
+    /// <returns>Whether the command is known to run nowhere.</returns>
+    public bool Await(CliContext context, bool isJson, Predicate<string> isExcluded)
+    {
+        EventOutcome outcome = new(Expectation.All);
+        _client.TakeReports(_request, outcome.Add);
+        List<string> nodes = outcome.Nodes(static one => one != NodeOutcome.Excused).FindAll(node => !isExcluded(node));
+        nodes.ForEach(node => context.Output.Write(isJson ? RunJson.Line(node, outcome) : ""));
+        List<string> ended = nodes.FindAll(node => outcome.Reports[node].State == RunState.Ended);
+        List<string> stopped = ended.FindAll(node => outcome.Reports[node].LastResults.Exists(static result =>
+            result.Failure.StartsWith("stopped by", StringComparison.Ordinal)
+            || result.Failure.StartsWith("refused: stopped", StringComparison.Ordinal)));
+        List<string> running = nodes.FindAll(node => outcome.Reports[node].State == RunState.Waiting);
+        List<string> unknown =
+            nodes.FindAll(node => outcome.Reports[node].State is not (RunState.Ended or RunState.Waiting));
+        Print(context, "Stopped on", stopped);
+        Print(context, "Was not running on", ended.FindAll(node => !stopped.Contains(node)));
+        Print(context, "Still running on", running, "; is your key in their run_signers?");
+        Print(context, "Not confirmed by", unknown);
+        bool isOver = nodes.Count > 0 && ended.Count == nodes.Count;
+        context.Error.Write(isOver ? ""
+            : nodes.Count == 0 ? $"Error: no node knows a command {_request.Id}\n"
+            : $"To try again:\n  serf run -stop={_request.Id}\n");
+        return isOver;
+    }
+
+    public void Dispose() => _client.Dispose();
+
+    private static long Nanoseconds(TimeSpan time) => time.Ticks * TimeSpan.NanosecondsPerTick;
+
+    private static void Print(CliContext context, string text, List<string> nodes, string hint = "") =>
+        context.Error.Write(nodes.Count == 0
+            ? ""
+            : VisibleText.Of($"{text} {nodes.Count} node{(nodes.Count > 1 ? "s" : "")}: {NameList.Of(nodes)}{hint}")
+                + "\n");
+}
