@@ -28,6 +28,31 @@ public sealed class HandlerLimitTests : BlackboxTest
         Eventually.True("its child ends", TimeSpan.FromSeconds(10), () => !IsAlive(child));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void The_next_run_waits_for_the_kill_of_a_child_that_outlives_its_shell(bool restarts)
+    {
+        string script = Write("run.sh", $"""
+            cd '{Folder}'
+            [ ! -e child ] || exec sh -c 'echo "<$(cat /proc/$(cat child)/cmdline)>" >> seen'
+            sh -c 'trap "" TERM; echo $$ > child; exec sleep 100' > /dev/null 2>&1
+            """);
+        string[] flags = [$"-event-store={PathOf("events")}", $"-event-handler=user=sh {script}", "-handler-timeout=3s"];
+        Agent agent = Start("n1", flags);
+        agent.Run("event", "-coalesce=false", "x", "first");
+        agent.Run("event", "-coalesce=false", "x", "next");
+        AwaitRecorded("child", 1);
+        if (restarts)
+        {
+            agent.Process.Send(Signal.Kill);
+            agent.Process.WaitForExit();
+            Start("n1", flags);
+        }
+
+        Assert.DoesNotContain("sleep", AwaitRecorded("seen", 1, TimeSpan.FromSeconds(60))[0], StringComparison.Ordinal);
+    }
+
     [Fact]
     public void Without_a_limit_an_interrupt_of_the_terminal_reaches_handlers_and_with_one_it_does_not()
     {

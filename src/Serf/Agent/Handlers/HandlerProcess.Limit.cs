@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Linux.Interop;
+using Serf.Linux.Processes;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 using Serf.Primitives.Text;
@@ -20,6 +21,9 @@ internal sealed unsafe partial class HandlerProcess
 
     // Whether the process has ended but is not reaped yet.
     private bool _hasEnded;
+
+    // A process of the group that still runs after the timeout; 0 for none.
+    private int _survivor;
 
     private enum LimitStage : byte
     {
@@ -99,6 +103,9 @@ internal sealed unsafe partial class HandlerProcess
             _stopReason ??= reason;
             _timeoutMilliseconds = Math.Max(nowMilliseconds - _startedMilliseconds, 1);
             _limitAtMilliseconds = nowMilliseconds;
+
+            // At once, because the thread may end before its next turn.
+            EnforceLimit(nowMilliseconds);
         }
     }
 
@@ -120,7 +127,15 @@ internal sealed unsafe partial class HandlerProcess
         _limitAtMilliseconds =
             timeoutMilliseconds > 0 ? nowMilliseconds + timeoutMilliseconds : long.MaxValue;
         (_stage, _stopReason) = (LimitStage.Within, null);
-        _hasEnded = false;
+        (_hasEnded, _survivor) = (false, 0);
+    }
+
+    // A process that has redirected its output can outlive the shell. It must not run beside the next attempt.
+    private bool HasSurvivor()
+    {
+        bool isAwaited = IsPastLimit && _limitAtMilliseconds != long.MaxValue;
+        _survivor = isAwaited ? ProcessTable.FindInGroup(_process, _survivor) : 0;
+        return _survivor != 0;
     }
 
     private void OnEnded()

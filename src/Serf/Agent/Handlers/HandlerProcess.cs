@@ -63,7 +63,7 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
     public long EndedMilliseconds { get; private set; }
 
     /// <summary>Whether no descriptor reports the end of the process, so that it must be polled.</summary>
-    public bool NeedsPolling => _process != 0 && _exitDescriptor < 0 && !_hasEnded;
+    public bool NeedsPolling => _process != 0 && _exitDescriptor < 0 && (!_hasEnded || _survivor != 0);
 
     /// <summary>When to next call <see cref="ReportSlow"/>; <see cref="long.MaxValue"/> for none.</summary>
     public long SlowAtMilliseconds => _slowReported ? long.MaxValue : _startedMilliseconds + slowMilliseconds;
@@ -294,10 +294,10 @@ internal sealed unsafe partial class HandlerProcess(IHandlerObserver observer, l
 
     private void Reap()
     {
-        if (IsLimited && _outputDescriptor >= 0)
+        if (IsLimited && (_outputDescriptor >= 0 || HasSurvivor()))
         {
-            // The process is not reaped before its group has closed the output: afterwards the kernel may
-            // reuse the group ID for other processes.
+            // The process is not reaped while its group may need a signal: afterwards the kernel may reuse
+            // the group ID for other processes.
             OnEnded();
             return;
         }

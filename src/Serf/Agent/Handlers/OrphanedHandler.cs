@@ -19,6 +19,8 @@ internal sealed class OrphanedHandler(int process, ulong start, long begin) : IO
     private long _signalAt;
     private int _signal;
     private bool _isReported;
+    private bool _leadsGroup;
+    private int _survivor;
 
     public int Process { get; } = process;
 
@@ -51,7 +53,7 @@ internal sealed class OrphanedHandler(int process, ulong start, long begin) : IO
         }
 
         LookAt = now + PollMilliseconds;
-        if (ProcessTable.StartOf(Process) != start)
+        if (!IsRunning())
         {
             return false;
         }
@@ -87,10 +89,18 @@ internal sealed class OrphanedHandler(int process, ulong start, long begin) : IO
     // also be this agent's group.
     private void Send(int signal)
     {
-        bool leads = ProcessTable.LeadsGroup(Process);
-        if (ProcessTable.StartOf(Process) == start)
+        _leadsGroup |= ProcessTable.LeadsGroup(Process);
+        if (IsRunning())
         {
-            _ = Libc.SendSignal(leads ? -Process : Process, signal);
+            _ = Libc.SendSignal(_leadsGroup ? -Process : Process, signal);
         }
+    }
+
+    // After a signal to the group, its other processes count too. The ID is not reused while the group has one.
+    private bool IsRunning()
+    {
+        ulong found = ProcessTable.StartOf(Process);
+        _survivor = found == 0 && _leadsGroup ? ProcessTable.FindInGroup(Process, _survivor) : 0;
+        return found == start || _survivor != 0;
     }
 }

@@ -1,5 +1,6 @@
 using System;
 using System.Buffers.Text;
+using System.Collections.Generic;
 using System.Text;
 using Serf.Linux.Interop;
 
@@ -23,6 +24,29 @@ internal static class ProcessTable
 
     /// <summary>Whether the process leads a process group.</summary>
     public static bool LeadsGroup(int process) => FieldOf(process, GroupField) == (ulong)process;
+
+    /// <summary>Finds a process of a group. Zombies do not count, because their parent may never reap them.</summary>
+    /// <param name="last">The previous result or 0. It saves the search while that process runs.</param>
+    /// <returns>0 if there is none, or if /proc is not mounted.</returns>
+    public static int FindInGroup(int group, int last)
+    {
+        if (last != 0 && FieldOf(last, GroupField) == (ulong)group)
+        {
+            return last;
+        }
+
+        List<string> names = [];
+        _ = Libc.ListDirectory("/proc", names);
+        foreach (string name in names)
+        {
+            if (int.TryParse(name, out int process) && FieldOf(process, GroupField) == (ulong)group)
+            {
+                return process;
+            }
+        }
+
+        return 0;
+    }
 
     /// <summary>How long ago a process started.</summary>
     /// <param name="start">As <see cref="StartOf"/> returns it.</param>

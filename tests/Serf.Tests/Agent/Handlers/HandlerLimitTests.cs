@@ -73,6 +73,23 @@ public sealed class HandlerLimitTests
             lines);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_child_that_does_not_obey_is_killed_although_it_has_closed_the_output(bool watchesByDescriptor)
+    {
+        const string Command = "(trap '' TERM; echo held; exec sleep 1000 >/dev/null 2>&1) & wait";
+        (_, IReadOnlyList<string> lines) = WithEnoughTime(
+            time =>
+            {
+                using HandlerFixture bed = new(watchesByDescriptor: watchesByDescriptor, graceMilliseconds: 300);
+                return RunOne(bed, time, Command);
+            },
+            "held\n");
+
+        Assert.Contains($"Warn agent: Script '{Command}' is still running 300ms after SIGTERM, killing it", lines);
+    }
+
     [Fact]
     public void A_stopped_run_is_ended_too()
     {
