@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Diagnostics;
 using System.IO;
 using System.Linq;
 using System.Net;
@@ -19,19 +20,27 @@ public sealed class HttpTests : BlackboxTest
     [Fact]
     public void An_application_sees_a_new_member_before_the_handlers_do()
     {
+        // Handlers get a member event a second later.
+        Eventually.InTime(TimeSpan.FromSeconds(0.9), SeeMemberFirst);
+    }
+
+    private void SeeMemberFirst(Stopwatch watch)
+    {
         string address = NextAddress();
         Agent first = Keep(new Agent(
             Binaries.Ours, "first", address,
-            [HttpPort.Flag(address), "-tag=role=web", $"-event-handler=member-join={Recorder("joins")}"])).Started();
-        AwaitRecorded("joins", 1);
+            [HttpPort.Flag(address), "-tag=role=web", $"-event-handler=member-join={Recorder(address)}"])).Started();
+        AwaitRecorded(address, 1);
         using HttpPort port = new(address);
         port.Follow("/v1/events?members=true");
         JsonNode members = JsonNode.Parse(port.Await("\"members\""))!;
         Assert.Equal("web", members["members"]![0]!["tags"]!["role"]!.GetValue<string>());
 
+        watch.Start();
         Agent second = Start("second", $"-join={first.Gossip}");
         JsonNode join = JsonNode.Parse(port.Await("member-join"))!;
-        int joinCount = Recorded("joins").Length;
+        int joinCount = Recorded(address).Length;
+        watch.Stop();
         Assert.Equal(second.Gossip, join["members"]![0]!["addr"]!.GetValue<string>());
         Assert.Equal(1, joinCount);
 

@@ -59,7 +59,7 @@ public sealed class RpcDisconnectTests : BlackboxTest
             () => agent.Process.OpenFileCount <= fileCount,
             () => $"seed {seed}: {fileCount} before, {agent.Process.OpenFileCount} after\n{agent.Process.Describe()}");
         Assert.InRange(agent.Process.ResidentSize, 0, size + (64 << 20));
-        Assert.Contains("Received event: user-event: e", agent.Process.Output, StringComparison.Ordinal);
+        agent.Process.WaitForOutput("Received event: user-event: e");
         AssertServes(endPoint);
         Assert.False(agent.Process.HasExited);
     }
@@ -114,7 +114,7 @@ public sealed class RpcDisconnectTests : BlackboxTest
         agent.Run("event", "-coalesce=false", "last");
         AwaitRecorded("last", 1);
         Assert.Contains("rpc_records = ", agent.Run("info"), StringComparison.Ordinal);
-        Assert.Contains("[WARN] agent.ipc: Dropping event to ipc.client: ", agent.Process.Output, StringComparison.Ordinal);
+        agent.Process.WaitForOutput("[WARN] agent.ipc: Dropping event to ipc.client: ");
         Assert.InRange(agent.Process.ResidentSize, 0, 250_000_000);
 
         // A client that reads again gets the queued records and then new ones.

@@ -21,7 +21,11 @@ public sealed class WatchProgramTests : BlackboxTest
 
         Assert.StartsWith("first ", AwaitRecorded("list", 1, _patience)[0], StringComparison.Ordinal);
         Assert.False(IsRunning(child));
-        Assert.Contains("sh: not finished within 2s, retrying soon", watch.Error, StringComparison.Ordinal);
+        Eventually.True(
+            "the timeout is reported",
+            _patience,
+            () => watch.Error.Contains("sh: not finished within 2s, retrying soon", StringComparison.Ordinal),
+            watch.Describe);
     }
 
     [Theory]

@@ -45,13 +45,12 @@ public sealed class WatchTests : BlackboxTest
     [Fact]
     public void A_watch_gives_a_program_the_list_after_each_change_also_across_a_restart()
     {
-        string script = Write("note", $"""
+        string script = WriteProgram("note", $"""
             #!/bin/sh
             cat > '{PathOf("list.new")}'
             mv '{PathOf("list.new")}' '{PathOf("list")}'
             [ "$1" = 'two words' ]
             """);
-        File.SetUnixFileMode(script, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         string address = NextAddress();
         Agent first = Keep(new Agent(Binaries.Ours, "first", address, [])).Started();
         using SerfProcess command = new(

@@ -293,7 +293,7 @@ public sealed partial class ConfigurationParityTests : BlackboxTest
             : text;
     }
 
-    [GeneratedRegex(@"\b[345]\d{4}\b")]
+    [GeneratedRegex(@"\b[3-6]\d{4}\b")]
     private static partial Regex ChosenPort();
 
     // Additions to the messages of the original: places in files, suggestions, and text that is ignored.

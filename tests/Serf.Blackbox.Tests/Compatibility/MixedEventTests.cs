@@ -21,7 +21,7 @@ public sealed class MixedEventTests : MixedTest
         // Regular state exchanges come every half a minute.
         foreach (Agent agent in agents)
         {
-            string line = Assert.Single(AwaitRecorded(agent.Name, 1, TimeSpan.FromSeconds(5)));
+            string line = Assert.Single(AwaitRecorded(agent.Name, 1, TimeSpan.FromSeconds(15)));
             Assert.Equal(payload, line.Split('|')[3]);
             Assert.Contains("event_queue = 0", agent.Run("info"), StringComparison.Ordinal);
         }

@@ -76,7 +76,7 @@ public sealed partial class HandlerPageTests : BlackboxTest
         foreach (string name in new[] { $"members.{extension}", $"work.{extension}" })
         {
             string script = extension == "sh" ? _page[name] : File.ReadAllText(Path.Combine(Examples.Folder, name));
-            File.SetUnixFileMode(Write(name, script), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+            WriteProgram(name, script);
         }
 
         Agent agent = Keep(new Agent(

@@ -214,9 +214,7 @@ public sealed partial class RecipeTests : BlackboxTest
     {
         string file = Relocated(path);
         Directory.CreateDirectory(Path.GetDirectoryName(file)!);
-        File.WriteAllText(file, Relocated(text ?? _page[path]));
-        File.SetUnixFileMode(file, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
-        return file;
+        return WriteProgram(file, Relocated(text ?? _page[path]));
     }
 
     /// <summary>Creates the unit's directories and runs its command, as systemd does.</summary>

@@ -139,8 +139,7 @@ public sealed class SecurityPageTests : BlackboxTest
         WriteTool("scp", $"cp '{Folder}'/\"${{1%%:*}}/${{1##*/}}\" \"$FILES/${{2##*/}}\"");
     }
 
-    private void WriteTool(string name, string command) => File.SetUnixFileMode(
-        Write($"bin/{name}", $"#!/bin/sh\n{command}\n"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+    private void WriteTool(string name, string command) => WriteProgram($"bin/{name}", $"#!/bin/sh\n{command}\n");
 
     private Node Create(string name)
     {

@@ -108,8 +108,7 @@ public sealed partial class SetupPageTests : BlackboxTest
         WriteTool("systemctl", Systemctl);
     }
 
-    private void WriteTool(string name, string command) => File.SetUnixFileMode(
-        Write($"bin/{name}", $"#!/bin/sh\n{command}\n"), UnixFileMode.UserRead | UnixFileMode.UserExecute);
+    private void WriteTool(string name, string command) => WriteProgram($"bin/{name}", $"#!/bin/sh\n{command}\n");
 
     private void Install(int server)
     {

@@ -1,6 +1,9 @@
 using System;
 using System.IO;
 using System.Linq;
+using System.Net;
+using System.Net.Sockets;
+using System.Threading;
 using Serf.Blackbox.Harness;
 using Xunit;
 
@@ -96,10 +99,19 @@ public sealed class FileRefusalTests : FileCluster
     {
         const int Size = 60_000_000;
         Agent web = Node("web", null, Handler(), Setting("\"file_store_size\": \"100MiB\""));
+
+        // The upload passes through this test, which holds it after the first part.
+        using TcpListener relay = new(IPAddress.Parse(NextAddress()), 0);
+        relay.Start();
         SerfProcess upload = Keep(
-            new SerfProcess(Binaries.Ours, ["event", $"-rpc-addr={web.Rpc}", Sparse(Size), "deploy", "v1"]));
-        Eventually.True("the upload begins", Patience, () => Stored("web").Length > 0, upload.Describe, TimeSpan.Zero);
-        web.Process.Send(Signal.Stop);
+            new SerfProcess(Binaries.Ours, ["event", $"-rpc-addr={relay.LocalEndpoint}", Sparse(Size), "deploy", "v1"]));
+        Eventually.True("the command connects", Patience, relay.Pending, upload.Describe);
+        using Socket command = relay.AcceptSocket();
+        using Socket agent = new(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
+        agent.Connect(IPAddress.Parse(web.Address), Agent.RpcPort);
+        new Thread(() => Pass(agent, command, long.MaxValue)) { IsBackground = true }.Start();
+        Pass(command, agent, Size / 10);
+        Eventually.True("the upload has begun", Patience, () => Stored("web").Length > 0, upload.Describe);
         using (FileStream file = new(PathOf("big.tar"), FileMode.Open, FileAccess.Write, FileShare.ReadWrite))
         {
             file.Position = Size - 1;
@@ -107,7 +119,8 @@ public sealed class FileRefusalTests : FileCluster
         }
 
         _ = isInterrupted && SerfProcess.TrySend(upload.Id, Signal.Interrupt);
-        web.Process.Send(Signal.Continue);
+        Pass(command, agent, long.MaxValue);
+        agent.Shutdown(SocketShutdown.Both);
 
         Assert.NotEqual(0, upload.WaitForExit(Patience));
         Assert.True(isInterrupted || (upload.Output + upload.Error).Contains("changed", StringComparison.Ordinal), upload.Describe());
@@ -147,6 +160,23 @@ public sealed class FileRefusalTests : FileCluster
         old.Run("join", "-replay", ci.Gossip);
         ci.Run("event", "-coalesce=false", "deploy", "last");
         Assert.StartsWith("old last", AwaitRecorded("runs", 1, Patience).Single(), StringComparison.Ordinal);
+    }
+
+    /// <summary>Passes at least this many bytes on, or all until the connection ends.</summary>
+    private static void Pass(Socket from, Socket to, long size)
+    {
+        byte[] buffer = new byte[1 << 16];
+        try
+        {
+            while (size > 0 && from.Receive(buffer) is > 0 and int count)
+            {
+                size -= to.Send(buffer.AsSpan(0, count));
+            }
+        }
+        catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
+        {
+            // One side has closed the connection.
+        }
     }
 
     private string Sparse(long size)

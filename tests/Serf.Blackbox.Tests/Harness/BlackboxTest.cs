@@ -112,6 +112,17 @@ public abstract class BlackboxTest : IDisposable
         Assert.True(copy.ExitCode == 0, copy.Error);
     }
 
+    /// <summary>Writes an executable file, by way of a copy for the reason of <see cref="CopyProgram"/>.</summary>
+    protected string WriteProgram(string name, string text)
+    {
+        string original = PathOf(name + ".text");
+        File.WriteAllText(original, text);
+        File.SetUnixFileMode(original, UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute);
+        CopyProgram(original, PathOf(name));
+        File.Delete(original);
+        return PathOf(name);
+    }
+
     private static int Claim()
     {
         int first = Environment.ProcessId % RunCount;

@@ -139,7 +139,7 @@ public sealed class ReloadCommandTests : BlackboxTest
         string[] Lost(string? reloaded = null)
         {
             Agent agent = Start("n1", $"-config-dir={PathOf("conf")}", flag + PathOf("state"));
-            agent.Process.WaitForOutput("EventMemberJoin: n1");
+            agent.Process.WaitForOutput("Received event: member-join");
             if (reloaded is not null)
             {
                 File.WriteAllText(file, reloaded);

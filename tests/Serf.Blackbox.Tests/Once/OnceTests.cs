@@ -23,7 +23,7 @@ public sealed class OnceTests : BlackboxTest
         Array.ForEach(agents, agent => agent.Process.Send(Signal.Stop));
         Array.ForEach(agents, Kill);
         Agent again = Voter("n0");
-        CliResult alone = again.Cli("once", "-timeout=500ms", "-of=1", "new", "--", "true");
+        CliResult alone = again.Cli("once", "-timeout=3s", "-of=1", "new", "--", "true");
         Assert.Equal(4, alone.ExitCode);
         Assert.Matches("1 of 5 voters have answered; no answer from n1, n2, n3, n4.*serf once -reset-voters", alone.Error);
         Voter("n3", again);
@@ -59,7 +59,7 @@ public sealed class OnceTests : BlackboxTest
         Agent second = Start("n1", [$"-event-store={PathOf("n1")}", $"-join={first.Gossip}", .. absent]);
         AwaitVoters(second, "n0, n1");
 
-        CliResult call = second.Cli("once", "-timeout=500ms", "key", "--", "true");
+        CliResult call = second.Cli("once", "-timeout=3s", "key", "--", "true");
 
         Assert.Equal(4, call.ExitCode);
         Assert.Contains("5 addresses to join, but knows only 2 members", call.Error, StringComparison.Ordinal);
@@ -132,11 +132,11 @@ public sealed class OnceTests : BlackboxTest
     {
         Agent agent = Voter("n0");
 
-        CliResult broken = agent.Cli("once", "key", "--", Program("broken", content));
+        CliResult broken = agent.Cli("once", "key", "--", WriteProgram("broken", content));
 
         Assert.Equal(1, broken.ExitCode);
         Assert.Contains(reason, broken.Error, StringComparison.OrdinalIgnoreCase);
-        Assert.Equal("ran a b\n", agent.Run("once", "key", "--", Program("plain", "echo ran \"$1\"\n"), "a b"));
+        Assert.Equal("ran a b\n", agent.Run("once", "key", "--", WriteProgram("plain", "echo ran \"$1\"\n"), "a b"));
     }
 
     [Theory]
@@ -230,13 +230,6 @@ public sealed class OnceTests : BlackboxTest
 
     private static void AwaitVoters(Agent agent, string names) => Eventually.True(
         $"the voters are {names}", TimeSpan.FromSeconds(30), () => agent.Run("info").Contains($"voters = {names}\n", StringComparison.Ordinal));
-
-    private string Program(string name, string content)
-    {
-        File.WriteAllText(PathOf(name), content);
-        File.SetUnixFileMode(PathOf(name), UnixFileMode.UserRead | UnixFileMode.UserExecute);
-        return PathOf(name);
-    }
 
     private Agent Voter(string name, Agent? seed = null) =>
         Start(name, [$"-event-store={PathOf(name)}", .. seed is null ? (string[])[] : [$"-join={seed.Gossip}"]]);

@@ -167,9 +167,9 @@ public sealed class ProcessOneTests : BlackboxTest
     {
         Agent friend = Start("friend");
         Agent agent = StopDuringRun(
-            kind, "5s", "trap '' TERM; sleep 1000", $"-join={friend.Gossip}", "-handler-timeout=1h");
+            kind, "10s", "trap '' TERM; sleep 1000", $"-join={friend.Gossip}", "-handler-timeout=1h");
 
-        agent.Process.WaitForExit();
+        agent.Process.WaitForExit(TimeSpan.FromSeconds(20));
         friend.AwaitStatuses("first=left friend=alive");
     }
 

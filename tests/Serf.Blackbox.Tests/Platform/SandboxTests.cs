@@ -69,8 +69,7 @@ public sealed class SandboxTests : BlackboxTest
     [InlineData(2_200_000)]
     public void An_agent_fits_into_a_limited_address_space(int kilobytes)
     {
-        string limited = Write("limited", $"#!/bin/sh\nulimit -v {kilobytes}\nexec '{Binaries.Ours}' \"$@\"\n");
-        File.SetUnixFileMode(limited, UnixFileMode.UserRead | UnixFileMode.UserExecute);
+        string limited = WriteProgram("limited", $"#!/bin/sh\nulimit -v {kilobytes}\nexec '{Binaries.Ours}' \"$@\"\n");
 
         Agent agent = StartOf(limited, "limited", "-event-handler=query=echo \"<$DOTNET_GCRegionRange>\"");
 
@@ -115,6 +114,7 @@ public sealed class SandboxTests : BlackboxTest
         Agent friend = Start("friend");
         Agent agent = StartWithout("setsockopt", "EPERM", $"-join={friend.Gossip}");
         friend.AwaitStatuses("alone=alive friend=alive");
+        agent.Process.WaitForOutput("Received event: member-join");
 
         string line = Assert.Single(
             agent.Process.Lines.Select(line => line.Text),

@@ -15,7 +15,7 @@ public sealed class ResultTests : MixedTest
         echo "$SERF_EVENT_ATTEMPT" >> "runs-$SERF_SELF_NAME"
         case $SERF_SELF_NAME in
         broken) [ "$SERF_EVENT_ATTEMPT" -gt 1 ] || { echo 'no room on /srv'; exit 3; } ;;
-        killed) [ "$SERF_EVENT_ATTEMPT" -gt 1 ] || sleep 5 ;;
+        killed) [ "$SERF_EVENT_ATTEMPT" -gt 1 ] || while [ -e hold ]; do sleep 0.05; done ;;
         wordy) yes line | head -c 100000 ;;
         esac
         echo "deployed $(cat)"
@@ -27,6 +27,7 @@ public sealed class ResultTests : MixedTest
     public void A_deploy_names_every_node_with_what_became_of_it()
     {
         Write("deploy.sh", Deploy);
+        Write("hold", "");
         Agent first = Life("first", null);
         Agent[] others = [Life("broken", first), Life("killed", first), Life("wordy", first), Life("down", first)];
         StartPeer("original", $"-join={first.Gossip}");
@@ -41,7 +42,8 @@ public sealed class ResultTests : MixedTest
             Binaries.Ours, ["event", $"-rpc-addr={first.Rpc}", "-wait=60s", "-coalesce=false", "deploy", "v7"]);
         AwaitRecorded("runs-killed", 1);
         others[1].Process.Send(Signal.Kill);
-        command.WaitForExit();
+        command.WaitForExit(Patience);
+        File.Delete(PathOf("hold"));
         string[] lines = command.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries);
         Assert.Equal(1, command.ExitCode);
         Assert.Equal("2 of 6 nodes succeeded", lines[^1]);
@@ -156,7 +158,7 @@ public sealed class ResultTests : MixedTest
         [
             $"-event-store={PathOf("events")}",
             $"-event-handler=user:deploy=[ $SERF_EVENT_ATTEMPT -gt 1 ] # {new string('x', 70_000)}",
-            $"-event-handler=user:deploy=echo >> '{PathOf("slow")}'; sleep 2",
+            $"-event-handler=user:deploy=echo >> '{PathOf("slow")}'; while [ -e '{Write("hold", "")}' ]; do sleep 0.05; done",
         ];
         Agent agent = Keep(new Agent(Binaries.Ours, "n0", address, flags)).Started();
         agent.Run("event", "-coalesce=false", "deploy");
@@ -167,6 +169,11 @@ public sealed class ResultTests : MixedTest
             .First()!;
         Eventually.True("the quick handler has failed", Patience, () => Runs(agent, id) == "1 exit status 1");
         agent.Process.Send(signal);
+        Eventually.True(
+            "the signal arrives",
+            Patience,
+            () => agent.Process.HasExited || agent.Process.Output.Contains("Caught signal", StringComparison.Ordinal));
+        File.Delete(PathOf("hold"));
         agent.Process.WaitForExit();
 
         agent = Keep(new Agent(Binaries.Ours, "n0", address, flags)).Started();
@@ -182,7 +189,8 @@ public sealed class ResultTests : MixedTest
     [Fact]
     public void What_cannot_end_is_not_waited_for()
     {
-        Agent agent = Start("n0", "-event-handler=user:deploy=sleep 2");
+        string endless = $"while [ -d {Folder} ]; do sleep 0.1; done";
+        Agent agent = Start("n0", $"-event-handler=user:deploy={endless}");
         CliResult unknown = agent.Cli("event", "-retry=7-0123456789abcdef");
         Assert.Equal((1, "n0: does not know the event"), (unknown.ExitCode, unknown.Output.Split('\n')[1]));
 
@@ -190,7 +198,7 @@ public sealed class ResultTests : MixedTest
         using SerfProcess command = new(
             Binaries.Ours, ["event", $"-rpc-addr={agent.Rpc}", "-wait=60s", "-coalesce=false", "deploy", "second"]);
         command.WaitForOutput("Event ", Patience);
-        agent.Run("handlers", "-skip=sleep 2");
+        agent.Run("handlers", $"-skip={endless}");
         Assert.Equal(1, command.WaitForExit());
         Assert.Contains("n0: failed: skipped", command.Output, StringComparison.Ordinal);
     }

@@ -270,15 +270,21 @@ public sealed class RolloutTests : MixedTest
     [InlineData("bad", 1)]
     public void A_coalesced_event_has_the_result_of_the_event_that_replaced_it(string payload, int exitCode)
     {
-        Agent agent = Start("n0", "-event-handler=user:deploy=[ $(cat) = good ]");
-        using RpcConnection client = agent.Connect();
-        SerfProcess first = Keep(new SerfProcess(Binaries.Ours, ["event", $"-rpc-addr={agent.Rpc}", "-wait", "deploy", "first"]));
-        first.WaitForOutput("Event ", Patience);
+        // An event waits a second for a newer one.
+        Eventually.InTime(TimeSpan.FromSeconds(0.9), watch =>
+        {
+            Agent agent = Start("n0", "-event-handler=user:deploy=[ $(cat) = good ]");
+            using RpcConnection client = agent.Connect();
+            watch.Start();
+            SerfProcess first = Keep(new SerfProcess(Binaries.Ours, ["event", $"-rpc-addr={agent.Rpc}", "-wait", "deploy", "first"]));
+            first.WaitForOutput("Event ", Patience);
 
-        client.Call("event", new() { ["Name"] = "deploy", ["Payload"] = payload, ["Coalesce"] = true });
+            client.Call("event", new() { ["Name"] = "deploy", ["Payload"] = payload, ["Coalesce"] = true });
+            watch.Stop();
 
-        Assert.Equal(exitCode, first.WaitForExit(Patience));
-        Assert.Contains("n0: merged into the newer event ", first.Output, StringComparison.Ordinal);
+            Assert.Equal(exitCode, first.WaitForExit(Patience));
+            Assert.Contains("n0: merged into the newer event ", first.Output, StringComparison.Ordinal);
+        });
     }
 
     [Theory]

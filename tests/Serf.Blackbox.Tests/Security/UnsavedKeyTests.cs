@@ -62,11 +62,10 @@ public sealed class UnsavedKeyTests : BlackboxTest
     public void An_agent_that_is_stopped_saves_a_key_change_on_a_slow_disk()
     {
         // Longer than the agent waits for its other files at a stop.
-        string slow = Write("slow", $"""
+        string slow = WriteProgram("slow", $"""
             #!/bin/sh
             exec strace -D -f -o /dev/null -e trace=fsync -e inject=fsync:delay_enter=6000000:when=1 '{Binaries.Ours}' "$@"
             """);
-        File.SetUnixFileMode(slow, UnixFileMode.UserRead | UnixFileMode.UserExecute);
         Agent agent = StartOf(slow, "slow", Keyring("slow"));
         using SerfProcess install = new(Binaries.Ours, ["keys", $"-rpc-addr={agent.Rpc}", $"-install={Keys.Second}"]);
         agent.Process.WaitForOutput("Received install-key query", _patience);

@@ -56,10 +56,13 @@ public sealed class QueueCommandTests : QueueTest
     public void An_expired_job_is_not_retried_and_a_job_says_that_no_worker_matches_it()
     {
         Agent sender = Life("sender", null);
-        AwaitWhole(sender, Life("worker", sender, "-event-handler=one:queue=false"));
-        string failed = Submit(sender, "a", "-expires=3s");
+        AwaitWhole(sender, Life("worker", sender, "-event-handler=one:queue=grep first"));
+
+        // A new worker needs some time before it takes its first job.
+        AwaitState(sender, Submit(sender, "first"), "succeeded");
+        string failed = Submit(sender, "a", "-expires=5s");
         AwaitState(sender, failed, "failed");
-        AwaitState(sender, Submit(sender, "b", "-node=sender", "-expires=3s"), "expired");
+        AwaitState(sender, Submit(sender, "b", "-node=sender", "-expires=5s"), "expired");
 
         AssertFails(sender, "has expired", "queue", $"-retry={failed}");
         Assert.Contains("no worker matches", sender.Run("queue", $"-id={Submit(sender, "c", "-node=sender")}"), StringComparison.Ordinal);

@@ -358,7 +358,7 @@ public sealed class QueueReplacementTests : QueueTest
         agent = Life("n0", null, Handler);
 
         AssertEachRanOnce(10, agent);
-        Assert.Contains("of the jobs file are damaged", agent.Process.Describe(), StringComparison.Ordinal);
+        agent.Process.WaitForOutput("of the jobs file are damaged", Patience);
     }
 
     /// <returns>The flag that keeps its old events.</returns>

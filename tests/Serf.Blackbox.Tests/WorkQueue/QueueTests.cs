@@ -209,7 +209,7 @@ public sealed class QueueTests : QueueTest
 
         AssertEachRanOnce(6, agents);
         Assert.Equal(6, AwaitRecorded("peer", 6, Patience).Length);
-        Assert.DoesNotContain("unknown type", peer.Process.Describe(), StringComparison.Ordinal);
+        Assert.DoesNotContain("unknown type", peer.Process.Output, StringComparison.Ordinal);
     }
 }
 
@@ -245,8 +245,7 @@ public sealed class QueueFaultTests : QueueTest
         Send(agents[1], "a", 30);
 
         agents[1].Process.Send(leaves ? Signal.Interrupt : Signal.Terminate);
-        Eventually.True(
-            "the signal arrives", Patience, () => agents[1].Process.Describe().Contains("Caught signal", StringComparison.Ordinal));
+        agents[1].Process.WaitForOutput("Caught signal", Patience);
         Assert.Equal("n0=alive n1=alive", agents[1].Statuses());
         Write("go", "");
         agents[1].Process.WaitForExit();
@@ -262,21 +261,21 @@ public sealed class QueueFaultTests : QueueTest
     {
         string script = Write("long.sh", $"echo $$ > '{PathOf("process")}'; exec sleep 600");
         Agent slow = Life("n0", null, $"-event-handler=one:queue=sh {script}");
-        Agent other = Life("n1", slow, Handler);
+        string look = $"""echo "<$(cat /proc/$(cat '{PathOf("process")}')/cmdline)>" >> '{PathOf("seen")}'""";
+        Agent other = Life("n1", slow, $"-event-handler=one:queue={look}; sh {Script}");
         AwaitWhole(slow, other);
         Send(slow, "hold", 2);
         Await("begin", 1);
-        string process = AwaitRecorded("process", 1, Patience)[0];
+        AwaitRecorded("process", 1, Patience);
         Write("go", "");
 
         slow.Process.Send(Signal.Interrupt);
-        Eventually.True(
-            "the signal arrives", Patience, () => slow.Process.Describe().Contains("Caught signal", StringComparison.Ordinal));
+        slow.Process.WaitForOutput("Caught signal", Patience);
         slow.Process.Send(Signal.Hangup);
 
         Eventually.True("the item moves", Patience, () => Ledger("end").Count == 2, DescribeAll);
-        Assert.Contains("terminating it", slow.Process.Describe(), StringComparison.Ordinal);
-        Assert.DoesNotContain("sleep", CliResult.Of("cat", $"/proc/{process}/cmdline").Output, StringComparison.Ordinal);
+        Assert.Equal("<>", Recorded("seen")[1]);
+        slow.Process.WaitForOutput("terminating it", Patience);
         other.AwaitStatuses("n0=left n1=alive", Patience);
         Assert.DoesNotContain("failed (", other.Run("history"), StringComparison.Ordinal);
     }
