@@ -4,7 +4,6 @@ using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Primitives;
-using Serf.Wire.Framing;
 using Serf.Wire.Messages;
 
 namespace Serf.Cluster;

@@ -1,6 +1,5 @@
 using System;
 using Serf.Cluster.Members;
-using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 

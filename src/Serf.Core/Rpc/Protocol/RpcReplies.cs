@@ -6,7 +6,6 @@ using Serf.Cluster.History;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
-using Serf.Cluster.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Coordinates;
 using Serf.Primitives;

@@ -1,6 +1,5 @@
 using System.Collections.Generic;
 using Serf.Cluster;
-using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Wire.Codec;
 using Serf.Wire.Messages;

@@ -1,5 +1,4 @@
 using System;
-using System.Collections.Generic;
 using Serf.Linux.Interop;
 using Serf.Linux.Processes;
 using Serf.Primitives;

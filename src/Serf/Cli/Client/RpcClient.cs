@@ -2,7 +2,6 @@ using System;
 using System.Collections.Generic;
 using System.Diagnostics.CodeAnalysis;
 using System.Net.Sockets;
-using Serf.Agent.Invites;
 using Serf.Cluster;
 using Serf.Cluster.Keys;
 using Serf.Cluster.Results;

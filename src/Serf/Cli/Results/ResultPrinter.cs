@@ -5,7 +5,6 @@ using Serf.Agent.Json;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
 using Serf.Cli.Formatting;
-using Serf.Cli.Rollouts;
 using Serf.Cli.Run;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
