@@ -122,7 +122,8 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             signer += result.RetrySigner.Length > 0 ? $", retry signed by {result.RetrySigner}" : "";
             string last = ByteText.FromBytes(HandlerText.LastLine(result.Output));
             string text = last.Length > 0 ? $": {last}" : "";
-            yield return $"{node}: {status}{attempt}{signer} ({result.Command}){text}";
+            string command = result.Command.Length > 0 ? $" ({result.Command})" : "";
+            yield return $"{node}: {status}{attempt}{signer}{command}{text}";
         }
 
         string? state = report.State switch

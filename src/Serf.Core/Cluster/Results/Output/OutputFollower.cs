@@ -1,6 +1,7 @@
 using System;
 using System.Collections.Generic;
 using Serf.Cluster.Gossip;
+using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Primitives;
@@ -154,7 +155,9 @@ internal sealed class OutputFollower(
     private List<HandlerResult> RunsOf(EventReport report) =>
         Watch.Retry.Number == 0 ? [.. report.Results] : report.LastResults.FindAll(static run => run.Attempt > 1);
 
-    private bool IsWhole(HandlerResult result) => result.Output.Length < Watch.OutputSizeMax;
+    // The result of a run that an earlier agent has begun lacks its output.
+    private bool IsWhole(HandlerResult result) =>
+        result.Output.Length < Watch.OutputSizeMax && result.Failure != RunOutcome.Interrupted.Failure;
 
     // A short command in a large cluster has ended before its node is asked, and its result has all of the output.
     private void Schedule(OutputSource source, bool isWanted)

@@ -81,12 +81,13 @@ internal sealed class OutputStore(string directory, Action<EventId> onAwaited)
             _short.Add(_entries[id] = entry = new Entry(id));
         }
 
-        if (entry is { Size: > 0, EndsLine: false } && !ReferenceEquals(entry.Writer, run))
+        bool interrupts = entry.IsWithinLine && !ReferenceEquals(entry.Writer, run);
+        (entry.Writer, entry.IsWithinLine) = (run, bytes[^1] != '\n');
+        if (interrupts)
         {
             Write(entry, "\n"u8, isKept);
         }
 
-        (entry.Writer, entry.EndsLine) = (run, bytes[^1] == '\n');
         Write(entry, bytes, isKept);
         Trim(_short, CountMax, long.MaxValue);
         if (_awaited.Remove(id))
@@ -214,6 +215,6 @@ internal sealed class OutputStore(string directory, Action<EventId> onAwaited)
 
         public bool IsOpen => Writer is not null;
 
-        public bool EndsLine { get; set; }
+        public bool IsWithinLine { get; set; }
     }
 }
