@@ -26,7 +26,7 @@ public sealed class HelpTests
         Assert.Equal(
             [
                 "agent", "completion", "decode", "event", "force-leave", "handlers", "history", "info", "init", "invite", "join", "keygen", "keys", "leave",
-                "members", "monitor", "once", "query", "queue", "reachability", "reload", "rtt", "settings", "tags", "top",
+                "members", "monitor", "once", "query", "queue", "reachability", "reload", "rtt", "run", "settings", "tags", "top",
                 "version", "wait", "watch",
             ],
             names);

@@ -1,0 +1,145 @@
+using System;
+using System.IO;
+using System.Linq;
+using System.Text.RegularExpressions;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Commands;
+
+/// <summary>A command starts at most once and only now, and ends when it should.</summary>
+public sealed class RunFaultTests : CommandCluster
+{
+    [Theory]
+    [InlineData(Signal.Interrupt)]
+    [InlineData(Signal.Terminate)]
+    public void A_signal_stops_the_command_on_all_nodes(Signal signal)
+    {
+        SerfProcess run = BeginAsAnna(Webs(2)[0], $"[ $SERF_SELF_NAME = web1 ] || trap '' TERM; {Sleep}");
+        AwaitRecorded("children", 2, Patience);
+
+        run.Send(signal);
+
+        AssertEnds(1, "Stopped on 2 nodes: web1, web2", ResultOf(run));
+        Assert.DoesNotContain(Recorded("children"), IsRunning);
+    }
+
+    [Fact]
+    public void A_closed_pipe_stops_the_command()
+    {
+        Agent web = Webs(2)[0];
+
+        CliResult result = CliResult.Of(
+            "sh", "-c", $"{Binaries.Ours} run -rpc-addr={web.Rpc} -sign={PathOf("anna")} yes | head -1");
+
+        AssertEnds(0, "Stopped on 2 nodes", result);
+    }
+
+    [Fact]
+    public void A_command_outlives_its_terminal_and_can_be_followed_and_stopped_from_another_node()
+    {
+        Agent[] webs = Webs(2);
+        NewKey("bob");
+        SerfProcess run = BeginAsAnna(webs[0], $"echo begun; {Sleep}");
+        AwaitRecorded("children", 2, Patience);
+
+        run.Send(Signal.Hangup);
+        string id = Regex.Match(ResultOf(run).Error, @"serf history -id=(\S+) -follow").Groups[1].Value;
+        SerfProcess follow = Begin(webs[1], "history", $"-id={id}", "-follow");
+        follow.WaitForOutput("web1 | begun");
+        AssertEnds(1, "Still running on 2 nodes", webs[1].Cli("run", $"-sign={PathOf("bob")}", $"-stop={id}"));
+        Assert.All(Recorded("children"), process => Assert.True(IsRunning(process)));
+
+        AssertEnds(0, "Stopped on 2 nodes", RunAsAnna(webs[1], $"-stop={id}"));
+        AssertEnds(1, "web1: failed: stopped by anna", ResultOf(follow));
+        AssertEnds(1, "a command is never repeated", webs[0].Cli("event", $"-sign={PathOf("anna")}", $"-retry={id}"));
+        Assert.Equal(2, Recorded("children").Length);
+    }
+
+    [Fact]
+    public void Each_node_enforces_the_timeout_without_the_client()
+    {
+        Agent[] webs = Webs(2);
+        SerfProcess run = BeginAsAnna(webs[0], "-timeout=3s", Sleep);
+        AwaitRecorded("children", 2, Patience);
+
+        run.Send(Signal.Kill);
+
+        AwaitNoChildren();
+        AwaitOutput(webs[1], "not finished within 3s", "history");
+    }
+
+    [Theory]
+    [InlineData(Signal.Kill)]
+    [InlineData(Signal.Terminate)]
+    public void A_restart_ends_the_command_and_does_not_repeat_it(Signal signal)
+    {
+        Agent[] webs = Webs(2);
+        SerfProcess run = BeginAsAnna(webs[0], "-node=web2", $"echo begun; {Sleep}");
+        run.WaitForOutput("web2 | begun");
+        AwaitRecorded("children", 1, Patience);
+
+        End(webs[1], signal);
+        Agent again = Return("web2", webs[0]);
+
+        AssertEnds(1, "web2: (failed: the agent ended during the run|went down during)", ResultOf(run));
+        AwaitNoChildren();
+        string id = Regex.Match(run.Error, @"\((\d+-\w+)\)").Groups[1].Value;
+        AssertEnds(1, @"(?s)web2 \| begun.*the agent ended during the run", again.Cli("history", $"-id={id}", "-follow"));
+        Assert.Equal(0, RunAsAnna(webs[0], "true").ExitCode);
+        Assert.Single(Recorded("children"));
+        Eventually.True("the directory is removed", Patience, () => Directory.GetFileSystemEntries(PathOf("web2.store/commands")).Length == 0);
+    }
+
+    [Fact]
+    public void Nodes_that_were_down_do_not_run_the_command_when_they_are_back()
+    {
+        Agent[] webs = Webs(3, "-profile=local");
+        End(webs[1], Signal.Kill);
+        webs[2].Process.Send(Signal.Stop);
+        AwaitStatus(webs[0], webs[1], "failed");
+        AwaitStatus(webs[0], webs[2], "failed");
+
+        AssertEnds(1, "web2: down, not run\nweb3: down, not run\n1 of 3", RunAsAnna(webs[0], "-expires=1h", Mark));
+        AssertEnds(0, "1 of 1", RunAsAnna(webs[0], "-expect=alive", "true"));
+        webs[2].Process.Send(Signal.Continue);
+        Agent again = Return("web2", webs[0]);
+
+        AwaitOutput(again, $"{Mark}: refused: it was signed before this agent started", "history");
+        AwaitOutput(webs[2], $"{Mark}: refused: this node was down", "history");
+        Assert.Equal(["web1"], Recorded("runs"));
+    }
+
+    [Fact]
+    public void Recorded_altered_and_expired_commands_run_nothing()
+    {
+        Agent web = Webs(1)[0];
+        Assert.Equal(0, RunAsAnna(web, Mark).ExitCode);
+        byte[] store = [.. Directory.GetFiles(PathOf("web1.store")).SelectMany(ReadLocked)];
+        int start = store.AsSpan().IndexOf((byte[])[.. "run\0"u8, 0xC2]);
+        byte[] name = store[start..(store.AsSpan(start).IndexOf("t3600"u8) + start + "t3600".Length)];
+        using RpcConnection client = web.Connect();
+        void Send(byte[] wireName, string command, string refusal)
+        {
+            Assert.Equal("", client.Call("event", new() { ["Name"] = wireName, ["Payload"] = command, ["Coalesce"] = false }).Error);
+            web.Process.WaitForOutput($"refused: {refusal}: \"{command}\"");
+        }
+
+        Send(name, Mark, "the signature was used before");
+        Send(name, $"{Mark} # changed", "the signature is not valid");
+        Send([.. name[..^1], (byte)'1'], Mark, "the signature is not valid");
+        Send([.. "run"u8, .. name[name.AsSpan().LastIndexOf((byte[])[0, 0xC1])..]], Mark, "it is not signed");
+
+        // The agent is frozen between the signing and the arrival.
+        Agent late = Node("late", web, AllowsAnna);
+        late.Process.Send(Signal.Stop);
+        BeginAsAnna(web, "-expires=1s", "-node=web1", "-node=late", $"sleep 2; {Mark}");
+        AwaitRecorded("runs", 2, Patience);
+        late.Process.Send(Signal.Continue);
+        late.Process.WaitForOutput("refused: expired", Patience);
+        Assert.Equal(["web1", "web1"], Recorded("runs"));
+    }
+
+    // The runtime would ask for a lock that the agent may hold.
+    private static byte[] ReadLocked(string path) => Convert.FromBase64String(CliResult.Of("base64", path).Output);
+}
