@@ -193,10 +193,11 @@ crowd: prerequisites-test prerequisites-partition out/serf ## measure a large cl
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
 	  -binary=out/serf -peer='$(PEER)' -rounds=1 -nodes=$(NODES) -peers=$(PEERS) -report=artifacts/crowd.md
 
-ssh: prerequisites-test prerequisites-partition out/serf ## time pssh and Ansible running `true` on local targets, half a minute each: at most NODES=1000
+ssh: NODES := 8,1000
+ssh: prerequisites-test prerequisites-partition out/serf ## measure `serf run` beside pssh and clush: NODES=8,1000 ROUNDS=3 FILTER=true,lines,bytes,yes
 	dotnet build bench/Serf.Compare -c Release $(QUIET)
 	sh build/isolated.sh dotnet artifacts/bin/Serf.Compare/release/Serf.Compare.dll \
-	  -binary=out/serf -peer=out/serf -rounds='$(ROUNDS)' -targets=$(NODES) -report=artifacts/ssh.md
+	  -binary=out/serf -rounds='$(ROUNDS)' -filter='$(FILTER)' -targets=$(NODES) -report=artifacts/ssh.md
 
 check: build lint test aot blackbox ## run build, lint, test, aot and blackbox
 

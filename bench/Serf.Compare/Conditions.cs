@@ -12,17 +12,22 @@ internal static class Conditions
 {
     public static string Load => File.ReadAllText("/proc/loadavg").Split(' ')[0];
 
-    public static string Describe(Binary first, Binary second, int rounds, string loadBefore)
+    public static string Machine(string loadBefore)
     {
         string model = File.ReadLines("/proc/cpuinfo")
             .FirstOrDefault(line => line.StartsWith("model name", StringComparison.Ordinal), "model name: unknown processor")
             .Split(':')[1].Trim();
         string kernel = File.ReadAllText("/proc/sys/kernel/osrelease").Trim();
         long memory = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes >> 30;
+        return $"{DateTime.UtcNow:yyyy-MM-dd}, {model}, {Environment.ProcessorCount} cores, {memory} GiB, Linux {kernel}; "
+            + $"load average {loadBefore} before and {Load} at the end.";
+    }
+
+    public static string Describe(Binary first, Binary second, int rounds, string loadBefore)
+    {
         IEnumerable<string> lines =
         [
-            $"{DateTime.UtcNow:yyyy-MM-dd}, {model}, {Environment.ProcessorCount} cores, {memory} GiB, Linux {kernel}; "
-                + $"load average {loadBefore} before and {Load} at the end.",
+            Machine(loadBefore),
             $"{first.Label}: {first.Version}. {second.Label}: {second.Version}.",
             $"Rounds: {rounds}, the programs in turn. Median over the rounds, in brackets the least and the most. Ratio: "
                 + $"{first.Label} to {second.Label}.",

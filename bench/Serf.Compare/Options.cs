@@ -35,7 +35,7 @@ internal sealed class Options
                     PeerCount = int.Parse(value, CultureInfo.InvariantCulture);
                     break;
                 case "-targets":
-                    TargetCount = int.Parse(value, CultureInfo.InvariantCulture);
+                    TargetCounts = [.. value.Split(',').Select(count => int.Parse(count, CultureInfo.InvariantCulture))];
                     break;
                 case "-report":
                     Report = value;
@@ -63,8 +63,8 @@ internal sealed class Options
     /// <summary>Agents of the second program in a crowd.</summary>
     public int PeerCount { get; } = 100;
 
-    /// <summary>Most targets of the programs that use SSH; 0 for no such measurement.</summary>
-    public int TargetCount { get; }
+    /// <summary>Cluster sizes for the comparison with programs that use SSH; empty for no such measurement.</summary>
+    public int[] TargetCounts { get; } = [];
 
     public string Report { get; } = "artifacts/compare.md";
 

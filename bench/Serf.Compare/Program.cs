@@ -34,8 +34,12 @@ internal static class Program
         try
         {
             Options options = new(words);
+            if (options.TargetCounts.Length > 0)
+            {
+                return CompareWithSsh(options) ? 0 : 1;
+            }
+
             Measure[] wanted = options.NodeCount > 0 ? [new Crowd(options.NodeCount, options.PeerCount)]
-                : options.TargetCount > 0 ? [new RemoteCommands(options.TargetCount)]
                 : [.. _measures.Where(measure => options.Wants(measure.Name))];
             if (wanted.Length == 0)
             {
@@ -79,8 +83,7 @@ internal static class Program
 
             // Saving after each measurement keeps the results of an interrupted run.
             report = $"{Conditions.Describe(first, second, options.Rounds, load)}\n{table.ToMarkdown()}";
-            Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(options.Report))!);
-            File.WriteAllText(options.Report, report);
+            Save(options, report);
         }
 
         Console.WriteLine(report);
@@ -89,19 +92,51 @@ internal static class Program
         return failures.Count == 0;
     }
 
+    /// <returns>False if a measurement failed, or missed a goal.</returns>
+    private static bool CompareWithSsh(Options options)
+    {
+        Binary binary = new("ours", options.Binary);
+        List<string> failures = [];
+        string load = Conditions.Load;
+        string tables = "";
+        foreach (Measure measure in options.TargetCounts.Select(count => new RemoteCommands(count, options)).ToList())
+        {
+            Table table = new(binary.Label, second: null);
+            measure.Figures.ToList().ForEach(table.Introduce);
+            if (!Run(measure, binary, new Round(table, binary, binary, 1, measure.Name)))
+            {
+                failures.Add($"Failed: {measure.Name}");
+            }
+
+            failures.AddRange(table.Missed.Select(figure => $"Missed with {measure.Name}: {figure.Name}"));
+            tables += $"\n## {measure.Name}\n\n{table.ToMarkdown()}";
+            Save(options, $"{Conditions.Machine(load)}\nRounds: {options.Rounds}. Median, in brackets the least and the most.\n{tables}");
+        }
+
+        Console.WriteLine(File.ReadAllText(options.Report));
+        failures.ForEach(Console.Error.WriteLine);
+        return failures.Count == 0;
+    }
+
+    private static void Save(Options options, string report)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(Path.GetFullPath(options.Report))!);
+        File.WriteAllText(options.Report, report);
+    }
+
     private static bool Run(Measure measure, Binary binary, Round round)
     {
         Console.Error.WriteLine($"{measure.Name}, {binary.Label}, round {round.Number}");
         try
         {
             measure.Run(binary, round);
-            return true;
         }
         catch (Exception exception) when (exception is InvalidOperationException or TimeoutException or IOException)
         {
-            round.Remark($"FAILED: {exception.Message}");
-            return false;
+            round.Fail(exception.Message);
         }
+
+        return !round.HasFailed;
     }
 
     private static void End(PosixSignalContext context)

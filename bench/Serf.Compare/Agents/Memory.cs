@@ -13,6 +13,10 @@ internal readonly record struct Memory(long Resident, long PrivateDirty, long Pr
 {
     public const double Mebibyte = 1 << 20;
 
+    /// <summary>What the machine can give to new processes.</summary>
+    public static long Available =>
+        SizeIn(File.ReadLines("/proc/meminfo").First(line => line.StartsWith("MemAvailable:", StringComparison.Ordinal)));
+
     public static Memory Of(int process)
     {
         long resident = 0;
@@ -40,6 +44,9 @@ internal readonly record struct Memory(long Resident, long PrivateDirty, long Pr
     /// <returns>The most resident memory since the start; 0 if the process has ended.</returns>
     public static long PeakOf(int process) => File.ReadLines($"/proc/{process}/status")
         .Where(line => line.StartsWith("VmHWM:", StringComparison.Ordinal)).Sum(SizeIn);
+
+    /// <summary>The peak begins anew, with the present size.</summary>
+    public static void ForgetPeakOf(int process) => File.WriteAllText($"/proc/{process}/clear_refs", "5");
 
     private static long SizeIn(string line)
     {

@@ -16,13 +16,15 @@ internal sealed class ProductionSetup : IDisposable
     public string PathOf(string name) => Path.Combine(_directory.FullName, name);
 
     /// <param name="flags">More flags for the agent of each number.</param>
-    public AgentCluster Start(Binary binary, int count, Func<int, string[]>? flags = null)
+    /// <param name="join">The flag by which they join the first one.</param>
+    public AgentCluster Start(
+        Binary binary, int count, Func<int, string[]>? flags = null, string join = "-join", int limitSeconds = 120)
     {
         string key = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32));
         return new AgentCluster(
             [.. Enumerable.Repeat(binary, count)],
-            limitSeconds: 120,
-            "-join",
+            limitSeconds,
+            join,
             groupSize: 10,
             number => [$"-encrypt={key}", $"-event-store={PathOf($"{number}")}", .. flags?.Invoke(number) ?? []]);
     }

@@ -18,6 +18,8 @@ internal sealed class SshServer : IDisposable
     private static readonly TimeSpan _limit = TimeSpan.FromSeconds(20);
 
     private readonly ChildProcess _process;
+    private readonly string _plainSettings;
+    private readonly string _keepingSettings;
 
     public SshServer()
     {
@@ -50,8 +52,8 @@ internal sealed class SshServer : IDisposable
             SetEnv HOME={Folder}
             """);
 
-        // The default key exchange takes several times as long.
-        ClientSettings = Write("ssh_config", $"""
+        // The default key exchange takes several times as long, and the default cipher is slower too.
+        string client = $"""
             Port {Port}
             IdentityFile {PathOf("user")}
             IdentitiesOnly yes
@@ -60,9 +62,14 @@ internal sealed class SshServer : IDisposable
             UpdateHostKeys no
             BatchMode yes
             KexAlgorithms curve25519-sha256
+            Ciphers aes128-gcm@openssh.com
+            """;
+        _plainSettings = Write("ssh_config_plain", client);
+        _keepingSettings = Write("ssh_config", $"""
+            {client}
             ControlMaster auto
             ControlPath {PathOf("%h")}
-            ControlPersist 300
+            ControlPersist 900
             """);
         Words = [Program, "-D", "-e", "-f", server];
         _process = ChildProcess.Start(Words, PathOf("log"));
@@ -84,8 +91,11 @@ internal sealed class SshServer : IDisposable
 
     public string Folder { get; } = Path.Combine(Node.OutputFolder, "ssh");
 
-    /// <summary>The file for <c>ssh -F</c>. Connections stay open until <see cref="Disconnect"/>.</summary>
-    public string ClientSettings { get; }
+    /// <summary>Whether clients leave their connections open until <see cref="Disconnect"/>, and use open ones.</summary>
+    public bool KeepsConnections { get; set; } = true;
+
+    /// <summary>The file for <c>ssh -F</c>.</summary>
+    public string ClientSettings => KeepsConnections ? _keepingSettings : _plainSettings;
 
     /// <summary>The command that starts such a server in another network namespace.</summary>
     public string[] Words { get; }
@@ -105,7 +115,7 @@ internal sealed class SshServer : IDisposable
     {
         foreach (string socket in Directory.GetFiles(Folder, "127.*"))
         {
-            Command.Run(_limit, "ssh", "-F", ClientSettings, "-O", "exit", Path.GetFileName(socket));
+            Command.Run(_limit, "ssh", "-F", _keepingSettings, "-O", "exit", Path.GetFileName(socket));
         }
     }
 

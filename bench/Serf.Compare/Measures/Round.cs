@@ -19,6 +19,18 @@ internal sealed class Round(Table table, Binary binary, Binary peer, int number,
         Console.Error.WriteLine($"  {figure.Name}: {Table.Format(value)} {figure.Unit}");
     }
 
+    /// <summary>Whether <see cref="Fail"/> was called.</summary>
+    public bool HasFailed { get; private set; }
+
+    /// <summary>Of all values so far.</summary>
+    public double MedianOf(Figure figure) => table.SamplesOf(figure, binary.Label).Median;
+
+    public void Fail(string reason)
+    {
+        HasFailed = true;
+        Remark($"FAILED: {reason}");
+    }
+
     public void Remark(string text)
     {
         table.Remark($"{measure}, {binary.Label}, round {number}: {text}");

@@ -15,14 +15,14 @@ internal sealed class Table
     private const double Tolerance = 0.1;
 
     private readonly string _first;
-    private readonly string _second;
+    private readonly string? _second;
     private readonly List<Figure> _figures = [];
-    private readonly Dictionary<(Figure, string), Samples> _samples = [];
+    private readonly Dictionary<(Figure, string?), Samples> _samples = [];
     private readonly List<string> _remarks = [];
 
     /// <param name="first">The program that must reach the goals.</param>
-    /// <param name="second">The program that sets them.</param>
-    public Table(string first, string second)
+    /// <param name="second">The program that sets them; null for none.</param>
+    public Table(string first, string? second)
     {
         _first = first;
         _second = second;
@@ -40,6 +40,9 @@ internal sealed class Table
     /// <summary>The figures that are worse than those of the other build.</summary>
     public IEnumerable<Figure> Regressions => _figures.Where(IsRegression);
 
+    /// <summary>The figures that have missed their goal, or have no value for it.</summary>
+    public IEnumerable<Figure> Missed => _figures.Where(figure => CellsOf(figure)[^1] is "missed" or "not measured");
+
     /// <summary>Adds a line, which stays even if it gets no number.</summary>
     public void Introduce(Figure figure)
     {
@@ -54,12 +57,13 @@ internal sealed class Table
 
     public string ToMarkdown()
     {
-        List<string[]> rows = [["measure", _second, _first, "ratio", "goal", ""], .. _figures.Select(CellsOf)];
+        List<string[]> rows = [["measure", _second ?? "", _first, "ratio", "goal", ""], .. _figures.Select(CellsOf)];
+        rows = _second is null ? rows.ConvertAll<string[]>(row => [row[0], row[2], row[4], row[5]]) : rows;
         int[] widths = [.. Enumerable.Range(0, rows[0].Length).Select(column => rows.Max(row => row[column].Length))];
         StringBuilder text = new();
         AppendRow(text, rows[0], widths);
         text.Append('|').AppendJoin('|', widths.Select((width, column) =>
-            column is > 0 and < 4 ? $" {new string('-', Math.Max(1, width - 1))}: " : $" {new string('-', Math.Max(3, width))} "));
+            IsNumber(column, widths) ? $" {new string('-', Math.Max(1, width - 1))}: " : $" {new string('-', Math.Max(3, width))} "));
         text.Append("|\n");
         rows.Skip(1).ToList().ForEach(row => AppendRow(text, row, widths));
         if (_remarks.Count > 0)
@@ -77,10 +81,13 @@ internal sealed class Table
         return value.ToString($"N{decimals}", CultureInfo.InvariantCulture);
     }
 
+    // The last two columns have the goal and the verdict.
+    private static bool IsNumber(int column, int[] widths) => column > 0 && column < widths.Length - 2;
+
     private static void AppendRow(StringBuilder text, string[] cells, int[] widths)
     {
         text.Append('|').AppendJoin('|', cells.Select((cell, column) =>
-            column is > 0 and < 4 ? $" {cell.PadLeft(widths[column])} " : $" {cell.PadRight(widths[column])} "));
+            IsNumber(column, widths) ? $" {cell.PadLeft(widths[column])} " : $" {cell.PadRight(widths[column])} "));
         text.Append("|\n");
     }
 
@@ -127,7 +134,7 @@ internal sealed class Table
         _ => $"{Format(samples.Median)} ({Format(samples.Least)} to {Format(samples.Most)})",
     };
 
-    private Samples SamplesOf(Figure figure, string program)
+    public Samples SamplesOf(Figure figure, string? program)
     {
         if (!_samples.TryGetValue((figure, program), out Samples? samples))
         {

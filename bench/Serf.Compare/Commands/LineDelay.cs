@@ -1,0 +1,111 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.IO;
+using System.Linq;
+using System.Text;
+using Serf.Compare.Measures;
+using Serf.Compare.Report;
+
+namespace Serf.Compare.Commands;
+
+/// <summary>
+/// The time from the printing of a line on another node until it is read from the client's stdout. Each line holds the
+/// time at which it was printed.
+/// </summary>
+internal sealed class LineDelay(int nodeCount) : ICommandPart
+{
+    // Seconds after each line. The last one keeps the result of the command from bringing a line.
+    private const string Pauses = "0.5 0.005 0.2 0.03 1.3 0.07 0.4 1";
+
+    private static readonly Goal _goal = new(GoalKind.AtMost, 100);
+    private static readonly int _lineCount = Pauses.Split(' ').Length;
+
+    // Where all nodes of a large cluster print at one moment, they wait for the processors that they share.
+    private readonly Case[] _cases =
+    [
+        new("`serf run`", IsEvent: false, IsForAll: false),
+        new("`event -follow`", IsEvent: true, IsForAll: false),
+        .. nodeCount > CommandCluster.FewCount ? [new Case("`serf run`", IsEvent: false, IsForAll: true)] : (Case[])[],
+    ];
+
+    public string Name => "lines";
+
+    public IReadOnlyList<Figure> Figures => [.. _cases.SelectMany(static one => new[] { one.Median, one.First, one.Later })];
+
+    public void CheckMachine()
+    {
+    }
+
+    public void Run(CommandCluster cluster, Round round, int roundCount)
+    {
+        // The script starts no program. It pauses by reading from a pipe that stays empty.
+        File.WriteAllText(cluster.Script, $$"""
+            LC_ALL=C
+            exec 3<> <(:)
+            for pause in {{Pauses}}; do echo $EPOCHREALTIME; read -t $pause -u 3; done
+            exit 0
+            """);
+        for (int number = 0; number < roundCount; number++)
+        {
+            foreach (Case one in _cases)
+            {
+                cluster.Rest();
+                List<double>[] delays = Measure(cluster, one);
+                Samples all = new();
+                delays.SelectMany(static node => node).ToList().ForEach(all.Add);
+                round.Add(one.Median, all.Median);
+                round.Add(one.First, delays.Max(static node => node[0]));
+                round.Add(one.Later, delays.Max(static node => node.Skip(1).Max()));
+            }
+        }
+    }
+
+    /// <returns>For each other node, the milliseconds of its lines.</returns>
+    private static List<double>[] Measure(CommandCluster cluster, Case one)
+    {
+        string[] selection = one.IsForAll ? [] : cluster.FewFlags;
+        using PipedCommand client = new(one.IsEvent
+            ? cluster.Client("event", [.. selection, "-follow", "-coalesce=false", CommandCluster.ScriptEvent])
+            : cluster.Client("run", [.. selection, "--", "bash", cluster.Script]));
+        Dictionary<string, List<double>> delays =
+            (one.IsForAll ? cluster.Nodes : cluster.Few).ToDictionary(static node => node.Name, static _ => new List<double>());
+        StringBuilder others = new();
+        byte[] buffer = new byte[1 << 16];
+        for (string rest = ""; !client.IsAtEnd;)
+        {
+            int count = client.Read(buffer);
+            double now = (DateTime.UtcNow - DateTime.UnixEpoch).TotalSeconds;
+            string[] lines = (rest + Encoding.UTF8.GetString(buffer, 0, count)).Split('\n');
+            rest = lines[^1];
+            foreach (string line in lines[..^1])
+            {
+                if (line.Split(" | ") is [{ } node, { } text] && double.TryParse(text, CultureInfo.InvariantCulture, out double at))
+                {
+                    delays[node].Add(1000 * (now - at));
+                }
+                else
+                {
+                    others.AppendLine(line);
+                }
+            }
+        }
+
+        CommandCluster.Require(delays.Count, client.Await(), others + client.Errors);
+        return delays.Values.All(static node => node.Count == _lineCount)
+            ? [.. delays.Where(node => node.Key != cluster.Asking.Name).Select(static node => node.Value)]
+            : throw new InvalidOperationException($"{one.Command} has not shown {_lineCount} lines of each node.");
+    }
+
+    private sealed record Case(string Command, bool IsEvent, bool IsForAll)
+    {
+        public Figure Median => Of("delay of a line, median", Goal.None);
+
+        public Figure First => Of("slowest first line", IsForAll ? Goal.None : _goal);
+
+        public Figure Later => Of("slowest later line", IsForAll ? Goal.None : _goal);
+
+        private Figure Of(string what, Goal goal) =>
+            new($"{Command} on {(IsForAll ? "all" : $"{CommandCluster.FewCount}")} nodes: {what}", "ms", goal);
+    }
+}
