@@ -33,6 +33,9 @@ internal interface IOutputSink : IResultSink
     /// <summary>While this is false, nobody is asked for more output.</summary>
     bool HasRoomForOutput { get; }
 
+    /// <summary>Output that is further behind a node's newest byte is skipped.</summary>
+    long TailSize => long.MaxValue;
+
     /// <param name="skipped">The bytes that are missing before these.</param>
     /// <param name="bytes">They need not be whole lines; see <see cref="OutputLines"/>.</param>
     void Printed(ByteString node, long skipped, ReadOnlySpan<byte> bytes);

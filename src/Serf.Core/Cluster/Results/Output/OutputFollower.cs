@@ -148,6 +148,8 @@ internal sealed class OutputFollower(
         }
     }
 
+    private long StartOf(OutputSource source) => Math.Max(source.Offset, source.Size - sink.TailSize);
+
     private TimeSpan PauseOf(TimeSpan least, int factor = 1) =>
         _pausePerMember * (factor * members.Count) is { } spread && spread > least ? spread : least;
 
@@ -194,12 +196,12 @@ internal sealed class OutputFollower(
         // A request for output that is not there yet has no response for as long as the command is silent.
         bool isImmediate = source.IsEnding || source.Size > source.Offset;
         source.AskAt = now + PauseOf(_repetition.DelayAfter(source.AskCount++), factor: isImmediate ? 1 : 8);
-        OutputRequest request = new(source.Token, source.Id, source.Offset, isImmediate, Node.Name);
+        OutputRequest request = new(source.Token, source.Id, StartOf(source), isImmediate, Node.Name);
         if (source.Name == Node.Name)
         {
             own.HandleRequest(request);
         }
-        else if (member is not null && source.Size - source.Offset > 2 * OutputResponder.PacketSize
+        else if (member is not null && source.Size - request.Offset > 2 * OutputResponder.PacketSize
             && now >= source.CallsFrom)
         {
             (source.IsCalled, source.AskAt) = (true, Instant.Never);
@@ -214,7 +216,7 @@ internal sealed class OutputFollower(
     private void Call(OutputSource source, Instant now)
     {
         using ByteBuffer request = new();
-        new OutputRequest(source.Token, source.Id, source.Offset, IsImmediate: true).Write(Node.Name.Span, request);
+        new OutputRequest(source.Token, source.Id, StartOf(source), IsImmediate: true).Write(Node.Name.Span, request);
         _callCount++;
         if (source.IsDone || members.Find(source.Name.Span) is not { } member
             || !peers.Call(member.Address, request.Written, _callTimeout, now, OnCompleted))
