@@ -74,6 +74,7 @@ internal sealed class HandlerCallbacks(
             case UserEvent user:
                 HandlerResult result = HandlerResultStore.ResultOf(invocation, command, outcome, isOver);
                 HistoryEntry run = HistoryEntry.Of(user.Id, result, user.Name.ToString());
+                run = invocation.IsCommand ? run with { IsCommand = true } : run;
                 router.Loop.Post(
                     _ => router.OnEventRunEnded(invocation, result, run), canWait: !router.AreResultsAwaited);
                 if (invocation.IsStored || invocation.Lease is not null)

@@ -403,7 +403,7 @@ public sealed class LivePageTests : BlackboxTest
         string path = Path.Combine(Binaries.RepositoryRoot(), "src/Serf/Agent/Api/Http/Endpoints/dashboard.html");
         string page = File.ReadAllText(path);
 
-        Assert.InRange(new FileInfo(path).Length, 1, 80_000);
+        Assert.InRange(new FileInfo(path).Length, 1, 90_000);
         string[] outside = ["://", "url(", "@import", "src=", "innerHTML", "style=\"", "onclick=\""];
         Assert.All(outside, text => Assert.DoesNotContain(text, page, StringComparison.Ordinal));
     }

@@ -7,8 +7,8 @@ namespace Serf.Cluster.History;
 /// change of a member.</summary>
 /// <param name="At">Milliseconds since 1970.</param>
 /// <param name="Kind"><c>event</c>, <c>run</c>, <c>query</c>, <c>query-run</c>, <c>done</c>, <c>gap</c>,
-/// <c>fetch</c>, <c>fetch-run</c>, <c>force-leave</c>, <c>once</c>, a change of keys such as <c>use-key</c>, or
-/// the type of a member event.</param>
+/// <c>command</c>, <c>fetch</c>, <c>fetch-run</c>, <c>force-leave</c>, <c>once</c>, a change of keys such as
+/// <c>use-key</c>, or the type of a member event.</param>
 /// <param name="Name">The name of the event or the member; empty for a run from the event store.</param>
 /// <param name="Id">The ID of the event; the default for a member.</param>
 /// <param name="Payload">Null for none.</param>
@@ -33,6 +33,9 @@ internal sealed record HistoryEntry(
     public const string ForceLeave = "force-leave";
     public const string Once = "once";
 
+    /// <summary>A command of <c>serf run</c>. Readers that act on events must not take it for one.</summary>
+    public const string CommandEvent = "command";
+
     /// <summary>An event that only spreads the files of a rollout, and its result on a node.</summary>
     public const string Fetch = "fetch";
 
@@ -41,6 +44,9 @@ internal sealed record HistoryEntry(
 
     /// <summary>The job of a <c>done</c> entry had run before.</summary>
     public bool IsAgain { get; init; }
+
+    /// <summary>The entry belongs to a command. A run that is read from the store does not know that.</summary>
+    public bool IsCommand { get; init; }
 
     /// <summary>The nodes that an event is for; empty for all.</summary>
     public string Target { get; init; } = "";
@@ -60,7 +66,7 @@ internal sealed record HistoryEntry(
     public bool IsOfQuery => Kind is Query or QueryRun;
 
     /// <summary>The entry describes a user event.</summary>
-    public bool IsOfEvent => Kind is Event or Fetch;
+    public bool IsOfEvent => Kind is Event or Fetch or CommandEvent;
 
     /// <summary>The entry describes a result for a user event.</summary>
     public bool IsOfRun => Kind is Run or FetchRun;
@@ -73,12 +79,13 @@ internal sealed record HistoryEntry(
 
     public static HistoryEntry Of(UserEvent userEvent, long now) => new(
         userEvent.AcceptedAt != 0 ? userEvent.AcceptedAt : now,
-        userEvent.Files is { IsFetchOnly: true } ? Fetch : Event,
+        userEvent.Files is { IsFetchOnly: true } ? Fetch : userEvent.Command is null ? Event : CommandEvent,
         userEvent.Name.ToString(),
         userEvent.Id,
         userEvent.Payload,
         userEvent.Origin.Sender)
     {
+        IsCommand = userEvent.Command is not null,
         Target = userEvent.Target?.ToString() ?? "",
         SenderName = userEvent.Sender.ToString(),
         Unchecked = userEvent.Signature is null ? null : userEvent,

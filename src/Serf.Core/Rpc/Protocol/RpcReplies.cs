@@ -489,6 +489,7 @@ internal record struct HistoryRecord(HistoryEntry Entry) : IRecord
             Detail = fields.Text(6, "Detail"u8, entry.Detail),
             Duration = fields.Duration(8, "Duration"u8, entry.Duration),
             Id = IdOf(fields.Text(3, "ID"u8, entry.Id == default ? "" : entry.Id.ToString())),
+            IsCommand = fields.Flag(14, "IsCommand"u8, entry.IsCommand && entry.IsOfEvent, isOptional: true),
             Kind = fields.Text(1, "Kind"u8, entry.Kind),
             QueryTime =
                 fields.Includes(entry.QueryTime > 0) ? fields.Number(12, "LTime"u8, entry.QueryTime) : 0,

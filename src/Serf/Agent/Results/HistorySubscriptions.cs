@@ -282,7 +282,7 @@ internal sealed class HistorySubscriptions(IPastEvents past, SignatureGate? gate
         // event.
         private static (EventId, long, string, string) KeyOf(HistoryEntry entry) => entry.Kind switch
         {
-            HistoryEntry.Event or HistoryEntry.Fetch => (entry.Id, 0, entry.Kind, ""),
+            _ when entry.IsOfEvent => (entry.Id, 0, entry.Kind, ""),
             HistoryEntry.Run or HistoryEntry.FetchRun => (entry.Id, entry.At, entry.Kind, entry.Command),
             HistoryEntry.Query or HistoryEntry.QueryRun =>
                 (new EventId(entry.QueryTime, 0), entry.At, entry.SenderName, entry.Command),

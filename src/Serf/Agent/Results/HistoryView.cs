@@ -57,8 +57,7 @@ internal sealed class HistoryView
             HistoryEntry.Gap => true,
             HistoryEntry.Run or HistoryEntry.FetchRun => _isOwn || entry.SenderName == _node,
             HistoryEntry.QueryRun => _isOwn,
-            HistoryEntry.Event or HistoryEntry.Fetch or HistoryEntry.Query or HistoryEntry.Done =>
-                NodeOf(entry) == _node,
+            _ when entry.IsOfEvent || entry.Kind is HistoryEntry.Query or HistoryEntry.Done => NodeOf(entry) == _node,
             HistoryEntry.Once => PartsOfRun(entry).Node == _node,
             _ => entry.Name == _node,
         };
@@ -102,7 +101,8 @@ internal sealed class HistoryView
                 json.Text("payload"u8, entry.Payload ?? []);
                 _ = entry.Detail.Length > 0 ? json.Text("note"u8, entry.Detail) : json;
                 break;
-            case HistoryEntry.Event or HistoryEntry.Fetch:
+            case HistoryEntry.Event or HistoryEntry.Fetch or HistoryEntry.CommandEvent:
+                _ = entry.IsCommand ? json.Key("is_command"u8).Bool(true) : json;
                 json.Text("payload"u8, entry.Payload ?? []);
                 json.Text("sender"u8, NodeOf(entry));
                 _ = entry.Target.Length > 0 ? json.Text("target"u8, entry.Target) : json;

@@ -189,11 +189,13 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         string payload = entry.Payload is null ? "" : " " + ByteText.FromBytes(entry.Payload);
         string name = view.NodeOf(entry);
         string sender = name.Length > 0 ? $", from {name}" : "";
-        sender += entry.Signer.Length > 0 ? $", signed by {entry.Signer}" : "";
+        sender += entry.Signer.Length > 0 ? $", signed by {entry.Signer}" : entry.IsCommand ? ", signer unknown" : "";
         string target = entry.Target.Length > 0 ? $", for {entry.Target}" : "";
         string status = ResultPrinter.Status(entry.Detail, entry.Duration, entry.Kind == HistoryEntry.FetchRun);
         string text = entry.Kind switch
         {
+            HistoryEntry.CommandEvent => $"{payload.TrimStart()}{sender}{target} ({entry.Id})",
+            HistoryEntry.Fetch when entry.IsCommand => $"for the command{payload}{sender}{target} ({entry.Id})",
             HistoryEntry.Event or HistoryEntry.Fetch => $"{entry.Name}{payload}{sender}{target} ({entry.Id})",
             HistoryEntry.Run or HistoryEntry.FetchRun => $"{entry.Command}: {status}"
                 + $"{(entry.Signer.Length > 0 ? ", retry signed by " + entry.Signer : "")} ({entry.Id})",

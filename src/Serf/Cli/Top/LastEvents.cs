@@ -39,9 +39,11 @@ internal static class LastEvents
 
         bool Take(HistoryRecord record)
         {
-            if (record.Entry.Kind == HistoryEntry.Event && admits?.Invoke(record.Entry, events) != false)
+            // A command has nothing to do with the events or the queue of its name.
+            HistoryEntry entry = record.Entry.IsCommand ? record.Entry with { Name = "" } : record.Entry;
+            if (entry.Kind is HistoryEntry.Event or HistoryEntry.CommandEvent && admits?.Invoke(entry, events) != false)
             {
-                events.Insert(0, record.Entry);
+                events.Insert(0, entry);
                 events.RemoveRange(Math.Min(count, events.Count), Math.Max(events.Count - count, 0));
             }
 
@@ -50,6 +52,9 @@ internal static class LastEvents
     }
 
     /// <summary>Name and payload, as visible text.</summary>
-    public static string TextOf(HistoryEntry entry) =>
-        VisibleText.Of($"{entry.Name} {ByteText.FromBytes(entry.Payload ?? [])}".TrimEnd());
+    public static string TextOf(HistoryEntry entry)
+    {
+        string name = !entry.IsCommand ? entry.Name : entry.Signer == "" ? "command:" : $"command by {entry.Signer}:";
+        return VisibleText.Of($"{name} {ByteText.FromBytes(entry.Payload ?? [])}".TrimEnd());
+    }
 }

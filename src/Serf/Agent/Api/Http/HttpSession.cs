@@ -62,6 +62,9 @@ internal sealed class HttpSession(HttpRouter site, IRpcOutput output, Instant no
     /// <summary>Whether more may be streamed.</summary>
     public bool HasRoom => output.PendingSize < Limits.RpcStreamSizeKept && output.HasRoom;
 
+    /// <summary>The kernel has all that was sent.</summary>
+    public bool IsFlushed => output.PendingSize == 0;
+
     private bool IsOver => _isEnding || _isClosed;
 
     // Many requests that arrive together must not stall the node.

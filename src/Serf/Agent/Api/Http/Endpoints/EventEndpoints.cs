@@ -21,6 +21,9 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
     /// <summary>The events that stay in memory for each of these names.</summary>
     public const int EventsPerNameMax = 10;
 
+    // As much as a node keeps of one output.
+    private const int TailSizeMax = 16 << 20;
+
     private const string EventStreamType = "text/event-stream";
 
     /// <summary>
@@ -41,7 +44,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
             ?? parameters.Take("per_name", EventsPerNameMax, ref perNameCount)
             ?? parameters.Rest();
         List<EventFilter> filters = [.. EventFilter.ParseList(types.Span)];
-        List<string> results = [HistoryEntry.Run, HistoryEntry.Done];
+        List<string> results = [HistoryEntry.Run, HistoryEntry.Done, HistoryEntry.CommandEvent];
         results.RemoveAll(kind => filters.RemoveAll(filter => filter.Type == kind) == 0);
         EventFilter? wrong = filters.Find(static filter => !filter.IsValid || filter.Type == "query");
         EventId last = default;
@@ -73,21 +76,35 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
         TimeSpan wait = TimeSpan.Zero;
         Expectation? counts = null;
         Signature? signature = null;
+        long? tail = null;
         HttpError? error = request.Parameters.Take("wait", ref wait)
             ?? (isRetry ? TakeSignature(request.Parameters, out signature) : null)
             ?? TakeCounts(request.Parameters, out counts)
+            ?? TakeOutput(request.Parameters, out tail)
             ?? request.Parameters.Rest();
         if (error is not null || !EventId.TryParse(request.Name.ToString(), out EventId id))
         {
             return error ?? new HttpError(400, "the event ID is not valid");
         }
 
-        RunFeed feed = new(request.Session, agent, wait, counts)
+        RunFeed feed = new(request.Session, agent, feeds, wait, counts)
         {
-            IsRetry = isRetry, Signature = signature, IsReadOnly = request.IsReadOnly,
+            IsRetry = isRetry, Signature = signature, IsReadOnly = request.IsReadOnly, Tail = tail,
         };
         request.Session.Hold(feed);
-        feeds.Past.FindPosition(id, position => feed.Start(id, isKnown: position is not null));
+        feeds.Past.FindPosition(id, position =>
+        {
+            if (position is not { } known || tail is null)
+            {
+                feed.Start(id, isKnown: position is not null);
+                return;
+            }
+
+            feeds.Past.Read(known, (events, _, _) => feed.Start(
+                id,
+                isKnown: true,
+                events is [{ Command: not null } command, ..] && command.Id == id ? feeds.LineOf(command) : ""));
+        });
         return null;
     }
 
@@ -95,6 +112,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
     {
         HttpParameters parameters = request.Parameters;
         Expectation? counts = null;
+        long? tail = null;
         bool coalesce = true;
         TimeSpan expires = TimeSpan.Zero;
         TimeSpan wait = TimeSpan.Zero;
@@ -106,8 +124,18 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
             ?? parameters.Take("expires", ref expires)
             ?? parameters.Take("wait", ref wait)
             ?? TakeCounts(parameters, out counts)
+            ?? TakeOutput(parameters, out tail)
             ?? parameters.Rest()
-            ?? (counts is null || wait != TimeSpan.Zero ? null : new HttpError(400, "counts needs wait"));
+            ?? (counts is null || wait != TimeSpan.Zero ? null : new HttpError(400, "counts needs wait"))
+            ?? (tail is null || wait != TimeSpan.Zero ? null : new HttpError(400, "output needs wait"));
+        EventTarget? target = error is null && nodes.Count + tags.Count > 0 ? new(nodes, tags) : null;
+        ByteString name = signature?.AddTo(request.Name) ?? request.Name;
+
+        // Both the name and the tags can carry the mark of a command.
+        if (error is null && new UserEvent(0, target?.AddTo(name) ?? name, null, false).Command is not null)
+        {
+            error = new HttpError(400, "a command cannot be sent over HTTP: use serf run");
+        }
 
         // Checked before the event is sent, because a client resends the event after an error.
         if (error is null && wait > TimeSpan.Zero && agent.NotReadyReason is { } notReadyReason)
@@ -115,6 +143,7 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
             error = new HttpError(503, RpcNames.NotJoined + notReadyReason);
         }
 
+        error ??= tail is not null && feeds.OutputRejection(isReadOnly: false) is { } full ? new(503, full) : null;
         if (error is not null)
         {
             return error;
@@ -122,8 +151,6 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
 
         request.Hold();
         uint lifetime = (uint)Math.Min(Math.Ceiling(expires.TotalSeconds), uint.MaxValue);
-        EventTarget? target = nodes.Count + tags.Count > 0 ? new(nodes, tags) : null;
-        ByteString name = signature?.AddTo(request.Name) ?? request.Name;
         EventRequest order = new(name, request.Body, coalesce, lifetime) { Target = target };
         agent.Publish(order, (id, rejected) =>
         {
@@ -138,7 +165,8 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
             }
             else if (!request.IsGone)
             {
-                new RunFeed(request.Session, agent, wait, counts).Start(id, isKnown: true, sent);
+                new RunFeed(request.Session, agent, feeds, wait, counts) { IsNew = true, Tail = tail }
+                    .Start(id, isKnown: true, sent);
             }
         });
         return null;
@@ -188,6 +216,18 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
         expectation = counts || !text.IsEmpty ? parsed : null;
         return error
             ?? (isValid ? null : new HttpError(400, "expect must be a number, a percentage or alive"));
+    }
+
+    /// <param name="tail">See <see cref="RunFeed.Tail"/>.</param>
+    private static HttpError? TakeOutput(HttpParameters parameters, out long? tail)
+    {
+        bool wantsOutput = false;
+        int size = -1;
+        HttpError? error = parameters.Take("output", ref wantsOutput) ?? parameters.Take("tail", TailSizeMax, ref size);
+        tail = !wantsOutput ? null : size < 0 ? long.MaxValue : size;
+        return error ?? (size == 0 ? new HttpError(400, "tail must be at least 1")
+            : size > 0 && !wantsOutput ? new HttpError(400, "tail needs output=true")
+            : null);
     }
 
     public static HttpError? TakeSignature(HttpParameters parameters, out Signature? signature)

@@ -48,6 +48,8 @@ internal sealed class EventFeed(
     // A client that reconnects with it receives all later events.
     private EventId? SeenId => _isCurrent ? feeds.LastId : null;
 
+    private bool WantsCommands => results.Contains(HistoryEntry.CommandEvent);
+
     private bool WantsMembers => WantsKind("*") || WantsKind("member-");
 
     /// <param name="last">The last event that the client has received; null for none.</param>
@@ -129,7 +131,7 @@ internal sealed class EventFeed(
 
     public void Publish(HistoryEntry run)
     {
-        if (!results.Contains(run.Kind))
+        if (!results.Contains(run.Kind) || (run.IsCommand && !WantsCommands))
         {
             return;
         }
@@ -323,11 +325,16 @@ internal sealed class EventFeed(
 
     private bool Wants(UserEvent userEvent)
     {
+        if (userEvent.Command is not null)
+        {
+            return WantsCommands && (WantsFiles || userEvent.Files is not { IsFetchOnly: true });
+        }
+
         for (int index = 0; index < filters.Count; index++)
         {
             if (filters[index].Names(userEvent))
             {
-                return WantsFiles || userEvent is { Files: null, Command: null };
+                return WantsFiles || userEvent.Files is null;
             }
         }
 

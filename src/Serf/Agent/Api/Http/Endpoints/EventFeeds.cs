@@ -27,6 +27,10 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
     /// </summary>
     public const int FeedCountMax = 192;
 
+    // HTTP clients that follow output. The node's remaining places stay free for `serf run`.
+    private const int OutputReaderCountMax = 24;
+    private const int ReadOnlyOutputReaderCountMax = 16;
+
     private readonly List<EventFeed> _feeds = [];
     private readonly Dictionary<uint, ByteString> _senders = [];
     private readonly JsonWriter _json = new();
@@ -42,6 +46,9 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
     /// <summary>Clients that read the history, or wait for a change of members.</summary>
     public List<IHttpFeed> Others { get; } = [];
 
+    /// <summary>Clients that follow the output of an event.</summary>
+    public List<IHttpFeed> OutputReaders { get; } = [];
+
     /// <summary>The position after the newest event since <see cref="Begin"/>.</summary>
     public ulong End { get; private set; }
 
@@ -51,6 +58,12 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
 
     /// <summary>Some connections are left for other requests, such as health checks.</summary>
     public bool HasRoom => _feeds.Count + Others.Count < FeedCountMax;
+
+    /// <returns>Null if one more client may follow output.</returns>
+    public string? OutputRejection(bool isReadOnly) =>
+        OutputReaders.Count < (isReadOnly ? ReadOnlyOutputReaderCountMax : OutputReaderCountMax)
+            ? null
+            : "too many clients follow output";
 
     /// <summary>Looks for the newest event. Call this before the first client comes.</summary>
     public void Begin() => past.FindLast(1, position => past.Read(position, (events, _, _) =>
@@ -177,9 +190,35 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         }
 
         string id = userEvent.Id.ToString();
-        BeginPiece("user", userEvent.SentAt != 0 ? userEvent.SentAt : cameAt);
+        string kind = userEvent.Command is null ? "user" : HistoryEntry.CommandEvent;
+        BeginPiece(kind, userEvent.SentAt != 0 ? userEvent.SentAt : cameAt);
+        WriteFields(userEvent, id);
+        EndPiece(Encoding.ASCII.GetBytes(id));
+        _written = userEvent;
+        return _piece.Written;
+    }
+
+    /// <summary>The line that describes a command before its output.</summary>
+    public string LineOf(UserEvent command)
+    {
+        _json.Clear();
+        _json.BeginObject().Text("kind"u8, HistoryEntry.CommandEvent);
+        WriteFields(command, command.Id.ToString());
+        return _json.EndObject() + "\n";
+    }
+
+    private void WriteFields(UserEvent userEvent, string id)
+    {
         _json.Text("id"u8, id);
-        WorkerLine.WriteMessage(userEvent.Name, userEvent.LamportTime, userEvent.Payload, _json);
+        if (userEvent.Command is null)
+        {
+            WorkerLine.WriteMessage(userEvent.Name, userEvent.LamportTime, userEvent.Payload, _json);
+        }
+        else
+        {
+            _json.Text("command"u8, userEvent.Payload ?? []);
+        }
+
         ByteString sender = userEvent.Sender.IsEmpty ? NameOf(userEvent.Origin.Sender) : userEvent.Sender;
         WorkerLine.WriteSender(sender, _json);
         WorkerLine.WriteSigner(Gate?.Review(userEvent, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()), _json);
@@ -188,10 +227,6 @@ internal sealed class EventFeeds(IPastEvents past, ByteString node, Func<IReadOn
         {
             _json.Text("target"u8, target.ToString());
         }
-
-        EndPiece(Encoding.ASCII.GetBytes(id));
-        _written = userEvent;
-        return _piece.Written;
     }
 
     private void BeginPiece(string kind, long milliseconds)

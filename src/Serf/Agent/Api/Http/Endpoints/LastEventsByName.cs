@@ -73,10 +73,10 @@ internal sealed class LastEventsByName(IPastEvents past)
         }
 
         _next = entry.Position + 1;
-        if (!_names.TryGetValue(entry.Event.Name, out List<Entry>? entries))
+        if (!_names.TryGetValue(entry.Key, out List<Entry>? entries))
         {
             MakeRoom();
-            _names.Add(entry.Event.Name, entries = []);
+            _names.Add(entry.Key, entries = []);
         }
 
         entries.Add(entry);
@@ -96,9 +96,13 @@ internal sealed class LastEventsByName(IPastEvents past)
             oldest = oldest?.Position < entries[^1].Position ? oldest : entries[^1];
         }
 
-        _names.Remove(oldest!.Event.Name);
+        _names.Remove(oldest!.Key);
     }
 
     /// <param name="CameAt">Milliseconds since 1970; 0 for an event that was read from the past.</param>
-    public sealed record Entry(UserEvent Event, ulong Position, long CameAt);
+    public sealed record Entry(UserEvent Event, ulong Position, long CameAt)
+    {
+        /// <summary>Commands do not displace the events of their name.</summary>
+        public ByteString Key => Event.Command is null ? Event.Name : RemoteCommand.TagName;
+    }
 }

@@ -5,6 +5,7 @@ using Serf.Agent.Json;
 using Serf.Cluster;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
+using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
@@ -13,22 +14,44 @@ using Serf.Rpc.Server;
 namespace Serf.Agent.Api.Http.Endpoints;
 
 /// <summary>
-/// One client that receives a line for each node about the handlers of one event. The answer begins when some
-/// node knows the event, because it is an error if none does.
+/// One client that receives a line for each node about the handlers of one event, and their output if it
+/// wants that. The answer begins when some node knows the event, because it is an error if none does.
 /// </summary>
 /// <param name="wait">Time that the handlers have to end; zero to report their present state.</param>
 /// <param name="expectation">Null, or the condition for success in a last line with counts.</param>
 internal sealed class RunFeed(
-    HttpSession session, IClientAgent agent, TimeSpan wait, Expectation? expectation)
-    : IResultSink, IHttpFeed
+    HttpSession session, IClientAgent agent, EventFeeds feeds, TimeSpan wait, Expectation? expectation)
+    : IOutputSink, IHttpFeed
 {
     // Time that nodes have to report their present state.
     private static readonly TimeSpan _pollTimeout = TimeSpan.FromSeconds(2);
 
+    // Output is followed with long waits. A node that lacks an earlier event must not use them up.
+    private static readonly TimeSpan _unknownTimeout = TimeSpan.FromSeconds(3);
+
     private readonly EventOutcome _outcome = new(expectation ?? Expectation.All);
+
+    // Nodes that have printed something and have no final result yet.
+    private readonly HashSet<string> _printing = [];
+
+    // Null unless the client receives output.
+    private OutputBacklog? _backlog;
     private Instant _pollEnd = Instant.Never;
     private bool _hasBegun;
+    private bool _isWhole;
     private bool _isOver;
+
+    /// <summary>The event was sent for this request.</summary>
+    public bool IsNew { get; init; }
+
+    /// <summary>The client wants output: at most so many bytes behind each node's newest. Null for none.</summary>
+    public long? Tail { get; init; }
+
+    bool IOutputSink.WantsOutput => _backlog is not null;
+
+    bool IOutputSink.HasRoomForOutput => _backlog!.IsEmpty && session.HasRoom;
+
+    long IOutputSink.TailSize => Tail!.Value;
 
     /// <summary>Handlers whose last run has failed run again.</summary>
     public bool IsRetry { get; init; }
@@ -52,11 +75,22 @@ internal sealed class RunFeed(
         FollowRunsRequest request =
             new("", follows, IsRetry, Timeout: 0, Limits.RunOutputSizeMax, Signature?.Bytes.ToArray());
         request.IsReadOnly = IsReadOnly;
+        request.UnknownTimeout = Tail is null || IsNew ? 0 : _unknownTimeout.Ticks * TimeSpan.NanosecondsPerTick;
         session.Hold(this);
         _pollEnd = agent.Clock + _pollTimeout;
 
         // The first report comes after this call.
-        if (agent.FollowRuns(id, request, follows ? wait : _pollTimeout, this) is { } rejection)
+        TimeSpan limit = follows ? wait : _pollTimeout;
+        string? rejection = Watch(id, request, limit, hasOutput: Tail is not null && !session.IsHead);
+        if (rejection is not null && IsNew && Tail is not null)
+        {
+            // After an error the client would send the event again.
+            first += new JsonWriter().BeginObject().Text("kind"u8, "no-output").Text("error"u8, rejection).EndObject()
+                + "\n";
+            rejection = Watch(id, request, limit, hasOutput: false);
+        }
+
+        if (rejection is not null)
         {
             session.Reject(new HttpError(503, rejection));
         }
@@ -81,21 +115,45 @@ internal sealed class RunFeed(
         SendReport(node.ToString());
     }
 
+    public void Printed(ByteString node, long skipped, ReadOnlySpan<byte> bytes)
+    {
+        int excess = (int)Math.Max(bytes.Length - Tail!.Value, 0);
+        Begin();
+        _printing.Add(node.ToString());
+        _backlog!.AddOutput(node.ToString(), skipped < 0 ? skipped : skipped + excess, bytes[excess..]);
+        session.AwaitRoom();
+    }
+
     public void Ended()
     {
         if (!_hasBegun && !_isOver)
         {
+            Release();
             session.Reject(new HttpError(404, "no live node knows this event"));
         }
         else if (!_isOver)
         {
-            new List<string>(_outcome.Reports.Keys).FindAll(IsSentLast)
-                .ForEach(node => Send(RunJson.Line(node, _outcome)));
+            // A node that has not finished gets a last line after its output.
+            new List<string>(_outcome.Reports.Keys).FindAll(node => IsSentLast(node) || _printing.Contains(node))
+                .ForEach(node => Send(RunJson.Line(node, _outcome), endedNode: node));
             Send(expectation is null ? "" : Counts());
+            _isWhole = true;
+            _ = SendLate(default);
+        }
+    }
+
+    // The response ends when the kernel has all of it, because a connection that closes has little time.
+    public bool SendLate(Instant now)
+    {
+        _backlog?.SendSome(session);
+        bool isSent = _backlog is null || (_backlog.IsEmpty && (!_isWhole || session.IsFlushed));
+        if (isSent && _isWhole && !_isOver)
+        {
+            Release();
             session.End();
         }
 
-        _isOver = true;
+        return isSent;
     }
 
     // A wrong ID must not use up the whole timeout.
@@ -111,8 +169,28 @@ internal sealed class RunFeed(
 
     public void Abandoned()
     {
-        _isOver = true;
+        Release();
         agent.AbandonRecords(this);
+    }
+
+    /// <returns>Null, or the reason why the event is not watched.</returns>
+    private string? Watch(EventId id, FollowRunsRequest request, TimeSpan limit, bool hasOutput)
+    {
+        _backlog = hasOutput ? new OutputBacklog() : null;
+        string? rejection = (hasOutput ? feeds.OutputRejection(IsReadOnly) : null)
+            ?? agent.FollowRuns(id, request, limit, this);
+        if (rejection is null && hasOutput)
+        {
+            feeds.OutputReaders.Add(this);
+        }
+
+        return rejection;
+    }
+
+    private void Release()
+    {
+        _isOver = true;
+        feeds.OutputReaders.Remove(this);
     }
 
     private void Begin()
@@ -132,11 +210,21 @@ internal sealed class RunFeed(
 
     private bool IsSentLast(string node) => RunJson.ComesLast(_outcome.Reports[node]);
 
-    private void SendReport(string node) => Send(IsSentLast(node) ? "" : RunJson.Line(node, _outcome));
-
-    private void Send(string line)
+    private void SendReport(string node)
     {
-        if (_hasBegun && !_isOver)
+        bool isFinal = _outcome.Reports[node].IsFinal;
+        _ = isFinal && _printing.Remove(node);
+        Send(IsSentLast(node) ? "" : RunJson.Line(node, _outcome), endedNode: isFinal ? node : null);
+    }
+
+    private void Send(string line, string? endedNode = null)
+    {
+        if (_hasBegun && !_isOver && _backlog is not null)
+        {
+            _backlog.AddLine(line, endedNode);
+            session.AwaitRoom();
+        }
+        else if (_hasBegun && !_isOver)
         {
             session.Send(Encoding.UTF8.GetBytes(line));
         }
