@@ -6,11 +6,11 @@ using System.Net.Sockets;
 using System.Text;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
-using Serf.Blackbox.Tests.Files;
-using Serf.Blackbox.Tests.Harness;
+using Serf.Blackbox.Files;
+using Serf.Blackbox.Harness;
 using Xunit;
 
-namespace Serf.Blackbox.Tests.Api;
+namespace Serf.Blackbox.Api;
 
 /// <summary>Live output and commands, over HTTP and on the dashboard.</summary>
 public sealed class HttpOutputTests : FileCluster
