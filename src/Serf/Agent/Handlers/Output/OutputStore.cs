@@ -176,7 +176,7 @@ internal sealed class OutputStore(string directory, Action<EventId> onAwaited)
         }
     }
 
-    // Ended outputs go first. One that is still written keeps its offsets, and only loses its bytes.
+    // Ended outputs go first. Then the largest open one loses its bytes, and keeps its offsets.
     private void Trim(List<Entry> entries, int countMax, long sizeMax)
     {
         long size = 0;
@@ -191,10 +191,12 @@ internal sealed class OutputStore(string directory, Action<EventId> onAwaited)
             Remove(ended.Id);
         }
 
-        for (int index = 0; size > sizeMax; index++)
+        while (size > sizeMax)
         {
-            size -= entries[index].File!.UsedSize;
-            entries[index].File!.Clear();
+            OutputFile largest = entries[0].File!;
+            entries.ForEach(entry => largest = entry.File!.UsedSize > largest.UsedSize ? entry.File : largest);
+            size -= largest.UsedSize;
+            largest.Clear();
         }
     }
 
