@@ -44,6 +44,11 @@ internal interface ISerfEffects
     {
     }
 
+    /// <summary>A command will not run, as its admission says. It is delivered later, or never.</summary>
+    void Refused(UserEvent command)
+    {
+    }
+
     /// <summary>
     /// Delivers one event, in order and after coalescing. The node never waits for a consumer. The host
     /// therefore keeps a bounded queue for each one. It drops, counts and logs the events that do not fit,

@@ -168,6 +168,15 @@ internal sealed class EventRouter : ISerfEffects
         RecordEvent(userEvent);
     }
 
+    void ISerfEffects.Refused(UserEvent command)
+    {
+        if (command.IsForThisNode)
+        {
+            _results.Refuse(command);
+            Node.OnResultsChanged(command.Id, MonotonicClock.Now);
+        }
+    }
+
     void ISerfEffects.JobEnded(HistoryEntry done)
     {
         RecordEntry(done);

@@ -1,5 +1,6 @@
 using System;
 using Serf.Cluster.Members;
+using Serf.Cluster.Signing;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
 
@@ -63,7 +64,9 @@ internal sealed class EventDispatcher : NodePart
         Node.Snapshot?.RecordUserEvent(userEvent.LamportTime, now);
         if (Node.Effects.Gate is { } gate && (!gate.Signers.IsEmpty || userEvent.Command is not null))
         {
-            userEvent.Admission = gate.Admit(userEvent, Node.Effects.WallTime);
+            string? refusal = userEvent.Command is null ? null : userEvent.Admission?.Rejection;
+            Admission? admission = gate.Admit(userEvent, Node.Effects.WallTime);
+            userEvent.Admission = refusal is null ? admission : admission! with { Rejection = refusal };
         }
 
         Node.Observer.OnEventAccepted(userEvent, now);
@@ -84,6 +87,17 @@ internal sealed class EventDispatcher : NodePart
             }
 
             Emit(userEvent);
+        }
+    }
+
+    /// <summary>An event waits for room on the disk. A command must not: its sender is told at once.</summary>
+    public void RefuseIfCommand(UserEvent userEvent, string error)
+    {
+        if (userEvent is { Command: not null, Admission: null })
+        {
+            userEvent.CheckTarget(Node.Name, Node.Tags);
+            userEvent.Admission = new Admission(null, "the event store cannot be written: " + error);
+            Node.Effects.Refused(userEvent);
         }
     }
 

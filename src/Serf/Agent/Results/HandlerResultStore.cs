@@ -21,7 +21,7 @@ namespace Serf.Agent.Results;
 /// </summary>
 /// <param name="invocation">Describes an event for handlers.</param>
 /// <param name="post">Does work on the node's thread, after all results that came before.</param>
-internal sealed class HandlerResultStore(
+internal sealed partial class HandlerResultStore(
     HandlerRunner handlers, IPastEvents past, Func<UserEvent, HandlerInvocation> invocation,
     Action<Action> post, SignatureGate gate, JobReports jobs)
     : IHandlerResultStore
@@ -51,9 +51,6 @@ internal sealed class HandlerResultStore(
 
     /// <summary>Somebody may be waiting for the end of a run. Any thread.</summary>
     public bool IsAsked => Volatile.Read(ref _askedAt) + AskedMilliseconds > Environment.TickCount64;
-
-    /// <summary>Earlier events were stored before the agent's start.</summary>
-    public ulong FirstPosition { get; init; }
 
     // A node that was down receives the event later, if events are durable.
     private RunState StateOfUnseen =>
@@ -205,32 +202,6 @@ internal sealed class HandlerResultStore(
     // A command may be a script of many lines. The results name it by its beginning.
     private static string NameOf(string command) =>
         command.Length > TextSizeMax ? command[..TextSizeMax] : command;
-
-    private void Report(Entry entry, RetryRequest retry, Action<EventReport> found)
-    {
-        if (entry.Event.Command is null)
-        {
-            ReportHandlers(entry, retry, found);
-            return;
-        }
-
-        // A node that was killed may have no result, and must not claim that it has not started the command.
-        entry.AskedAt = Environment.TickCount64;
-        bool isLost = entry is { Results.Count: 0, RunCount: null, Event.IsForThisNode: true }
-            && entry.Event.Position < FirstPosition;
-        HandlerResult lost = new("", 1, RunOutcome.Interrupted.Failure!, default, 0, [], IsOver: true);
-        RunState state = entry.Results.Count > 0 || isLost ? RunState.Ended
-            : entry.RunCount > 0 ? RunState.Waiting
-            : entry.RunCount is null && entry.Event.IsForThisNode ? RunState.Unknown
-            : RunState.NoHandler;
-        EventReport report = new(state, isLost ? [lost] : [.. entry.Results], past.IsDurable)
-        {
-            Target = entry.Event.Target,
-            Signer = entry.Event.Admission?.Signer?.Name ?? "",
-            IsCommand = true,
-        };
-        found(retry.Number == 0 ? report : Rejected(report, SignatureGate.Rejected + "a command is never repeated"));
-    }
 
     // Only the handler thread knows which of them still have to run.
     private void ReportHandlers(Entry entry, RetryRequest retry, Action<EventReport> found) => handlers.Do(scheduler =>
@@ -452,6 +423,9 @@ internal sealed class HandlerResultStore(
 
         /// <summary>Runs on request that have not ended.</summary>
         public int RepeatCount { get; set; }
+
+        /// <summary>Why a command that has not been delivered will not run; null if it may.</summary>
+        public string? Refusal { get; set; }
 
         public ulong LastRetry { get; set; }
 

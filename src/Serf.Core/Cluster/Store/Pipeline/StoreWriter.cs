@@ -317,6 +317,7 @@ internal sealed class StoreWriter : NodePart
             else if (error is not null && kept.Written is null)
             {
                 unwritten.Add(kept);
+                _dispatcher.RefuseIfCommand(kept.Event, error);
             }
         }
 
