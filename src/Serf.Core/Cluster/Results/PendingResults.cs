@@ -74,6 +74,9 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
 
     public bool HasOwnReport { get; set; }
 
+    /// <summary>The selected nodes.</summary>
+    public int NodeCount => _reports.Count;
+
     /// <summary>Nodes that are still to be asked in the current round.</summary>
     public Queue<ByteString> Unasked { get; } = new();
 

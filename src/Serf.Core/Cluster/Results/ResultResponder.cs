@@ -36,10 +36,6 @@ internal sealed class ResultResponder(
     /// <summary>A member waits for the results of some event.</summary>
     public bool IsAwaited => _requesters.Count > 0;
 
-    /// <summary>A random delay for an answer that all members may send at one moment.</summary>
-    public static TimeSpan SpreadOf(NodeContext node, IMemberView members) =>
-        members.Count > ResultCollector.BurstCountMax ? node.Random.NextDelay(_spread * members.Count) : default;
-
     public void HandleRequest(ClusterMember member, ulong token, EventId id, RetryRequest retry, int outputSizeMax)
     {
         if (_requesters.Count >= Limits.RunWatchCountMax)
@@ -58,7 +54,8 @@ internal sealed class ResultResponder(
         if (_requesters.TryGetValue(id, out Requester? requester) && !_due.Contains(requester))
         {
             _due.Add(requester);
-            DueAt = Instant.Min(DueAt, now + SpreadOf(Node, members));
+            bool isLarge = members.Count > ResultCollector.BurstCountMax;
+            DueAt = Instant.Min(DueAt, now + (isLarge ? Node.Random.NextDelay(_spread * members.Count) : default));
         }
     }
 

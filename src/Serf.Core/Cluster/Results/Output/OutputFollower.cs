@@ -33,8 +33,12 @@ internal sealed class OutputFollower(
     // Lines that follow each other within this time share a response.
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(25);
 
-    // In a large cluster each node is asked less often: it waits this long for each member.
-    private static readonly TimeSpan _pausePerMember = TimeSpan.FromMicroseconds(250);
+    // Requests for new output follow each other at this distance. The more nodes print, the longer each one waits.
+    private static readonly TimeSpan _turn = TimeSpan.FromMicroseconds(250);
+
+    // Many nodes may print at one moment. Their responses are spread over this time for each, so that they do not
+    // overflow the receive buffer.
+    private static readonly TimeSpan _spread = TimeSpan.FromMicroseconds(50);
 
     private readonly MemberSender _sender = new(node, peers);
     private readonly Dictionary<ByteString, OutputSource> _sources = new(ByteString.Comparer);
@@ -42,6 +46,7 @@ internal sealed class OutputFollower(
 
     // Those that are not done, in the order of their turns.
     private readonly List<OutputSource> _open = [];
+    private Instant _lastTurn;
     private int _callCount;
     private int _fullCount;
     private bool _hasAllReports;
@@ -53,6 +58,8 @@ internal sealed class OutputFollower(
 
     /// <summary>The sink gets no more calls.</summary>
     public bool IsOver { get; set; }
+
+    private bool IsLarge => Watch.NodeCount > ResultCollector.BurstCountMax;
 
     public void Reported(ByteString name, EventReport report)
     {
@@ -151,7 +158,9 @@ internal sealed class OutputFollower(
     private long StartOf(OutputSource source) => Math.Max(source.Offset, source.Size - sink.TailSize);
 
     private TimeSpan PauseOf(TimeSpan least, int factor = 1) =>
-        _pausePerMember * (factor * members.Count) is { } spread && spread > least ? spread : least;
+        _turn * (factor * Watch.NodeCount) is { } round && round > least ? round : least;
+
+    private Instant NextTurn(Instant now) => _lastTurn = Instant.Max(_lastTurn + _turn, now + _pause);
 
     // After a retry, the output of the earlier runs is gone.
     private List<HandlerResult> RunsOf(EventReport report) =>
@@ -161,13 +170,12 @@ internal sealed class OutputFollower(
     private bool IsWhole(HandlerResult result) =>
         result.Output.Length < Watch.OutputSizeMax && result.Failure != RunOutcome.Interrupted.Failure;
 
-    // A short command in a large cluster has ended before its node is asked, and its result has all of the output.
+    // On many nodes, a short command has ended before its node is asked, and its result has all of the output.
     private void Schedule(OutputSource source, bool isWanted)
     {
         if (isWanted)
         {
-            bool isLarge = members.Count > ResultCollector.BurstCountMax;
-            Renew(source, isLarge ? Watch.BegunAt + PauseOf(default, factor: 4) : default);
+            Renew(source, IsLarge ? NextTurn(Watch.BegunAt) : default);
         }
     }
 
@@ -209,7 +217,7 @@ internal sealed class OutputFollower(
         }
         else if (member is not null)
         {
-            _sender.SendPacket(member, request);
+            _sender.SendPacket(member, IsLarge ? request with { Spread = _spread * Watch.NodeCount } : request);
         }
     }
 
@@ -270,7 +278,7 @@ internal sealed class OutputFollower(
         }
         else
         {
-            Renew(source, hasProgress && piece.Size > end ? now : now + PauseOf(_pause));
+            Renew(source, hasProgress && piece.Size > end ? now : NextTurn(now));
         }
     }
 

@@ -12,13 +12,21 @@ namespace Serf.Cluster.Results.Output;
 internal sealed record OutputRequest(ulong Token, EventId Id, long Offset, bool IsImmediate, ByteString Node = default)
     : IMemberMessage
 {
+    private const long SpreadMillisecondsMax = 10_000;
+
+    /// <summary>If the node holds the request, it delays the response by a random part of this time.</summary>
+    public TimeSpan Spread { get; init; }
+
     /// <returns>Null if the message is damaged.</returns>
     public static OutputRequest? Read(ReadOnlySpan<byte> body)
     {
         VarintReader parts = new(body);
         OutputRequest request = new(
             parts.Number(), new EventId(parts.Number(), parts.Number()), (long)parts.Number(OutputResponse.OffsetMax),
-            parts.Number(1) == 1, ByteString.Copy(parts.Text()));
+            parts.Number(1) == 1, ByteString.Copy(parts.Text()))
+        {
+            Spread = TimeSpan.FromMilliseconds((long)parts.Number(SpreadMillisecondsMax)),
+        };
         return parts.IsDamaged ? null : request;
     }
 
@@ -31,6 +39,7 @@ internal sealed record OutputRequest(ulong Token, EventId Id, long Offset, bool 
         Varint.Write((ulong)Offset, output);
         output.WriteByte(IsImmediate ? (byte)1 : (byte)0);
         Varint.WriteText(from, output);
+        Varint.Write((ulong)Math.Min((long)Spread.TotalMilliseconds, SpreadMillisecondsMax), output);
     }
 }
 

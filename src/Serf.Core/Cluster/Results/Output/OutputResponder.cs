@@ -84,11 +84,13 @@ internal sealed class OutputResponder(
     /// <summary>A handler has printed something for the event.</summary>
     public void OnOutput(EventId id, Instant now)
     {
-        _due.AddRange(_held.FindAll(request => request.Id == id));
-        if (_held.RemoveAll(request => request.Id == id) > 0)
+        foreach (OutputRequest request in _held.FindAll(request => request.Id == id))
         {
-            DueAt = Instant.Min(DueAt, now + ResultResponder.SpreadOf(Node, members));
+            _due.Add(request);
+            DueAt = Instant.Min(DueAt, now + Node.Random.NextDelay(request.Spread));
         }
+
+        _held.RemoveAll(request => request.Id == id);
     }
 
     public override void Advance(Instant now)
