@@ -21,13 +21,14 @@ internal sealed class LineDelay(int nodeCount) : ICommandPart
     private static readonly Goal _goal = new(GoalKind.AtMost, 100);
     private static readonly int _lineCount = Pauses.Split(' ').Length;
 
-    // Where all nodes of a large cluster print at one moment, they wait for the processors that they share.
-    private readonly Case[] _cases =
+    private static readonly Case[] _few = [new("`serf run` on 8 nodes"), new("`event -follow` on 8 nodes") { IsEvent = true }];
+    private static readonly Case[] _all =
     [
-        new("`serf run`", IsEvent: false, IsForAll: false),
-        new("`event -follow`", IsEvent: true, IsForAll: false),
-        .. nodeCount > CommandCluster.FewCount ? [new Case("`serf run`", IsEvent: false, IsForAll: true)] : (Case[])[],
+        new("`serf run` on all, 8 print") { IsForAll = true },
+        new("`serf run` on all, all print at once") { IsForAll = true, AllPrint = true },
     ];
+
+    private readonly Case[] _cases = nodeCount > CommandCluster.FewCount ? [.. _few, .. _all] : _few;
 
     public string Name => "lines";
 
@@ -39,10 +40,16 @@ internal sealed class LineDelay(int nodeCount) : ICommandPart
 
     public void Run(CommandCluster cluster, Round round, int roundCount)
     {
-        // The script starts no program. It pauses by reading from a pipe that stays empty.
+        // The script starts no program. It pauses by reading from a pipe that stays empty. With an argument, only few
+        // nodes print: after all others have started, and before they end.
         File.WriteAllText(cluster.Script, $$"""
             LC_ALL=C
             exec 3<> <(:)
+            if [ $1 ]; then
+              read -t $1 -u 3
+              [[ $SERF_SELF_NAME =~ ^({{string.Join('|', cluster.Few.Select(static node => node.Name))}})$ ]] ||
+                { read -t $(($1 + 3)) -u 3; exit 0; }
+            fi
             for pause in {{Pauses}}; do echo $EPOCHREALTIME; read -t $pause -u 3; done
             exit 0
             """);
@@ -65,11 +72,12 @@ internal sealed class LineDelay(int nodeCount) : ICommandPart
     private static List<double>[] Measure(CommandCluster cluster, Case one)
     {
         string[] selection = one.IsForAll ? [] : cluster.FewFlags;
+        string[] wait = one is { IsForAll: true, AllPrint: false } ? [$"{1 + (cluster.Nodes.Count / 250)}"] : [];
         using PipedCommand client = new(one.IsEvent
             ? cluster.Client("event", [.. selection, "-follow", "-coalesce=false", CommandCluster.ScriptEvent])
-            : cluster.Client("run", [.. selection, "--", "bash", cluster.Script]));
+            : cluster.Client("run", [.. selection, "--", "bash", cluster.Script, .. wait]));
         Dictionary<string, List<double>> delays =
-            (one.IsForAll ? cluster.Nodes : cluster.Few).ToDictionary(static node => node.Name, static _ => new List<double>());
+            (one.AllPrint ? cluster.Nodes : cluster.Few).ToDictionary(static node => node.Name, static _ => new List<double>());
         StringBuilder others = new();
         byte[] buffer = new byte[1 << 16];
         for (string rest = ""; !client.IsAtEnd;)
@@ -91,21 +99,27 @@ internal sealed class LineDelay(int nodeCount) : ICommandPart
             }
         }
 
-        CommandCluster.Require(delays.Count, client.Await(), others + client.Errors);
+        CommandCluster.Require(one.IsForAll ? cluster.Nodes.Count : delays.Count, client.Await(), others + client.Errors);
         return delays.Values.All(static node => node.Count == _lineCount)
             ? [.. delays.Where(node => node.Key != cluster.Asking.Name).Select(static node => node.Value)]
-            : throw new InvalidOperationException($"{one.Command} has not shown {_lineCount} lines of each node.");
+            : throw new InvalidOperationException($"{one.Name}: not {_lineCount} lines of each node");
     }
 
-    private sealed record Case(string Command, bool IsEvent, bool IsForAll)
+    private sealed record Case(string Name)
     {
+        public bool IsEvent { get; init; }
+
+        public bool IsForAll { get; init; }
+
+        /// <summary>The nodes then wait for the processors that they share, so there is no goal.</summary>
+        public bool AllPrint { get; init; }
+
         public Figure Median => Of("delay of a line, median", Goal.None);
 
-        public Figure First => Of("slowest first line", IsForAll ? Goal.None : _goal);
+        public Figure First => Of("slowest first line", AllPrint ? Goal.None : _goal);
 
-        public Figure Later => Of("slowest later line", IsForAll ? Goal.None : _goal);
+        public Figure Later => Of("slowest later line", AllPrint ? Goal.None : _goal);
 
-        private Figure Of(string what, Goal goal) =>
-            new($"{Command} on {(IsForAll ? "all" : $"{CommandCluster.FewCount}")} nodes: {what}", "ms", goal);
+        private Figure Of(string what, Goal goal) => new($"{Name}: {what}", "ms", goal);
     }
 }

@@ -50,7 +50,13 @@ internal sealed record SshTool(
             usetty = false
             """);
         string list = server.Write("targets", string.Join('\n', targets));
-        return ["env", "LC_ALL=C.UTF-8", $"ANSIBLE_CONFIG={settings}", Program, .. Arguments(server, list), command];
+
+        // Python would otherwise write each line on its own, if the caller has set this variable.
+        return
+        [
+            "env", "-u", "PYTHONUNBUFFERED", "LC_ALL=C.UTF-8", $"ANSIBLE_CONFIG={settings}", Program,
+            .. Arguments(server, list), command,
+        ];
     }
 
     /// <returns>The time for <c>true</c> on that many targets.</returns>
