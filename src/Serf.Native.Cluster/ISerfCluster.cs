@@ -92,6 +92,15 @@ public interface ISerfCluster : IAsyncDisposable
     /// <see cref="ClusterError.NoMajority"/> after 15 seconds, or <see cref="ClusterError.Unsupported"/>.
     /// </exception>
     ValueTask<bool> TryClaimAsync(string key, int voters, TimeSpan keep, CancellationToken cancel = default);
+
+    /// <summary>
+    /// Makes the live members the voters, when most voters are gone for good. A key that only those have voted for can
+    /// then be claimed again, so a person should decide this.
+    /// </summary>
+    /// <exception cref="ClusterException">
+    /// <see cref="ClusterError.Rejected"/>: a majority still answers, or a live member does not.
+    /// </exception>
+    ValueTask ResetVotersAsync(CancellationToken cancel = default);
 }
 
 /// <summary>The state of an <see cref="ISerfCluster"/>.</summary>

@@ -165,6 +165,10 @@ internal sealed class AgentClient(SerfClientOptions options) : IClusterBackend
             : throw new ClusterException(ClusterError.NoMajority, "The claim has no majority: " + result.Detail);
     }
 
+    public async ValueTask ResetVotersAsync(CancellationToken cancel) => AgentErrors.Check(await CallApartAsync(
+        NativeSession("voters"), static connection => connection.Call(RpcCommands.ResetVoters), cancel)
+        .ConfigureAwait(false));
+
     /// <summary>The feed has stopped before, which ends the link.</summary>
     public ValueTask DisposeAsync() => new(_link.Completion);
 
@@ -225,16 +229,20 @@ internal sealed class AgentClient(SerfClientOptions options) : IClusterBackend
     /// Makes a slow call on a connection of its own, where it delays no other. The main connection notices if the
     /// agent hangs.
     /// </summary>
-    private async Task<RpcResponse> CallApartAsync<TRequest>(
+    private Task<RpcResponse> CallApartAsync<TRequest>(
         AgentSession session, RpcCommand<TRequest> command, TRequest request, CancellationToken cancel)
-        where TRequest : struct, IRecord
+        where TRequest : struct, IRecord =>
+        CallApartAsync(session, connection => connection.Call(command, request), cancel);
+
+    private async Task<RpcResponse> CallApartAsync(
+        AgentSession session, Func<AgentConnection, Task<RpcResponse>> call, CancellationToken cancel)
     {
         using CancellationTokenSource stop = CancellationTokenSource.CreateLinkedTokenSource(cancel, session.Ended);
         AgentConnection? connection = null;
         try
         {
             connection = await _link.ConnectAsync(stop.Token).ConfigureAwait(false);
-            return await connection.Call(command, request).WaitAsync(stop.Token).ConfigureAwait(false);
+            return await call(connection).WaitAsync(stop.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
         {

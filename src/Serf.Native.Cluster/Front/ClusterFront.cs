@@ -184,6 +184,9 @@ internal sealed class ClusterFront(ClusterHooks hooks) : ISerfCluster
         return hasWon;
     }
 
+    public ValueTask ResetVotersAsync(CancellationToken cancel = default) =>
+        CallAsync(0, static (backend, _, stop) => backend.ResetVotersAsync(stop), cancel);
+
     public async ValueTask DisposeAsync()
     {
         if (Interlocked.Exchange(ref _isDisposing, 1) != 0)

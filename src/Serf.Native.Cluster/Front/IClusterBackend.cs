@@ -51,6 +51,8 @@ internal interface IClusterBackend : IAsyncDisposable
     ValueTask QueryAsync(QueryParameters query, Action<QueryReply> reply, CancellationToken cancel);
 
     ValueTask<bool> TryClaimAsync(OnceParameters claim, CancellationToken cancel);
+
+    ValueTask ResetVotersAsync(CancellationToken cancel);
 }
 
 /// <param name="Name">Without the target.</param>

@@ -85,6 +85,16 @@ internal abstract class NodeBackend : IClusterBackend
         await CallAsync(Runner.Claims, (call, now) => TryClaim(call, claim, now, cancel), cancel)
             .ConfigureAwait(false) == 1;
 
+    public async ValueTask ResetVotersAsync(CancellationToken cancel) => await CallAsync(
+        null,
+        (call, now) =>
+        {
+            CallCompleted end = call.Ender(Runner.Votes is null ? ClusterError.Unsupported : ClusterError.Rejected);
+            Runner.Node.BeginVoterReset((error, _) => end(error, 0, now), now);
+            return true;
+        },
+        cancel).ConfigureAwait(false);
+
     /// <summary>A caller waits until the task has ended or the token is canceled. Node thread.</summary>
     protected virtual void OnCall(Task ended, CancellationToken cancel)
     {

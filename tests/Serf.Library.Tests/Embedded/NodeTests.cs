@@ -78,6 +78,7 @@ public sealed class NodeTests : IDisposable
         await agent.StartAsync($"-event-store={agent.Folder}/store");
         await using ISerfCluster client = await SerfCluster.ConnectAsync(new() { Address = agent.RpcAddress });
         Assert.True(await client.TryClaimAsync("key", voters: 1, TimeSpan.FromHours(1)));
+        Assert.Equal(ClusterError.Rejected, await ErrorOfAsync(client.ResetVotersAsync().AsTask()));
         await using ISerfCluster a = await SerfCluster.StartAsync(new()
         {
             Name = "a", Bind = "127.0.0.1:0", Join = { agent.GossipAddress }, DataDirectory = _folder.FullName,
@@ -125,6 +126,26 @@ public sealed class NodeTests : IDisposable
         test.Heal();
         await test.AdvanceAsync(TimeSpan.FromMinutes(2));
         Assert.Equal(MemberState.Alive, a.Members["c"].State);
+    }
+
+    [Fact(Timeout = 60_000)]
+    public async Task The_voters_can_be_reset_only_when_most_are_gone()
+    {
+        await using TestCluster test = new(seed: 1);
+        ISerfCluster a = await test.AddAsync("a");
+        await test.AddAsync("b");
+        await test.AddAsync("c");
+        Assert.True(await a.TryClaimAsync("key", voters: 3, TimeSpan.FromHours(1)));
+        await test.AdvanceAsync(TimeSpan.FromSeconds(30));
+        Assert.Equal(ClusterError.Rejected, await ErrorOfAsync(a.ResetVotersAsync().AsTask()));
+
+        test.Kill("b");
+        test.Kill("c");
+        Assert.Equal(ClusterError.NoMajority, await ErrorOfAsync(a.TryClaimAsync("new", 3, TimeSpan.FromHours(1)).AsTask()));
+        await a.ResetVotersAsync();
+
+        Assert.True(await a.TryClaimAsync("other", voters: 3, TimeSpan.FromHours(1)));
+        Assert.False(await a.TryClaimAsync("key", voters: 3, TimeSpan.FromHours(1)));
     }
 
     private static async Task<ClusterError> ErrorOfAsync(Task call) =>
