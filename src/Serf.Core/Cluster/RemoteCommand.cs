@@ -27,7 +27,7 @@ internal sealed record RemoteCommand(int TimeoutSeconds, string Excluded = "")
         value.ToString().Split(",x", 2) is [['t', .. string digits], .. string[] rest]
         && int.TryParse(digits, NumberStyles.None, CultureInfo.InvariantCulture, out int seconds) && seconds > 0
         && new RemoteCommand(seconds, rest is [{ } excluded] ? excluded : "") is { } command
-        && command.Excluded.Length % KeySize == 0 && !command.Excluded.Contains(',', StringComparison.Ordinal)
+        && command.Excluded.Length % KeySize == 0 && AreKeys(command.Excluded)
         && command.TagValue == value
             ? command
             : null;
@@ -54,4 +54,8 @@ internal sealed record RemoteCommand(int TimeoutSeconds, string Excluded = "")
 
         return false;
     }
+
+    // Earlier releases take the value for an expression, which must not match a missing tag.
+    private static bool AreKeys(string text) =>
+        Array.TrueForAll(text.ToCharArray(), static one => char.IsAsciiLetterOrDigit(one) || one is '-' or '_');
 }

@@ -18,8 +18,9 @@ internal sealed partial class HandlerScheduler
 
     private readonly List<HandlerQueue> _commands = [];
 
-    // A request to stop can overtake its command.
-    private readonly RecentSet<EventId> _stopped = new(Limits.RunWatchCountMax);
+    // A request to stop can overtake its command. These are the hashes of the IDs: a signature does not cover the
+    // Lamport time, so a member can send a copy under another ID that arrives first.
+    private readonly RecentSet<ulong> _stopped = new(Limits.RunWatchCountMax);
 
     /// <summary>Starts a command for this node that has just arrived, or reports why not.</summary>
     public void BeginCommand(HandlerInvocation invocation)
@@ -46,12 +47,14 @@ internal sealed partial class HandlerScheduler
     /// <summary>Ends a command as its timeout would, or keeps it from starting.</summary>
     public void StopCommand(EventId id, string signer)
     {
-        if (_stopped.Add(id) && _commands.Find(one => ((UserEvent)one.Running!).Id == id) is { } queue
+        if (_stopped.Add(id.Hash) && _commands.Find(one => HashOf(one) == id.Hash) is { } queue
             && !TrySkipFetch(queue, "stopped by " + signer))
         {
             host.Stop(queue, "stopped by " + signer);
         }
     }
+
+    private static ulong HashOf(HandlerQueue command) => ((UserEvent)command.Running!).Id.Hash;
 
     /// <summary>The agent is shutting down, and nobody could enforce the timeouts afterwards.</summary>
     private void StopCommands() => _commands.ForEach(queue => host.Stop(queue, RunOutcome.Interrupted.Failure!));
@@ -81,7 +84,7 @@ internal sealed partial class HandlerScheduler
 
     /// <returns>Null if nothing has happened since its arrival that keeps the command from starting.</returns>
     private RunOutcome? CancellationOf(HandlerQueue queue) => !queue.IsCommand ? null
-        : _stopped.Contains(((UserEvent)queue.Running!).Id) ? new(SignatureGate.Rejected + "stopped before its start")
+        : _stopped.Contains(HashOf(queue)) ? new(SignatureGate.Rejected + "stopped before its start")
         : LeavesStored || host.IsEnding ? new(SignatureGate.Rejected + ShuttingDown)
         : null;
 

@@ -252,7 +252,9 @@ internal sealed partial class HandlerScheduler(IHandlerObserver observer, IHandl
 
         HandlerCheckpoint? synced =
             invocation.Source is StoredEventQueue { MustSync: true } ? invocation.Source.Checkpoint : null;
-        if (synced is not null || Gate?.IsUnsaved(invocation) == true)
+
+        // A node that has lost a command's event would fetch it again, and report that it has refused to run it.
+        if (synced is not null || queue.IsCommand || Gate?.IsUnsaved(invocation) == true)
         {
             StartSynced(queue, invocation, synced);
         }

@@ -41,6 +41,9 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
 
     public required Instant End { get; set; }
 
+    /// <summary>Each further report is the last one of its node.</summary>
+    public bool IsEnded { get; set; }
+
     /// <summary>Until then, a node that is not a member may become one.</summary>
     public Instant JoinsUntil { get; init; }
 

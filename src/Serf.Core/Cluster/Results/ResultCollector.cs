@@ -84,6 +84,8 @@ internal sealed class ResultCollector(
             id = again;
         }
 
+        // A follower must be able to tell a run without output from one whose output was left out.
+        outputSizeMax = follower is null ? outputSizeMax : Math.Max(outputSizeMax, 1);
         PendingResults pending = new(id, Node.Random.NextUInt64(), follower ?? sink, now)
         {
             Follows = follows,
@@ -99,7 +101,7 @@ internal sealed class ResultCollector(
             Only = only,
             UnknownUntil = unknownLimit is { } wait ? now + wait : Instant.Never,
         };
-        follower?.Watch = pending;
+        follower?.Begin(pending);
         Selection.Apply(pending, now);
         _watches.Add(pending);
         return null;
@@ -357,6 +359,7 @@ internal sealed class ResultCollector(
     private void End(PendingResults pending)
     {
         _watches.Remove(pending);
+        pending.IsEnded = true;
         foreach (ByteString name in pending.Open())
         {
             ClusterMember? member = members.Find(name.Span);

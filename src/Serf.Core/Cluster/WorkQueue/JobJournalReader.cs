@@ -140,7 +140,8 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
         {
             known.Event = userEvent;
         }
-        else if (!table.Completions.Contains(id) && table.QueueOf(userEvent.Name) is { } queue)
+        else if (userEvent.Command is null // Releases before 1.17 record a command like any other event.
+            && !table.Completions.Contains(id) && table.QueueOf(userEvent.Name) is { } queue)
         {
             table.Restore(new Job(id, userEvent, queue)
             {

@@ -219,6 +219,8 @@ internal sealed partial class RpcSession
 
         public bool WantsOutput { get; init; }
 
+        public bool IsReadOnly => session.Access != ClientAccess.Full;
+
         public bool HasRoomForOutput => HasRoom && session._output.PendingSize < Limits.RpcStreamSizeKept;
 
         public bool HasRoom => session._output.HasRoom;

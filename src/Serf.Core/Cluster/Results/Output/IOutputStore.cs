@@ -6,7 +6,17 @@ namespace Serf.Cluster.Results.Output;
 /// <summary>A part of what the handlers of one node have printed for one event.</summary>
 /// <param name="Offset">Of the first byte. It is later than the requested one if the bytes between are gone.</param>
 /// <param name="Size">All bytes so far, including those that are gone; 0 if the node has no such output.</param>
-internal readonly record struct OutputPiece(long Offset, ReadOnlyMemory<byte> Bytes, long Size);
+internal readonly record struct OutputPiece(long Offset, ReadOnlyMemory<byte> Bytes, long Size)
+{
+    /// <summary>
+    /// Differs for each output of an event, and after a restart of the agent; 0 if the node has no such output. A
+    /// retry prints other bytes at the same offsets, and this tells a reader so.
+    /// </summary>
+    public ulong Series { get; init; }
+
+    /// <summary>The bytes before this offset are left from the series before a restart.</summary>
+    public long SeriesStart { get; init; }
+}
 
 /// <summary>The host's copy of the output of its handlers. Calls come on the node's thread.</summary>
 internal interface IOutputStore
@@ -29,6 +39,9 @@ internal interface IOutputSink : IResultSink
 
     /// <summary>False if the sink needs only the reports.</summary>
     bool WantsOutput { get; }
+
+    /// <summary>The client has the read-only token.</summary>
+    bool IsReadOnly => false;
 
     /// <summary>While this is false, nobody is asked for more output.</summary>
     bool HasRoomForOutput { get; }

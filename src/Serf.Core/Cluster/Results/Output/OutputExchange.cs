@@ -30,7 +30,8 @@ internal sealed class OutputExchange : NodePart
     /// <returns>The sink for the event's results; null if too many outputs are followed.</returns>
     public OutputFollower? Follow(IOutputSink sink)
     {
-        if (_followers.Count >= FollowerCountMax)
+        // Read-only clients get only half, so that they cannot keep anybody from seeing a command.
+        if (_followers.Count >= (sink.IsReadOnly ? FollowerCountMax / 2 : FollowerCountMax))
         {
             return null;
         }

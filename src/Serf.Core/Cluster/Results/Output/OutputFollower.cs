@@ -21,14 +21,21 @@ internal sealed class OutputFollower(
     // Calls over TCP that are open. Each may bring OutputResponder.StreamSize bytes that the sink has no room for.
     private const int CallCountMax = 8;
 
-    // A live node that leaves this many requests for the rest unanswered is given up.
+    // A live node that has sent nothing of the rest after this many requests is given up.
     private const int AskCountMax = 15;
+
+    // Several times what a node keeps. Only a faulty one has a longer rest.
+    private const long RestSizeMax = 64 << 20;
 
     private static readonly Backoff _repetition = new(TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(1));
     private static readonly Backoff _fullSink = new(TimeSpan.FromMilliseconds(1), TimeSpan.FromMilliseconds(250));
     private static readonly TimeSpan _burstDelay = TimeSpan.FromMilliseconds(5);
     private static readonly TimeSpan _callTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan _callPause = TimeSpan.FromSeconds(15);
+    private static readonly TimeSpan _busyPause = TimeSpan.FromSeconds(1);
+
+    // The rest must arrive this long after the time limit of the watch. Time without room in the sink does not count.
+    private static readonly TimeSpan _grace = TimeSpan.FromMinutes(1);
 
     // Lines that follow each other within this time share a response.
     private static readonly TimeSpan _pause = TimeSpan.FromMilliseconds(25);
@@ -50,33 +57,26 @@ internal sealed class OutputFollower(
     private int _callCount;
     private int _fullCount;
     private bool _hasAllReports;
+    private Instant _endsAt;
+    private Instant _fullAt;
 
     public IOutputSink Sink => sink;
 
-    /// <summary>The watch whose reports come here. Set before the first one.</summary>
-    public PendingResults Watch { get; set; } = null!;
+    /// <summary>The watch whose reports come here.</summary>
+    public PendingResults Watch { get; private set; } = null!;
 
     /// <summary>The sink gets no more calls.</summary>
     public bool IsOver { get; set; }
 
     private bool IsLarge => Watch.NodeCount > ResultCollector.BurstCountMax;
 
+    public void Begin(PendingResults watch) => (Watch, _endsAt) = (watch, watch.End + _grace);
+
     public void Reported(ByteString name, EventReport report)
     {
-        EventId id = report.ReplacedBy ?? Watch.Id;
-        if (!_sources.TryGetValue(name, out OutputSource? source))
-        {
-            _sources.Add(name, source = new OutputSource(name, id));
-            _open.Add(source);
-        }
-
-        if (source.Id != id)
-        {
-            (source.Id, source.Offset, source.Size, source.End, source.Token) = (id, 0, 0, null, 0);
-        }
-
+        OutputSource source = SourceOf(name, report.ReplacedBy ?? Watch.Id);
         bool canServe = name == Node.Name || members.Find(name.Span) is { Release.RunsCommands: true };
-        if (source.IsDone || !report.IsFinal)
+        if (source.IsDone || !(report.IsFinal || Watch.IsEnded))
         {
             sink.Reported(name, report);
             Schedule(source, isWanted: canServe && source is { IsDone: false, Token: 0 });
@@ -84,13 +84,13 @@ internal sealed class OutputFollower(
         }
 
         source.Held = report;
-        if (source.Offset == 0 && (!canServe || RunsOf(report).TrueForAll(IsWhole)))
+        if (source.HasPrinted || (canServe && (IsRunning(report) || !HasAllOutput(report))))
         {
-            Finish(source, isComplete: false);
+            BeginEnd(source);
         }
         else
         {
-            BeginEnd(source);
+            Finish(source, isComplete: false);
         }
     }
 
@@ -127,13 +127,20 @@ internal sealed class OutputFollower(
 
     public override void Advance(Instant now)
     {
+        _endsAt += _fullCount > 0 ? now - _fullAt : default;
         if (_open.Count > 0 && !sink.HasRoomForOutput)
         {
+            _fullAt = now;
             DueAt = now + _fullSink.DelayAfter(_fullCount++ / 4);
             return;
         }
 
         _fullCount = 0;
+        while (_hasAllReports && now >= _endsAt && _open is [{ } late, ..])
+        {
+            Finish(late, isComplete: false);
+        }
+
         List<OutputSource> due = _open.FindAll(source => source.AskAt <= now);
         bool isCut = due.Count > ResultCollector.BurstCountMax;
         if (isCut)
@@ -148,11 +155,32 @@ internal sealed class OutputFollower(
         }
 
         DueAt = isCut ? now + _burstDelay : Earliest(_open, static source => source.AskAt);
+        DueAt = _hasAllReports ? Instant.Min(DueAt, _endsAt) : DueAt;
         if (_hasAllReports && _open.Count == 0 && !IsOver)
         {
             IsOver = true;
             sink.Ended();
         }
+    }
+
+    private static bool IsRunning(EventReport report) => report.State is RunState.Waiting or RunState.Taken;
+
+    // The event may have been sent again, or replaced on the node. That is another output.
+    private OutputSource SourceOf(ByteString name, EventId id)
+    {
+        OutputSource? source = _sources.GetValueOrDefault(name);
+        if (source?.Id == id)
+        {
+            return source;
+        }
+
+        if (source is { IsDone: false })
+        {
+            Finish(source, isComplete: false);
+        }
+
+        _open.Add(_sources[name] = new OutputSource(name, id));
+        return _open[^1];
     }
 
     private long StartOf(OutputSource source) => Math.Max(source.Offset, source.Size - sink.TailSize);
@@ -170,6 +198,9 @@ internal sealed class OutputFollower(
     private bool IsWhole(HandlerResult result) =>
         result.Output.Length < Watch.OutputSizeMax && result.Failure != RunOutcome.Interrupted.Failure;
 
+    private bool HasAllOutput(EventReport report) =>
+        report.Results.Count < Limits.RunResultCountMax && RunsOf(report).TrueForAll(IsWhole);
+
     // On many nodes, a short command has ended before its node is asked, and its result has all of the output.
     private void Schedule(OutputSource source, bool isWanted)
     {
@@ -181,13 +212,13 @@ internal sealed class OutputFollower(
 
     private void BeginEnd(OutputSource source)
     {
-        (source.IsEnding, source.End) = (true, null);
+        (source.IsEnding, source.End, source.AskCount) = (true, null, 0);
         Renew(source, default);
     }
 
     private void Renew(OutputSource source, Instant askAt)
     {
-        (source.Token, source.AskCount) = (Node.Random.NextUInt64() | 1, 0);
+        source.Token = Node.Random.NextUInt64() | 1;
         source.AskAt = source.IsCalled ? Instant.Never : askAt;
         DueAt = Instant.Min(DueAt, source.AskAt);
     }
@@ -247,6 +278,8 @@ internal sealed class OutputFollower(
             }
             else
             {
+                // The node has too many calls, but may have room for packets.
+                source.CallsFrom = response.Piece.Bytes.IsEmpty ? at + _busyPause : at;
                 _ = TryHandle(response, at);
             }
         }
@@ -254,31 +287,37 @@ internal sealed class OutputFollower(
 
     private void Take(OutputSource source, OutputPiece piece, Instant now)
     {
-        if (piece.Offset < source.Offset)
+        bool isOther = piece.Series != source.Series && source.Offset > piece.SeriesStart;
+        (source.Series, source.Size) = (piece.Series, piece.Size);
+        if (isOther || piece.Offset < source.Offset)
         {
             // The node has lost the output, or has begun a new one for a retry.
             sink.Printed(source.Name, IOutputSink.UnknownSize, default);
-            (source.Offset, source.Size, source.End) = (0, piece.Size, null);
+            (source.Offset, source.End) = (Math.Min(piece.SeriesStart, source.Offset), null);
             Renew(source, now + _pause);
             return;
         }
 
+        // A gap is passed on with the bytes after it, so that the sink can drop the rest of a cut line.
         long end = piece.Offset + piece.Bytes.Length;
-        bool hasProgress = end > source.Offset;
+        bool hasProgress = end > source.Offset && (!piece.Bytes.IsEmpty || end == piece.Size);
         if (hasProgress)
         {
             sink.Printed(source.Name, piece.Offset - source.Offset, piece.Bytes.Span);
+            (source.Offset, source.AskCount, source.HasPrinted) = (end, 0, true);
+            source.RestSize += source.IsEnding ? piece.Bytes.Length : 0;
         }
 
-        (source.Offset, source.Size) = (end, piece.Size);
         source.End ??= source.IsEnding ? piece.Size : null;
-        if (end >= source.End)
+        if (source.Offset >= source.End || source.RestSize > RestSizeMax)
         {
-            Finish(source, isComplete: end > 0);
+            Finish(source, isComplete: source.Offset >= source.End && source.Offset > 0);
         }
         else
         {
-            Renew(source, hasProgress && piece.Size > end ? now : NextTurn(now));
+            Renew(source, !hasProgress ? now + PauseOf(_repetition.DelayAfter(source.AskCount - 1))
+                : piece.Size > end ? now
+                : NextTurn(now));
         }
     }
 
@@ -287,27 +326,38 @@ internal sealed class OutputFollower(
     {
         (source.IsDone, DueAt) = (true, _hasAllReports ? default : DueAt);
         _open.Remove(source);
-        if (!isComplete && source.Offset > 0)
+        if (!isComplete && !source.HasPrinted && source.Held is { } report)
+        {
+            PrintResults(source.Name, report);
+        }
+
+        if (!isComplete && (source.HasPrinted || (source.End != 0 && source.Held is { } last && IsRunning(last))))
         {
             sink.Printed(source.Name, IOutputSink.UnknownSize, default);
-        }
-        else if (!isComplete && source.Held is { } report)
-        {
-            List<HandlerResult> runs = RunsOf(report).FindAll(static run => run.Output.Length > 0);
-            for (int index = 0; index < runs.Count; index++)
-            {
-                sink.Printed(source.Name, IsWhole(runs[index]) ? 0 : IOutputSink.UnknownSize, runs[index].Output);
-                if (index < runs.Count - 1 && runs[index].Output[^1] != '\n')
-                {
-                    sink.Printed(source.Name, 0, "\n"u8);
-                }
-            }
         }
 
         if (source.Held is { } held)
         {
             source.Held = null;
             sink.Reported(source.Name, held);
+        }
+    }
+
+    private void PrintResults(ByteString name, EventReport report)
+    {
+        if (report.Results.Count >= Limits.RunResultCountMax)
+        {
+            sink.Printed(name, IOutputSink.UnknownSize, default);
+        }
+
+        List<HandlerResult> runs = RunsOf(report).FindAll(run => run.Output.Length > 0 || !IsWhole(run));
+        for (int index = 0; index < runs.Count; index++)
+        {
+            sink.Printed(name, IsWhole(runs[index]) ? 0 : IOutputSink.UnknownSize, runs[index].Output);
+            if (index < runs.Count - 1 && runs[index].Output is [.., not (byte)'\n'])
+            {
+                sink.Printed(name, 0, "\n"u8);
+            }
         }
     }
 }

@@ -25,6 +25,12 @@ internal sealed class OutputLines(ILineSink sink, int sizeMax)
     /// <inheritdoc cref="IOutputSink.Printed" path="/param"/>
     public void Add(string node, long skipped, ReadOnlySpan<byte> bytes)
     {
+        if (skipped < 0 && bytes.IsEmpty)
+        {
+            // The node has lost its output, or is gone. Its last words may tell why.
+            End(node);
+        }
+
         if (skipped != 0)
         {
             using ByteBuffer? cut = Take(node);

@@ -50,15 +50,20 @@ internal sealed record OutputResponse(ulong Token, OutputPiece Piece, ByteString
     /// <summary>Leaves room for sums of offsets and sizes.</summary>
     public const ulong OffsetMax = 1UL << 60;
 
+    /// <summary>A reader must take each piece that it has asked for, even if its client has no room any more.</summary>
+    public const int PieceSizeMax = 256 * 1024;
+
     /// <returns>Null if the message is damaged. Otherwise its bytes are a part of the body.</returns>
     public static OutputResponse? Read(ReadOnlyMemory<byte> body)
     {
         VarintReader parts = new(body.Span);
         (ulong token, ByteString node) = (parts.Number(), ByteString.Copy(parts.Text()));
         (long offset, long size) = ((long)parts.Number(OffsetMax), (long)parts.Number(OffsetMax));
-        return parts.IsDamaged || offset + parts.Rest.Length > size
+        (ulong series, long start) = (parts.Number(), (long)parts.Number((ulong)size));
+        OutputPiece piece = new(offset, body[^parts.Rest.Length..], size) { Series = series, SeriesStart = start };
+        return parts.IsDamaged || parts.Rest.Length > Math.Min(size - offset, PieceSizeMax)
             ? null
-            : new(token, new OutputPiece(offset, body[^parts.Rest.Length..], size), node);
+            : new(token, piece, node);
     }
 
     public void Write(ReadOnlySpan<byte> from, ByteBuffer output)
@@ -68,6 +73,8 @@ internal sealed record OutputResponse(ulong Token, OutputPiece Piece, ByteString
         Varint.WriteText(from, output);
         Varint.Write((ulong)Piece.Offset, output);
         Varint.Write((ulong)Piece.Size, output);
+        Varint.Write(Piece.Series, output);
+        Varint.Write((ulong)Piece.SeriesStart, output);
         output.Write(Piece.Bytes.Span);
     }
 }
