@@ -3,6 +3,8 @@ using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Once;
+using Serf.Cluster.Results;
+using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
@@ -23,6 +25,12 @@ internal interface ISimAgent
 
     /// <inheritdoc cref="ISerfEffects.Gate"/>
     SignatureGate? Gate => null;
+
+    /// <inheritdoc cref="ISerfEffects.Runs"/>
+    IHandlerResultStore? Runs => null;
+
+    /// <inheritdoc cref="ISerfEffects.Outputs"/>
+    IOutputStore? Outputs => null;
 
     SerfOptions Adjust(SerfOptions options);
 

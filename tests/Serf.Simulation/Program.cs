@@ -1,5 +1,6 @@
 using System;
 using System.Globalization;
+using Serf.Simulation.Commands;
 using Serf.Simulation.Failures;
 using Serf.Simulation.Files;
 using Serf.Simulation.Once;
@@ -16,6 +17,7 @@ internal static class Program
         + "       serf-sim -seeds A..B [-jobs N] [-trace]\n"
         + "       serf-sim -once A..B\n"
         + "       serf-sim -files A..B [-log]\n"
+        + "       serf-sim -commands A..B [-log]\n"
         + "       serf-sim -nodes N [-converged] [-seed N] [-loss P] [-killed] [-deaths N] [-work MICROSECONDS]\n"
         + "                        [-profile lan|wan|local] [-svg FILE]\n"
         + "       serf-sim -failures NODES [-seeds COUNT] [-jobs N] [-only killed,silent,...] [-suspicion N] [-log SEED]\n";
@@ -26,7 +28,9 @@ internal static class Program
         return arguments is ["-once", string range] && TryParseRange(range, out (ulong First, ulong Last) seeds)
                 ? OnceWorld.RunMany(seeds.First, seeds.Last)
             : arguments is ["-files", string worlds, .. [] or ["-log"]] && TryParseRange(worlds, out seeds)
-                ? FileWorld.RunMany(seeds.First, seeds.Last, logs: arguments.Length > 2)
+                ? ScriptedCluster.RunMany(seeds, (seed, sights) => new FileWorld(seed, sights, logs: arguments.Length > 2).Run())
+            : arguments is ["-commands", string numbers, .. [] or ["-log"]] && TryParseRange(numbers, out seeds)
+                ? ScriptedCluster.RunMany(seeds, (seed, sights) => new CommandWorld(seed, sights, logs: arguments.Length > 2).Run())
             : Array.IndexOf(arguments, "-failures") >= 0 ? FailureCommand.Run(arguments) ?? Misused()
             : Array.IndexOf(arguments, "-nodes") < 0 ? RunSeeds(arguments)
             : ScaleCommand.Run(arguments) ?? Misused();

@@ -3,6 +3,8 @@ using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Once;
+using Serf.Cluster.Results;
+using Serf.Cluster.Results.Output;
 using Serf.Cluster.Signing;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
@@ -25,6 +27,10 @@ internal sealed partial class SimHost
     IFileHost? ISerfEffects.FileHost => _agent?.FileHost;
 
     SignatureGate? ISerfEffects.Gate => _agent?.Gate;
+
+    IHandlerResultStore? ISerfEffects.Runs => _agent?.Runs;
+
+    IOutputStore? ISerfEffects.Outputs => _agent?.Outputs;
 
     /// <summary>Sends an event whose result comes when it is on disk.</summary>
     public void BeginUserEvent(ByteString name, byte[] payload, bool coalesce, Action<string?> ended) => Enter(() =>

@@ -8,6 +8,7 @@ using Serf.Cluster.Keys;
 using Serf.Cluster.Members;
 using Serf.Cluster.Queries;
 using Serf.Cluster.Results;
+using Serf.Cluster.Results.Output;
 using Serf.Cluster.Snapshot;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
@@ -169,6 +170,8 @@ internal sealed class SerfHost : WorldHost, ISerfEffects, IStoreRunner
     public IEntropy Entropy { get; }
 
     public IHandlerResultStore? Runs { get; set; }
+
+    public IOutputStore? Outputs { get; set; }
 
     public override SwimNode Node => Serf.Swim;
 

@@ -125,6 +125,8 @@ internal sealed class FakeAgent : IClientAgent, ILog
 
     public IResultSink? LastRuns { get; private set; }
 
+    public FollowRunsRequest LastRunsRequest { get; private set; }
+
     public List<HistoryEntry> Entries { get; } = [];
 
     public EventRejectionKind RefusalKind { get; set; }
@@ -140,7 +142,7 @@ internal sealed class FakeAgent : IClientAgent, ILog
         Calls.Add($"runs {id} {request.Follow} {request.Retry} {request.OutputSize} {limit}");
         if (Refusal is null)
         {
-            LastRuns = sink;
+            (LastRuns, LastRunsRequest) = (sink, request);
         }
 
         return Refusal;

@@ -229,8 +229,8 @@ internal sealed class FileAgent : ISimAgent, IStoreRunner, IFileHost
     private ByteString WireNameOf(FileSend send)
     {
         ByteString name = ByteString.FromText(send.Name);
-        EventTarget target = new EventTarget(Array.ConvertAll(send.Nodes, SimHost.NameOf), Tags.Empty).With(new(send.Files.Id, send.IsFetchOnly));
-        EventTarget signed = send.IsForged ? target.With(new(new(_key), send.IsFetchOnly)) : target;
+        EventTarget target = new EventTarget(Array.ConvertAll(send.Nodes, SimHost.NameOf), Tags.Empty).With(new EventFiles(send.Files.Id, send.IsFetchOnly));
+        EventTarget signed = send.IsForged ? target.With(new EventFiles(new(_key), send.IsFetchOnly)) : target;
         SignedContent content = new(SignedKind.Event, name, signed.Bytes, BitConverter.GetBytes(send.Number));
         return target.AddTo(!_cluster.IsSigned ? name : Signature.Make(
             content, WallTime * 1000, TimeSpan.FromDays(1), _key, static message => HMACSHA512.HashData(_key, message)).AddTo(name));

@@ -13,24 +13,6 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
 
     private readonly SimRandom _random = new(seed);
 
-    public static int RunMany(ulong first, ulong last, bool logs)
-    {
-        SortedDictionary<string, int> sights = new(StringComparer.Ordinal);
-        int failureCount = 0;
-        for (ulong seed = first; seed <= last; seed++)
-        {
-            if (new FileWorld(seed, sights, logs).Run() is { } failure)
-            {
-                failureCount++;
-                Console.WriteLine(failure);
-            }
-        }
-
-        sights.ToList().ForEach(static sight => Console.WriteLine($"{sight.Value,8} {sight.Key}"));
-        Console.WriteLine($"{failureCount} seeds failed");
-        return failureCount == 0 ? 0 : 1;
-    }
-
     /// <returns>Null, or what went wrong.</returns>
     public string? Run()
     {
@@ -57,10 +39,7 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
     private FileCluster Found(int count, Action<FileMachine> configure, int spareCount = 0, bool drawsFaults = false)
     {
         FileCluster cluster = new(_random.Seed(), count + spareCount, drawsFaults) { Sights = sights, IsSigned = _random.Below(2) == 0 };
-        SimWorld world = cluster.World;
-        world.Log = !logs ? null : (host, level, text) =>
-            Console.WriteLine($"{(world.Now - SimWorld.Origin).TotalSeconds,10:F4} {host.Name} [{level}] {text}");
-        world.Chaos.Skip();
+        cluster.Begin(logs);
         for (int index = 0; index < count; index++)
         {
             cluster.Add(configure);
@@ -238,20 +217,5 @@ internal sealed class FileWorld(ulong seed, SortedDictionary<string, int> sights
         }
     }
 
-    /// <param name="rate">Per second, while the chaos is on.</param>
-    private void Repeat(FileCluster cluster, double rate, Action<FileAgent> act)
-    {
-        if (rate > 0 && cluster.World.Chaos.IsOn)
-        {
-            cluster.After(_random.Between(0, 2 / rate), () =>
-            {
-                if (cluster.World.Chaos.IsOn && _random.Shuffled([.. cluster.Agents]) is [{ } agent, ..])
-                {
-                    act(agent);
-                }
-
-                Repeat(cluster, rate, act);
-            });
-        }
-    }
+    private void Repeat(FileCluster cluster, double rate, Action<FileAgent> act) => cluster.Repeat(_random, rate, () => cluster.Agents, act);
 }

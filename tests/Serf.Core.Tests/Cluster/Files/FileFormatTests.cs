@@ -116,7 +116,7 @@ public sealed class FileFormatTests
     [Fact]
     public void An_event_that_only_fetches_replaces_no_other()
     {
-        EventTarget target = new EventTarget([], Tags.Empty).With(new(_id, IsFetchOnly: true));
+        EventTarget target = new EventTarget([], Tags.Empty).With(new EventFiles(_id, IsFetchOnly: true));
 
         Assert.False(new UserEvent(1, target.AddTo(_deploy), null, coalesce: true).Coalesce);
     }

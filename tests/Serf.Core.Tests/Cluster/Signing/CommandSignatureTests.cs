@@ -1,0 +1,132 @@
+using System;
+using System.Collections.Generic;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Signing;
+using Serf.Primitives;
+using Serf.Simulation.Commands;
+using Serf.Wire.Messages;
+using Xunit;
+
+namespace Serf.Core.Tests.Cluster.Signing;
+
+/// <summary>The rules of <see cref="SignatureGate"/> for the commands of <c>serf run</c>.</summary>
+public sealed class CommandSignatureTests : ISignatureFile
+{
+    private const long Start = 1_800_000_000_000;
+    private const long SignedAt = Start + 3_600_000;
+    private const string Replayed = "the signature was used before";
+
+    private static readonly SentCommand _command = new(1, 0, 0) { SignedAt = SignedAt, LifetimeSeconds = 60, Nodes = [1], Excluded = [2] };
+    private static readonly List<Signer> _anna = [new("anna", new(SentCommand.Key))];
+
+    private byte[] _file = [];
+    private long _addedCount;
+    private SignatureGate _gate;
+
+    public CommandSignatureTests() => _gate = Open(Start);
+
+    public long SavedCount { get; private set; }
+
+    [Theory]
+    [InlineData(-60_001, "not valid yet; by this node's clock it was signed 1m0s from now")]
+    [InlineData(-60_000, null)]
+    [InlineData(60_000, null)]
+    [InlineData(94_000, "expired; by this node's clock it was signed 1m34s ago")]
+    public void A_command_is_admitted_only_near_the_time_of_its_signing(long age, string? rejection) =>
+        Assert.Equal(rejection, _gate.Admit(Event(), SignedAt + age)!.Rejection);
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(-100_000)]
+    public void A_signature_serves_once_even_if_its_command_was_refused(long firstAge)
+    {
+        _ = _gate.Admit(Event(), SignedAt + firstAge);
+        Assert.Equal(Replayed, _gate.Admit(Event(), SignedAt)!.Rejection);
+
+        // The same stored event, and a clock that was set back.
+        _gate = Open(Start);
+        Assert.Equal(Replayed, _gate.Admit(Event(), SignedAt)!.Rejection);
+    }
+
+    [Fact]
+    public void An_agent_refuses_what_was_signed_before_its_start() =>
+        Assert.Equal("it was signed before this agent started", Open(SignedAt + 1).Admit(Event(), SignedAt + 2)!.Rejection);
+
+    [Fact]
+    public void The_signers_of_names_cannot_run_commands()
+    {
+        _gate.Signers = new([new("*", ["anna:" + Convert.ToBase64String(SentCommand.Key)])]);
+        Assert.Equal(SignatureGate.NoCommands, _gate.Admit(Event(), SignedAt)!.Rejection);
+
+        _gate.Signers = new([new("run", ["anna:" + Convert.ToBase64String(SentCommand.Key)])]) { OfCommands = [new("bob", new(new byte[32]))] };
+        Assert.Equal("the key is not in run_signers", _gate.Admit(Event(), SignedAt)!.Rejection);
+    }
+
+    [Fact]
+    public void No_changed_command_is_admitted_or_uses_up_the_signature()
+    {
+        for (int bit = 0; bit < 8 * _command.WireName.Length; bit++)
+        {
+            byte[] name = _command.WireName.Span.ToArray();
+            name[bit / 8] ^= (byte)(1 << (bit % 8));
+            UserEvent changed = Event(new ByteString(name));
+            Assert.True(changed.Command is null || _gate.Admit(changed, SignedAt)!.Rejection is not null, $"bit {bit}");
+        }
+
+        Assert.Equal("the signature is not valid", _gate.Admit(new UserEvent(1, _command.WireName, [9], false), SignedAt)!.Rejection);
+        Assert.Equal("it is not signed", _gate.Admit(Event(_command.Target.AddTo(RemoteCommand.EventName)), SignedAt)!.Rejection);
+        Assert.Null(_gate.Admit(Event(), SignedAt)!.Rejection);
+    }
+
+    [Fact]
+    public void The_last_check_needs_the_disk_the_time_and_the_key()
+    {
+        HandlerInvocation run = new(Event(), default, Tags.Empty);
+        run.Event.Admission = _gate.Admit((UserEvent)run.Event, SignedAt);
+
+        Assert.True(_gate.IsUnsaved(run));
+        Assert.Null(_gate.Save());
+        Assert.False(_gate.IsUnsaved(run));
+        Assert.Null(_gate.RejectionOf(run, SignedAt + 60_000));
+        Assert.Equal("the signature has expired", _gate.RejectionOf(run, SignedAt + 60_001));
+        _gate.Signers = Signers.None;
+        Assert.Equal("the key of anna was removed", _gate.RejectionOf(run, SignedAt));
+    }
+
+    [Fact]
+    public void A_look_at_a_command_names_its_signer_and_does_not_use_it_up()
+    {
+        Assert.Equal("anna", _gate.Review(Event(), SignedAt + 1_000_000)!.Signer!.Name);
+        Assert.Null(_gate.Admit(Event(), SignedAt)!.Rejection);
+    }
+
+    [Fact]
+    public void A_stop_needs_its_own_signature_for_that_command()
+    {
+        EventId id = Event().Id;
+        Signature stop = _command.Sign(SignatureGate.StopOf(id), SentCommand.Key);
+
+        Assert.All([stop, stop], signature => Assert.Equal("anna", _gate.AdmitStop(id, signature).Signer!.Name));
+        Assert.Null(_gate.AdmitStop(id with { Hash = id.Hash + 1 }, stop).Signer);
+        Assert.All(
+            [Event().Signature!, _command.Sign(SignatureGate.RetryOf(id), SentCommand.Key), _command.Sign(SignatureGate.StopOf(id), SentCommand.OtherKey)],
+            signature => Assert.Null(_gate.AdmitStop(id, signature).Signer));
+    }
+
+    long ISignatureFile.Add(ReadOnlySpan<byte> bytes, bool replaces)
+    {
+        _file = replaces ? [.. bytes] : [.. _file, .. bytes];
+        return ++_addedCount;
+    }
+
+    string? ISignatureFile.Save()
+    {
+        SavedCount = _addedCount;
+        return null;
+    }
+
+    private static UserEvent Event(ByteString? wireName = null) => new(1, wireName ?? _command.WireName, _command.Payload, false) { Position = 5 };
+
+    private SignatureGate Open(long wallTime) => new(SentCommand.Verify, new(_file, this, wallTime), this) { Signers = new([]) { OfCommands = _anna } };
+}

@@ -1,0 +1,254 @@
+using System;
+using System.Collections.Generic;
+using System.Globalization;
+using System.Linq;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Store;
+using Serf.Cluster.Store.Pipeline;
+using Serf.Primitives;
+using Serf.Primitives.Diagnostics;
+using Serf.Simulation.Jobs;
+
+namespace Serf.Simulation.Commands;
+
+/// <summary>The thread of the handlers in one life of a <see cref="CommandAgent"/>. It checks each start.</summary>
+internal sealed class CommandHandlers : IHandlerHost, IHandlerObserver
+{
+    private static readonly TimeSpan _messageTime = TimeSpan.FromMilliseconds(0.5);
+    private static readonly TimeSpan _messageStall = TimeSpan.FromMilliseconds(100);
+
+    private readonly CommandCluster _cluster;
+    private readonly CommandAgent _agent;
+    private readonly JobLane _inbox;
+    private readonly HandlerScheduler _runs;
+    private readonly List<SimProcess> _running = [];
+    private readonly HashSet<SentCommand> _stopped = new(ReferenceEqualityComparer.Instance);
+    private int _directoryCount;
+    private Instant _wakeAt = Instant.Never;
+
+    public CommandHandlers(CommandCluster cluster, CommandAgent agent, EventStore store)
+    {
+        (_cluster, _agent) = (cluster, agent);
+        _inbox = new JobLane(World, agent.Host, _messageTime, _messageStall);
+        _runs = new HandlerScheduler(this, this, queueDepthMax: 64)
+        {
+            ProcessCountMax = 2,
+            StoredEnd = store.End,
+            Retries = new HandlerRetryPolicy(2, KeepsOrder: false, TimeSpan.Zero),
+            Gate = agent.Gate,
+        };
+        _runs.Table.Checkpoints = Machine.Checkpoints;
+
+        // Three of them would take any other event that is named like a command.
+        string[] texts = [$"user:{SentCommand.Deploy}={SentCommand.Deploy}", "user:run=named", "user=any", .. cluster.HasQueue ? ["one:run=job"] : (string[])[]];
+        List<HandlerRule> rules = [.. texts.SelectMany(static text => HandlerRule.Parse(text))];
+        agent.Host.Serf.ConfigureJobs(rules, _runs.ProcessCountMax, World.Now);
+        _runs.Configure(rules, store.End);
+    }
+
+    /// <summary>A run is in progress, or has left its directory behind.</summary>
+    public bool IsBusy => _runs.Count > 0 || _directoryCount != 0;
+
+    public long Now => (World.Now - SimWorld.Origin).Ticks / TimeSpan.TicksPerMillisecond;
+
+    public long WallTime => _agent.WallTime;
+
+    public bool IsEnding { get; private set; }
+
+    private SimWorld World => _cluster.World;
+
+    private SimRandom Random => World.Random;
+
+    private CommandMachine Machine => _agent.Machine;
+
+    public void Take(UserEvent userEvent) => Post(() =>
+    {
+        if (userEvent is { Command: not null, IsForThisNode: true } && !Machine.IsOld)
+        {
+            _runs.BeginCommand(Invocation(userEvent));
+        }
+
+        _runs.Accept(Invocation(userEvent));
+    });
+
+    public void Stop(EventId id, string signer) => Post(() =>
+    {
+        SentCommand send = _cluster.Sends.First(one => one.Ids.Contains(id));
+        _agent.Host.Require(send.IsStopSigned ? null : $"it stops {send} without a signature");
+        _stopped.Add(send);
+        _runs.StopCommand(id, signer);
+        _agent.Host.Require(_running.Exists(run => run.Send.Number == send.Number && run.Failure is null) ? $"it does not stop {send}" : null);
+    });
+
+    public void Finish()
+    {
+        _runs.LeavesStored = true;
+        _agent.Host.Require(_running.Exists(static run => run is { Send.IsDeploy: false, Failure: null }) ? "a command outlives the agent" : null);
+        _running.FindAll(static run => !run.Send.IsDeploy).ForEach(Exit);
+        IsEnding = true;
+        _inbox.Drain();
+        _runs.End();
+        _runs.Table.Close();
+    }
+
+    public void Post(Action work) => _inbox.Post(() =>
+    {
+        work();
+        Turn();
+    });
+
+    string IHandlerHost.TimeText(long moment) => moment.ToString(CultureInfo.InvariantCulture);
+
+    IOrphanedHandler? IHandlerHost.FindOrphan(int process, ulong start, bool isWorker) => null;
+
+    // The copying of files takes time, in which the command may expire or be stopped.
+    void IHandlerHost.MakeDirectory(EventId id, List<string> files, Action<string, string?> onCompleted)
+    {
+        _directoryCount++;
+        double seconds = World.Chaos.IsOn && Random.Below(5) == 0 ? Random.Between(0, 10) : 0;
+        _cluster.After(seconds, () => Post(() => onCompleted(id.ToString(), null)));
+    }
+
+    void IHandlerHost.RemoveDirectory(string path) => _directoryCount--;
+
+    void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation)
+    {
+        UserEvent? userEvent = invocation.Event as UserEvent;
+        _agent.Host.Require(invocation.IsCommand && !queue.IsCommand ? $"the handler '{queue.Command}' receives a command" : null);
+        if (!queue.IsCommand && queue.Command != SentCommand.Deploy)
+        {
+            _runs.Complete(queue, invocation, RunOutcome.Success);
+            return;
+        }
+
+        SentCommand? send = _cluster.Find(userEvent!);
+        _agent.Host.Require(queue.IsCommand ? ComplaintAbout(send, userEvent!) : null);
+        _agent.Note($"starts {send} as {userEvent!.Id}");
+        _cluster.See(send!.IsDeploy ? "handler started" : send.Ids.IndexOf(userEvent.Id) == 0 ? "command started" : "copy started");
+        SimProcess process = new(queue, invocation, send, userEvent.Id, Random.Below(send.Size + 1), stepCount: 1 + Random.Below(12));
+        _running.Add(process);
+        Print(process);
+        if (send.Reboots)
+        {
+            _cluster.After(0, () => _cluster.Restart(_agent, isOrderly: false, Random.Between(0, 2)));
+        }
+    }
+
+    void IHandlerHost.Stop(HandlerQueue queue, string failure)
+    {
+        if (_running.Find(run => run.Queue == queue) is { Failure: null } process)
+        {
+            process.Failure = failure;
+            _cluster.After(Random.Between(0, 2), () => Post(() => Exit(process)));
+        }
+    }
+
+    void IHandlerObserver.Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
+    {
+        if (invocation.Event is UserEvent userEvent && (invocation.IsCommand || command == SentCommand.Deploy))
+        {
+            RunRecord record = Machine.RecordOf(userEvent.Id);
+            record.Results.Add(new(command, invocation.Attempt, outcome.Failure ?? "", default, WallTime, outcome.Output ?? [], isOver));
+            record.Ends.Add(record.Printed.Count);
+            _cluster.See(outcome.Failure?.Split(';')[0] ?? "success");
+            _agent.Post(() => _agent.Host.Serf.OnResultsChanged(userEvent.Id, World.Now));
+        }
+    }
+
+    void IHandlerObserver.Dropped(HandlerInvocation invocation, string command, string reason) =>
+        ((IHandlerObserver)this).Ended(invocation, command, new RunOutcome(reason), isOver: true);
+
+    void IHandlerObserver.Report(LogLevel level, string text) => ((ILog)_agent.Host).Write(level, text);
+
+    void IHandlerObserver.Respond(QueryEvent query, byte[] output) => _agent.Host.Require("a handler answers a query");
+
+    void IHandlerObserver.Drained() => _agent.Note("has drained its handlers");
+
+    void IHandlerObserver.RunOnDisk(Action work) => _agent.Run((store, time) =>
+    {
+        _ = store.Sync();
+        work();
+        return null;
+    });
+
+    void IHandlerObserver.ReadStored(StoredEventQueue queue, ulong position) => ((IStoreRunner)_agent).ReadFrom(position, (events, next, lostCount) =>
+    {
+        foreach (UserEvent stored in events)
+        {
+            stored.CheckTarget(_agent.Host.Name, _agent.Host.Serf.Tags);
+            Machine.RecordOf(stored.Id).Event ??= stored;
+        }
+
+        Post(() => _runs.Fill(queue, [.. events.Select(Invocation)], next, lostCount));
+    });
+
+    void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) => _agent.Post(() => work(_agent.Host.Serf.WorkQueue, World.Now));
+
+    private string? ComplaintAbout(SentCommand? send, UserEvent userEvent) =>
+        send is null ? $"it starts {userEvent.Id}, which nobody has signed"
+        : !Machine.Started.Add(send.Number) ? $"it starts {send} again"
+        : !Machine.AllowsCommands ? $"it starts {send} without run_signers"
+        : !send.Selects(Machine.Slot) || send.Excluded.Contains(Machine.Slot) ? $"it starts {send}, which is for other nodes"
+        : Math.Abs(WallTime - send.SignedAt) > send.LifetimeSeconds * 1000 ? $"it starts {send} {WallTime - send.SignedAt} ms after its signing"
+        : _agent.StartedAt > send.SignedAt ? $"it starts {send}, which is older than the agent"
+        : _stopped.Contains(send) ? $"it starts {send} after its stop"
+        : _runs.LeavesStored ? $"it starts {send} during its shutdown"
+        : _running.Count(static run => !run.Send.IsDeploy) >= HandlerScheduler.CommandCountMax ? "too many commands run"
+        : null;
+
+    private void Print(SimProcess process)
+    {
+        if (!_running.Contains(process))
+        {
+            return;
+        }
+
+        byte[] bytes = process.Next(Random);
+        if (bytes.Length > 0)
+        {
+            _agent.Outputs.Append(process.Id, bytes);
+        }
+
+        if (process.IsDone)
+        {
+            Exit(process);
+        }
+        else
+        {
+            _cluster.After(Random.Between(0, process.Send.Seconds / process.StepCount), () => Post(() => Print(process)));
+        }
+    }
+
+    private void Exit(SimProcess process)
+    {
+        if (_running.Remove(process))
+        {
+            string? failure = process.Failure ?? (World.Chaos.IsOn && Random.Below(4) == 0 ? "exit status 1" : null);
+            _runs.Complete(process.Queue, process.Invocation, new RunOutcome(failure) { Output = process.Tail });
+        }
+    }
+
+    private HandlerInvocation Invocation(UserEvent userEvent) => new(userEvent, _agent.Host.Name, _agent.Host.Serf.Tags);
+
+    private void Turn()
+    {
+        if (IsEnding)
+        {
+            return;
+        }
+
+        while (_runs.StartReady())
+        {
+            _agent.Note("has more runs to start");
+        }
+
+        long next = _runs.ActivateDue();
+        Instant wakeAt = next == long.MaxValue ? Instant.Never : World.Now + TimeSpan.FromMilliseconds(Math.Max(next - Now, 1));
+        if (wakeAt != Instant.Never && (wakeAt < _wakeAt || _wakeAt <= World.Now))
+        {
+            _wakeAt = wakeAt;
+            World.ScheduleAt(wakeAt, () => _agent.Host.Enter(Turn));
+        }
+    }
+}

@@ -1,0 +1,132 @@
+using System;
+using System.Collections.Generic;
+using System.Linq;
+using System.Runtime.InteropServices;
+using Serf.Cluster;
+using Serf.Cluster.Handlers;
+using Serf.Cluster.Results;
+using Serf.Cluster.Results.Output;
+using Serf.Primitives;
+
+namespace Serf.Simulation.Commands;
+
+/// <summary>A client that follows one event, and compares what it is shown with what the nodes have printed.</summary>
+/// <param name="bytesPerSecond">How fast it reads.</param>
+internal sealed class Follow(CommandCluster cluster, CommandAgent agent, EventId id, double bytesPerSecond) : IOutputSink
+{
+    private const int RoomSize = 100_000;
+
+    private readonly Dictionary<int, Reading> _readings = [];
+    private Instant _emptyAt = cluster.World.Now;
+
+    public CommandAgent Agent => agent;
+
+    public bool IsEnded { get; private set; }
+
+    public bool IsAbandoned { get; set; }
+
+    /// <summary>The marks of gaps.</summary>
+    public int GapCount { get; private set; }
+
+    public Dictionary<int, EventReport> Reports { get; } = [];
+
+    public bool IsOpen => !IsEnded && !IsAbandoned && !agent.Host.IsStopped;
+
+    public bool WantsOutput { get; init; } = true;
+
+    public bool HasRoomForOutput => UnreadSize < RoomSize;
+
+    /// <summary>The last instant at which it had no room.</summary>
+    public Instant FullUntil => _emptyAt + -TimeSpan.FromSeconds(RoomSize / bytesPerSecond);
+
+    private double UnreadSize => Math.Max((_emptyAt - cluster.World.Now).TotalSeconds, 0) * bytesPerSecond;
+
+    public override string ToString() => $"the follow of {id} on {agent.Machine}";
+
+    public void Printed(ByteString node, long skipped, ReadOnlySpan<byte> bytes)
+    {
+        CommandMachine machine = MachineOf(node);
+        agent.Note($"shows of {id} on {node}: {skipped} skipped, {bytes.Length} bytes");
+        Require(Reports.GetValueOrDefault(machine.Slot) is { IsFinal: true } or { State: RunState.Down } ? $"output of {node} follows its last report" : null);
+        _emptyAt = Instant.Max(_emptyAt, cluster.World.Now) + TimeSpan.FromSeconds(bytes.Length / bytesPerSecond);
+
+        // Eight calls, the node itself, and a packet or the results of each member.
+        int sizeMax = RoomSize + (9 * OutputResponder.StreamSize) + (cluster.Machines.Count * 4 * Limits.RunOutputSizeMax);
+        Require(UnreadSize > sizeMax ? $"{UnreadSize:F0} bytes wait for the client" : null);
+        cluster.See("client without room", !HasRoomForOutput);
+        cluster.See(skipped < 0 ? "gap of unknown size" : "gap of known size", skipped != 0);
+        GapCount += skipped != 0 ? 1 : 0;
+        if (!machine.IsFaulty)
+        {
+            Require(ReadingOf(machine).Take(skipped, bytes) ? null : $"{node} has not printed these {bytes.Length} bytes after {skipped} skipped ones");
+        }
+    }
+
+    public void Reported(ByteString node, EventReport report)
+    {
+        CommandMachine machine = MachineOf(node);
+        agent.Note($"shows of {id} on {node}: {report.State}");
+        Reports[machine.Slot] = report;
+        cluster.See("refused by an earlier release", report.Results is [{ Failure: ['r', ..] }] && machine.IsOld);
+        if (WantsOutput && !machine.IsFaulty && report is { State: RunState.Ended, Results.Count: int count } && count <= machine.RecordOf(id).Ends.Count)
+        {
+            // What a killed agent has not kept is beyond any promise, but its result says that.
+            RunRecord record = machine.RecordOf(id);
+            bool isKilled = report.Results[^1].Failure == RunOutcome.Interrupted.Failure;
+            int end = isKilled ? Math.Min(record.Ends[count - 1], record.Starts.LastOrDefault() + (record.Size ?? 0)) : record.Ends[count - 1];
+            Require(ReadingOf(machine).HasReached(end) ? null : $"the report of {node} comes before the end of its {end} bytes");
+        }
+    }
+
+    public void Ended()
+    {
+        Require(null);
+        agent.Note($"ends the follow of {id}");
+        IsEnded = true;
+    }
+
+    private void Require(string? complaint) =>
+        agent.Host.Require((IsEnded || IsAbandoned ? "it goes on after its end" : complaint) is { } text ? $"{this}: {text}" : null);
+
+    private CommandMachine MachineOf(ByteString node)
+    {
+        Require(null);
+        return cluster.Machines.First(machine => SimHost.NameOf(machine.Slot) == node);
+    }
+
+    private Reading ReadingOf(CommandMachine machine) =>
+        _readings.TryGetValue(machine.Slot, out Reading? known) ? known : _readings[machine.Slot] = new(machine.RecordOf(id));
+
+    /// <summary>The places in the output of one node that fit what the client was shown.</summary>
+    private sealed class Reading(RunRecord record)
+    {
+        // Null before the first byte. A node may have lost earlier outputs before anybody has asked for them.
+        private List<int>? _places;
+
+        // After a gap of unknown size, any later place fits too.
+        private bool _isAfterGap;
+
+        public bool HasReached(int end) => _isAfterGap || (_places ?? [0]).Exists(place => place >= end);
+
+        public bool Take(long skipped, ReadOnlySpan<byte> bytes)
+        {
+            _places ??= [0, .. record.Starts];
+            _isAfterGap |= skipped < 0;
+            ReadOnlySpan<byte> printed = CollectionsMarshal.AsSpan(record.Printed);
+            int first = _places.Min();
+            IEnumerable<int> starts = _isAfterGap ? Enumerable.Range(first, printed.Length + 1 - first) : _places;
+            List<int> ends = [];
+            foreach (int place in starts)
+            {
+                long start = place + Math.Max(skipped, 0);
+                if (start <= printed.Length && printed[(int)start..].StartsWith(bytes))
+                {
+                    ends.Add((int)start + bytes.Length);
+                }
+            }
+
+            (_places, _isAfterGap) = (ends, _isAfterGap && bytes.IsEmpty);
+            return ends.Count > 0;
+        }
+    }
+}
