@@ -40,6 +40,8 @@ internal static class FuzzTargets
         ("votes", new VoteTarget()),
         ("manifest", new ManifestTarget()),
         ("pieces", new PieceTarget()),
+        ("output", new OutputTarget()),
+        ("lines", new LineTarget()),
         ("signatures", new SignatureTarget()),
     ];
 

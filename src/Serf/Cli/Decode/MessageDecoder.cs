@@ -1,8 +1,10 @@
 using System;
 using System.Collections.Generic;
+using Serf.Cluster;
 using Serf.Cluster.Files;
 using Serf.Cluster.History;
 using Serf.Cluster.Results;
+using Serf.Cluster.Results.Output;
 using Serf.Cluster.Store.Replication;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -198,7 +200,7 @@ internal static class MessageDecoder
             SerfMessageType.Leave => ("leave", FieldCollector.Read<LeaveIntent>(body, decoded)),
             SerfMessageType.Join => ("join", FieldCollector.Read<JoinIntent>(body, decoded)),
             SerfMessageType.PushPull => ("pushPull", ReadPushPull(body, decoded)),
-            SerfMessageType.UserEvent => ("userEvent", FieldCollector.Read<UserEventMessage>(body, decoded)),
+            SerfMessageType.UserEvent => ("userEvent", ReadEvent(body, decoded)),
             SerfMessageType.Query => ("query", ReadQuery(body, decoded)),
             SerfMessageType.QueryResponse =>
                 ("queryResponse", FieldCollector.Read<QueryResponseMessage>(body, decoded)),
@@ -216,6 +218,8 @@ internal static class MessageDecoder
             SerfMessageType.Once => ("once", ReadOwn(type, body, decoded)),
             SerfMessageType.ResultRequest => ("runsRequest", ReadOwn(type, body, decoded)),
             SerfMessageType.ResultResponse => ("runsAnswer", ReadOwn(type, body, decoded)),
+            SerfMessageType.OutputRequest => ("outputRequest", ReadOwn(type, body, decoded)),
+            SerfMessageType.OutputResponse => ("outputPiece", ReadOwn(type, body, decoded)),
             SerfMessageType.PieceRequest => ("fileRequest", ReadOwn(type, body, decoded)),
             SerfMessageType.PieceResponse => ("filePiece", ReadFilePiece(message, decoded)),
             _ when JobMessage.HasType(type) =>
@@ -256,6 +260,39 @@ internal static class MessageDecoder
         }
 
         return count;
+    }
+
+    // The options of a command are a part of its name, in which they are hard to read.
+    private static string? ReadEvent(ReadOnlySpan<byte> body, DecodedObject decoded)
+    {
+        ReadStatus status = WireCodec.Read(body, out UserEventMessage message);
+        if (status != ReadStatus.Ok)
+        {
+            return Reason(status);
+        }
+
+        List<DecodedField> fields = FieldCollector.Collect(message);
+        if (message.Name.Length <= Limits.UserEventSizeMax
+            && new UserEvent(0, ByteString.Copy(message.Name), null, false) is { Command: { } command } userEvent)
+        {
+            List<object?> excluded = [];
+            for (int start = 0; start < command.Excluded.Length; start += RemoteCommand.KeySize)
+            {
+                excluded.Add(ByteString.FromText(command.Excluded.Substring(start, RemoteCommand.KeySize)));
+            }
+
+            List<DecodedField> options =
+            [
+                new("TimeoutSeconds", (long)command.TimeoutSeconds),
+                new("Signed", userEvent.Signature is not null),
+                new("Excluded", excluded),
+            ];
+            DecodedObject inner = new("command", [new("fields", new DecodedObject(null, options))]);
+            fields.Add(new("command", inner, FieldUse.Content));
+        }
+
+        decoded.Add("fields", new DecodedObject(null, fields));
+        return null;
     }
 
     private static string? ReadQuery(ReadOnlySpan<byte> body, DecodedObject decoded)
@@ -359,6 +396,8 @@ internal static class MessageDecoder
             SerfMessageType.VoteRequest => VoteMessageDecoder.Request(body),
             SerfMessageType.VoteResponse => VoteMessageDecoder.Respond(body),
             SerfMessageType.Once => VoteMessageDecoder.Message(body),
+            SerfMessageType.OutputRequest => ReadOutputRequest(body),
+            SerfMessageType.OutputResponse => ReadOutputPiece(body),
             SerfMessageType.PieceRequest when PieceRequest.Read(body) is { } request =>
             [
                 new("ID", request.Id.Span.ToArray()),
@@ -373,6 +412,7 @@ internal static class MessageDecoder
                 new("Retry", request.Retry.Number),
                 new("OutputSize", (long)request.OutputSizeMax),
                 new("Node", request.Node),
+                .. request.Retry.Stop is null ? [] : (List<DecodedField>)[new("Stop", true)],
             ],
             SerfMessageType.ResultResponse
                 when ResultResponse.Read(body, out ulong token, out ReadOnlySpan<byte> node) is { } report =>
@@ -394,6 +434,28 @@ internal static class MessageDecoder
         decoded.Add("fields", new DecodedObject(null, fields));
         return null;
     }
+
+    private static List<DecodedField>? ReadOutputRequest(ReadOnlySpan<byte> body) =>
+        OutputRequest.Read(body) is not { } request ? null :
+        [
+            new("Token", request.Token),
+            new("Event", ByteString.FromText(request.Id.ToString())),
+            new("Offset", request.Offset),
+            new("Immediate", request.IsImmediate),
+            new("Node", request.Node),
+        ];
+
+    private static List<DecodedField>? ReadOutputPiece(ReadOnlySpan<byte> body) =>
+        OutputResponse.Read(body.ToArray()) is not { Piece: { } piece } response ? null :
+        [
+            new("Token", response.Token),
+            new("Node", response.Node),
+            new("Offset", piece.Offset),
+            new("Size", piece.Size),
+            new("Series", piece.Series),
+            new("SeriesStart", piece.SeriesStart),
+            new("Output", piece.Bytes.ToArray()),
+        ];
 
     private static string? ReadFilePiece(ReadOnlySpan<byte> message, DecodedObject decoded)
     {

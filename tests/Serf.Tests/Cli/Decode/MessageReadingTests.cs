@@ -141,6 +141,22 @@ public sealed class MessageReadingTests
         Assert.Equal(4, counts.Count);
     }
 
+    [Fact]
+    public void A_command_shows_its_options_and_a_request_for_results_its_stop()
+    {
+        string command = "080381a44e616d65b8" + "72756e00c100" + "040072756e" + "0c" + Convert.ToHexString("t5,xabcdefgh"u8);
+        string request = "08ca0503040040" + "6e31" + "00c2" + new string('1', 2 * 76);
+
+        Assert.Contains(
+            """
+            "command":{"message":"command","fields":{"TimeoutSeconds":5,"Signed":false,"Excluded":["abcd","efgh"]}}
+            """,
+            DecodeRun.Print(command, "-expand"),
+            StringComparison.Ordinal);
+        Assert.Contains("TimeoutSeconds 5  Signed no  Excluded abcd, efgh", DecodeRun.Print(command, "-format=text"), StringComparison.Ordinal);
+        Assert.Contains("\"Node\":\"n1\",\"Stop\":true}", DecodeRun.Print(request), StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(
         "c80501096e31", """{"message":"storeRequest","fields":{"Token":5,"From":1,"To":9,"Node":"n1"}}""")]
@@ -152,6 +168,12 @@ public sealed class MessageReadingTests
         {"message":"fileRequest","fields":{"ID":"0101010101010101010101010101010101010101010101010101010101010101",
         "Insists":true,"Lane":3,"Wanted":"05"}}
         """)]
+    [InlineData(
+        "d9050304ac0201026e31",
+        """{"message":"outputRequest","fields":{"Token":5,"Event":"3-0000000000000004","Offset":300,"Immediate":true,"Node":"n1"}}""")]
+    [InlineData(
+        "da05026e31020907016f6b",
+        """{"message":"outputPiece","fields":{"Token":5,"Node":"n1","Offset":2,"Size":9,"Series":7,"SeriesStart":1,"Output":"6f6b"}}""")]
     [InlineData("dd000bffff", """{"message":"filePiece","fields":{"Status":"piece","Number":11,"Size":2}}""")]
     [InlineData(
         "ca0503040040" + "6e31",
