@@ -40,6 +40,11 @@ internal interface ISimAgent
     /// <summary>The node delivers a user event, or holds it back to merge it with others.</summary>
     void Take(UserEvent userEvent, bool isMerging);
 
+    /// <inheritdoc cref="ISerfEffects.Refused"/>
+    void NoteRefusal(UserEvent command)
+    {
+    }
+
     /// <inheritdoc cref="ISerfEffects.JobEnded"/>
     void NoteMark(HistoryEntry done);
 

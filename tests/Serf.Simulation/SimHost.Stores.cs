@@ -53,6 +53,8 @@ internal sealed partial class SimHost
         }
     }
 
+    void ISerfEffects.Refused(UserEvent command) => _agent?.NoteRefusal(command);
+
     void ISerfEffects.JobEnded(HistoryEntry done) => _agent?.NoteMark(done);
 
     private (EventStore Store, IStoreRunner Runner)? OpenStore()

@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.History;
@@ -57,6 +58,9 @@ internal sealed class CommandAgent : ISimAgent, IStoreRunner, IHandlerResultStor
     public CommandHandlers Handlers { get; }
 
     public CommandOutputs Outputs { get; }
+
+    /// <summary>The commands whose senders were told that the event store is full.</summary>
+    public HashSet<EventId> Refused { get; } = [];
 
     /// <summary>A client has followed an event here.</summary>
     public bool IsFollowing { get; set; }
@@ -124,7 +128,7 @@ internal sealed class CommandAgent : ISimAgent, IStoreRunner, IHandlerResultStor
 
     string? ISignatureFile.Save()
     {
-        if (World.Now < Machine.DiskFullUntil)
+        if (Machine.IsSignatureFileFull)
         {
             return "no space left on device";
         }
@@ -168,6 +172,12 @@ internal sealed class CommandAgent : ISimAgent, IStoreRunner, IHandlerResultStor
         (record.Event, record.Receiver) = (userEvent, this);
         Handlers.Take(userEvent);
         Post(() => Host.Serf.OnResultsChanged(userEvent.Id, World.Now));
+    }
+
+    void ISimAgent.NoteRefusal(UserEvent command)
+    {
+        _cluster.See("event store full");
+        Refused.Add(command.Id);
     }
 
     void ISimAgent.NoteMark(HistoryEntry done)

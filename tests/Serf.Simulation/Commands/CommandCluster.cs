@@ -65,7 +65,8 @@ internal sealed class CommandCluster : ScriptedCluster
     /// <param name="stop">The signature of a request to stop; null to read the output.</param>
     public Follow Follow(CommandAgent agent, EventId id, double bytesPerSecond = 1e9, Signature? stop = null)
     {
-        Follow follow = new(this, agent, id, bytesPerSecond) { WantsOutput = stop is null };
+        long tailSize = World.Chaos.IsOn && World.Random.Below(8) == 0 ? 5000 : long.MaxValue;
+        Follow follow = new(this, agent, id, bytesPerSecond) { WantsOutput = stop is null, TailSize = tailSize };
         int outputSizeMax = World.Chaos.IsOn && World.Random.Below(8) == 0 ? 0 : Limits.RunOutputSizeMax;
         agent.IsFollowing = true;
         agent.Host.Enter(() => follow.IsAbandoned = agent.Host.Serf.BeginRunWatch(
@@ -90,7 +91,7 @@ internal sealed class CommandCluster : ScriptedCluster
     {
         foreach ((Follow follow, Instant begunAt) in Follows.Where(static one => one.Follow.IsOpen))
         {
-            Instant limit = Instant.Max(begunAt + TimeSpan.FromSeconds(FollowSeconds), follow.FullUntil) + TimeSpan.FromSeconds(61);
+            Instant limit = begunAt + TimeSpan.FromSeconds(FollowSeconds + 61) + (2 * follow.ReadingTime);
             follow.Agent.Host.Require(World.Now > limit ? $"{follow} does not end" : null);
         }
 

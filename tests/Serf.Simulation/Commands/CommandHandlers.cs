@@ -193,6 +193,7 @@ internal sealed class CommandHandlers : IHandlerHost, IHandlerObserver
         : Math.Abs(WallTime - send.SignedAt) > send.LifetimeSeconds * 1000 ? $"it starts {send} {WallTime - send.SignedAt} ms after its signing"
         : _agent.StartedAt > send.SignedAt ? $"it starts {send}, which is older than the agent"
         : _stopped.Contains(send) ? $"it starts {send} after its stop"
+        : _agent.Refused.Contains(userEvent.Id) ? $"it starts {send} after it has refused it"
         : _runs.LeavesStored ? $"it starts {send} during its shutdown"
         : _running.Count(static run => !run.Send.IsDeploy) >= HandlerScheduler.CommandCountMax ? "too many commands run"
         : null;

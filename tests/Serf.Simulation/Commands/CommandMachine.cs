@@ -25,8 +25,7 @@ internal sealed class CommandMachine(SimWorld world, int slot)
     /// <summary>What has reached the disk of the file of <see cref="UsedSignatures"/>.</summary>
     public byte[] Signatures { get; set; } = [];
 
-    /// <summary>That file cannot be written before this instant.</summary>
-    public Instant DiskFullUntil { get; set; } = Instant.LongAgo;
+    public bool IsSignatureFileFull { get; set; }
 
     /// <summary>Milliseconds that its clock is ahead.</summary>
     public long Skew { get; set; }

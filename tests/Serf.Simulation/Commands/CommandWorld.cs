@@ -165,7 +165,7 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
         Repeat(_random.Swarm(0.1, 0.6), agent => _cluster.Restart(agent, _random.Below(3) == 0, _random.Below(2) * _random.Between(0, 10)));
         Repeat(_random.Swarm(0.05, 0.2), _ => _cluster.Isolate(AnySlots(), _random.Between(0, 25)));
         Repeat(_random.Swarm(0.05, 0.2), _ => BlockConnections(_random.Between(0, 15)));
-        Repeat(_random.Swarm(0.1, 0.4), agent => agent.Machine.DiskFullUntil = _cluster.World.Now + TimeSpan.FromSeconds(_random.Between(0, 8)));
+        Repeat(_random.Swarm(0.1, 0.4), agent => FillDisk(agent.Machine));
         _cluster.Run(30);
         _cluster.World.Chaos.Skip();
         _cluster.Run(45);
@@ -174,6 +174,12 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
         machines.ForEach(static machine => (machine.Skew, machine.RingSize) = (0, 16 << 20));
         _cluster.Run(30);
         RequireWhole(Plan(machines.Exists(static machine => machine.IsOld) ? 1000 : 400_000, 1));
+    }
+
+    private void FillDisk(CommandMachine machine)
+    {
+        (machine.IsSignatureFileFull, machine.Store.IsFull) = (_random.Below(3) > 0, _random.Below(2) == 0);
+        _cluster.After(_random.Between(0, 8), () => (machine.IsSignatureFileFull, machine.Store.IsFull) = (false, false));
     }
 
     private int[] AnySlots() => [.. _cluster.Machines.Select(static machine => machine.Slot).Where(_ => _random.Below(3) == 0)];

@@ -36,8 +36,10 @@ internal sealed class Follow(CommandCluster cluster, CommandAgent agent, EventId
 
     public bool HasRoomForOutput => UnreadSize < RoomSize;
 
-    /// <summary>The last instant at which it had no room.</summary>
-    public Instant FullUntil => _emptyAt + -TimeSpan.FromSeconds(RoomSize / bytesPerSecond);
+    public long TailSize { get; init; } = long.MaxValue;
+
+    /// <summary>The time that it needs to read what it was shown.</summary>
+    public TimeSpan ReadingTime { get; private set; }
 
     private double UnreadSize => Math.Max((_emptyAt - cluster.World.Now).TotalSeconds, 0) * bytesPerSecond;
 
@@ -49,6 +51,7 @@ internal sealed class Follow(CommandCluster cluster, CommandAgent agent, EventId
         agent.Note($"shows of {id} on {node}: {skipped} skipped, {bytes.Length} bytes");
         Require(Reports.GetValueOrDefault(machine.Slot) is { IsFinal: true } or { State: RunState.Down } ? $"output of {node} follows its last report" : null);
         _emptyAt = Instant.Max(_emptyAt, cluster.World.Now) + TimeSpan.FromSeconds(bytes.Length / bytesPerSecond);
+        ReadingTime += TimeSpan.FromSeconds(bytes.Length / bytesPerSecond);
 
         // Eight calls, the node itself, and a packet or the results of each member.
         int sizeMax = RoomSize + (9 * OutputResponder.StreamSize) + (cluster.Machines.Count * 4 * Limits.RunOutputSizeMax);

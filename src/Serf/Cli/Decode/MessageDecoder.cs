@@ -443,6 +443,7 @@ internal static class MessageDecoder
             new("Offset", request.Offset),
             new("Immediate", request.IsImmediate),
             new("Node", request.Node),
+            new("SpreadMilliseconds", (long)request.Spread.TotalMilliseconds),
         ];
 
     private static List<DecodedField>? ReadOutputPiece(ReadOnlySpan<byte> body) =>

@@ -169,8 +169,8 @@ public sealed class MessageReadingTests
         "Insists":true,"Lane":3,"Wanted":"05"}}
         """)]
     [InlineData(
-        "d9050304ac0201026e31",
-        """{"message":"outputRequest","fields":{"Token":5,"Event":"3-0000000000000004","Offset":300,"Immediate":true,"Node":"n1"}}""")]
+        "d9050304ac0201026e3109",
+        """{"message":"outputRequest","fields":{"Token":5,"Event":"3-0000000000000004","Offset":300,"Immediate":true,"Node":"n1","SpreadMilliseconds":9}}""")]
     [InlineData(
         "da05026e31020907016f6b",
         """{"message":"outputPiece","fields":{"Token":5,"Node":"n1","Offset":2,"Size":9,"Series":7,"SeriesStart":1,"Output":"6f6b"}}""")]

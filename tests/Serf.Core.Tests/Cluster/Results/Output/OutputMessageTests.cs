@@ -15,10 +15,10 @@ public sealed class OutputMessageTests
     [Fact]
     public void A_request_has_these_bytes_and_needs_all_of_them()
     {
-        OutputRequest request = new(5, new EventId(3, 4), 300, IsImmediate: true, _node);
+        OutputRequest request = new(5, new EventId(3, 4), 300, IsImmediate: true, _node) { Spread = TimeSpan.FromMilliseconds(9) };
         byte[] bytes = Written(request);
 
-        Assert.Equal("d9" + "05" + "0304" + "ac02" + "01" + "026e31", Convert.ToHexStringLower(bytes));
+        Assert.Equal("d9" + "05" + "0304" + "ac02" + "01" + "026e31" + "09", Convert.ToHexStringLower(bytes));
         Assert.Equal(request, OutputRequest.Read(bytes.AsSpan(1)));
         Assert.Equal(request, OutputRequest.Read([.. bytes[1..], 0xFF]));
         for (int size = 1; size < bytes.Length; size++)
