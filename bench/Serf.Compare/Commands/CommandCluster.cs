@@ -13,6 +13,9 @@ internal sealed class CommandCluster : IDisposable
     /// <summary>The number of nodes for measurements that do not use all.</summary>
     public const int FewCount = 8;
 
+    /// <summary>In a larger cluster, slow measurements are made once or left out.</summary>
+    public const int SmallCountMax = 100;
+
     /// <summary>The name of a signed event whose handler is <c>true</c>.</summary>
     public const string TrueEvent = "true";
 
@@ -63,6 +66,8 @@ internal sealed class CommandCluster : IDisposable
     public AgentCluster Agents { get; }
 
     public IReadOnlyList<Node> Nodes => Agents.Nodes;
+
+    public bool IsSmall => Nodes.Count <= SmallCountMax;
 
     /// <summary>The agent to which the clients connect.</summary>
     public Node Asking => Nodes[0];

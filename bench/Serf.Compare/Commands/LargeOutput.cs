@@ -17,14 +17,15 @@ internal sealed class LargeOutput : ICommandPart
 
     private static readonly Figure _run = new("10 MB from each of 8 nodes: `serf run`", "ms");
     private static readonly Figure _clush = new("the same: clush, open connections", "ms");
+    private static readonly Figure _pssh = new("the same: pssh, open connections, into a file for each node", "ms");
     private static readonly Figure _ratio = new("the same: `serf run` divided by clush", "", new Goal(GoalKind.AtMost, 1));
     private static readonly Figure _intact = Figure.All("the same: outputs of `serf run` that are intact in all rounds");
 
     public string Name => "bytes";
 
-    public IReadOnlyList<Figure> Figures => [_run, _clush, _ratio, _intact];
+    public IReadOnlyList<Figure> Figures => [_run, _clush, _pssh, _ratio, _intact];
 
-    public void CheckMachine() => SshTool.Clush.Require();
+    public void CheckMachine() => Array.ForEach([SshTool.Clush, SshTool.Pssh], static tool => tool.Require());
 
     public void Run(CommandCluster cluster, Round round, int roundCount)
     {
@@ -42,7 +43,9 @@ internal sealed class LargeOutput : ICommandPart
         string[] run = cluster.Client("run", [.. cluster.FewFlags, "--", $"cat {cluster.PathOf("$SERF_SELF_NAME")}"]);
 
         // The third word is the address of the server.
-        string[] clush = SshTool.Clush.Words(server, targets, $"set -- $SSH_CONNECTION; cat {cluster.PathOf("$3")}");
+        string command = $"set -- $SSH_CONNECTION; cat {cluster.PathOf("$3")}";
+        string[] clush = SshTool.Clush.Words(server, targets, command);
+        string[] pssh = SshTool.Pssh.Words(server, targets, "-o", cluster.PathOf("pssh"), command);
         byte[] buffer = new byte[2 * Size * names.Length];
         Array.Fill(buffer, (byte)1);
         int intactCount = 0;
@@ -51,9 +54,13 @@ internal sealed class LargeOutput : ICommandPart
             cluster.Rest();
             intactCount += IntactCount(Time(run, buffer, round, _run), names, " | ", texts);
             cluster.Rest();
-            if (IntactCount(Time(clush, buffer, round, _clush), targets, ": ", texts) != names.Length)
+            _ = Time(pssh, buffer, round, _pssh);
+            bool isWhole = targets.All(target => new FileInfo(cluster.PathOf($"pssh/{target}")).Length == Size);
+            Directory.Delete(cluster.PathOf("pssh"), recursive: true);
+            if (!isWhole || ((number == 0 || cluster.IsSmall)
+                && IntactCount(Time(clush, buffer, round, _clush), targets, ": ", texts) != names.Length))
             {
-                throw new InvalidOperationException("clush has not printed the texts.");
+                throw new InvalidOperationException($"{(isWhole ? "clush" : "pssh")} has not delivered the texts.");
             }
         }
 

@@ -39,7 +39,7 @@ internal sealed record SshTool(
         }
     }
 
-    public string[] Words(SshServer server, IEnumerable<string> targets, string command)
+    public string[] Words(SshServer server, IEnumerable<string> targets, params string[] command)
     {
         string settings = server.Write("ansible.cfg", $"""
             [defaults]
@@ -55,7 +55,7 @@ internal sealed record SshTool(
         return
         [
             "env", "-u", "PYTHONUNBUFFERED", "LC_ALL=C.UTF-8", $"ANSIBLE_CONFIG={settings}", Program,
-            .. Arguments(server, list), command,
+            .. Arguments(server, list), .. command,
         ];
     }
 

@@ -20,12 +20,15 @@ internal sealed class RemoteCommands : Measure
     public RemoteCommands(int nodeCount, Options options)
     {
         ICommandPart[] all =
-            [new ShortCommand(nodeCount), new LineDelay(nodeCount), new LargeOutput(), new EndlessOutput(nodeCount)];
+        [
+            new ShortCommand(nodeCount, options.Wants("ssh")), new LineDelay(nodeCount), new LargeOutput(),
+            new EndlessOutput(nodeCount),
+        ];
         (_nodeCount, _roundCount) = (nodeCount, options.Rounds);
         _parts = [.. all.Where(part => options.Wants(part.Name))];
         if (_parts.Length == 0)
         {
-            throw new ArgumentException($"No such measure. There are: {string.Join(' ', all.Select(part => part.Name))}");
+            throw new ArgumentException($"No such measure. There are: ssh {string.Join(' ', all.Select(part => part.Name))}");
         }
 
         if (nodeCount < CommandCluster.FewCount || _roundCount < 1)
