@@ -11,7 +11,8 @@ internal sealed class ProductionSetup : IDisposable
     /// <summary>For the names of figures.</summary>
     public const string Words = ", encrypted and stored";
 
-    private readonly DirectoryInfo _directory = Directory.CreateTempSubdirectory("serf-compare-production-");
+    // This place is deleted after an interrupt, too.
+    private readonly DirectoryInfo _directory = Directory.CreateDirectory(Path.Combine(Node.OutputFolder, $"{Guid.NewGuid():N}"));
 
     public string PathOf(string name) => Path.Combine(_directory.FullName, name);
 
@@ -25,7 +26,7 @@ internal sealed class ProductionSetup : IDisposable
             [.. Enumerable.Repeat(binary, count)],
             limitSeconds,
             join,
-            groupSize: 10,
+            groupSize: Math.Max(10, count / 10),
             number => [$"-encrypt={key}", $"-event-store={PathOf($"{number}")}", .. flags?.Invoke(number) ?? []]);
     }
 

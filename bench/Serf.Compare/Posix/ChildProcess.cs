@@ -63,6 +63,12 @@ internal sealed unsafe class ChildProcess : IDisposable
         {
             _ = Libc.Kill(id, Libc.SignalKill);
         }
+
+        // Their files are deleted next.
+        foreach (int id in _running)
+        {
+            _ = Libc.WaitProcess(id, null, 0);
+        }
     }
 
     public void Send(int signal) => _ = Libc.Kill(Id, signal);
