@@ -89,7 +89,34 @@ public sealed class HttpOutputTests : FileCluster
         Assert.DoesNotContain(port.Records, record => record.Contains(id, StringComparison.Ordinal));
         Assert.Matches($"\"kind\":\"command\".*{id}\",\"signer\":\"anna\",\"is_command\":true", port.Get("/v1/history").Body);
         AssertEnds(0, "command +true, from ci, signed by anna", ci.Cli("history"));
-        AssertEnds(0, "command by anna: true", ci.Cli("top"));
+    }
+
+    [ToolFact("script")]
+    public void Top_shows_a_command_beside_a_queue_named_run()
+    {
+        Agent ci = Pair();
+        ci.Run("queue", "create", "run");
+        ci.Run("run", Sign(), "true");
+        Keep(new SerfProcess("/usr/bin/script", ["-qefc", $"exec '{Binaries.Ours}' top -rpc-addr={ci.Rpc}", "/dev/null"]))
+            .WaitForOutput("command by anna: true", Patience);
+    }
+
+    [Fact]
+    public void An_event_that_was_sent_gets_its_results_even_if_other_clients_have_all_output()
+    {
+        Agent ci = Pair();
+        string id = Begin(ci, $"echo hello; {Until("go")}");
+        List<StreamReader> others = [.. Enumerable.Range(0, 23).Select(_ => Ask(ci, $"GET /v1/events/{id}?wait=5m&output=true"))];
+        Enumerable.Range(0, 8).Select(_ => Keep(new SerfProcess(Binaries.Ours, ["history", "-rpc-addr=" + ci.Rpc, "-id=" + id, "-follow"])))
+            .ToList().ForEach(follower => follower.WaitForOutput("hello", Patience));
+
+        HttpPort port = Keep(new HttpPort(ci.Address));
+        Assert.Equal(503, port.Get($"/v1/events/{id}?output=true").Status);
+        Assert.Matches(
+            """^{"id":.*\n{"kind":"no-output","error":"too many.*\n({"node".*\n)+$""",
+            port.Post("/v1/event/deploy?wait=1m&output=true", "").Body);
+        Write("go", "");
+        Assert.All(others, other => Assert.Equal(["hello", "hello", "ok", "ok"], Printed(other).Order()));
     }
 
     [BrowserFact]
