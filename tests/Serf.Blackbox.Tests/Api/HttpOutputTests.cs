@@ -95,7 +95,7 @@ public sealed class HttpOutputTests : FileCluster
     public void Top_shows_a_command_beside_a_queue_named_run()
     {
         Agent ci = Pair();
-        ci.Run("queue", "create", "run");
+        Eventually.True("the queue is created", Patience, () => ci.Cli("queue", "-create", "run").ExitCode == 0);
         ci.Run("run", Sign(), "true");
         Keep(new SerfProcess("/usr/bin/script", ["-qefc", $"exec '{Binaries.Ours}' top -rpc-addr={ci.Rpc}", "/dev/null"]))
             .WaitForOutput("command by anna: true", Patience);
