@@ -26,7 +26,7 @@ internal sealed class ProductionSetup : IDisposable
             [.. Enumerable.Repeat(binary, count)],
             limitSeconds,
             join,
-            groupSize: Math.Max(10, count / 10),
+            groupSize: count > 100 ? 20 : 10,
             number => [$"-encrypt={key}", $"-event-store={PathOf($"{number}")}", .. flags?.Invoke(number) ?? []]);
     }
 
