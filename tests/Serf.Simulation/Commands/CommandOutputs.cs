@@ -77,7 +77,7 @@ internal sealed class CommandOutputs(CommandCluster cluster, CommandAgent agent)
         cluster.See("faulty piece");
         return (Machine.Slot % 3) switch
         {
-            0 => new(offset, new byte[Math.Min(sizeMax, 1)], offset + 1000),
+            0 => new(offset, new byte[Math.Min(sizeMax, 1)], Size),
             1 => new(offset, default, Size),
             _ => new(Random.Below(2) * offset, new byte[Math.Min(sizeMax, 1)], Random.Below(2) == 0 ? Size : offset + 2) { Series = (ulong)Random.Below(2) },
         };

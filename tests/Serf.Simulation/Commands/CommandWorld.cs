@@ -120,7 +120,7 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
     // The follow ends, and the others lose nothing.
     private void MeetFaultyMembers()
     {
-        Found(7, machine => machine.IsFaulty = machine.Slot < 3 && _random.Below(3) > 0);
+        Found(7, machine => machine.IsFaulty = machine.Slot < 3);
         Follow follow = SendAndFollow(Plan(200_000, 2));
         Require(follow.Reports.Values.Count(static report => report.IsSuccess) == 7 ? null : $"{follow} lacks reports");
     }
@@ -129,6 +129,7 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
     private void ReplayAfterRestarts()
     {
         Found(4);
+        StopCopy();
         for (int round = 0; round < 8; round++)
         {
             SentCommand send = Plan(100, 1);
@@ -146,6 +147,20 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
             _cluster.Run(3);
             _cluster.RunUntil(_cluster.Unfinished);
         }
+    }
+
+    // One node starts a copy with another Lamport time before the original reaches it.
+    private void StopCopy()
+    {
+        SentCommand send = Plan(100, 1000) with { IsStopSigned = true };
+        (CommandAgent sender, CommandAgent other) = (_cluster.Machines[0].Agent!, _cluster.Machines[1].Agent!);
+        _cluster.Isolate([1], seconds: 1);
+        _cluster.Send(sender, send);
+        _cluster.Run(0.5);
+        other.Send(ByteString.FromText("tick"), [], _ => _cluster.Send(other, send));
+        _cluster.Run(5);
+        _ = _cluster.Follow(sender, send.Ids[0], stop: send.Sign(SignatureGate.StopOf(send.Ids[0]), SentCommand.Key));
+        _cluster.RunUntil(_cluster.Unfinished);
     }
 
     private void MixFaults()
