@@ -55,7 +55,7 @@ public sealed class NativeAgentFaultTests() : AgentFaultTests(AgentProcess.Ours)
         IEventSubscription events = await client.SubscribeAsync("e");
         await sender.PublishAsync("e", "skipped");
 
-        await client.JoinAsync([other.GossipAddress]);
+        await Fixture.JoinAsync(client, other.GossipAddress);
 
         Assert.True((await Fixture.RunAsync(events.FirstAsync())).IsGap);
         await sender.PublishAsync("e", "after");

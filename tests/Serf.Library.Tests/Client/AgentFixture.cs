@@ -36,20 +36,9 @@ internal sealed class AgentFixture(string program) : ClusterFixture
 
         await agent.StartAsync(flags);
         ISerfCluster client = await ConnectAsync(new() { Address = agent.RpcAddress });
-
-        // An agent that is still being compiled can miss the one second that the profile gives a join.
-        for (int attempt = 1; _agents.Count > 1; attempt++)
+        if (_agents.Count > 1)
         {
-            try
-            {
-                await client.JoinAsync([_agents[0].GossipAddress]);
-                break;
-            }
-            catch (ClusterException exception) when (
-                attempt < 10 && exception.Message.EndsWith("i/o timeout", StringComparison.Ordinal))
-            {
-                continue;
-            }
+            await JoinAsync(client, _agents[0].GossipAddress);
         }
 
         return client;

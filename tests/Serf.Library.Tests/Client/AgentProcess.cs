@@ -120,6 +120,18 @@ internal sealed class AgentProcess : IDisposable
         return output;
     }
 
+    /// <inheritdoc cref="Contract.ClusterFixture.JoinAsync"/>
+    public async Task JoinAsync(string address)
+    {
+        (int code, string output) = await RunAsync("join", address);
+        for (int attempt = 1; attempt < 10 && output.Contains("i/o timeout", StringComparison.Ordinal); attempt++)
+        {
+            (code, output) = await RunAsync("join", address);
+        }
+
+        Assert.True(code == 0, output);
+    }
+
     public void Kill()
     {
         _process?.Kill();

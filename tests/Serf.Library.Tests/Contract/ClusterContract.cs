@@ -73,9 +73,9 @@ public abstract class ClusterContract(ClusterFixture fixture) : IAsyncLifetime
     {
         (ISerfCluster a, ISerfCluster b) = await PairAsync();
         IPEndPoint address = b.Members["b"].Address;
-        Assert.Equal(1, await fixture.RunAsync(a.JoinAsync([address.ToString()])));
+        Assert.Equal(1, await fixture.JoinAsync(a, address.ToString()));
         string closed = new IPEndPoint(address.Address, 1).ToString();
-        Assert.Equal(1, await fixture.RunAsync(a.JoinAsync([closed, address.ToString()])));
+        Assert.Equal(1, await fixture.JoinAsync(a, closed, address.ToString()));
         await AssertFailsAsync(ClusterError.JoinFailed, () => fixture.RunAsync(a.JoinAsync([closed])));
     }
 

@@ -60,6 +60,23 @@ public abstract class ClusterFixture : IAsyncDisposable
         }
     }
 
+    /// <summary>Repeats a join, because code that is still being compiled can miss the local profile's one second.</summary>
+    public async Task<int> JoinAsync(ISerfCluster member, params string[] addresses)
+    {
+        for (int attempt = 1; ; attempt++)
+        {
+            try
+            {
+                return await RunAsync(member.JoinAsync(addresses));
+            }
+            catch (ClusterException exception) when (
+                attempt < 10 && exception.Message.Contains("i/o timeout", StringComparison.Ordinal))
+            {
+                continue;
+            }
+        }
+    }
+
     public async Task RunAsync(Task call)
     {
         await UntilAsync(() => call.IsCompleted, "the end of a call");

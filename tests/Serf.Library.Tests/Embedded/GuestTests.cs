@@ -48,7 +48,7 @@ public sealed class GuestTests
 
             // A join needs TCP, a query needs UDP, and the detection of a failure needs the timers.
             ISerfCluster killed = await nodes.StartAsync(NodeFixture.Options("killed"));
-            Assert.Equal(1, await nodes.RunAsync(killed.JoinAsync([a.Members["blocked"].Address.ToString()])));
+            Assert.Equal(1, await nodes.JoinAsync(killed, a.Members["blocked"].Address.ToString()));
             await nodes.UntilAsync(() => a.Members.Count == 3, "the second join");
             await nodes.KillAsync("killed");
             Assert.Equal("killed has failed", await nodes.RunAsync(child.StandardOutput.ReadLineAsync()));

@@ -26,7 +26,8 @@ public sealed class PeerClusterTests
         foreach ((AgentFixture fixture, string name) in new[] { (ours, "ours"), (peers, "peer") })
         {
             AgentProcess agent = fixture.NewAgent(name);
-            await agent.StartAsync("-encrypt=" + MixedClusterTests.Key, "-join=" + NodeFixture.AddressOf(all[0]));
+            await agent.StartAsync("-encrypt=" + MixedClusterTests.Key);
+            await agent.JoinAsync(NodeFixture.AddressOf(all[0]));
             all.Add(await fixture.ConnectAsync(new() { Address = agent.RpcAddress }));
         }
 
@@ -72,7 +73,7 @@ public sealed class MixedClusterTests
         await agent.StartAsync();
         await using TestHost host = await TestHost.StartAsync(
             "app", static serf => serf.AddEventHandler<Deploy>("deploy"), "Profile=local");
-        await agent.SucceedAsync("join", host.Address);
+        await agent.JoinAsync(host.Address);
 
         (int Code, string Output) result = await agent.RunAsync("event", "-wait=50s", name, payload);
 
@@ -88,7 +89,7 @@ public sealed class MixedClusterTests
         await agent.StartAsync($"-event-store={agent.Folder}/store");
         await using TestHost host = await TestHost.StartAsync(
             "app", static serf => serf.AddEventHandler<Deploy>("deploy"), "Profile=local");
-        await agent.SucceedAsync("join", host.Address);
+        await agent.JoinAsync(host.Address);
 
         await System.IO.File.WriteAllTextAsync($"{agent.Folder}/app.tar", "content");
         (int Code, string Output) result = await agent.RunAsync("event", mode, $"-file={agent.Folder}/app.tar", "deploy", "good");
@@ -102,7 +103,7 @@ public sealed class MixedClusterTests
         using AgentProcess agent = new(AgentProcess.Ours, "agent");
         await using NodeFixture nodes = new();
         await agent.StartAsync("-event-handler=user:deploy=true");
-        await agent.SucceedAsync("join", NodeFixture.AddressOf(await nodes.StartAsync(NodeFixture.Options("app"))));
+        await agent.JoinAsync(NodeFixture.AddressOf(await nodes.StartAsync(NodeFixture.Options("app"))));
 
         string output = await agent.SucceedAsync("event", "-wait=50s", "deploy");
 
@@ -119,7 +120,7 @@ public sealed class MixedClusterTests
         SerfNodeOptions options = NodeFixture.Options("app");
         (options.EncryptionKey, options.DataDirectory) = (Key, nodes.FolderOf("app"));
         ISerfCluster node = await nodes.StartAsync(options);
-        await agent.SucceedAsync("join", options.Bind = NodeFixture.AddressOf(node));
+        await agent.JoinAsync(options.Bind = NodeFixture.AddressOf(node));
 
         await agent.SucceedAsync("keys", "-install=" + NewKey);
         await agent.SucceedAsync("keys", "-use=" + NewKey);

@@ -40,7 +40,7 @@ internal sealed class NodeFixture : ClusterFixture
         ISerfCluster node = await StartAsync(options);
         if (_nodes.Count > 1)
         {
-            await RunAsync(node.JoinAsync([AddressOf(_nodes[0])]));
+            await JoinAsync(node, AddressOf(_nodes[0]));
         }
 
         return node;
