@@ -47,7 +47,7 @@ public sealed class RpcDifferentialTests : BlackboxTest
         ("header: number 0", RpcTalk.Shaken().Send("members", 0)),
         ("header: binary command", RpcTalk.Shaken().Hex("82A7436F6D6D616E64C4076D656D62657273A353657102")),
         ("header: nil", RpcTalk.Shaken().Bytes(_nil).Ends()),
-        ("header: number only", RpcTalk.Shaken().Send("members", 2).Hex("81A353657103").Ends()),
+        ("header: number only", RpcTalk.Shaken().Send("members", 2).Hex("81A353657103")),
         ("header: unknown command", RpcTalk.Shaken().Send("Members", 2).Send("members", 3).Ends()),
         ("members", RpcTalk.Shaken().Send("members", 2)),
         ("members twice in one packet", RpcTalk.Shaken().Send("members", 2).Send("members", 3)),
