@@ -154,7 +154,8 @@ internal sealed class EventTarget
         return Error ?? (others.Count > 0
             ? (Command is null ? "an event for some nodes only" : "a command")
                 + " needs Serf.Native 1.11 or later on all members, and "
-                + $"'{others[0].Name}'{more} not show that version. A query has no such limit"
+                + $"'{others[0].Name}'{more} not show that version"
+                + (Command is null ? ". A query has no such limit" : "")
             : known.Exists(member => (IsEverybody && HasOptions) || Selects(member.Name, member.Tags)
                 || (member.HasUnknownTags && Names(member.Name))) ? null
             : $"no member matches {this}");

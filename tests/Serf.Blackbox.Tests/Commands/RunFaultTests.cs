@@ -25,6 +25,22 @@ public sealed class RunFaultTests : CommandCluster
     }
 
     [Fact]
+    public void A_stop_reaches_a_program_that_has_made_its_own_process_group()
+    {
+        SerfProcess run = BeginAsAnna(Webs(1)[0], $"timeout 900 sh -c '{Sleep}'; echo");
+        AwaitRecorded("children", 1, Patience);
+
+        run.Send(Signal.Interrupt);
+
+        AssertEnds(1, "Stopped on 1 node", ResultOf(run));
+        AwaitNoChildren();
+    }
+
+    [Fact]
+    public void Output_that_cannot_be_written_is_a_failure() => AssertEnds(1, "Error writing the output", CliResult.Of(
+        "sh", "-c", $"{Binaries.Ours} run -rpc-addr={Webs(1)[0].Rpc} -sign={PathOf("anna")} echo hi > /dev/full"));
+
+    [Fact]
     public void A_closed_pipe_stops_the_command()
     {
         Agent web = Webs(2)[0];

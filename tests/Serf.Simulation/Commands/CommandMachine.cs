@@ -1,4 +1,3 @@
-using System;
 using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.History;

@@ -125,13 +125,15 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
         Require(follow.Reports.Values.Count(static report => report.IsSuccess) == 7 ? null : $"{follow} lacks reports");
     }
 
-    // The signer's clock is ahead, so only the file of signatures keeps a restarted agent from a second start.
+    // The signer's clock is ahead, so its time does not show a restarted agent that the command is old.
     private void ReplayAfterRestarts()
     {
         Found(4);
         StopCopy();
         for (int round = 0; round < 8; round++)
         {
+            // An agent that has just started refuses what is signed ahead of its clock.
+            _cluster.Run(61);
             SentCommand send = Plan(100, 1);
             send = send with { SignedAt = send.SignedAt + 15_000, Reboots = _random.Below(2) == 0 };
             _cluster.Send(AnyAgent, send);

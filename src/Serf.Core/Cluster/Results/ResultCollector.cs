@@ -91,8 +91,8 @@ internal sealed class ResultCollector(
             Follows = follows,
             Retry = retry,
 
-            // Longer answers would each need a connection.
-            OutputSizeMax = follows && members.Count > BurstCountMax
+            // Longer answers would each need a connection, which a firewall may block. A follower fetches the rest.
+            OutputSizeMax = follower is not null || (follows && members.Count > BurstCountMax)
                 ? Math.Min(outputSizeMax, Limits.RunBurstOutputSizeMax)
                 : outputSizeMax,
             End = now + limit,

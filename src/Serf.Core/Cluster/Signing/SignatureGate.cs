@@ -216,10 +216,13 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         Signature signature = command.Signature!;
         used.Add(signature, command.Position, wallTime);
         long age = wallTime - signature.SignedAt;
-        string? rejection = Math.Abs(age) > signature.ExpiresAt - signature.SignedAt
+        long limit = signature.ExpiresAt - signature.SignedAt;
+        string? rejection = Math.Abs(age) > limit
             ? $"{(age > 0 ? "expired" : "not valid yet")}; by this node's clock it was signed "
                 + $"{GoDuration.ToText(TimeSpan.FromSeconds(Math.Abs(age) / 1000))} {(age > 0 ? "ago" : "from now")}"
             : signature.SignedAt < Math.Max(used.OpenedAt, used.Floor) ? "it was signed before this agent started"
+            : age < -1000 && wallTime - used.OpenedAt < limit
+                ? "it may have been signed before this agent started, because the signer's clock is ahead"
             : null;
         return found with { Rejection = rejection, Number = used.AddedCount };
     }

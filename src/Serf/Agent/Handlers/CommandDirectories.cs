@@ -56,13 +56,13 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
         // The ID of a group is not reused while the group has a member, nor within the grace period.
         orphans.RemoveAll(static one =>
             one.Process <= 1 || one.Start == 0 || ProcessTable.StartOf(one.Process) != one.Start);
-        orphans.ForEach(static orphan => _ = Libc.SendSignal(-orphan.Process, Libc.SignalTerminate));
+        orphans.ForEach(static orphan => ProcessTable.SignalSession(orphan.Process, Libc.SignalTerminate));
         if (names.Count > 0)
         {
             _disk.Run(() =>
             {
                 Thread.Sleep(orphans.Count > 0 ? (int)HandlerProcess.GraceMillisecondsDefault : 0);
-                orphans.ForEach(static orphan => _ = Libc.SendSignal(-orphan.Process, Libc.SignalKill));
+                orphans.ForEach(static orphan => ProcessTable.SignalSession(orphan.Process, Libc.SignalKill));
                 names.ForEach(name => DirectoryTree.Remove($"{path}/{name}"));
             });
         }

@@ -133,7 +133,7 @@ internal sealed unsafe partial class HandlerProcess
     private bool HasSurvivor()
     {
         bool isAwaited = IsPastLimit && _limitAtMilliseconds != long.MaxValue;
-        _survivor = isAwaited ? ProcessTable.FindInGroup(_process, _survivor) : 0;
+        _survivor = isAwaited ? ProcessTable.FindInGroup(_process, _survivor, isSession: Queue.IsCommand) : 0;
         return _survivor != 0;
     }
 
@@ -150,6 +150,13 @@ internal sealed unsafe partial class HandlerProcess
     private void SendToGroup(int signal)
     {
         Invariant.Holds(_process > 0);
-        _ = Libc.SendSignal(-_process, signal);
+        if (Queue.IsCommand)
+        {
+            ProcessTable.SignalSession(_process, signal);
+        }
+        else
+        {
+            _ = Libc.SendSignal(-_process, signal);
+        }
     }
 }

@@ -173,9 +173,10 @@ internal sealed class EventCommand(FlagSet flags) : ClientCommand(flags)
                 Upload = upload,
                 Output = output,
             };
-            return new Rollout(
+            int status = new Rollout(
                 context, ["event", .. Words], _rollout, expectation ?? Expectation.All, selection, batches)
                 .Run(client);
+            return output?.Conclude(status) ?? status;
         }
 
         List<RpcMember> members = selection.All();

@@ -132,7 +132,8 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         try
         {
             int status = _rollout.IsWanted()
-                ? new Rollout(context, ["run", .. Words], _rollout, expectation, selection, batches).Run(client)
+                ? output.Conclude(
+                    new Rollout(context, ["run", .. Words], _rollout, expectation, selection, batches).Run(client))
                 : RunEverywhere(selection, members, batches, expectation);
             isCutShort = false;
             return client.IsInterrupted ? 1 : status;

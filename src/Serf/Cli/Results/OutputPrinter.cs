@@ -1,4 +1,5 @@
 using System;
+using System.IO;
 using System.Text;
 using Serf.Agent.Json;
 using Serf.Cluster.Files;
@@ -52,6 +53,22 @@ internal sealed class OutputPrinter : ILineSink
     {
         _lines.EndAll();
         Flush(hasGroups: true);
+    }
+
+    /// <summary>The output is what the user has asked for, so losing it is a failure.</summary>
+    /// <returns>The exit code: <paramref name="status"/>, or 1 if stdout has refused some of it.</returns>
+    public int Conclude(int status)
+    {
+        try
+        {
+            _context.Output.Flush();
+            return status;
+        }
+        catch (IOException exception)
+        {
+            _context.Error.Write($"Error writing the output: {exception.Message}\n");
+            return 1;
+        }
     }
 
     void ILineSink.Line(string node, ReadOnlySpan<byte> line, bool isPartial) => Write(

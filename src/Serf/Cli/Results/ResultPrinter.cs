@@ -72,7 +72,8 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
         string total = $"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded";
         context.Output.Write(isJson || Command is not null ? "" : total + "\n");
         context.Error.Write(Command is null ? "" : $"{total} ({Command.Id})\n");
-        return isOver ? ExpectFlag.Conclude(context, _outcome, name) : 1;
+        int status = isOver ? ExpectFlag.Conclude(context, _outcome, name) : 1;
+        return Output?.Conclude(status) ?? status;
     }
 
     /// <summary>Asks for the results, and prints them as they come.</summary>

@@ -52,7 +52,7 @@ internal sealed class CommandStop : IDisposable
         Print(context, "Stopped on", stopped);
         Print(context, "Was not running on", ended.FindAll(node => !stopped.Contains(node)));
         Print(context, "Still running on", running, "; is your key in their run_signers?");
-        Print(context, "Not confirmed by", unknown);
+        Print(context, "Not confirmed by", unknown, "; there it may still run, or start until it expires");
         bool isOver = nodes.Count > 0 && ended.Count == nodes.Count;
         context.Error.Write(isOver ? ""
             : nodes.Count == 0 ? $"Error: no node knows a command {_request.Id}\n"

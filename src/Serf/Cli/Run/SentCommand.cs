@@ -42,6 +42,7 @@ internal sealed class SentCommand(string id, RemoteCommand options, DateTime sta
             { State: RunState.Down } when Excludes(node) => "down, not run",
             { State: RunState.Down } when _begun.Contains(node) => "went down during the command, no result",
             { State: RunState.Down } => "down, no result" + late,
+            { State: RunState.Unknown } when _begun.Contains(node) => "began it, and has lost its store; no result",
             { State: RunState.Unknown } => "has not received the command" + late,
             { State: RunState.Waiting } => "not finished",
             { State: RunState.NotRun } => "not run",

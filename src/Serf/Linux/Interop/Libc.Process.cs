@@ -53,6 +53,7 @@ internal static unsafe partial class Libc
     public const int DescriptorDuplicateCloseOnExec = 1030;
 
     public const short SpawnSetGroup = 2;
+    public const short SpawnSetSession = 0x80;
     public const short SpawnSetSignalDefault = 4;
     public const short SpawnSetSignalMask = 8;
 

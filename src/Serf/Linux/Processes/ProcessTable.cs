@@ -11,6 +11,7 @@ internal static class ProcessTable
 {
     private const int StartField = 19;
     private const int GroupField = 2;
+    private const int SessionField = 3;
 
     // Linux reports process times in this unit on every machine.
     private const int TicksPerSecond = 100;
@@ -28,9 +29,11 @@ internal static class ProcessTable
     /// <summary>Finds a process of a group. Zombies do not count, because their parent may never reap them.</summary>
     /// <param name="last">The previous result or 0. It saves the search while that process runs.</param>
     /// <returns>0 if there is none, or if /proc is not mounted.</returns>
-    public static int FindInGroup(int group, int last)
+    /// <param name="isSession">The group's leader also leads a session, whose other groups count too.</param>
+    public static int FindInGroup(int group, int last, bool isSession = false)
     {
-        if (last != 0 && FieldOf(last, GroupField) == (ulong)group)
+        int field = isSession ? SessionField : GroupField;
+        if (last != 0 && FieldOf(last, field) == (ulong)group)
         {
             return last;
         }
@@ -39,13 +42,31 @@ internal static class ProcessTable
         _ = Libc.ListDirectory("/proc", names);
         foreach (string name in names)
         {
-            if (int.TryParse(name, out int process) && FieldOf(process, GroupField) == (ulong)group)
+            if (int.TryParse(name, out int process) && FieldOf(process, field) == (ulong)group)
             {
                 return process;
             }
         }
 
         return 0;
+    }
+
+    /// <summary>Signals the group of a session's leader, and the groups that programs such as timeout make.</summary>
+    public static void SignalSession(int leader, int signal)
+    {
+        _ = Libc.SendSignal(-leader, signal);
+        List<string> names = [];
+        _ = Libc.ListDirectory("/proc", names);
+        HashSet<int> groups = [0, leader];
+        foreach (string name in names)
+        {
+            if (int.TryParse(name, out int process)
+                && FieldOf(process, SessionField) == (ulong)leader && (int)FieldOf(process, GroupField) is int group
+                && groups.Add(group))
+            {
+                _ = Libc.SendSignal(-group, signal);
+            }
+        }
     }
 
     /// <summary>How long ago a process started.</summary>

@@ -36,7 +36,7 @@ internal static unsafe class Spawn
     /// <param name="input">Becomes stdin.</param>
     /// <param name="output">Becomes stdout and stderr.</param>
     /// <param name="ownGroup">Makes the process the leader of a process group.</param>
-    /// <param name="directory">The working directory; null for that of this process.</param>
+    /// <param name="directory">That of a command, which also leads a session; null for a handler.</param>
     public static int Shell(
         byte* command, byte** environment, int input, int output, bool ownGroup, out int process,
         string? directory = null)
@@ -116,7 +116,7 @@ internal static unsafe class Spawn
         byte* signals = actions + OpaqueSize;
         _ = Libc.SpawnAttributesInit(attributes);
         int flags = Libc.SpawnSetSignalDefault | Libc.SpawnSetSignalMask;
-        flags |= ownGroup ? Libc.SpawnSetGroup : 0;
+        flags |= directory is not null ? Libc.SpawnSetSession : ownGroup ? Libc.SpawnSetGroup : 0;
         _ = Libc.SpawnAttributesSetFlags(attributes, (short)flags);
 
         // sigfillset would leave out two signals of the C library, and a child would start with those

@@ -54,6 +54,10 @@ public sealed class CommandSignatureTests : ISignatureFile
         Assert.Equal("it was signed before this agent started", Open(SignedAt + 1).Admit(Event(), SignedAt + 2)!.Rejection);
 
     [Fact]
+    public void A_new_agent_refuses_what_is_signed_ahead_of_its_clock() => Assert.StartsWith(
+        "it may have been signed before", Open(SignedAt - 45_000).Admit(Event(), SignedAt - 44_000)!.Rejection, StringComparison.Ordinal);
+
+    [Fact]
     public void The_signers_of_names_cannot_run_commands()
     {
         _gate.Signers = new([new("*", ["anna:" + Convert.ToBase64String(SentCommand.Key)])]);

@@ -60,7 +60,7 @@ internal sealed class OutputStore(string directory, Action<EventId> onAwaited)
 
             if (OutputFile.Load($"{directory}/{name}", FileSizeMax) is { } file)
             {
-                _onDisk.Add(_entries[id] = new Entry(id) { File = file, Size = file.End });
+                _onDisk.Add(_entries[id] = new Entry(id) { File = file, Size = file.End, SeriesStart = file.End });
             }
             else
             {
@@ -143,7 +143,11 @@ internal sealed class OutputStore(string directory, Action<EventId> onAwaited)
             bytes.Write(entry.Short.AsSpan((int)start, size));
         }
 
-        return new OutputPiece(start, bytes.WrittenMemory, entry.Size);
+        return new OutputPiece(start, bytes.WrittenMemory, entry.Size)
+        {
+            Series = entry.Size == 0 ? 0 : entry.Series,
+            SeriesStart = entry.SeriesStart,
+        };
     }
 
     private void Write(Entry entry, ReadOnlySpan<byte> bytes, bool isKept)
@@ -203,6 +207,12 @@ internal sealed class OutputStore(string directory, Action<EventId> onAwaited)
     private sealed class Entry(EventId id)
     {
         public EventId Id => id;
+
+        /// <inheritdoc cref="OutputPiece.Series"/>
+        public ulong Series { get; } = (ulong)DateTime.UtcNow.Ticks;
+
+        /// <inheritdoc cref="OutputPiece.SeriesStart"/>
+        public long SeriesStart { get; init; }
 
         /// <summary>All bytes so far.</summary>
         public long Size { get; set; }
