@@ -81,7 +81,7 @@ public sealed class RpcOutputTests
 
     private static RunsRecord RecordIn(byte[] unit)
     {
-        Assert.Equal(ReadStatus.Ok, WireCodec.Read(unit[Values.SizeOfFirst(unit)..], out RunsRecord record));
+        Assert.Equal(ReadStatus.Ok, WireCodec.Read(unit.AsSpan(Values.SizeOfFirst(unit)), out RunsRecord record));
         return record;
     }
 
