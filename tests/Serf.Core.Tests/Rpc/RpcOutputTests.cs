@@ -1,3 +1,4 @@
+using System;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Results.Output;
