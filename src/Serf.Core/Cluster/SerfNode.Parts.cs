@@ -15,6 +15,7 @@ internal sealed partial class SerfNode : IPartObserver
     {
         _once.OnMemberChanged(kind, member, now);
         _membership.Persisted.Record(member.Name.Span);
+        _results.Selection.OnMemberEvent(kind, member);
         if (kind == SerfEventKind.MemberReap)
         {
             _workQueue.OnMemberReaped(member);

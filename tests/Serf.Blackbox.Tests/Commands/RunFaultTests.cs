@@ -127,6 +127,20 @@ public sealed class RunFaultTests : CommandCluster
     }
 
     [Fact]
+    public void Removing_the_node_that_has_failed_does_not_make_the_command_a_success()
+    {
+        Agent[] webs = Webs(2);
+        string id = Regex.Match(RunAsAnna(webs[0], "[ $SERF_SELF_NAME = web1 ]").Error, @"\((\d+-\w+)\)").Groups[1].Value;
+        End(webs[1], Signal.Kill);
+        AwaitStatus(webs[0], webs[1], "failed");
+        webs[0].Run("force-leave", "-prune", "web2");
+
+        AssertEnds(1, "web2: down\n1 of 2 nodes", webs[0].Cli("history", $"-id={id}", "-follow"));
+        End(webs[0], Signal.Terminate);
+        AssertEnds(0, "covers web1, and no node that was removed", Return("web1", null).Cli("history", $"-id={id}", "-follow"));
+    }
+
+    [Fact]
     public void Recorded_altered_and_expired_commands_run_nothing()
     {
         Agent web = Webs(1)[0];

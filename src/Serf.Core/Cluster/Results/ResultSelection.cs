@@ -1,3 +1,4 @@
+using System;
 using System.Collections.Generic;
 using Serf.Cluster.Handlers;
 using Serf.Cluster.Members;
@@ -14,6 +15,22 @@ namespace Serf.Cluster.Results;
 internal sealed class ResultSelection(
     NodeContext node, IMemberView members, RecentIntents early, LostPeers lost, UserEventState eventState)
 {
+    private const int DepartureCountMax = 1024;
+
+    // The last members that have failed or left, oldest first. The member list forgets when that was if an operator
+    // removes one, but the node may have failed an event before.
+    private readonly List<Departure> _departures = [];
+
+    public void OnMemberEvent(SerfEventKind kind, ClusterMember member)
+    {
+        if (kind is SerfEventKind.MemberFailed or SerfEventKind.MemberLeave && member.GoneAt > member.KnownAt)
+        {
+            _departures.RemoveAll(old => old.Name == member.Name && old.KnownAt >= member.KnownAt);
+            _departures.Add(new(member.Name, member.Tags, member.KnownAt, member.TaggedAt, member.GoneAt));
+            _departures.RemoveRange(0, Math.Max(_departures.Count - DepartureCountMax, 0));
+        }
+    }
+
     /// <summary>Nodes that peers list as members, and that this node has not seen alive.</summary>
     public List<ByteString> Unseen(Instant now) => early.UnverifiedMembers(Instant.Never).FindAll(name =>
         members.Find(name.Span) is null && !early.IsGoneLongerThan(name, node.Options.ReconnectTimeout, now)
@@ -24,8 +41,8 @@ internal sealed class ResultSelection(
     /// <summary>Nodes that peers list as left, and that this node has not seen alive.</summary>
     public List<ByteString> UnseenLeft() => early.Left().FindAll(name => members.Find(name.Span) is null);
 
-    /// <summary>A peer has said that this unseen node is gone. Otherwise it may be joining.</summary>
-    public bool IsGone(ByteString unseen) => early.Gone(unseen) is not null;
+    /// <summary>This node, which is no member, is known to be gone. Otherwise it may be joining.</summary>
+    public bool IsGone(ByteString name) => early.Gone(name) is not null || _departures.Exists(one => one.Name == name);
 
     /// <summary>Makes the watch wait for the selected nodes, and for no others.</summary>
     public void Apply(PendingResults pending, Instant now)
@@ -37,6 +54,7 @@ internal sealed class ResultSelection(
         unseen.AddRange(UnseenLeft().FindAll(name => CountsAsLeft(pending, name, early.Gone(name)!.GoneAt)));
         selected.AddRange(
             unseen.FindAll(name => MayMatch(pending, name, early.Gone(name)?.Tags, hasChanged: false)));
+        selected.AddRange(Removed(pending));
         pending.Select(selected.FindAll(name => pending.Only.IsEmpty || name == pending.Only));
     }
 
@@ -80,7 +98,7 @@ internal sealed class ResultSelection(
         // Right after the send, the event may still be on its way to a member that has just become known.
         bool mayBeNew = report.State == RunState.JoinedLater || pending.Retry.Number != 0;
         bool isNew = mayBeNew && pending.Target?.Names(member.Name) != true && (WasPresent(pending)
-            ? member.KnownAt > pending.Id.Time
+            ? member.KnownAt > pending.Id.Time && !Removed(pending).Contains(member.Name)
             : report is { State: RunState.JoinedLater, KeepsEvents: true });
         return report with { State = isNew ? RunState.JoinedLater : RunState.Unknown };
     }
@@ -89,6 +107,22 @@ internal sealed class ResultSelection(
     public bool WillReceive(PendingResults pending, ClusterMember? member) =>
         !pending.IsCommand && member is { KeepsEvents: true } && WasPresent(pending)
         && member.GoneAt <= pending.Id.Time;
+
+    // Nodes that were selected when the event was sent, whatever the member list says now. A retry is for the
+    // remaining members, and a plain list of results shows only those.
+    private List<ByteString> Removed(PendingResults pending)
+    {
+        ulong sentAt = pending.Id.Time;
+        if (!(pending.Follows || pending.IsCommand) || pending.Retry.Number != 0)
+        {
+            return [];
+        }
+
+        return pending.Target is { Nodes.Count: > 0 } target ? [.. target.Nodes] : _departures
+            .FindAll(one => one.GoneAt > sentAt && !(WasPresent(pending) && one.KnownAt > sentAt)
+                && MayMatch(pending, one.Name, one.Tags, one.TaggedAt > sentAt))
+            .ConvertAll(static one => one.Name);
+    }
 
     private static bool WasDeselected(PendingResults pending, ClusterMember member) =>
         FormerTags.Deselect(member.FormerTags, member, pending.Target, pending.Id.Time);
@@ -119,4 +153,6 @@ internal sealed class ResultSelection(
         pending.Target is not { } target || (target.Nodes.Count > 0
             ? target.Names(name)
             : tags is null || hasChanged || !WasPresent(pending) || target.Selects(name, tags));
+
+    private sealed record Departure(ByteString Name, Tags Tags, ulong KnownAt, ulong TaggedAt, ulong GoneAt);
 }

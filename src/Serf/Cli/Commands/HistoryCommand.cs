@@ -122,8 +122,18 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
             {
                 UnknownTimeout = UnknownNanoseconds,
             };
-        return new ResultPrinter(context, _isJson, isRetry: false, Expectation.All) { Output = new(context, _isJson) }
-            .Run(client, request, name: null);
+        ResultPrinter printer =
+            new(context, _isJson, isRetry: false, Expectation.All) { Output = new(context, _isJson) };
+        int status = printer.Run(client, request, name: null);
+        if (status == 0)
+        {
+            // Nobody records whom a tag filter has selected.
+            Hint.Write(context, VisibleText.Of(
+                $"this result covers {NameList.Of(printer.Counted)}, "
+                + "and no node that was removed from the cluster before this agent started"));
+        }
+
+        return status;
     }
 
     private bool HandleRun(RunsRecord record, CliContext context)

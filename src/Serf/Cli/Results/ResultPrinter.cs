@@ -52,6 +52,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     /// <summary>The outcome of the rollout that this event is a batch of. It decides who counts.</summary>
     public EventOutcome? Rollout { get; init; }
 
+    /// <summary>The nodes that should have succeeded.</summary>
+    public List<string> Counted => _outcome.Nodes(static outcome => outcome != NodeOutcome.Excused);
+
     private IReadOnlyDictionary<string, EventReport> Reports => _outcome.Reports;
 
     /// <summary>Asks for the results, prints them as they come, and prints the total.</summary>
@@ -246,8 +249,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
             int ended = failed + _outcome.SucceededCount;
             List<string> silent = Expected.FindAll(node => !Reports.ContainsKey(node));
             int counted = _outcome.CountedCount + silent.Count;
-            List<string> open = _outcome.Nodes(static outcome => outcome != NodeOutcome.Excused);
-            List<string> missing = [.. open.FindAll(node => !Reports[node].IsFinal), .. silent];
+            List<string> missing = [.. Counted.FindAll(node => !Reports[node].IsFinal), .. silent];
             string names =
                 missing.Count == 0 ? "" : VisibleText.Of($"; waiting for {NameList.Of(missing, 3)}");
 

@@ -57,6 +57,29 @@ public sealed class ResultCollectorTests
         Assert.All(world.Hosts, host => Assert.Equal("n0=Ended n1=Ended n2=Ended", Ask(world, host)));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_member_that_was_given_up_after_the_event_is_missing(bool prune)
+    {
+        ClusterWorld world = ClusterWorld.Joined(3, seed: 1, _ours);
+        world.Hosts[0].SendEvent("deploy");
+        world.Run(2);
+        world.Kill(world.Hosts[2]);
+        world.Run(60);
+        world.Hosts[0].ForceLeave("n2", prune);
+        world.Run(60);
+        Assert.All(world.Hosts, host => Assert.Equal("n0=Ended n1=Ended n2=Down", Ask(world, host)));
+    }
+
+    [Fact]
+    public void A_node_that_the_event_names_is_missing_although_no_list_has_it()
+    {
+        ClusterWorld world = ClusterWorld.Joined(2, seed: 1, _ours);
+        world.Hosts[0].Runs = new Book { Target = new([ByteString.FromText("n1"), ByteString.FromText("old")], Tags.Empty) };
+        Assert.Equal("n1=Ended old=Down", Ask(world, world.Hosts[0]));
+    }
+
     [Fact]
     public void A_member_that_was_reaped_is_not_missing_if_a_peer_still_names_it()
     {
