@@ -140,6 +140,26 @@ public sealed class RunFaultTests : CommandCluster
         AssertEnds(0, "covers web1, and no node that was removed", Return("web1", null).Cli("history", $"-id={id}", "-follow"));
     }
 
+    [IsolatedFact("ip", "nft")]
+    public void A_stop_reaches_a_node_that_was_cut_off_after_the_client_has_exited()
+    {
+        Servers servers = Keep(new Servers(Folder, 2));
+        servers.On(1, $"serf agent -node=web1 -bind=10.0.0.1 -event-store=store {AllowsAnna} > log 2>&1 & serf wait -alive=1");
+        servers.On(2, $"serf agent -node=web2 -bind=10.0.0.2 -event-store=store {AllowsAnna} -join=10.0.0.1 > log 2>&1 & serf wait -alive=2");
+        servers.On(1, $"serf wait -alive=2; serf run -sign={PathOf("anna")} '{Sleep}' > out 2>&1 & echo $! > pid");
+        AwaitRecorded("children", 2, Patience);
+        servers.On(2, "nft 'table ip t { chain c { type filter hook input priority 0; ip saddr 10.0.0.1 drop; }; }'");
+
+        string output = servers.On(1, "kill -INT $(cat pid); until grep -q serf.run.-stop out; do sleep 0.1; done; cat out");
+
+        Assert.Matches("Stopped on 1 node: web1\nNot confirmed by 1 node: web2", output);
+        servers.On(2, "nft flush ruleset");
+        AwaitOutput(() => servers.On(2, "serf history"), "stopped by anna");
+
+        static void AwaitOutput(Func<string> read, string text) =>
+            Eventually.True(text, Patience, () => read().Contains(text, StringComparison.Ordinal));
+    }
+
     [Fact]
     public void Recorded_altered_and_expired_commands_run_nothing()
     {

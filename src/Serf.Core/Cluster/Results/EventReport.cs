@@ -117,6 +117,9 @@ internal sealed record EventReport(
     /// <summary>The event is a command of <c>serf run</c>. Other nodes do not receive this field.</summary>
     public bool IsCommand { get; init; }
 
+    /// <summary>When a command expires, in milliseconds since 1970. Other nodes do not receive this field.</summary>
+    public long StartsUntil { get; init; }
+
     /// <summary>The report for a member of a release before 1.13.</summary>
     public EventReport WithoutReplacement => ReplacedBy is not null ? new(RunState.Merged, [], KeepsEvents)
         : this with

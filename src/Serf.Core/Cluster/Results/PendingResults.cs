@@ -27,6 +27,7 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     private readonly HashSet<ByteString> _finished = new(ByteString.Comparer);
     private readonly HashSet<ByteString> _dismissed = new(ByteString.Comparer);
     private bool _isVerifying;
+    private Instant _limitsFrom = begunAt;
 
     public EventId Id { get; private set; } = id;
 
@@ -56,8 +57,11 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <inheritdoc cref="EventReport.IsCommand"/>
     public bool IsCommand { get; set; }
 
+    /// <inheritdoc cref="EventReport.StartsUntil"/>
+    public long StartsUntil { get; set; }
+
     /// <summary>From then on, a node that does not know the event, or has never answered, is not waited for.</summary>
-    public Instant UnknownUntil { get; init; } = Instant.Never;
+    public Instant UnknownUntil { get; set; } = Instant.Never;
 
     /// <summary>Comparisons of the member list that are under way.</summary>
     public int ComparisonCount { get; set; }
@@ -196,6 +200,15 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
 
         _reports[name] = report;
         IsJob |= report.IsJob;
+
+        // On a loaded cluster, the confirmations of a stop take long. Its limits count from the latest one.
+        if (Retry.Stop is not null && (last is null || report.IsFinal) && now < End)
+        {
+            TimeSpan delay = now - _limitsFrom;
+            (End, _limitsFrom) = (End + delay, now);
+            UnknownUntil = UnknownUntil == Instant.Never ? UnknownUntil : UnknownUntil + delay;
+        }
+
         return true;
     }
 

@@ -28,6 +28,9 @@ internal sealed class ResultCollector(
     /// <summary>Events of this node that were sent again, and that a client may still ask for.</summary>
     private const int RenamedEventCountMax = 256;
 
+    /// <summary>Stops that are repeated without a client. The oldest makes room for a new one.</summary>
+    private const int StopCountMax = 64;
+
     // The member list is compared with this many peers. A dead peer delays the result by the timeout at most.
     private const int ComparisonCount = 3;
     private static readonly TimeSpan _comparisonTimeout = TimeSpan.FromSeconds(1);
@@ -43,6 +46,8 @@ internal sealed class ResultCollector(
 
     private readonly MemberSender _sender = new(node, peers);
     private readonly List<PendingResults> _watches = [];
+    private readonly List<PendingStop> _stops = [];
+    private readonly List<PendingResults> _unwatched = [];
     private readonly Dictionary<EventId, EventId> _renamed = [];
     private Instant _comparedAt = Instant.LongAgo;
     private Instant _wholeStateAt = Instant.LongAgo;
@@ -56,9 +61,9 @@ internal sealed class ResultCollector(
     public ResultResponder Responder =>
         field ??= new ResultResponder(Node, members, membership.Persisted, eventState, _sender, files, HandleOwnReport);
 
-    public override Instant Deadline =>
-        Instant.Min(
-            Responder.Deadline, Earliest(_watches, static pending => Instant.Min(pending.SendAt, pending.End)));
+    public override Instant Deadline => _unwatched.Count > 0 ? default : Instant.Min(
+        Instant.Min(Responder.Deadline, Earliest(_stops, static stop => stop.SendAt)),
+        Earliest(_watches, static pending => Instant.Min(pending.SendAt, pending.End)));
 
     /// <param name="id">The event.</param>
     /// <param name="follows">
@@ -128,6 +133,7 @@ internal sealed class ResultCollector(
     public void Abandon(IResultSink sink)
     {
         IResultSink direct = outputs.Abandon(sink) ?? sink;
+        _unwatched.AddRange(_watches.FindAll(pending => pending.Sink == direct && pending.Retry.Stop is not null));
         _watches.RemoveAll(pending => pending.Sink == direct);
     }
 
@@ -144,6 +150,11 @@ internal sealed class ResultCollector(
     /// <summary>A member has answered.</summary>
     public void HandleReport(EventReport report, ulong token, ReadOnlySpan<byte> from, Instant now)
     {
+        if (_stops.Find(stop => stop.Watch.Token == token) is { } answered)
+        {
+            answered.Nodes.Remove(ByteString.Copy(from));
+        }
+
         if (_watches.Find(pending => pending.Token == token) is { } pending && members.Find(from) is { } member)
         {
             member.KeepsEvents = report.KeepsEvents;
@@ -190,6 +201,35 @@ internal sealed class ResultCollector(
                 Ask(pending, now);
             }
         }
+
+        RepeatStops(now);
+    }
+
+    // A node that is cut off counts as failed, and may be reachable again before this node knows that.
+    private void RepeatStops(Instant now)
+    {
+        foreach (PendingResults watch in _unwatched)
+        {
+            _stops.Add(new PendingStop(watch, now, Node.Effects.WallTime));
+        }
+
+        _unwatched.Clear();
+        _stops.RemoveAll(stop => stop.Nodes.Count == 0 || stop.End <= now);
+        _stops.RemoveRange(0, Math.Max(_stops.Count - StopCountMax, 0));
+        foreach (PendingStop stop in _stops)
+        {
+            if (stop.SendAt <= now)
+            {
+                stop.Postpone(now);
+                foreach (ByteString name in stop.Nodes.ToArray())
+                {
+                    if (members.Find(name.Span) is { Status: not MemberStatus.Left, Release.RunsCommands: true } member)
+                    {
+                        Ask(stop.Watch, member);
+                    }
+                }
+            }
+        }
     }
 
     // This node is asked first, because it knows the event's target. The other nodes follow in small groups,
@@ -216,11 +256,7 @@ internal sealed class ResultCollector(
                 continue;
             }
 
-            if (name == Node.Name)
-            {
-                Responder.HandleRequest(member, pending.Token, pending.Id, pending.Retry, pending.OutputSizeMax);
-            }
-            else if (member.Release == default)
+            if (name != Node.Name && member.Release == default)
             {
                 AddReport(pending, name, new EventReport(RunState.Foreign, []), isFinal: true, now);
             }
@@ -234,13 +270,22 @@ internal sealed class ResultCollector(
         EndIfComplete(pending, now);
     }
 
-    private void Ask(PendingResults pending, ClusterMember member) => _sender.SendPacket(member, new ResultRequest
+    private void Ask(PendingResults pending, ClusterMember member)
     {
-        Token = pending.Token,
-        Id = pending.Id,
-        Retry = member.Release.KnowsSignatures ? pending.Retry : new(pending.Retry.Number),
-        OutputSizeMax = pending.OutputSizeMax,
-    });
+        if (member.Name == Node.Name)
+        {
+            Responder.HandleRequest(member, pending.Token, pending.Id, pending.Retry, pending.OutputSizeMax);
+            return;
+        }
+
+        _sender.SendPacket(member, new ResultRequest
+        {
+            Token = pending.Token,
+            Id = pending.Id,
+            Retry = member.Release.KnowsSignatures ? pending.Retry : new(pending.Retry.Number),
+            OutputSizeMax = pending.OutputSizeMax,
+        });
+    }
 
     private void HandleOwnReport(EventReport report, ulong token, Instant now)
     {
@@ -249,6 +294,7 @@ internal sealed class ResultCollector(
             pending.HasOwnReport = true;
             pending.SendAt = now;
             (pending.Target, pending.IsCommand) = (report.Target, report.IsCommand);
+            pending.StartsUntil = report.StartsUntil;
             Selection.Apply(pending, now);
             bool isDecisive = pending.Follows || HandlerProbe.IsProbe(pending.Id);
             if (isDecisive && report.Target is not { Nodes.Count: > 0 })
@@ -360,6 +406,7 @@ internal sealed class ResultCollector(
     {
         _watches.Remove(pending);
         pending.IsEnded = true;
+        _unwatched.AddRange(pending.Retry.Stop is null ? [] : [pending]);
         foreach (ByteString name in pending.Open())
         {
             ClusterMember? member = members.Find(name.Span);

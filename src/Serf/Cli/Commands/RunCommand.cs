@@ -103,7 +103,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         {
             _ = EventId.TryParse(_stop.Value, out EventId id);
             using CommandStop stop = new(Connect(context, "Error stopping command: "), _sign, id);
-            return stop.Await(context, isJson, static _ => false) ? 0 : 1;
+            return stop.Await(context, isJson, command: null) ? 0 : 1;
         }
 
         using FileUpload? upload = _files.IsSet ? new(_files.Value, context) : null;

@@ -78,7 +78,7 @@ internal sealed class CommandSender : IDisposable
                 context.Error.Write($"Stopping {command.Id}; press Ctrl-C again to exit at once\n");
                 try
                 {
-                    _ = stop.Await(context, isJson, command.Excludes);
+                    _ = stop.Await(context, isJson, command);
                     command.IsOver = true;
                 }
                 catch (RpcClientException exception)

@@ -15,13 +15,14 @@ namespace Serf.Cli.Run;
 internal sealed class CommandStop : IDisposable
 {
     // A node needs two seconds for SIGKILL, and two more if a process outside the group holds the output.
+    // Both limits count from the latest confirmation.
     private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan _unknownTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan _unknownTimeout = TimeSpan.FromSeconds(5);
 
     private readonly RpcClient _client;
     private readonly FollowRunsRequest _request;
 
-    /// <summary>Has the agent ask the nodes. It repeats the request while the connection is open.</summary>
+    /// <summary>Has the agent ask the nodes. It repeats the request until they answer, also without a client.</summary>
     /// <param name="client">This object disposes of it.</param>
     public CommandStop(RpcClient client, SignFlag sign, EventId id)
     {
@@ -34,13 +35,21 @@ internal sealed class CommandStop : IDisposable
         client.Call(RpcCommands.Runs, _request);
     }
 
-    /// <param name="isExcluded">Whether a node cannot have started the command.</param>
+    /// <summary>What the nodes have answered.</summary>
+    public EventOutcome Outcome { get; } = new(Expectation.All);
+
+    /// <param name="command">Null unless this process has signed the command, with the same key.</param>
     /// <returns>Whether the command is known to run nowhere.</returns>
-    public bool Await(CliContext context, bool isJson, Predicate<string> isExcluded)
+    public bool Await(CliContext context, bool isJson, SentCommand? command)
     {
-        EventOutcome outcome = new(Expectation.All);
-        _client.TakeReports(_request, outcome.Add);
-        List<string> nodes = outcome.Nodes(static one => one != NodeOutcome.Excused).FindAll(node => !isExcluded(node));
+        EventOutcome outcome = Outcome;
+        _client.TakeReports(_request, (node, report) =>
+        {
+            outcome.Add(node, report);
+            _client.EndRecordsWithin(_timeout);
+        });
+        List<string> nodes =
+            outcome.Nodes(static one => one != NodeOutcome.Excused).FindAll(node => command?.Excludes(node) != true);
         nodes.ForEach(node => context.Output.Write(isJson ? RunJson.Line(node, outcome) : ""));
         List<string> ended = nodes.FindAll(node => outcome.Reports[node].State == RunState.Ended);
         List<string> stopped = ended.FindAll(node => outcome.Reports[node].LastResults.Exists(static result =>
@@ -51,12 +60,15 @@ internal sealed class CommandStop : IDisposable
             nodes.FindAll(node => outcome.Reports[node].State is not (RunState.Ended or RunState.Waiting));
         Print(context, "Stopped on", stopped);
         Print(context, "Was not running on", ended.FindAll(node => !stopped.Contains(node)));
-        Print(context, "Still running on", running, "; is your key in their run_signers?");
-        Print(context, "Not confirmed by", unknown, "; there it may still run, or start until it expires");
+        Print(context, "Still running on", running, command is null
+            ? "; they are slow to end it, or your key is not in their run_signers"
+            : "; they have received the stop");
+        Print(context, "Not confirmed by", unknown, "; it may run there until the stop arrives, "
+            + "which the local agent keeps sending to those that have not answered");
         bool isOver = nodes.Count > 0 && ended.Count == nodes.Count;
         context.Error.Write(isOver ? ""
             : nodes.Count == 0 ? $"Error: no node knows a command {_request.Id}\n"
-            : $"To try again:\n  serf run -stop={_request.Id}\n");
+            : $"To check again:\n  serf run -stop={_request.Id}\n");
         return isOver;
     }
 

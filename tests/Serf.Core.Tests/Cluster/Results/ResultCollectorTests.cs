@@ -15,6 +15,7 @@ namespace Serf.Core.Tests.Cluster.Results;
 public sealed class ResultCollectorTests
 {
     private static readonly SerfOptions _ours = ClusterWorld.Plain with { Release = new ProgramRelease(1, 0, 0) };
+    private static readonly SerfOptions _commands = _ours with { Release = new ProgramRelease(1, 17, 0) };
 
     [Theory]
     [InlineData(0.2)]
@@ -154,6 +155,59 @@ public sealed class ResultCollectorTests
         Assert.Equal(0, other.AskedCount);
     }
 
+    [Theory]
+    [InlineData(100, false, true)]
+    [InlineData(100, true, true)]
+    [InlineData(400, false, false)]
+    public void A_stop_is_repeated_to_a_node_that_is_cut_off_until_the_timeout(int seconds, bool exits, bool arrives)
+    {
+        ClusterWorld world = ClusterWorld.Joined(3, seed: 1, _commands);
+        Book cut = new();
+        world.Hosts[2].Runs = cut;
+        world.Net.PacketPasses = (_, to) => to != world.Hosts[2];
+        Sink sink = Stop(world);
+        world.Run(1);
+        if (exits)
+        {
+            world.Hosts[0].Serf.AbandonRunWatch(sink);
+        }
+
+        world.Run(seconds);
+        Assert.Equal((!exits, 0), (sink.HasEnded, cut.StopCount));
+        world.Net.PacketPasses = (_, _) => true;
+        world.Run(60);
+
+        Assert.Equal(arrives ? 1 : 0, cut.StopCount);
+    }
+
+    [Fact]
+    public void A_stop_waits_while_confirmations_arrive()
+    {
+        ClusterWorld world = ClusterWorld.Joined(4, seed: 1, _commands);
+        List<Book> books = [.. world.Hosts.Skip(1).Select(host => (Book)(host.Runs = new Book { State = RunState.Waiting }))];
+        Sink sink = Stop(world);
+        foreach (Book book in books)
+        {
+            world.Run(7);
+            book.State = RunState.Ended;
+        }
+
+        world.Run(3);
+        Assert.Equal("n0=Ended n1=Ended n2=Ended n3=Ended", sink.ToString());
+    }
+
+    private static Sink Stop(ClusterWorld world)
+    {
+        world.Hosts[0].Runs = new Book { Target = new EventTarget([], Tags.Empty).With(new RemoteCommand(300)) };
+        world.Hosts.ForEach(host => host.Runs ??= new Book());
+        EventId id = new(1, 2);
+        Signature stop = Signature.Make(SignatureGate.StopOf(id), 1000, TimeSpan.FromMinutes(1), new byte[32], _ => new byte[64]);
+        Sink sink = new();
+        Assert.Null(world.Hosts[0].Serf.BeginRunWatch(
+            id, true, new(0, stop), 0, TimeSpan.FromSeconds(10), sink, world.Now, unknownLimit: TimeSpan.FromSeconds(5)));
+        return sink;
+    }
+
     private static void Restart(ClusterWorld world, int index)
     {
         SerfHost old = world.Hosts[index];
@@ -185,9 +239,12 @@ public sealed class ResultCollectorTests
 
         public int AskedCount { get; private set; }
 
+        public int StopCount { get; private set; }
+
         public void Find(EventId id, RetryRequest retry, Action<EventReport> found)
         {
             AskedCount++;
+            StopCount += retry.Stop is null ? 0 : 1;
             found(new EventReport(State, []) { Target = Target });
         }
     }
