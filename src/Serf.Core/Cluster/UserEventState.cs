@@ -46,6 +46,9 @@ internal sealed class UserEventState(EventBuffer buffer)
     /// <summary>A new node never receives events before this time. 0 if its name has a past.</summary>
     public ulong NewSince { get; set; }
 
+    /// <summary>The same, also if peers know its name from an agent whose data it does not have.</summary>
+    public ulong EmptyBefore { get; set; }
+
     /// <summary>Missed events are being fetched from another node's event store.</summary>
     public bool IsCatchingUp { get; set; }
 

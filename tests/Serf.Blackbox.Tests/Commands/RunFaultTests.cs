@@ -161,6 +161,22 @@ public sealed class RunFaultTests : CommandCluster
     }
 
     [Fact]
+    public void A_silent_node_is_named_and_its_empty_replacement_fails_at_once()
+    {
+        Agent[] webs = Webs(2, "-profile=wan");
+        webs[1].Process.Send(Signal.Stop);
+        SerfProcess run = BeginAsAnna(webs[0], "-expires=1h", Mark);
+        Eventually.True("the hint", Patience, () => Regex.IsMatch(run.Error, @"waiting until \S+Z for web2: no answer"), run.Describe);
+
+        End(webs[1], Signal.Kill);
+        Directory.Delete(PathOf("web2.store"), recursive: true);
+        Return("web2", webs[0]);
+
+        AssertEnds(1, "web2: failed: the agent is new since the signing", ResultOf(run));
+        Assert.Equal(["web1"], Recorded("runs"));
+    }
+
+    [Fact]
     public void Recorded_altered_and_expired_commands_run_nothing()
     {
         Agent web = Webs(1)[0];

@@ -100,6 +100,7 @@ internal sealed class EventReplay(
         {
             bool replays = !(ignoresOld ?? !node.Options.ReplaysOnJoin);
             eventState.TimeMin = Math.Max(eventState.TimeMin, UserEventState.ArrivalTime(clusterTime, replays));
+            eventState.EmptyBefore = eventState.TimeMin;
             eventState.NewSince = ListsThisNode(view) ? 0 : eventState.TimeMin;
             node.Snapshot?.RecordArrival(Math.Max(eventState.TimeMin, 1) - 1, now);
         }

@@ -59,6 +59,12 @@ internal enum RunState : byte
 internal sealed record EventReport(
     RunState State, IReadOnlyList<HandlerResult> Results, bool KeepsEvents = false)
 {
+    /// <summary>The failure of a command on a node whose agent has been replaced.</summary>
+    public const string NewAgent = "the agent is new since the signing, and will not run the command";
+
+    /// <summary>The node does not know the event, and never will: it has come without data, and later.</summary>
+    public bool NeverReceives { get; init; }
+
     /// <summary>Only <c>one:</c> handlers of the node match the event.</summary>
     public bool IsJob { get; init; }
 
@@ -133,6 +139,7 @@ internal sealed record EventReport(
     public EventReport ForEarlierRelease => this with
     {
         Nearest = "",
+        NeverReceives = false,
         IsJob = false,
         State = State is RunState.Queued or RunState.Taken ? RunState.Waiting
             : State == RunState.Elsewhere ? RunState.NoHandler
@@ -140,8 +147,11 @@ internal sealed record EventReport(
     };
 
     /// <summary>The report of a node that does not run a command.</summary>
-    public static EventReport RefusalOfCommand(string reason) =>
-        new(RunState.Ended, [new HandlerResult("", 1, SignatureGate.Rejected + reason, default, 0, [], IsOver: true)]);
+    public static EventReport RefusalOfCommand(string reason) => FailureOfCommand(SignatureGate.Rejected + reason);
+
+    /// <summary>The report of a node that has no result of a command's process.</summary>
+    public static EventReport FailureOfCommand(string failure) =>
+        new(RunState.Ended, [new HandlerResult("", 1, failure, default, 0, [], IsOver: true)]);
 
     /// <summary>The last run of every handler.</summary>
     public List<HandlerResult> LastResults

@@ -95,10 +95,13 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
         WriteId(Replaced, report.ReplacedBy, output);
         WriteId(report.AllowsAnyOrder ? OutOfAnyOrder : OutOfOrder, report.OutOfOrderWith, output);
         output.Write(report.HasRunJob ? [HasRunJob] : []);
+
+        // Earlier releases take an empty name for none.
+        bool hasNearest = report.Nearest.Length > 0 || report.NeverReceives;
         int flags = (report.KeepsEvents ? KeepsEvents : 0) | (report.IsJob ? IsJob : 0)
-            | (report.Nearest.Length > 0 ? HasNearest : 0) | (report.Signer.Length > 0 ? HasSigner : 0);
+            | (hasNearest ? HasNearest : 0) | (report.Signer.Length > 0 ? HasSigner : 0);
         output.WriteByte((byte)((byte)report.State | flags));
-        if (report.Nearest.Length > 0)
+        if (hasNearest)
         {
             Varint.WriteText(ByteText.ToBytes(report.Nearest), output);
         }
@@ -150,6 +153,7 @@ internal sealed class ResultResponse(ulong token, EventReport report, int output
                 ReplacedBy = newer,
                 HasRunJob = hasRunJob,
                 Nearest = nearest,
+                NeverReceives = (state & (HasNearest | StateBits)) == HasNearest && nearest.Length == 0,
                 Signer = signer,
                 OutOfOrderWith = other,
                 AllowsAnyOrder = allowsAnyOrder,

@@ -78,8 +78,10 @@ internal sealed class ResultResponder(
         runs.Find(requester.Id, retry, found => Node.Later(now =>
         {
             bool isNew = found.State == RunState.Unknown && requester.Id.Time < eventState.NewSince;
-            EventReport report =
-                isNew ? found with { State = RunState.JoinedLater } : Review(found, requester.Id);
+            bool isMissed = found.State == RunState.Unknown && requester.Id.Time < eventState.EmptyBefore;
+            EventReport report = isNew ? found with { State = RunState.JoinedLater }
+                : isMissed ? found with { NeverReceives = true }
+                : Review(found, requester.Id);
             if (requester.Member.Release.KnowsFiles && !report.IsFinal
                 && files.FetchedOf(report.ReplacedBy ?? requester.Id) is { } fetched)
             {

@@ -100,7 +100,11 @@ internal sealed class ResultSelection(
         bool isNew = mayBeNew && pending.Target?.Names(member.Name) != true && (WasPresent(pending)
             ? member.KnownAt > pending.Id.Time && !Removed(pending).Contains(member.Name)
             : report is { State: RunState.JoinedLater, KeepsEvents: true });
-        return report with { State = isNew ? RunState.JoinedLater : RunState.Unknown };
+
+        // This is no refusal, because the agent before may have started the command.
+        return !isNew && pending.IsCommand && (report.NeverReceives || report.State == RunState.JoinedLater)
+            ? EventReport.FailureOfCommand(EventReport.NewAgent)
+            : report with { State = isNew ? RunState.JoinedLater : RunState.Unknown };
     }
 
     /// <summary>The member has an event store, and was gone before the event was sent.</summary>

@@ -67,6 +67,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
 
     private volatile bool _isInterrupted;
     private long _recordsEnd = long.MaxValue;
+    private long _remindsAt;
+    private Action? _reminder;
 
     private delegate ReadStatus BodyReader<T>(ReadOnlySpan<byte> body, out T value);
 
@@ -307,6 +309,10 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     public void EndRecordsWithin(TimeSpan timeout) =>
         _recordsEnd = Environment.TickCount64 + (long)(timeout + responseTimeout).TotalMilliseconds;
 
+    /// <summary>Calls the action once, if this client waits for the agent after the delay. Replaces any other.</summary>
+    public void Remind(TimeSpan delay, Action action) =>
+        (_remindsAt, _reminder) = (Environment.TickCount64 + (long)delay.TotalMilliseconds, action);
+
     /// <summary>Asks for the results of an event, and passes on each report until the last one.</summary>
     /// <param name="print">Receives the output, if the request wants it.</param>
     public void ReadReports(
@@ -449,6 +455,8 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
             int size;
             try
             {
+                AwaitReminder();
+
                 // Zero means no time limit.
                 long left = Math.Max(deadline - Environment.TickCount64, 1);
                 socket.ReceiveTimeout = left > int.MaxValue ? 0 : (int)left;
@@ -469,6 +477,17 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
         }
 
         return response!;
+    }
+
+    // What the agent has sent already is read first.
+    private void AwaitReminder()
+    {
+        TimeSpan left = TimeSpan.FromMilliseconds(Math.Max(_remindsAt - Environment.TickCount64, 1));
+        if (_reminder is { } action && !socket.Poll(left, SelectMode.SelectRead))
+        {
+            _reminder = null;
+            action();
+        }
     }
 
     private static bool IsTimeout(Exception exception) =>

@@ -16,10 +16,11 @@ internal static class Prefetch
 {
     /// <summary>Sends an event that only fetches, and waits for the results. Prints a line for each failure.</summary>
     /// <param name="publish">Signs and sends the event for this target, and returns its ID.</param>
+    /// <param name="take">Receives each report.</param>
     /// <returns>The last report of each node.</returns>
     public static SortedDictionary<string, EventReport> Run(
         CliContext context, RpcClient client, FileUpload upload, EventTarget target, FollowRunsRequest follow,
-        Func<EventTarget, string> publish)
+        Func<EventTarget, string> publish, Action<string, EventReport> take)
     {
         SortedDictionary<string, EventReport> reports = new(StringComparer.Ordinal);
         FetchProgress progress = new(upload.Manifest.Size);
@@ -28,6 +29,7 @@ internal static class Prefetch
         client.ReadReports(follow, (node, report) =>
         {
             reports[node] = report;
+            take(node, report);
             if (context.IsTerminal)
             {
                 string text = Summary(upload, reports) + progress.Describe(reports.Values);

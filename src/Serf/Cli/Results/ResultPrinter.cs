@@ -96,7 +96,11 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
                     take(node, report);
                     HandleReport(node, report);
                 },
-                Output is null ? null : (node, skipped, bytes) => Output.Add(node, skipped, bytes));
+                Output is null ? null : (node, skipped, bytes) =>
+                {
+                    Command?.RecordOutput(node);
+                    Output.Add(node, skipped, bytes);
+                });
             Command?.IsOver = new List<string>(Reports.Keys)
                 .TrueForAll(node => Reports[node].IsFinal || Command.Excludes(node));
         }

@@ -26,6 +26,9 @@ internal sealed class EventBatches(
     /// <summary>Bytes available for the name, payload and target at the default event size limit.</summary>
     public const int EventRoom = 470;
 
+    // After this time, the nodes that have not begun a command are named.
+    private static readonly TimeSpan _silence = TimeSpan.FromSeconds(5);
+
     // Each batch repeats the tag filters, because a node that is down may come back with other tags.
     private readonly EventTarget _filters = new([], request.Target?.WireTags ?? Tags.Empty);
     private readonly Dictionary<string, string> _idOfNode = [];
@@ -62,9 +65,11 @@ internal sealed class EventBatches(
 
         HashSet<string> names = [.. members.ConvertAll(static member => member.Name.ToString())];
         List<KeyValuePair<string, EventReport>> reports =
-            [.. Prefetch.Run(context, client, Upload, request.Target!, follow, Announce)];
+            [.. Prefetch.Run(context, client, Upload, request.Target!, follow, Announce, Record)];
         _command?.IsOver = true;
         return reports.FindAll(one => names.Contains(one.Key) && Prefetch.HasFailed(one.Value));
+
+        void Record(string node, EventReport report) => _command?.Record(node, report);
 
         string Announce(EventTarget target)
         {
@@ -166,6 +171,13 @@ internal sealed class EventBatches(
     {
         EventRequest sent = request with { Target = target, Coalesce = false };
         _command = Commands?.Send(sent, members);
+        if (_command is { } command)
+        {
+            List<string> alive = members.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => $"{one.Name}");
+            DateTime end = DateTime.UtcNow.AddTicks(follow.UnknownTimeout / TimeSpan.NanosecondsPerTick);
+            client.Remind(_silence, () => command.MentionSilent(context, alive, end));
+        }
+
         return _command?.Id ?? client.Publish(sign.Sign(sent));
     }
 

@@ -51,7 +51,10 @@ internal sealed class CommandStop : IDisposable
         List<string> nodes =
             outcome.Nodes(static one => one != NodeOutcome.Excused).FindAll(node => command?.Excludes(node) != true);
         nodes.ForEach(node => context.Output.Write(isJson ? RunJson.Line(node, outcome) : ""));
-        List<string> ended = nodes.FindAll(node => outcome.Reports[node].State == RunState.Ended);
+        List<string> replaced =
+            nodes.FindAll(node => outcome.Reports[node].Results is [{ Failure: EventReport.NewAgent }]);
+        List<string> ended =
+            nodes.FindAll(node => outcome.Reports[node].State == RunState.Ended && !replaced.Contains(node));
         List<string> stopped = ended.FindAll(node => outcome.Reports[node].LastResults.Exists(static result =>
             result.Failure.StartsWith("stopped by", StringComparison.Ordinal)
             || result.Failure.StartsWith("refused: stopped", StringComparison.Ordinal)));
@@ -65,6 +68,7 @@ internal sealed class CommandStop : IDisposable
             : "; they have received the stop");
         Print(context, "Not confirmed by", unknown, "; it may run there until the stop arrives, "
             + "which the local agent keeps sending to those that have not answered");
+        Print(context, "No record on", replaced, "; the agent is new, and cannot stop what an earlier one has started");
         bool isOver = nodes.Count > 0 && ended.Count == nodes.Count;
         context.Error.Write(isOver ? ""
             : nodes.Count == 0 ? $"Error: no node knows a command {_request.Id}\n"

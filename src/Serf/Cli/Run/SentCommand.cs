@@ -1,11 +1,13 @@
 using System;
 using System.Collections.Generic;
 using System.Globalization;
+using Serf.Cli.Formatting;
 using Serf.Cli.Results;
 using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
+using Serf.Primitives.Text;
 
 namespace Serf.Cli.Run;
 
@@ -14,6 +16,7 @@ namespace Serf.Cli.Run;
 internal sealed class SentCommand(string id, RemoteCommand options, DateTime startsUntil)
 {
     private readonly HashSet<string> _begun = [];
+    private readonly Dictionary<string, RunState> _states = [];
 
     public string Id => id;
 
@@ -23,14 +26,43 @@ internal sealed class SentCommand(string id, RemoteCommand options, DateTime sta
     /// <summary>The node was down, and refuses the command if it ever receives it.</summary>
     public bool Excludes(string node) => options.Excludes(ByteString.FromText(node));
 
-    public void Record(string node, EventReport report) => _ = report.State == RunState.Waiting && _begun.Add(node);
+    public void Record(string node, EventReport report)
+    {
+        _states[node] = report.State;
+        _ = report.State == RunState.Waiting && _begun.Add(node);
+    }
+
+    /// <summary>The node has printed something, so it is not silent.</summary>
+    public void RecordOutput(string node) => _states.TryAdd(node, RunState.Waiting);
+
+    /// <summary>Names the nodes that keep the client waiting, although they are not known to run the command.</summary>
+    /// <param name="nodes">Those that were alive at the signing.</param>
+    /// <param name="end">When the wait for such nodes ends.</param>
+    public void MentionSilent(CliContext context, List<string> nodes, DateTime end)
+    {
+        Mention(
+            nodes.FindAll(node => !_states.ContainsKey(node)),
+            "no answer; down, overloaded, or UDP to the gossip port is blocked");
+        Mention(
+            nodes.FindAll(node => _states.TryGetValue(node, out RunState state) && state == RunState.Unknown),
+            "the command has not arrived there");
+
+        void Mention(List<string> silent, string reason)
+        {
+            if (silent.Count > 0 && !IsOver)
+            {
+                context.Output.Write(context.IsTerminal ? "\r\x1b[K" : "");
+                Hint.Write(context, VisibleText.Of($"waiting until {TimeOf(end)} for {NameList.Of(silent)}: {reason}"));
+            }
+        }
+    }
 
     /// <param name="hasDuration">False if the text is to be equal on many nodes.</param>
     /// <returns>Null if the node has succeeded, or was not meant.</returns>
     public string? StatusOf(string node, EventReport report, bool hasDuration)
     {
         string late = DateTime.UtcNow < startsUntil && !_begun.Contains(node)
-            ? "; may start until " + startsUntil.AddSeconds(1).ToString("HH:mm:ss'Z'", CultureInfo.InvariantCulture)
+            ? "; may start until " + TimeOf(startsUntil)
             : "";
         return report switch
         {
@@ -50,4 +82,7 @@ internal sealed class SentCommand(string id, RemoteCommand options, DateTime sta
             _ => "no answer" + late,
         };
     }
+
+    private static string TimeOf(DateTime time) =>
+        time.AddSeconds(1).ToString("HH:mm:ss'Z'", CultureInfo.InvariantCulture);
 }
