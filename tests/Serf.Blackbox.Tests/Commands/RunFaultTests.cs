@@ -176,6 +176,23 @@ public sealed class RunFaultTests : CommandCluster
         Assert.Equal(["web1"], Recorded("runs"));
     }
 
+    [IsolatedTheory("ip", "nft")]
+    [InlineData("drop")]
+    [InlineData("reject with tcp reset")]
+    public void A_long_result_arrives_although_TCP_is_blocked(string verdict)
+    {
+        Servers servers = Keep(new Servers(Folder, 2));
+        string handlers = string.Join(' ', Enumerable.Range(0, 3).Select(n => $"-event-handler='user=seq 2000; exit {n % 2} # {new string('x', 500)}{n}'"));
+        servers.On(1, "serf agent -node=web1 -bind=10.0.0.1 > log 2>&1 & serf wait -alive=1");
+        servers.On(2, $"serf agent -node=web2 -bind=10.0.0.2 {handlers} -join=10.0.0.1 > log 2>&1 & serf wait -alive=2");
+        servers.On(1, $"serf wait -alive=2; nft 'table ip t {{ chain c {{ type filter hook input priority 0; tcp dport 7946 {verdict}; }}; }}'");
+
+        string output = servers.On(1, "serf event -wait=40s -coalesce=false deploy || true");
+
+        Assert.Equal(2, Regex.Count(output, "web2: ok .*: 2000\n"));
+        Assert.Matches("web2: failed: exit status 1 .*: 2000\n", output);
+    }
+
     [Fact]
     public void Recorded_altered_and_expired_commands_run_nothing()
     {

@@ -16,6 +16,7 @@ internal sealed record HandlerResult(
     private const byte OverFlag = 1;
     private const byte RetrySignerFlag = 2;
     private const byte FetchOnlyFlag = 4;
+    private const byte ShortenedFlag = 8;
 
     public bool IsSuccess => Failure.Length == 0;
 
@@ -25,6 +26,9 @@ internal sealed record HandlerResult(
     /// <summary>The node only had to fetch the files of a rollout, so the handler has not run.</summary>
     public bool IsFetchOnly { get; init; }
 
+    /// <summary>Output or earlier runs may have been left out, so that the report fits into a packet.</summary>
+    public bool IsShortened { get; init; }
+
     internal void Write(ByteBuffer output, int outputSizeMax = int.MaxValue)
     {
         Varint.WriteText(ByteText.ToBytes(Command), output);
@@ -33,7 +37,7 @@ internal sealed record HandlerResult(
         Varint.Write((ulong)Duration.TotalMilliseconds, output);
         Varint.Write((ulong)EndedAt, output);
         output.WriteByte((byte)((IsOver ? OverFlag : 0) | (RetrySigner.Length > 0 ? RetrySignerFlag : 0)
-            | (IsFetchOnly ? FetchOnlyFlag : 0)));
+            | (IsFetchOnly ? FetchOnlyFlag : 0) | (IsShortened ? ShortenedFlag : 0)));
         Varint.WriteText(Output.AsSpan(Math.Max(Output.Length - outputSizeMax, 0)), output);
         if (RetrySigner.Length > 0)
         {
@@ -55,6 +59,7 @@ internal sealed record HandlerResult(
             Output: parts.Text().ToArray())
         {
             IsFetchOnly = (flags & FetchOnlyFlag) != 0,
+            IsShortened = (flags & ShortenedFlag) != 0,
             RetrySigner = (flags & RetrySignerFlag) != 0 ? ByteText.FromBytes(parts.Text()) : "",
         };
     }

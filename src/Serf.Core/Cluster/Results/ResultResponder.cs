@@ -6,6 +6,7 @@ using Serf.Cluster.History;
 using Serf.Cluster.Members;
 using Serf.Cluster.Signing;
 using Serf.Primitives;
+using Serf.Swim.PushPull;
 
 namespace Serf.Cluster.Results;
 
@@ -20,13 +21,20 @@ internal sealed class ResultResponder(
     FileExchange files, Action<EventReport, ulong, Instant> loopback)
     : NodePart(node)
 {
-    /// <summary>Answers about runs that are looked up or sent at the same time.</summary>
+    /// <summary>Answers about runs that are looked up at the same time, and answers that are sent over TCP.</summary>
     private const int ResponseCountMax = 64;
+
+    /// <summary>A shortened answer keeps at least this much of each command, failure and output.</summary>
+    private const int TextSizeMin = 64;
 
     // In a large cluster all handlers may end at one moment. Their answers are spread over this time for each
     // member, so that they do not overflow the receive buffer of the asking node.
     private static readonly TimeSpan _spread = TimeSpan.FromMicroseconds(100);
 
+    // A connection that takes longer may be waiting for a firewall that drops its packets.
+    private static readonly TimeSpan _streamPatience = TimeSpan.FromSeconds(1);
+
+    private readonly List<OpenStream> _streams = [];
     private readonly Dictionary<EventId, Requester> _requesters = [];
 
     // Requesters whose events have new results.
@@ -123,11 +131,73 @@ internal sealed class ResultResponder(
                 static result => result with { RetrySigner = "" }),
         };
         ResultResponse response = new(requester.Token, report, requester.OutputSizeMax);
-        if (!sender.TrySendPacket(requester.Member, response, Node.Options.QueryResponseSizeMax)
-            && sender.TryStream(requester.Member, response, now, (_, _) => _responseCount--))
+        if (sender.TrySendPacket(requester.Member, response, Node.Options.QueryResponseSizeMax))
         {
-            _responseCount++;
+            return;
         }
+
+        OpenStream stream = new(requester.Token, now);
+        bool isStuck = _streams.Exists(open => open.Token == requester.Token && open.BegunAt + _streamPatience <= now);
+        if (!isStuck && _streams.Count < ResponseCountMax
+            && sender.TryStream(requester.Member, response, now, OnCompleted))
+        {
+            _streams.Add(stream);
+        }
+        else
+        {
+            SendShortened(requester, report);
+        }
+
+        void OnCompleted(PeerOutcome outcome, Instant at)
+        {
+            _streams.Remove(stream);
+            if (outcome.Error is not null)
+            {
+                SendShortened(requester, report);
+            }
+        }
+    }
+
+    // The outcome must arrive without TCP too. It depends only on the last run of each handler.
+    private void SendShortened(Requester requester, EventReport report)
+    {
+        List<HandlerResult> last = report.LastResults;
+        for (int size = Limits.RunOutputSizeMax; size >= TextSizeMin; size /= 2)
+        {
+            if (TrySend([.. last], size))
+            {
+                return;
+            }
+        }
+
+        // There are too many handlers. One failure decides.
+        _ = last.Count > 0 && TrySend([last.Find(static one => !one.IsSuccess) ?? last[^1]], TextSizeMin);
+
+        bool TrySend(List<HandlerResult> results, int size)
+        {
+            for (int index = 0; index < results.Count; index++)
+            {
+                // Handlers are told apart by their commands.
+                HandlerResult one = results[index];
+                results[index] = one with
+                {
+                    Command = one.Command.Length > size ? $"{one.Command[..size]}... #{index + 1}" : one.Command,
+                    Failure = one.Failure.Length > size ? one.Failure[..size] + "..." : one.Failure,
+                    IsShortened = true,
+                };
+            }
+
+            int outputSizeMax = Math.Min(size, requester.OutputSizeMax);
+            ResultResponse response = new(requester.Token, report with { Results = results }, outputSizeMax);
+            return sender.TrySendPacket(requester.Member, response);
+        }
+    }
+
+    private sealed class OpenStream(ulong token, Instant begunAt)
+    {
+        public ulong Token => token;
+
+        public Instant BegunAt => begunAt;
     }
 
     private sealed class Requester(ClusterMember member, ulong token, EventId id, int outputSizeMax)

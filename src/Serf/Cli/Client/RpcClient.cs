@@ -309,7 +309,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     public void EndRecordsWithin(TimeSpan timeout) =>
         _recordsEnd = Environment.TickCount64 + (long)(timeout + responseTimeout).TotalMilliseconds;
 
-    /// <summary>Calls the action once, if this client waits for the agent after the delay. Replaces any other.</summary>
+    /// <summary>Calls the action once, if a wait for the agent outlasts the delay. Replaces any other.</summary>
     public void Remind(TimeSpan delay, Action action) =>
         (_remindsAt, _reminder) = (Environment.TickCount64 + (long)delay.TotalMilliseconds, action);
 

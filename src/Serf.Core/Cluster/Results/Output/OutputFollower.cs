@@ -196,7 +196,8 @@ internal sealed class OutputFollower(
 
     // The result of a run that an earlier agent has begun lacks its output.
     private bool IsWhole(HandlerResult result) =>
-        result.Output.Length < Watch.OutputSizeMax && result.Failure != RunOutcome.Interrupted.Failure;
+        result.Output.Length < Watch.OutputSizeMax && !result.IsShortened
+        && result.Failure != RunOutcome.Interrupted.Failure;
 
     private bool HasAllOutput(EventReport report) =>
         report.Results.Count < Limits.RunResultCountMax && RunsOf(report).TrueForAll(IsWhole);
