@@ -194,6 +194,42 @@ public sealed class RunFaultTests : CommandCluster
     }
 
     [Fact]
+    public void Nodes_that_leave_or_change_their_tags_between_batches_get_none()
+    {
+        Agent[] webs = Webs(4, "-tag=role=web");
+        SerfProcess run = BeginAsAnna(webs[0], "-tag=role=web", "-batch=1", "-failures=1", $"{Mark}; {Await("go")}");
+        AwaitRecorded("runs", 1, Patience);
+        webs[1].Run("leave");
+        webs[2].Run("tags", "-set=role=db");
+        AwaitStatus(webs[0], webs[1], "left");
+        AwaitOutput(webs[0], "role=db", "members");
+        Write("go", "");
+
+        AssertEnds(1, "(?s)get no command, and count as failed: web2\nBatch 2 of 2: web4\n.*2 of 4 nodes", ResultOf(run));
+        Assert.DoesNotContain("twice", run.Error, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void The_summary_of_batches_follows_the_stop()
+    {
+        SerfProcess run = BeginAsAnna(Webs(2)[0], "-batch=1", Sleep);
+        AwaitRecorded("children", 1, Patience);
+
+        run.Send(Signal.Interrupt);
+
+        AssertEnds(1, "Stopping .*\nStopped on 1 node: web1\n0 of 1 nodes succeeded, 1 not begun\nTo resume", ResultOf(run));
+    }
+
+    [Fact]
+    public void A_failed_fetch_is_said_not_to_be_the_result()
+    {
+        Agent web = Webs(1)[0];
+        Node("db", web);
+
+        AssertEnds(1, "try the fetch again with the command, and that result counts: db\n", RunAsAnna(web, Archive(), "true"));
+    }
+
+    [Fact]
     public void Recorded_altered_and_expired_commands_run_nothing()
     {
         Agent web = Webs(1)[0];

@@ -2,6 +2,7 @@ using System;
 using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Files;
+using Serf.Cli.Formatting;
 using Serf.Cli.Parsing;
 using Serf.Cli.Results;
 using Serf.Cli.Rollouts;
@@ -134,7 +135,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
             int status = _rollout.IsWanted()
                 ? output.Conclude(
                     new Rollout(context, ["run", .. Words], _rollout, expectation, selection, batches).Run(client))
-                : RunEverywhere(selection, members, batches, expectation);
+                : RunEverywhere(context, selection, members, batches, expectation);
             isCutShort = false;
             return client.IsInterrupted ? 1 : status;
         }
@@ -149,13 +150,19 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
     }
 
     private static int RunEverywhere(
-        ClusterSelection selection, List<RpcMember> members, EventBatches batches, Expectation expectation)
+        CliContext context, ClusterSelection selection, List<RpcMember> members, EventBatches batches,
+        Expectation expectation)
     {
         selection.WarnOfPartialMatches(members);
         selection.MentionLeft(members);
 
-        // The signature would expire during a long transfer. A node that fails here fails again in the command.
-        _ = batches.Prepare(members);
+        // The signature would expire during a long transfer.
+        if (batches.Prepare(members).ConvertAll(static one => one.Key) is { Count: > 0 } failed)
+        {
+            Hint.Write(context, VisibleText.Of(
+                $"these nodes try the fetch again with the command, and that result counts: {NameList.Of(failed)}"));
+        }
+
         return batches.RunAll(members, expectation);
     }
 

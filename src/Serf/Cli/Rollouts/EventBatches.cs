@@ -131,6 +131,14 @@ internal sealed class EventBatches(
         }
     }
 
+    public void AwaitStops(EventOutcome outcome) => Commands?.AwaitStops(context, isJson, (node, report) =>
+    {
+        if (report.State == RunState.Ended && outcome.Reports.GetValueOrDefault(node) is { IsFinal: false })
+        {
+            outcome.Add(node, report);
+        }
+    });
+
     public string? FindConflict(HashSet<string> nodes)
     {
         if (newer is null)

@@ -33,6 +33,11 @@ internal interface IBatchSender
     /// <param name="waits">Gives their handlers the time of another batch.</param>
     void Refresh(List<string> nodes, bool waits, EventOutcome outcome);
 
+    /// <summary>After a signal: waits for what it has stopped, and updates the outcome.</summary>
+    void AwaitStops(EventOutcome outcome)
+    {
+    }
+
     /// <param name="nodes">All nodes of the rollout.</param>
     /// <returns>Null, or why the rollout must not go on: somebody else has sent something newer.</returns>
     string? FindConflict(HashSet<string> nodes);

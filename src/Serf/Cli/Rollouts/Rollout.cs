@@ -58,6 +58,7 @@ internal sealed class Rollout(
             throw;
         }
 
+        sender.AwaitStops(_outcome);
         PrintSummary();
         context.Error.Write(error is { Length: > 0 } ? $"Error: {VisibleText.Of(error)}\n" : "");
         int status = error is null ? ExpectFlag.Conclude(context, _outcome, sender.Name, sender.IsQuery) : 1;
@@ -162,12 +163,11 @@ internal sealed class Rollout(
             string names = VisibleText.Of(NameList.Of(batches[0].Members.ConvertAll(NameOf)));
             context.Error.Write($"Batch {number} of {number + batches.Count - 1}: {names}\n");
             RunBatch(batches[0].Members);
+            current = _rest.Count > 0 && FailureCount() <= _failureCountMax ? Update(selection.All()) : current;
             if (_rest.Count > 0 && FailureCount() > _failureCountMax)
             {
                 return "";
             }
-
-            current = _rest.Count > 0 ? Update(selection.All()) : current;
         }
 
         // A node that was slow or down in its batch may have finished since.
@@ -234,7 +234,7 @@ internal sealed class Rollout(
         .Count;
 
     // A rollout can take hours, during which members come back, change their tags or are removed. A member
-    // that has gone down keeps its old status, and with it its place in a batch.
+    // that has gone down keeps its old status, and with it its place in a batch, unless it would never run that.
     private List<RpcMember> Update(List<RpcMember> current)
     {
         Dictionary<ByteString, RpcMember> byName = new(ByteString.Comparer);
@@ -248,7 +248,15 @@ internal sealed class Rollout(
             _skipped.UnionWith(gone);
         }
 
-        _rest = _rest.FindAll(member => byName.ContainsKey(member.Name))
+        List<string> down = _rest.FindAll(one => sender.IsCommand && ClusterSelection.IsAlive(one)
+            && byName.TryGetValue(one.Name, out RpcMember now) && !ClusterSelection.IsAlive(now)).ConvertAll(NameOf);
+        if (down.Count > 0)
+        {
+            Warn("these members have failed or left, get no command, and count as failed", down);
+            down.ForEach(node => _outcome.Add(node, new(RunState.NotRun, [])));
+        }
+
+        _rest = _rest.FindAll(member => byName.ContainsKey(member.Name) && !down.Contains(NameOf(member)))
             .ConvertAll(member => ClusterSelection.IsAlive(member) ? member : byName[member.Name]);
         return current;
     }
@@ -303,7 +311,8 @@ internal sealed class Rollout(
             string line = flags.ResumeCommand(command, _after, also, _outcome);
             List<string> open =
                 _outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down or NodeOutcome.Unknown);
-            open.RemoveAll(node => sender.IsCommand && _downAtStart.Contains(node));
+            open.RemoveAll(node =>
+                _outcome.Reports[node].State == RunState.NotRun || (sender.IsCommand && _downAtStart.Contains(node)));
             if (open.Count > 0 && !sender.IsQuery)
             {
                 string what = sender.IsCommand ? "command" : "handler";

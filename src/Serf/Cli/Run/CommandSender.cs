@@ -5,6 +5,7 @@ using Serf.Cli.Client;
 using Serf.Cli.Rollouts;
 using Serf.Cli.Signing;
 using Serf.Cluster;
+using Serf.Cluster.Results;
 using Serf.Linux.Interop;
 using Serf.Rpc.Protocol;
 
@@ -22,6 +23,7 @@ internal sealed class CommandSender : IDisposable
     private readonly Lock _lock = new();
     private readonly List<SentCommand> _sent = [];
     private readonly List<(SentCommand Command, CommandStop Stop)> _stops = [];
+    private int _awaitedCount;
     private string? _stopError;
 
     /// <param name="connect">Opens another connection. It may be called on another thread.</param>
@@ -68,12 +70,13 @@ internal sealed class CommandSender : IDisposable
         }
     }
 
-    /// <summary>Reports what has become of the commands, if the wait for them was cut short.</summary>
-    public void Conclude(CliContext context, bool isJson, bool isCutShort)
+    /// <summary>Prints which nodes confirm the stops that a signal has caused, unless that was done before.</summary>
+    /// <param name="take">Receives the last report of each node.</param>
+    public void AwaitStops(CliContext context, bool isJson, Action<string, EventReport> take)
     {
         lock (_lock)
         {
-            foreach ((SentCommand command, CommandStop stop) in _stops)
+            foreach ((SentCommand command, CommandStop stop) in _stops[_awaitedCount..])
             {
                 context.Error.Write($"Stopping {command.Id}; press Ctrl-C again to exit at once\n");
                 try
@@ -85,8 +88,22 @@ internal sealed class CommandSender : IDisposable
                 {
                     _stopError = exception.Message;
                 }
-            }
 
+                _awaitedCount++;
+                foreach ((string node, EventReport report) in stop.Outcome.Reports)
+                {
+                    take(node, report);
+                }
+            }
+        }
+    }
+
+    /// <summary>Reports what has become of the commands, if the wait for them was cut short.</summary>
+    public void Conclude(CliContext context, bool isJson, bool isCutShort)
+    {
+        lock (_lock)
+        {
+            AwaitStops(context, isJson, static (_, _) => { });
             context.Error.Write(_stopError is null ? "" : $"Error stopping the command: {_stopError}\n");
             foreach (SentCommand command in isCutShort || _client.IsInterrupted ? Open : [])
             {
