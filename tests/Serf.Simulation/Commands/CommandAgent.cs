@@ -156,7 +156,7 @@ internal sealed class CommandAgent : ISimAgent, IStoreRunner, IHandlerResultStor
             : !record.Event.IsForThisNode || (isCommand && Machine.IsOld) ? RunState.NoHandler
             : record.Results is [.., { IsOver: true }] ? RunState.Ended
             : RunState.Waiting;
-        found(new EventReport(state, [.. record.Results], KeepsEvents: true) { Target = record.Event?.Target, IsCommand = isCommand });
+        found(new EventReport(state, [.. record.Results], KeepsEvents: true) { Target = record.Event?.Target, Command = record.Event?.Command });
     }
 
     SerfOptions ISimAgent.Adjust(SerfOptions options) => options with { Release = new ProgramRelease(1, (byte)(Machine.IsOld ? 16 : 17), 0) };

@@ -120,8 +120,8 @@ internal sealed record EventReport(
     /// </summary>
     public EventTarget? Target { get; init; }
 
-    /// <summary>The event is a command of <c>serf run</c>. Other nodes do not receive this field.</summary>
-    public bool IsCommand { get; init; }
+    /// <summary>Null unless the event is a command. Other nodes do not receive this field.</summary>
+    public RemoteCommand? Command { get; init; }
 
     /// <summary>When a command expires, in milliseconds since 1970. Other nodes do not receive this field.</summary>
     public long StartsUntil { get; init; }

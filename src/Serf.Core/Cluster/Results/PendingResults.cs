@@ -54,8 +54,10 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <summary>The nodes that the event is for; null for all, and if this node does not know.</summary>
     public EventTarget? Target { get; set; }
 
-    /// <inheritdoc cref="EventReport.IsCommand"/>
-    public bool IsCommand { get; set; }
+    /// <inheritdoc cref="EventReport.Command"/>
+    public RemoteCommand? Command { get; set; }
+
+    public bool IsCommand => Command is not null;
 
     /// <inheritdoc cref="EventReport.StartsUntil"/>
     public long StartsUntil { get; set; }

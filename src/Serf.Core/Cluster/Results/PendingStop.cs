@@ -23,7 +23,7 @@ internal sealed class PendingStop
     /// <param name="wallTime">Milliseconds since 1970.</param>
     public PendingStop(PendingResults watch, Instant now, long wallTime)
     {
-        RemoteCommand? command = watch.Target?.Command;
+        RemoteCommand? command = watch.Command;
         long left = Math.Clamp(watch.StartsUntil - wallTime, 0, 365 * TimeSpan.MillisecondsPerDay);
         Instant startsUntil = now + TimeSpan.FromMilliseconds(left);
         (Watch, SendAt, _earlyUntil) = (watch, now, Instant.Min(startsUntil, now + _earlyTimeMax));

@@ -293,7 +293,7 @@ internal sealed class ResultCollector(
         {
             pending.HasOwnReport = true;
             pending.SendAt = now;
-            (pending.Target, pending.IsCommand) = (report.Target, report.IsCommand);
+            (pending.Target, pending.Command) = (report.Target, report.Command);
             pending.StartsUntil = report.StartsUntil;
             Selection.Apply(pending, now);
             bool isDecisive = pending.Follows || HandlerProbe.IsProbe(pending.Id);

@@ -34,7 +34,7 @@ internal sealed partial class HandlerResultStore
         {
             Target = entry.Event.Target,
             Signer = entry.Event.Admission?.Signer?.Name ?? "",
-            IsCommand = true,
+            Command = entry.Event.Command,
             StartsUntil = entry.Event.Signature?.ExpiresAt ?? 0,
         };
         found(retry.Number == 0 ? report : Rejected(report, SignatureGate.Rejected + "a command is never repeated"));

@@ -198,7 +198,7 @@ public sealed class ResultCollectorTests
 
     private static Sink Stop(ClusterWorld world)
     {
-        world.Hosts[0].Runs = new Book { Target = new EventTarget([], Tags.Empty).With(new RemoteCommand(300)) };
+        world.Hosts[0].Runs = new Book { Command = new RemoteCommand(300) };
         world.Hosts.ForEach(host => host.Runs ??= new Book());
         EventId id = new(1, 2);
         Signature stop = Signature.Make(SignatureGate.StopOf(id), 1000, TimeSpan.FromMinutes(1), new byte[32], _ => new byte[64]);
@@ -237,6 +237,8 @@ public sealed class ResultCollectorTests
 
         public EventTarget? Target { get; init; }
 
+        public RemoteCommand? Command { get; init; }
+
         public int AskedCount { get; private set; }
 
         public int StopCount { get; private set; }
@@ -245,7 +247,7 @@ public sealed class ResultCollectorTests
         {
             AskedCount++;
             StopCount += retry.Stop is null ? 0 : 1;
-            found(new EventReport(State, []) { Target = Target });
+            found(new EventReport(State, []) { Target = Target, Command = Command });
         }
     }
 
