@@ -28,8 +28,10 @@ internal sealed class AgentCluster : IDisposable
     /// <param name="join">The flag by which they join the first one.</param>
     /// <param name="groupSize">The number that starts at once. The next follow when these answer.</param>
     /// <param name="flags">More flags for the agent of each number.</param>
+    /// <param name="isPaced">The next group also waits until the last one has joined.</param>
     public AgentCluster(
-        IReadOnlyList<Binary> binaries, int limitSeconds, string join, int groupSize, Func<int, string[]> flags)
+        IReadOnlyList<Binary> binaries, int limitSeconds, string join, int groupSize, Func<int, string[]> flags,
+        bool isPaced = false)
     {
         try
         {
@@ -41,6 +43,10 @@ internal sealed class AgentCluster : IDisposable
                 if (number % groupSize == 0 || number == binaries.Count - 1)
                 {
                     _clients.AddRange(_nodes.Skip(_clients.Count).ToList().Select(node => node.Open(limitSeconds)));
+                    if (isPaced)
+                    {
+                        Await(number, "the others", TimeSpan.FromSeconds(limitSeconds), seen => seen.All > number - groupSize);
+                    }
                 }
             }
 

@@ -27,7 +27,8 @@ internal sealed class ProductionSetup : IDisposable
             limitSeconds,
             join,
             groupSize: count > 100 ? 20 : 10,
-            number => [$"-encrypt={key}", $"-event-store={PathOf($"{number}")}", .. flags?.Invoke(number) ?? []]);
+            number => [$"-encrypt={key}", $"-event-store={PathOf($"{number}")}", .. flags?.Invoke(number) ?? []],
+            isPaced: count > 100);
     }
 
     public void Dispose() => _directory.Delete(recursive: true);

@@ -423,7 +423,7 @@ internal sealed class SerfAgent
         if (_store is not null)
         {
             handlers.UseStore(_store.Checkpoints);
-            handlers.UseCommands(path + "/commands", callbacks.Interrupted);
+            handlers.UseCommands(path + "/commands", _options.Get(Settings.NodeName), callbacks.Interrupted);
         }
 
         return handlers;

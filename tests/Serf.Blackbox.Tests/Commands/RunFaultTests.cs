@@ -108,6 +108,23 @@ public sealed class RunFaultTests : CommandCluster
     }
 
     [Fact]
+    public void A_restart_ends_a_command_whose_process_was_not_recorded()
+    {
+        Agent[] webs = Webs(2);
+        _ = BeginAsAnna(webs[0], "-node=web2", $"cd /; {Sleep}");
+        AwaitRecorded("children", 1, Patience);
+        End(webs[1], Signal.Kill);
+
+        // The record as it is if the agent ends just after the start.
+        string record = Assert.Single(Directory.GetFiles(PathOf("web2.store/commands")));
+        File.WriteAllText(record, "serf-command 1\n0\n0\nsleep");
+        Agent again = Return("web2", webs[0]);
+
+        AwaitNoChildren();
+        AwaitOutput(again, "the agent ended during the run", "history");
+    }
+
+    [Fact]
     public void Nodes_that_were_down_do_not_run_the_command_when_they_are_back()
     {
         Agent[] webs = Webs(3, "-profile=local");

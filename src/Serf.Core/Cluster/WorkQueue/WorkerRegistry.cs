@@ -18,6 +18,10 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
     private const int BurstCount = 64;
     private static readonly TimeSpan _burstDelay = TimeSpan.FromMilliseconds(20);
 
+    // Each member greets all others, so machines that start together are slow to answer. Above this many members,
+    // the delays between repetitions grow with their number. Otherwise repetitions would add to that load.
+    private const int PromptCountMax = 16;
+
     // How often one random member is asked to compare its table, while there are queues.
     private static readonly TimeSpan _comparisonInterval = TimeSpan.FromSeconds(5);
 
@@ -31,6 +35,9 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
     private ulong _version;
     private string _told = "";
     private Instant _compareAt = Instant.Never;
+
+    // Each pass visits all members, so in a large cluster one pass serves many changes of members.
+    private Instant _passAt = Instant.LongAgo;
 
     // The names that any member handles; null after a change.
     private (HashSet<uint> Names, bool IsAll)? _coverage;
@@ -123,7 +130,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
             QueuePeer? peer = members.Find(name.Span) is { } member ? peers.Existing(member) : null;
             peer?.Hello = peer.ReplicatesJobs ? peer.Hello : null;
             peer?.Greeting = default;
-            DueAt = Instant.Min(DueAt, now);
+            DueAt = Instant.Min(DueAt, Instant.Max(now, _passAt));
         }
     }
 
@@ -175,7 +182,7 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
         }
 
         // The member's next hello may confirm the reply.
-        DueAt = peer.Greeting.IsConfirmed ? DueAt : Instant.Min(DueAt, now + _burstDelay);
+        DueAt = peer.Greeting.IsConfirmed ? DueAt : Instant.Min(DueAt, Instant.Max(now + _burstDelay, _passAt));
         return true;
     }
 
@@ -205,16 +212,20 @@ internal sealed class WorkerRegistry(NodeContext node, IMemberView members, Queu
 
         DueAt = Instant.Never;
         int sentCount = 0;
+        double slowdown = Math.Max((double)others.Count / PromptCountMax, 1);
+        _passAt = now + (_burstDelay * (slowdown - 1));
         foreach (QueuePeer peer in others.FindAll(static peer => !peer.Greeting.IsConfirmed))
         {
             int attempt = peer.Greeting.SendCount;
             if ((attempt == 0 || peer.Greeting.RepeatAt <= now) && sentCount++ < BurstCount)
             {
-                peer.Greeting = new HelloState(false, attempt + 1, now + MemberSender.Repetition.DelayAfter(attempt));
+                TimeSpan delay = MemberSender.Repetition.DelayAfter(attempt) * slowdown;
+                peer.Greeting = new HelloState(false, attempt + 1, now + delay);
                 Send(peer, HelloTraits.None, now, attempt);
             }
 
-            DueAt = Instant.Min(DueAt, Instant.Max(peer.Greeting.RepeatAt, now + _burstDelay));
+            Instant earliest = (sentCount > BurstCount ? now : _passAt) + _burstDelay;
+            DueAt = Instant.Min(DueAt, Instant.Max(peer.Greeting.RepeatAt, earliest));
         }
     }
 

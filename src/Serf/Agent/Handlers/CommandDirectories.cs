@@ -34,7 +34,7 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
     /// their directories. Before the handler thread starts.
     /// </summary>
     /// <param name="onInterrupted">Receives the ID and the text of each such command.</param>
-    public void CleanUp(Action<EventId, string> onInterrupted)
+    public void CleanUp(string nodeName, Action<EventId, string> onInterrupted)
     {
         List<string> names = [];
         _ = Libc.ListDirectory(path, names);
@@ -46,7 +46,10 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
                 && int.TryParse(process, NumberStyles.None, CultureInfo.InvariantCulture, out int number)
                 && ulong.TryParse(start, NumberStyles.None, CultureInfo.InvariantCulture, out ulong ticks))
             {
-                orphans.Add((number, ticks));
+                // The agent has ended between the start of the process and its record.
+                int found = number != 0 ? 0
+                    : ProcessTable.FindSession([$"SERF_EVENT_ID={id}", $"SERF_SELF_NAME={nodeName}"]);
+                orphans.Add(found == 0 ? (number, ticks) : (found, ProcessTable.StartOf(found)));
                 onInterrupted(id, command);
             }
 
@@ -55,7 +58,8 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
 
         // The ID of a group is not reused while the group has a member, nor within the grace period.
         orphans.RemoveAll(static one =>
-            one.Process <= 1 || one.Start == 0 || ProcessTable.StartOf(one.Process) != one.Start);
+            one.Process <= 1 || one.Process == Libc.SessionOf(0) || one.Start == 0
+            || ProcessTable.StartOf(one.Process) != one.Start);
         orphans.ForEach(static orphan => ProcessTable.SignalSession(orphan.Process, Libc.SignalTerminate));
         if (names.Count > 0)
         {
@@ -89,7 +93,8 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
         });
     }
 
-    /// <summary>The command has started. Without the record, a later agent cannot end it.</summary>
+    /// <summary>Without the record, a later agent cannot end the command.</summary>
+    /// <param name="process">0 just before the start. The later record is longer, and overwrites this one.</param>
     public static void Record(string directory, int process, string command)
     {
         int file = Libc.OpenFile(directory + RecordSuffix, Libc.OpenWriteOnly | Libc.OpenCreate, 0b110_000_000);

@@ -34,6 +34,14 @@ internal sealed partial class HandlerLoop
         }
     }
 
+    private static void RecordCommand(HandlerQueue queue, HandlerInvocation invocation, int process)
+    {
+        if (invocation.Directory is { } directory)
+        {
+            CommandDirectories.Record(directory, process, queue.Command);
+        }
+    }
+
     // The agent has not waited for them, after a second signal for example.
     private void KillCommands()
     {

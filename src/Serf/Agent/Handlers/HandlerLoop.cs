@@ -204,16 +204,14 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
     {
         HandlerProcess process = _pool.Get();
         long timeout = TimeoutOf(invocation.Options);
+        RecordCommand(queue, invocation, process: 0);
         RunOutcome? error =
             process.Start(queue, invocation, _environment!, now, WatchesByDescriptor, timeout);
         if (error is null)
         {
             _running.Add(process);
             RecordProcess(invocation, process.Process);
-            if (invocation.Directory is { } directory)
-            {
-                CommandDirectories.Record(directory, process.Process, queue.Command);
-            }
+            RecordCommand(queue, invocation, process.Process);
         }
         else
         {

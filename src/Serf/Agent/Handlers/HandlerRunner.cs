@@ -66,10 +66,10 @@ internal sealed class HandlerRunner : IDisposable
 
     /// <summary>Gives commands their working directories. Before the first <see cref="Configure"/>.</summary>
     /// <inheritdoc cref="CommandDirectories.CleanUp" path="/param"/>
-    public void UseCommands(string path, Action<EventId, string> onInterrupted)
+    public void UseCommands(string path, string nodeName, Action<EventId, string> onInterrupted)
     {
         Loop.Directories = new CommandDirectories(path, _inbox.Post);
-        Loop.Directories.CleanUp(onInterrupted);
+        Loop.Directories.CleanUp(nodeName, onInterrupted);
     }
 
     /// <summary>Replaces the handlers. On the node's thread, or before it starts.</summary>

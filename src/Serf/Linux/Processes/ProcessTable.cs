@@ -3,6 +3,7 @@ using System.Buffers.Text;
 using System.Collections.Generic;
 using System.Text;
 using Serf.Linux.Interop;
+using Serf.Primitives.Text;
 
 namespace Serf.Linux.Processes;
 
@@ -10,8 +11,7 @@ namespace Serf.Linux.Processes;
 internal static class ProcessTable
 {
     private const int StartField = 19;
-    private const int GroupField = 2;
-    private const int SessionField = 3;
+    private const int EnvironmentSizeMax = 1 << 20;
 
     // Linux reports process times in this unit on every machine.
     private const int TicksPerSecond = 100;
@@ -24,49 +24,56 @@ internal static class ProcessTable
     public static ulong StartOf(int process) => FieldOf(process, StartField);
 
     /// <summary>Whether the process leads a process group.</summary>
-    public static bool LeadsGroup(int process) => FieldOf(process, GroupField) == (ulong)process;
+    public static bool LeadsGroup(int process) => Libc.GroupOf(process) == process && StartOf(process) != 0;
 
     /// <summary>Finds a process of a group. Zombies do not count, because their parent may never reap them.</summary>
     /// <param name="last">The previous result or 0. It saves the search while that process runs.</param>
-    /// <returns>0 if there is none, or if /proc is not mounted.</returns>
     /// <param name="isSession">The group's leader also leads a session, whose other groups count too.</param>
+    /// <returns>0 if there is none, or if /proc is not mounted.</returns>
     public static int FindInGroup(int group, int last, bool isSession = false)
     {
-        int field = isSession ? SessionField : GroupField;
-        if (last != 0 && FieldOf(last, field) == (ulong)group)
-        {
-            return last;
-        }
+        bool IsMember(int process) =>
+            (isSession ? Libc.SessionOf(process) : Libc.GroupOf(process)) == group && StartOf(process) != 0;
 
-        List<string> names = [];
-        _ = Libc.ListDirectory("/proc", names);
-        foreach (string name in names)
-        {
-            if (int.TryParse(name, out int process) && FieldOf(process, field) == (ulong)group)
-            {
-                return process;
-            }
-        }
-
-        return 0;
+        return last != 0 && IsMember(last) ? last : All().Find(IsMember);
     }
 
     /// <summary>Signals the group of a session's leader, and the groups that programs such as timeout make.</summary>
     public static void SignalSession(int leader, int signal)
     {
         _ = Libc.SendSignal(-leader, signal);
-        List<string> names = [];
-        _ = Libc.ListDirectory("/proc", names);
-        HashSet<int> groups = [0, leader];
-        foreach (string name in names)
+        HashSet<int> groups = [leader];
+        foreach (int process in All())
         {
-            if (int.TryParse(name, out int process)
-                && FieldOf(process, SessionField) == (ulong)leader && (int)FieldOf(process, GroupField) is int group
-                && groups.Add(group))
+            if (Libc.SessionOf(process) == leader && Libc.GroupOf(process) is > 1 and int group && groups.Add(group))
             {
                 _ = Libc.SendSignal(-group, signal);
             }
         }
+    }
+
+    /// <summary>Finds the oldest leader of a session that was started with these variables.</summary>
+    /// <param name="variables">As <c>NAME=value</c>.</param>
+    /// <returns>0 if there is none.</returns>
+    public static int FindSession(string[] variables)
+    {
+        byte[] environment = new byte[EnvironmentSizeMax];
+        int oldest = 0;
+        foreach (int process in All().FindAll(static process => Libc.SessionOf(process) == process))
+        {
+            int file = Libc.OpenFile($"/proc/{process}/environ", Libc.OpenReadOnly);
+            _ = Libc.ReadAt(file, 0, environment.AsSpan(1), out int size);
+            Descriptors.Close(ref file);
+            bool Has(string variable) =>
+                environment.AsSpan(0, size + 1).IndexOf(ByteText.ToBytes($"\0{variable}\0")) >= 0;
+
+            if (Array.TrueForAll(variables, Has) && (oldest == 0 || StartOf(process) < StartOf(oldest)))
+            {
+                oldest = process;
+            }
+        }
+
+        return oldest;
     }
 
     /// <summary>How long ago a process started.</summary>
@@ -102,6 +109,14 @@ internal static class ProcessTable
         }
 
         return !hasEnded && Utf8Parser.TryParse(rest, out ulong value, out _) ? value : 0;
+    }
+
+    private static List<int> All()
+    {
+        List<string> names = [];
+        _ = Libc.ListDirectory("/proc", names);
+        return names.ConvertAll(static name => int.TryParse(name, out int process) ? process : 0)
+            .FindAll(static process => process > 0);
     }
 
     private static ulong FieldOf(int process, int field) =>
