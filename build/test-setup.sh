@@ -70,6 +70,19 @@ deploy v1 web1 web2 web3
 check 'a second init keeps the key' 'old=$(cat /var/lib/serf/keyring.json); serf init; [ "$(cat /var/lib/serf/keyring.json)" = "$old" ]'
 check 'without sudo, init does not start a second cluster' '! su - guest -c "serf init" && [ ! -e /home/guest/.serf/keyring ]'
 
+say "Commands"
+host=web1
+signer=$(inside 'serf keygen -sign=/root/key 2>/dev/null')
+for host in web3 web2 web1; do
+    check 'it allows a signer' "echo '{ \"run_signers\": [\"anna:$signer\"] }' >/etc/serf/run-signer-anna.json && serf reload"
+done
+check 'a command runs as the user of the service, with its file' 'printf "#!/bin/sh\nid -un\n" >/root/who.sh
+    serf run -sign=/root/key -file=/root/who.sh -- ./who.sh >/root/out && [ "$(grep -c "| serf$" /root/out)" = 3 ]'
+check 'a restart of the service ends a command' 'serf run -sign=/root/key -node=web1 -- "echo begun; sleep 600" >/root/out 2>&1 &
+    until grep begun /root/out; do sleep 0.1; done; systemctl restart serf; ! wait $! && ! grep -sx sleep /proc/*/comm'
+check 'a deleted signer is refused' 'rm /etc/serf/run-signer-anna.json && serf reload && serf wait -alive=3 &&
+    ! serf run -sign=/root/key -- true >/root/out 2>&1 && grep "web1: refused" /root/out'
+
 say "A reboot"
 host=web1
 inside 'systemctl reboot' || :
