@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
@@ -8,55 +7,46 @@ using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Simulation.Handlers;
 using Serf.Simulation.Jobs;
 
 namespace Serf.Simulation.Commands;
 
 /// <summary>The thread of the handlers in one life of a <see cref="CommandAgent"/>. It checks each start.</summary>
-internal sealed class CommandHandlers : IHandlerHost, IHandlerObserver
+internal sealed class CommandHandlers : HandlerThread, IHandlerHost, IHandlerObserver
 {
-    private static readonly TimeSpan _messageTime = TimeSpan.FromMilliseconds(0.5);
-    private static readonly TimeSpan _messageStall = TimeSpan.FromMilliseconds(100);
-
     private readonly CommandCluster _cluster;
     private readonly CommandAgent _agent;
-    private readonly JobLane _inbox;
-    private readonly HandlerScheduler _runs;
     private readonly List<SimProcess> _running = [];
     private readonly HashSet<SentCommand> _stopped = new(ReferenceEqualityComparer.Instance);
     private int _directoryCount;
-    private Instant _wakeAt = Instant.Never;
 
     public CommandHandlers(CommandCluster cluster, CommandAgent agent, EventStore store)
+        : base(cluster.World, agent.Host, agent)
     {
         (_cluster, _agent) = (cluster, agent);
-        _inbox = new JobLane(World, agent.Host, _messageTime, _messageStall);
-        _runs = new HandlerScheduler(this, this, queueDepthMax: 64)
+        Runs = new HandlerScheduler(this, this, queueDepthMax: 64)
         {
             ProcessCountMax = 2,
             StoredEnd = store.End,
             Retries = new HandlerRetryPolicy(2, KeepsOrder: false, TimeSpan.Zero),
             Gate = agent.Gate,
         };
-        _runs.Table.Checkpoints = Machine.Checkpoints;
+        Runs.Table.Checkpoints = Machine.Checkpoints;
 
         // Three of them would take any other event that is named like a command.
         string[] texts = [$"user:{SentCommand.Deploy}={SentCommand.Deploy}", "user:run=named", "user=any", .. cluster.HasQueue ? ["one:run=job"] : (string[])[]];
         List<HandlerRule> rules = [.. texts.SelectMany(static text => HandlerRule.Parse(text))];
-        agent.Host.Serf.ConfigureJobs(rules, _runs.ProcessCountMax, World.Now);
-        _runs.Configure(rules, store.End);
+        agent.Host.Serf.ConfigureJobs(rules, Runs.ProcessCountMax, World.Now);
+        Runs.Configure(rules, store.End);
     }
 
     /// <summary>A run is in progress, or has left its directory behind.</summary>
-    public bool IsBusy => _runs.Count > 0 || _directoryCount != 0;
-
-    public long Now => (World.Now - SimWorld.Origin).Ticks / TimeSpan.TicksPerMillisecond;
+    public bool IsBusy => Runs.Count > 0 || _directoryCount != 0;
 
     public long WallTime => _agent.WallTime;
 
-    public bool IsEnding { get; private set; }
-
-    private SimWorld World => _cluster.World;
+    protected override HandlerScheduler Runs { get; }
 
     private SimRandom Random => World.Random;
 
@@ -66,10 +56,10 @@ internal sealed class CommandHandlers : IHandlerHost, IHandlerObserver
     {
         if (userEvent is { Command: not null, IsForThisNode: true } && !Machine.IsOld)
         {
-            _runs.BeginCommand(Invocation(userEvent));
+            Runs.BeginCommand(Invocation(userEvent));
         }
 
-        _runs.Accept(Invocation(userEvent));
+        Runs.Accept(Invocation(userEvent));
     });
 
     public void Stop(EventId id, string signer) => Post(() =>
@@ -77,28 +67,17 @@ internal sealed class CommandHandlers : IHandlerHost, IHandlerObserver
         SentCommand send = _cluster.Sends.First(one => one.Ids.Contains(id));
         _agent.Host.Require(send.IsStopSigned ? null : $"it stops {send} without a signature");
         _stopped.Add(send);
-        _runs.StopCommand(id, signer);
+        Runs.StopCommand(id, signer);
         _agent.Host.Require(_running.Exists(run => run.Send.Number == send.Number && run.Failure is null) ? $"it does not stop {send}" : null);
     });
 
     public void Finish()
     {
-        _runs.LeavesStored = true;
+        Runs.LeavesStored = true;
         _agent.Host.Require(_running.Exists(static run => run is { Send.IsDeploy: false, Failure: null }) ? "a command outlives the agent" : null);
         _running.FindAll(static run => !run.Send.IsDeploy).ForEach(Exit);
-        IsEnding = true;
-        _inbox.Drain();
-        _runs.End();
-        _runs.Table.Close();
+        End();
     }
-
-    public void Post(Action work) => _inbox.Post(() =>
-    {
-        work();
-        Turn();
-    });
-
-    string IHandlerHost.TimeText(long moment) => moment.ToString(CultureInfo.InvariantCulture);
 
     IOrphanedHandler? IHandlerHost.FindOrphan(int process, ulong start, bool isWorker) => null;
 
@@ -118,7 +97,7 @@ internal sealed class CommandHandlers : IHandlerHost, IHandlerObserver
         _agent.Host.Require(invocation.IsCommand && !queue.IsCommand ? $"the handler '{queue.Command}' receives a command" : null);
         if (!queue.IsCommand && queue.Command != SentCommand.Deploy)
         {
-            _runs.Complete(queue, invocation, RunOutcome.Success);
+            Runs.Complete(queue, invocation, RunOutcome.Success);
             return;
         }
 
@@ -159,19 +138,6 @@ internal sealed class CommandHandlers : IHandlerHost, IHandlerObserver
     void IHandlerObserver.Dropped(HandlerInvocation invocation, string command, string reason) =>
         ((IHandlerObserver)this).Ended(invocation, command, new RunOutcome(reason), isOver: true);
 
-    void IHandlerObserver.Report(LogLevel level, string text) => ((ILog)_agent.Host).Write(level, text);
-
-    void IHandlerObserver.Respond(QueryEvent query, byte[] output) => _agent.Host.Require("a handler answers a query");
-
-    void IHandlerObserver.Drained() => _agent.Note("has drained its handlers");
-
-    void IHandlerObserver.RunOnDisk(Action work) => _agent.Run((store, time) =>
-    {
-        _ = store.Sync();
-        work();
-        return null;
-    });
-
     void IHandlerObserver.ReadStored(StoredEventQueue queue, ulong position) => ((IStoreRunner)_agent).ReadFrom(position, (events, next, lostCount) =>
     {
         foreach (UserEvent stored in events)
@@ -180,7 +146,7 @@ internal sealed class CommandHandlers : IHandlerHost, IHandlerObserver
             Machine.RecordOf(stored.Id).Event ??= stored;
         }
 
-        Post(() => _runs.Fill(queue, [.. events.Select(Invocation)], next, lostCount));
+        Post(() => Runs.Fill(queue, [.. events.Select(Invocation)], next, lostCount));
     });
 
     void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) => _agent.Post(() => work(_agent.Host.Serf.WorkQueue, World.Now));
@@ -194,7 +160,7 @@ internal sealed class CommandHandlers : IHandlerHost, IHandlerObserver
         : _agent.StartedAt > send.SignedAt ? $"it starts {send}, which is older than the agent"
         : _stopped.Contains(send) ? $"it starts {send} after its stop"
         : _agent.Refused.Contains(userEvent.Id) ? $"it starts {send} after it has refused it"
-        : _runs.LeavesStored ? $"it starts {send} during its shutdown"
+        : Runs.LeavesStored ? $"it starts {send} during its shutdown"
         : _running.Count(static run => !run.Send.IsDeploy) >= HandlerScheduler.CommandCountMax ? "too many commands run"
         : null;
 
@@ -226,30 +192,13 @@ internal sealed class CommandHandlers : IHandlerHost, IHandlerObserver
         if (_running.Remove(process))
         {
             string? failure = process.Failure ?? (World.Chaos.IsOn && Random.Below(4) == 0 ? "exit status 1" : null);
-            _runs.Complete(process.Queue, process.Invocation, new RunOutcome(failure) { Output = process.Tail });
+            Runs.Complete(process.Queue, process.Invocation, new RunOutcome(failure) { Output = process.Tail });
         }
     }
 
-    private HandlerInvocation Invocation(UserEvent userEvent) => new(userEvent, _agent.Host.Name, _agent.Host.Serf.Tags);
-
-    private void Turn()
+    protected override Instant Advance()
     {
-        if (IsEnding)
-        {
-            return;
-        }
-
-        while (_runs.StartReady())
-        {
-            _agent.Note("has more runs to start");
-        }
-
-        long next = _runs.ActivateDue();
-        Instant wakeAt = next == long.MaxValue ? Instant.Never : World.Now + TimeSpan.FromMilliseconds(Math.Max(next - Now, 1));
-        if (wakeAt != Instant.Never && (wakeAt < _wakeAt || _wakeAt <= World.Now))
-        {
-            _wakeAt = wakeAt;
-            World.ScheduleAt(wakeAt, () => _agent.Host.Enter(Turn));
-        }
+        StartReady();
+        return InstantOf(Runs.ActivateDue());
     }
 }

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Files;
@@ -9,55 +8,46 @@ using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
 using Serf.Primitives.Diagnostics;
+using Serf.Simulation.Handlers;
 using Serf.Simulation.Jobs;
 
 namespace Serf.Simulation.Files;
 
 /// <summary>The thread of the handlers in one life of a <see cref="FileAgent"/>. It shows each run to the checker.</summary>
-internal sealed class FileHandlers : IHandlerHost, IHandlerObserver
+internal sealed class FileHandlers : HandlerThread, IHandlerHost, IHandlerObserver
 {
-    private static readonly TimeSpan _messageTime = TimeSpan.FromMilliseconds(0.5);
-    private static readonly TimeSpan _messageStall = TimeSpan.FromMilliseconds(100);
-
     private readonly FileCluster _cluster;
     private readonly FileAgent _agent;
-    private readonly JobLane _inbox;
     private readonly JobLane _node;
-    private readonly HandlerScheduler _runs;
     private readonly List<UserEvent> _running = [];
     private readonly HashSet<FileClaim> _counted = [];
-    private Instant _wakeAt = Instant.Never;
 
     public FileHandlers(FileCluster cluster, FileAgent agent, EventStore store)
+        : base(cluster.World, agent.Host, agent)
     {
         (_cluster, _agent) = (cluster, agent);
-        _inbox = new JobLane(World, agent.Host, _messageTime, _messageStall);
-        _node = new JobLane(World, agent.Host, _messageTime, _messageStall);
-        _runs = new HandlerScheduler(this, this, queueDepthMax: 64)
+        _node = NewLane(World, agent.Host);
+        Runs = new HandlerScheduler(this, this, queueDepthMax: 64)
         {
             ProcessCountMax = Machine.ProcessCountMax,
             StoredEnd = store.End,
             Retries = new HandlerRetryPolicy(2, KeepsOrder: true, TimeSpan.Zero),
             Gate = agent.Gate,
         };
-        _runs.Table.Checkpoints = Machine.Checkpoints;
+        Runs.Table.Checkpoints = Machine.Checkpoints;
         store.FirstNeeded = () => FirstNeeded;
         agent.Host.Serf.ConfigureJobs(Machine.Rules(), Machine.ProcessCountMax, World.Now);
-        _runs.Configure(Machine.Rules(), store.End);
+        Runs.Configure(Machine.Rules(), store.End);
         Save();
     }
 
-    public bool IsBusy => _runs.Count > 0;
+    public bool IsBusy => Runs.Count > 0;
 
-    public ulong FirstNeeded => _runs.Table.FirstNeeded;
-
-    public long Now => (World.Now - SimWorld.Origin).Ticks / TimeSpan.TicksPerMillisecond;
+    public ulong FirstNeeded => Runs.Table.FirstNeeded;
 
     public long WallTime => _agent.WallTime;
 
-    public bool IsEnding { get; private set; }
-
-    private SimWorld World => _cluster.World;
+    protected override HandlerScheduler Runs { get; }
 
     private FileMachine Machine => _agent.Machine;
 
@@ -70,25 +60,15 @@ internal sealed class FileHandlers : IHandlerHost, IHandlerObserver
             _cluster.Checker.Take(Machine, userEvent);
         }
 
-        Action<HandlerInvocation> take = isMerging ? _runs.Merging : _runs.Accept;
+        Action<HandlerInvocation> take = isMerging ? Runs.Merging : Runs.Accept;
         Post(() => take(Invocation(userEvent)));
     }
 
     public void Finish()
     {
-        (IsEnding, _runs.LeavesStored) = (true, true);
-        _inbox.Drain();
-        _runs.End();
-        _runs.Table.Close();
+        Runs.LeavesStored = true;
+        End();
     }
-
-    public void Post(Action work) => _inbox.Post(() =>
-    {
-        work();
-        Turn();
-    });
-
-    string IHandlerHost.TimeText(long moment) => moment.ToString(CultureInfo.InvariantCulture);
 
     IOrphanedHandler? IHandlerHost.FindOrphan(int process, ulong start, bool isWorker) => null;
 
@@ -107,13 +87,13 @@ internal sealed class FileHandlers : IHandlerHost, IHandlerObserver
             }
 
             _running.Remove(userEvent);
-            _runs.Complete(queue, invocation, new RunOutcome(alters && invocation.Attempt == 1 ? FileChecker.HandlerFailure : null));
+            Runs.Complete(queue, invocation, new RunOutcome(alters && invocation.Attempt == 1 ? FileChecker.HandlerFailure : null));
         }));
     }
 
     void IHandlerObserver.Ended(HandlerInvocation invocation, string command, in RunOutcome outcome, bool isOver)
     {
-        HandlerQueue queue = _runs.Table.Queues.First(one => one.RunningInvocation is not null && one.Command == command);
+        HandlerQueue queue = Runs.Table.Queues.First(one => one.RunningInvocation is not null && one.Command == command);
         Count(queue);
         _agent.Note($"{command} ends {invocation.FilePath} attempt {invocation.Attempt}: {outcome.Failure ?? "ok"}");
         Instant begunAt = SimWorld.Origin + TimeSpan.FromMilliseconds(queue.BegunAt);
@@ -126,23 +106,10 @@ internal sealed class FileHandlers : IHandlerHost, IHandlerObserver
         _node.Post(() => _agent.Host.Serf.Files.Claim(claim, World.Now));
 
         // The agent saves the progress from time to time, also during a fetch.
-        Post(_runs.Table.SaveCheckpoints);
+        Post(Runs.Table.SaveCheckpoints);
     }
 
     void IHandlerObserver.ReleaseFiles(FileClaim claim) => _node.Post(() => _agent.Host.Serf.Files.Release(claim, World.Now));
-
-    void IHandlerObserver.Report(LogLevel level, string text) => ((ILog)_agent.Host).Write(level, text);
-
-    void IHandlerObserver.Respond(QueryEvent query, byte[] output) => _agent.Host.Require("a handler answers a query");
-
-    void IHandlerObserver.Drained() => _agent.Note("has drained its handlers");
-
-    void IHandlerObserver.RunOnDisk(Action work) => _agent.Run((store, time) =>
-    {
-        _ = store.Sync();
-        work();
-        return null;
-    });
 
     void IHandlerObserver.ReadStored(StoredEventQueue queue, ulong position) => ((IStoreRunner)_agent).ReadFrom(position, (events, next, lostCount) =>
     {
@@ -152,16 +119,14 @@ internal sealed class FileHandlers : IHandlerHost, IHandlerObserver
             stored.Admission ??= _agent.Gate.Admit(stored, WallTime);
         }
 
-        Post(() => _runs.Fill(queue, [.. events.Select(Invocation)], next, lostCount));
+        Post(() => Runs.Fill(queue, [.. events.Select(Invocation)], next, lostCount));
     });
 
     void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) => _node.Post(() => work(_agent.Host.Serf.WorkQueue, World.Now));
 
-    private HandlerInvocation Invocation(UserEvent userEvent) => new(userEvent, _agent.Host.Name, _agent.Host.Serf.Tags);
-
     private void Save()
     {
-        Post(_runs.Table.SaveCheckpoints);
+        Post(Runs.Table.SaveCheckpoints);
         _cluster.After(3, () => _agent.Host.Enter(Save));
     }
 
@@ -174,25 +139,10 @@ internal sealed class FileHandlers : IHandlerHost, IHandlerObserver
         }
     }
 
-    private void Turn()
+    protected override Instant Advance()
     {
-        if (IsEnding)
-        {
-            return;
-        }
-
-        while (_runs.StartReady())
-        {
-            _agent.Note("has more runs to start");
-        }
-
-        _runs.Table.Queues.ToList().ForEach(Count);
-        long next = _runs.ActivateDue();
-        Instant wakeAt = next == long.MaxValue ? Instant.Never : World.Now + TimeSpan.FromMilliseconds(Math.Max(next - Now, 1));
-        if (wakeAt != Instant.Never && (wakeAt < _wakeAt || _wakeAt <= World.Now))
-        {
-            _wakeAt = wakeAt;
-            World.ScheduleAt(wakeAt, () => _agent.Host.Enter(Turn));
-        }
+        StartReady();
+        Runs.Table.Queues.ToList().ForEach(Count);
+        return InstantOf(Runs.ActivateDue());
     }
 }

@@ -1,6 +1,5 @@
 using System;
 using System.Collections.Generic;
-using System.Globalization;
 using System.Linq;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
@@ -16,32 +15,26 @@ namespace Serf.Simulation.Jobs;
 /// The thread of the <c>one:</c> handlers in one life of an agent. It sits between them and the node's work queue, and
 /// reports to the checker which jobs they get and give back.
 /// </summary>
-internal sealed class JobHandlers : IHandlerHost, IHandlerObserver, IWorkQueue
+internal sealed class JobHandlers : HandlerThread, IHandlerHost, IHandlerObserver, IWorkQueue
 {
-    private static readonly TimeSpan _messageTime = TimeSpan.FromMilliseconds(0.5);
-    private static readonly TimeSpan _messageStall = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan _longRun = TimeSpan.FromSeconds(12);
     private static readonly TimeSpan _saveInterval = TimeSpan.FromSeconds(3);
 
-    private readonly SimWorld _world;
     private readonly JobWorld _jobWorld;
     private readonly JobAgent _agent;
-    private readonly JobLane _inbox;
     private readonly JobLane _desk;
-    private readonly HandlerScheduler _runs;
     private readonly Dictionary<IJobHandler, Watch> _watches = [];
     private readonly Dictionary<JobLease, JobTurn> _turns = [];
-    private Instant _wakeAt = Instant.Never;
     private ulong _end;
 
     public JobHandlers(SimWorld world, JobWorld jobWorld, JobAgent agent, EventStore store)
+        : base(world, agent.Host, agent)
     {
-        (_world, _jobWorld, _agent, _end) = (world, jobWorld, agent, store.End);
-        _inbox = new JobLane(world, agent.Host, _messageTime, _messageStall);
-        _desk = new JobLane(world, agent.Host, _messageTime, _messageStall);
-        _runs = new HandlerScheduler(this, this, queueDepthMax: 64) { ProcessCountMax = 2, StoredEnd = _end, Retries = Machine.Retries };
-        _runs.Table.Checkpoints = Machine.Checkpoints;
-        store.FirstNeeded = () => _runs.Table.FirstNeeded;
+        (_jobWorld, _agent, _end) = (jobWorld, agent, store.End);
+        _desk = NewLane(world, agent.Host);
+        Runs = new HandlerScheduler(this, this, queueDepthMax: 64) { ProcessCountMax = 2, StoredEnd = _end, Retries = Machine.Retries };
+        Runs.Table.Checkpoints = Machine.Checkpoints;
+        store.FirstNeeded = () => Runs.Table.FirstNeeded;
         Configure();
         PlanSave();
     }
@@ -49,13 +42,11 @@ internal sealed class JobHandlers : IHandlerHost, IHandlerObserver, IWorkQueue
     /// <summary>All of this life.</summary>
     public List<JobTurn> Turns { get; } = [];
 
-    public bool IsBusy => _runs.Count > 0;
+    public bool IsBusy => Runs.Count > 0;
 
-    public long Now => (_world.Now - SimWorld.Origin).Ticks / TimeSpan.TicksPerMillisecond;
+    public long WallTime => SimStore.TimeOf(World.Now);
 
-    public long WallTime => SimStore.TimeOf(_world.Now);
-
-    public bool IsEnding { get; private set; }
+    protected override HandlerScheduler Runs { get; }
 
     private JobMachine Machine => _agent.Machine;
 
@@ -65,66 +56,52 @@ internal sealed class JobHandlers : IHandlerHost, IHandlerObserver, IWorkQueue
     {
         (List<HandlerRule> rules, ulong end) = (Machine.Rules(), _end);
         _agent.Note($"has the handlers {string.Join(", ", rules.Select(rule => rule.Command))}");
-        _agent.Host.Serf.ConfigureJobs(rules, _runs.ProcessCountMax, _world.Now);
-        Post(() => _runs.Configure(rules, end));
+        _agent.Host.Serf.ConfigureJobs(rules, Runs.ProcessCountMax, World.Now);
+        Post(() => Runs.Configure(rules, end));
     }
 
     public void Take(UserEvent userEvent, bool isMerging)
     {
         _end = Math.Max(_end, userEvent.Position + 1);
-        Action<HandlerInvocation> take = isMerging ? _runs.Merging : _runs.Accept;
+        Action<HandlerInvocation> take = isMerging ? Runs.Merging : Runs.Accept;
         Post(() => take(Invocation(userEvent)));
     }
 
-    public void LeaveStored() => Post(() => _runs.LeavesStored = true);
+    public void LeaveStored() => Post(() => Runs.LeavesStored = true);
 
     /// <summary>The agent ends in order.</summary>
-    public void Finish()
-    {
-        IsEnding = true;
-        _inbox.Drain();
-        _runs.End();
-        _runs.Table.Close();
-    }
-
-    public void Post(Action work) => _inbox.Post(() =>
-    {
-        work();
-        Turn();
-    });
-
-    string IHandlerHost.TimeText(long moment) => moment.ToString(CultureInfo.InvariantCulture);
+    public void Finish() => End();
 
     IOrphanedHandler? IHandlerHost.FindOrphan(int process, ulong start, bool isWorker) => Machine.Processes.Find(process, start);
 
     void IHandlerHost.Start(HandlerQueue queue, HandlerInvocation invocation)
     {
-        SimRandom random = _world.Random;
-        if (_world.Chaos.IsOn && random.Happens(_jobWorld.Options.FailingRuns / 10))
+        SimRandom random = World.Random;
+        if (World.Chaos.IsOn && random.Happens(_jobWorld.Options.FailingRuns / 10))
         {
-            _runs.Complete(queue, invocation, new RunOutcome("fork/exec: no memory", IsAttempt: false));
+            Runs.Complete(queue, invocation, new RunOutcome("fork/exec: no memory", IsAttempt: false));
             return;
         }
 
         JobTurn turn = _turns[invocation.Lease!];
         _agent.Note($"begins {turn.Job}");
         _agent.Host.Require(_jobWorld.Checker.Begin(turn));
-        bool isLong = _world.Chaos.IsOn && random.Happens(_jobWorld.Options.LongRuns);
+        bool isLong = World.Chaos.IsOn && random.Happens(_jobWorld.Options.LongRuns);
         TimeSpan time = random.Between(TimeSpan.Zero, isLong ? _longRun : _jobWorld.Options.RunTime);
-        bool fails = (Machine.IsBroken && _world.Chaos.IsOn) || random.Happens(_jobWorld.Options.FailingRuns);
+        bool fails = (Machine.IsBroken && World.Chaos.IsOn) || random.Happens(_jobWorld.Options.FailingRuns);
         RunOutcome outcome = new(fails ? "exit status 1" : null) { Duration = time };
         if (turn.Job.IsPoison)
         {
-            _world.Schedule(time / 2, () => _jobWorld.Poison(_agent));
+            World.Schedule(time / 2, () => _jobWorld.Poison(_agent));
             time = _longRun;
         }
 
-        SimProcess process = Machine.Processes.Start(_world.Now + time);
-        _runs.RecordProcess(invocation.Source!, process.Process, process.StartedAt);
-        _world.Schedule(time, () =>
+        SimProcess process = Machine.Processes.Start(World.Now + time);
+        Runs.RecordProcess(invocation.Source!, process.Process, process.StartedAt);
+        World.Schedule(time, () =>
         {
             Machine.Processes.End(process);
-            Post(() => _runs.Complete(queue, invocation, outcome));
+            Post(() => Runs.Complete(queue, invocation, outcome));
         });
     }
 
@@ -139,23 +116,10 @@ internal sealed class JobHandlers : IHandlerHost, IHandlerObserver, IWorkQueue
         }
     }
 
-    void IHandlerObserver.Report(LogLevel level, string text) => ((ILog)_agent.Host).Write(level, text);
-
-    void IHandlerObserver.Respond(QueryEvent query, byte[] output) => _agent.Host.Require("a one: handler answers a query");
-
-    void IHandlerObserver.Drained() => _agent.Note("has drained its handlers");
-
-    void IHandlerObserver.RunOnDisk(Action work) => _agent.Run((store, time) =>
-    {
-        _ = store.Sync();
-        work();
-        return null;
-    });
-
     void IHandlerObserver.ReadStored(StoredEventQueue queue, ulong position) => ((IStoreRunner)_agent).ReadFrom(
-        position, (events, next, lostCount) => Post(() => _runs.Fill(queue, [.. events.Select(Invocation)], next, lostCount)));
+        position, (events, next, lostCount) => Post(() => Runs.Fill(queue, [.. events.Select(Invocation)], next, lostCount)));
 
-    void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) => _desk.Post(() => work(this, _world.Now));
+    void IHandlerObserver.RunOnWorkQueue(Action<IWorkQueue, Instant> work) => _desk.Post(() => work(this, World.Now));
 
     void IWorkQueue.OnHandlerResumed(List<EventFilter> filters, ulong first, Instant now) => Desk.OnHandlerResumed(filters, first, now);
 
@@ -181,29 +145,22 @@ internal sealed class JobHandlers : IHandlerHost, IHandlerObserver, IWorkQueue
 
     private Watch WatchOf(IJobHandler handler) => _watches.GetValueOrDefault(handler) ?? (_watches[handler] = new Watch(this, handler));
 
-    private HandlerInvocation Invocation(UserEvent userEvent) => new(userEvent, _agent.Host.Name, _agent.Host.Serf.Tags);
-
-    private void PlanSave() => _world.Schedule(_saveInterval, () => _agent.Host.Enter(() =>
+    private void PlanSave() => World.Schedule(_saveInterval, () => _agent.Host.Enter(() =>
     {
-        Post(_runs.Table.SaveCheckpoints);
+        Post(Runs.Table.SaveCheckpoints);
         PlanSave();
     }));
 
-    private void Turn()
+    protected override Instant Advance()
     {
-        if (IsEnding)
-        {
-            return;
-        }
-
         Instant wakeAt = Instant.Never;
-        foreach (HandlerQueue queue in _runs.Table.Queues)
+        foreach (HandlerQueue queue in Runs.Table.Queues)
         {
             if (queue.Source is { Orphan: SimProcess process } stored)
             {
                 if (Machine.Processes.IsThere(process))
                 {
-                    wakeAt = Instant.Min(wakeAt, Instant.Max(process.EndAt, _world.Now) + _messageTime);
+                    wakeAt = Instant.Min(wakeAt, Instant.Max(process.EndAt, World.Now) + MessageTime);
                 }
                 else
                 {
@@ -215,17 +172,12 @@ internal sealed class JobHandlers : IHandlerHost, IHandlerObserver, IWorkQueue
         long next;
         do
         {
-            _ = _runs.StartReady();
-            next = _runs.ActivateDue();
+            _ = Runs.StartReady();
+            next = Runs.ActivateDue();
         }
-        while (next <= Now && _runs.Ready.Count > 0 && _runs.Count < _runs.ProcessCountMax);
+        while (next <= Now && Runs.Ready.Count > 0 && Runs.Count < Runs.ProcessCountMax);
 
-        wakeAt = next == long.MaxValue ? wakeAt : Instant.Min(wakeAt, _world.Now + TimeSpan.FromMilliseconds(Math.Max(next - Now, 1)));
-        if (wakeAt != Instant.Never && (wakeAt < _wakeAt || _wakeAt <= _world.Now))
-        {
-            _wakeAt = wakeAt;
-            _world.ScheduleAt(wakeAt, () => _agent.Host.Enter(Turn));
-        }
+        return Instant.Min(wakeAt, InstantOf(next));
     }
 
     /// <summary>A handler as the work queue sees it.</summary>
