@@ -57,6 +57,7 @@ internal sealed class AgentSession
         }
 
         IsNative = Section("runtime")["version"u8].Span.StartsWith("dotnet"u8);
+        Streams.InfersGaps = !IsNative;
         (Name, _feed.Name) = (name, name.ToString());
         await Members.StartAsync().ConfigureAwait(false);
 

@@ -30,6 +30,12 @@ internal sealed class AgentStreams(AgentConnection connection, ClusterFeed feed)
     private readonly Dictionary<string, ulong> _queries = [];
     private ulong? _events;
 
+    // The highest Lamport time on the present stream of events; 0 before its first event.
+    private ulong _latestTime;
+
+    /// <summary>The agent reports no gaps, because it is HashiCorp Serf.</summary>
+    public bool InfersGaps { get; set; }
+
     /// <summary>Opens and stops streams until they match the interests of the feed.</summary>
     public async Task UpdateAsync()
     {
@@ -46,6 +52,7 @@ internal sealed class AgentStreams(AgentConnection connection, ClusterFeed feed)
             {
                 _events = null;
                 await connection.Stop(stream).ConfigureAwait(false);
+                _latestTime = 0;
             }
 
             await UpdateQueriesAsync(interests.QueryNames).ConfigureAwait(false);
@@ -93,11 +100,16 @@ internal sealed class AgentStreams(AgentConnection connection, ClusterFeed feed)
     private bool OnEvent(byte[] body)
     {
         ReceivedEvent record = AgentConnection.Read<ReceivedEvent>(body);
-        if (record.Kind == RpcNames.Gap)
+
+        // HashiCorp Serf drops what a client reads too slowly. After such a step, it accepts no earlier event either.
+        bool skips = InfersGaps && _latestTime > 0 && record.LamportTime > _latestTime + Limits.PeerEventTimeCount;
+        _latestTime = Math.Max(_latestTime, record.LamportTime);
+        if (record.Kind == RpcNames.Gap || skips)
         {
             feed.DeliverGap();
         }
-        else
+
+        if (record.Kind != RpcNames.Gap)
         {
             feed.Deliver(new ClusterEvent(record.Name.ToString(), record.Payload, Sender: null, IsGap: false));
         }

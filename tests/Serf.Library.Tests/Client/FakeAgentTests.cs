@@ -22,6 +22,9 @@ public sealed class FakeAgentTests : IDisposable
 
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
 
+    // Of the events that the agent streams after each publish.
+    private ulong[] _streamedTimes = [];
+
     public FakeAgentTests() => _listener.Start();
 
     private SerfClientOptions Options => new() { Address = _listener.LocalEndpoint.ToString()!, Timeout = _long };
@@ -90,6 +93,20 @@ public sealed class FakeAgentTests : IDisposable
         await serving.WaitAsync(_long);
     }
 
+    [Fact]
+    public async Task An_agent_that_reports_no_gaps_has_one_where_it_skips_many_times()
+    {
+        _streamedTimes = [1000, 1002, 1001, 1514, 2027];
+        _ = ServeAsync(static _ => "");
+        await using ISerfCluster client = await SerfCluster.ConnectAsync(Options);
+        IEventSubscription events = await client.SubscribeAsync();
+        await client.PublishAsync("begin", "");
+
+        Assert.Equal(
+            [false, false, false, false, true, false],
+            await events.Take(6).Select(static one => one.IsGap).ToListAsync().AsTask().WaitAsync(_long));
+    }
+
     private static async Task<string> AssertUnreachableAsync(Task call)
     {
         ClusterException failure = await Assert.ThrowsAsync<ClusterException>(() => call.WaitAsync(2 * _long));
@@ -122,6 +139,7 @@ public sealed class FakeAgentTests : IDisposable
         {
             using Socket socket = await _listener.AcceptSocketAsync();
             using RpcInput input = new();
+            ulong stream = 0;
             while (await TakeAsync(socket, input) is { } head && WireCodec.Read(head, out RequestHeader header) == ReadStatus.Ok)
             {
                 byte[]? body = header.Command == RpcCommands.Stats.Name ? null : await TakeAsync(socket, input);
@@ -133,6 +151,14 @@ public sealed class FakeAgentTests : IDisposable
                 }
 
                 await socket.SendAsync(Reply(header, error));
+                stream = header.Command == RpcCommands.Stream.Name ? header.Sequence : stream;
+                foreach (ulong time in header.Command == RpcCommands.Event.Name ? _streamedTimes : [])
+                {
+                    using ByteBuffer output = new();
+                    RpcCodec.Write(output, new ResponseHeader("", stream));
+                    RpcCodec.Write(output, new ReceivedEvent("user", [], 0, ByteString.FromText("e"), [], default, time));
+                    await socket.SendAsync(output.Written.ToArray());
+                }
             }
         }
 

@@ -141,6 +141,25 @@ internal sealed class EventGapDetector(
         Check(now);
     }
 
+    /// <summary>No time up to this one lacks an event.</summary>
+    public bool IsCompleteThrough(ulong time) => time < _completeTo;
+
+    /// <summary>
+    /// The earliest time in a peer's state had a new event, although this node saw no gap: both sides of a partition
+    /// have used the same times. If the state was full, the peer's earlier events are lost.
+    /// </summary>
+    /// <param name="peerTime">The peer's event clock.</param>
+    public void RecordHidden(ulong earliest, ulong peerTime)
+    {
+        if (earliest > Math.Max(eventState.TimeMin, 1) && earliest + Limits.PeerEventTimeCount == peerTime)
+        {
+            MissedCount++;
+            Node.Log.Write(
+                LogLevel.Warn,
+                $"serf: user events were missed: a member has sent none of its own from before time {earliest}");
+        }
+    }
+
     private void SampleClock(Instant now)
     {
         _clockSamples.Enqueue((eventState.Clock.Time, now));

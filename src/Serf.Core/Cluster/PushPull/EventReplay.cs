@@ -131,7 +131,13 @@ internal sealed class EventReplay(
         }
 
         WarnOfRepeats(stay, view.Events);
-        Replay(view.Events, ulong.MaxValue, now);
+        ulong earliest = EarliestIn(view.Events);
+        bool seemedComplete = !isFirst && gaps.IsCompleteThrough(earliest);
+        if (Replay(view.Events, ulong.MaxValue, now) == earliest && seemedComplete)
+        {
+            gaps.RecordHidden(earliest, clusterTime);
+        }
+
         stored?.CatchUp.EndReplay(isCaughtUp: true, now);
         eventState.MissedFrom = null;
         early.Send(clusterTime);
@@ -141,7 +147,7 @@ internal sealed class EventReplay(
             gaps.Reset(missedFrom);
         }
 
-        gaps.RecordReplay(EarliestIn(view.Events), before, now);
+        gaps.RecordReplay(earliest, before, now);
     }
 
     // As in the original, a leave resets the snapshot's event time, and a replay then includes known events.
@@ -241,7 +247,7 @@ internal sealed class EventReplay(
                 return true;
             }
 
-            Replay(view.Events, storedFrom, now);
+            _ = Replay(view.Events, storedFrom, now);
             catchUp.EndReplay(isCaughtUp: false, now);
             eventState.MissedFrom = isWhole ? storedFrom : eventState.MissedFrom;
         }
@@ -285,8 +291,10 @@ internal sealed class EventReplay(
 
     /// <summary>Accepts the events of a state exchange, oldest first, whatever their order in it.</summary>
     /// <param name="end">The first time whose events are left out.</param>
-    private void Replay(ReadOnlySpan<byte> events, ulong end, Instant now)
+    /// <returns>The earliest time with a new event; <see cref="ulong.MaxValue"/> for none.</returns>
+    private ulong Replay(ReadOnlySpan<byte> events, ulong end, Instant now)
     {
+        ulong earliest = ulong.MaxValue;
         ulong floor = Math.Max(eventState.Floor, eventState.TimeMin);
         List<Arrival> received = [];
         ListReader<EventBucketElement> buckets = new(events);
@@ -301,15 +309,16 @@ internal sealed class EventReplay(
             received.Add(new Arrival(bucket.Time, start, bucket.Entries.Length));
             if (received.Count == SortCountMax)
             {
-                Accept(received, events, now);
+                earliest = Math.Min(earliest, Accept(received, events, now));
             }
         }
 
-        Accept(received, events, now);
+        return Math.Min(earliest, Accept(received, events, now));
     }
 
-    private void Accept(List<Arrival> received, ReadOnlySpan<byte> events, Instant now)
+    private ulong Accept(List<Arrival> received, ReadOnlySpan<byte> events, Instant now)
     {
+        ulong earliest = ulong.MaxValue;
         received.Sort(Arrival.ByTime);
         foreach (Arrival bucket in received)
         {
@@ -323,10 +332,11 @@ internal sealed class EventReplay(
                     Name = entry.Name,
                     Payload = entry.Payload,
                 };
-                _ = processor.Accept(serfEvent, now);
+                earliest = processor.Accept(serfEvent, now) ? Math.Min(earliest, bucket.Time) : earliest;
             }
         }
 
         received.Clear();
+        return earliest;
     }
 }

@@ -60,13 +60,15 @@ internal readonly struct GapRecord : IRecord
 /// <param name="Id">The number by which the client answers a query.</param>
 /// <param name="Timeout">The time that a query has left; zero if the agent does not say.</param>
 internal record struct ReceivedEvent(
-    string Kind, IReadOnlyList<RpcMember> Members, ulong Id, ByteString Name, byte[]? Payload, TimeSpan Timeout)
+    string Kind, IReadOnlyList<RpcMember> Members, ulong Id, ByteString Name, byte[]? Payload, TimeSpan Timeout,
+    ulong LamportTime)
     : IRecord
 {
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Kind = fields.Text(1, "Event"u8, Kind);
         Id = fields.Number(3, "ID"u8, Id);
+        LamportTime = fields.Number(4, "LTime"u8, LamportTime);
         Members = fields.Records(2, "Members"u8, Members);
         Name = fields.Text(5, "Name"u8, Name);
         Payload = fields.Bytes(6, "Payload"u8, Payload);

@@ -299,6 +299,23 @@ public sealed class ClusterEventWindowTests
         Assert.Single(host.Lines, line => line.Contains("user events were missed"));
     }
 
+    [Theory]
+    [InlineData(800, 1)]
+    [InlineData(512, 0)]
+    [InlineData(100, 0)]
+    public void A_loss_is_reported_although_other_events_have_the_same_times(int peerCount, int lossCount)
+    {
+        SerfHost host = ClusterWorld.Joined(2, 5).Hosts[0];
+        for (ulong time = 1; time <= 300; time++)
+        {
+            host.HearEvent("own", time);
+        }
+
+        Merge(host, [.. Enumerable.Range(1, peerCount).TakeLast(512).Select(Bucket)], clock: (ulong)peerCount + 1);
+
+        Assert.Equal(lossCount, host.Serf.Losses().Count);
+    }
+
     [Fact]
     public void A_step_of_the_clock_beyond_the_window_is_loss_and_a_smaller_gap_that_fills_is_none()
     {
