@@ -1,4 +1,5 @@
 using System;
+using System.Collections.Generic;
 using Serf.Primitives;
 using Serf.Wire.Messages;
 
@@ -26,6 +27,9 @@ internal sealed class SimNetwork(SimWorld world)
 
     /// <summary>Connections lose their packets as well, and repeat them.</summary>
     public bool HoldsUpStreams { get; set; }
+
+    /// <summary>By slot: the bytes per second of each connection of a slow host.</summary>
+    public Dictionary<int, double> StreamRates { get; } = [];
 
     /// <summary>When the last cut of any link ends or has ended.</summary>
     public Instant WholeSince { get; private set; }

@@ -79,6 +79,12 @@ internal sealed class SimStream
             }
             else
             {
+                if (_world.Network.StreamRates.TryGetValue(from.Slot, out double rate)
+                    || _world.Network.StreamRates.TryGetValue(_dialler.Slot, out rate))
+                {
+                    _lastToDialler = Instant.Max(_lastToDialler, _world.Now) + TimeSpan.FromSeconds(size / rate);
+                }
+
                 ToDialler(() => _dialler.Receive(_diallerId, piece));
             }
         }

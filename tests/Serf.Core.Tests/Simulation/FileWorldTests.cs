@@ -31,6 +31,30 @@ public sealed class FileWorldTests
         Assert.Equal(first, second);
     }
 
+    // A piece takes two seconds to or from a slow node. The times are virtual.
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(2, 1)]
+    [InlineData(3, 5)]
+    public void Slow_receivers_do_not_hold_up_a_fast_one(ulong seed, int slowCount)
+    {
+        FileCluster cluster = new(seed, machineCountMax: 2 + slowCount);
+        cluster.World.Chaos.Skip();
+        FileMachine sender = cluster.Add(static machine => machine.HandlerCount = 0);
+        FileMachine fast = cluster.Add();
+        for (int index = 0; index < slowCount; index++)
+        {
+            cluster.World.Network.StreamRates[cluster.Add().Slot] = 128 * 1024;
+        }
+
+        cluster.RunUntil(cluster.Unfinished);
+        FileSend send = cluster.Plan(new SentFiles(cluster.World.Random, 20_000_000));
+        Assert.Null(cluster.SendAndWait(sender.Agent!, send));
+        cluster.RunUntil(() => fast.Succeeded.Count > 0 ? null : "the fast node waits for the slow ones", seconds: 2 + (2 * slowCount));
+        cluster.RunUntil(() => cluster.Machines.Skip(1).All(one => one.Succeeded.Count > 0) ? null : "a slow node starves", seconds: 120);
+        Assert.InRange(sender.Agent!.Host.Serf.Files.Server.SentSize, 20_000_000, 39_999_999);
+    }
+
     [Fact]
     public void The_only_copy_is_not_dropped_for_the_next_upload()
     {

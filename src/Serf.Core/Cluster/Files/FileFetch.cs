@@ -133,7 +133,9 @@ internal sealed class FileFetch : TimedPart
         PieceRequest request = new(Set.Id, lane.Insists, lane.Number, wanted);
         bool isFirst = !_hasAsked || (Set.Manifest?.PieceCount == 1 && lane.MissCount == 0);
         _hasAsked = true;
-        PieceSources.Source? source = (isFirst ? _sources.Sender(now) : null) ?? _sources.Pick(lane.Insists, now);
+        PieceSources.Source? source = (isFirst ? _sources.Sender(now) : null)
+            ?? _sources.Pick(lane.Insists, now - lane.ProgressAt, now);
+        lane.AskedAt = now;
         using ByteBuffer message = new();
         request.Write(message);
         if (source is null || !_peers.Call(
@@ -150,6 +152,7 @@ internal sealed class FileFetch : TimedPart
     private void Handle(Lane lane, PieceRequest request, PieceSources.Source source, ByteBuffer? message, Instant now)
     {
         PieceResponse? response = message is null || _isOver ? null : PieceResponse.Read(message.Written);
+        _sources.Measure(source, now - lane.AskedAt, hasPiece: message?.Written.Length > FileManifest.PieceSize);
         if (response is { Status: PieceStatus.Piece } piece)
         {
             Take(lane, request, source, piece, message!, now);
@@ -243,6 +246,8 @@ internal sealed class FileFetch : TimedPart
 
         /// <summary><see cref="Instant.Never"/> while a request or a write is in progress.</summary>
         public Instant DueAt { get; set; }
+
+        public Instant AskedAt { get; set; }
 
         public Instant ProgressAt { get; set; }
 

@@ -8,19 +8,13 @@ namespace Serf.Cluster.Files;
 /// <param name="store">Null if the node keeps no files.</param>
 internal sealed class PieceServer(NodeContext node, FileStore? store)
 {
-    /// <summary>
-    /// Pieces in transit. They share the link, and a member passes on only whole pieces, so more would slow the spread
-    /// and delay gossip. Fewer would leave a link with a long round trip idle.
-    /// </summary>
-    private const int SlotCount = 4;
-
     // The origin sends one and a half copies and this much, so that it alone serves a small file.
     private const int OriginAllowance = 512 * 1024;
 
     // After this pause, a request begins a new transfer.
     private static readonly TimeSpan _pause = TimeSpan.FromSeconds(10);
 
-    private int _usedSlotCount;
+    private readonly SendingSlots _slots = new();
 
     /// <summary>The bytes of all pieces that were sent.</summary>
     public long SentSize { get; private set; }
@@ -51,14 +45,15 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
             bool isGrowing = set.Checking is not null || set.Claims.Exists(static claim => claim.IsWaiting);
             Respond(call, isGrowing ? PieceStatus.NothingYet : PieceStatus.NotFetching);
         }
-        else if (_usedSlotCount == SlotCount || (!isForManifest && !request.Insists && HasSentItsShare(set, piece)))
+        else if ((!isForManifest && !request.Insists && HasSentItsShare(set, piece))
+            || _slots.TryTake(call.Peer, now) is not { } slot)
         {
             Respond(call, PieceStatus.Busy);
         }
         else
         {
             set.ServedAt = now;
-            Send(set, isForManifest ? null : piece, call);
+            Send(set, isForManifest ? null : piece, call, slot);
         }
     }
 
@@ -90,12 +85,20 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
     }
 
     /// <param name="piece">Null for the manifest.</param>
-    private void Send(FileSet set, int? piece, StreamCall call)
+    private void Send(FileSet set, int? piece, StreamCall call, SendingSlots.Slot slot)
     {
         // The slot is free when the disk has read the piece and the requester has closed the stream.
         int openCount = 2;
-        _usedSlotCount++;
-        call.OnClosed = EndStep;
+        bool isMeasured = false;
+        call.OnClosed = () => node.Later(now =>
+        {
+            if (isMeasured)
+            {
+                _slots.Measure(slot, now);
+            }
+
+            EndStep();
+        });
         ByteBuffer message = new();
         new PieceResponse(PieceStatus.Piece, piece ?? 0).Write(message);
         if (piece is not { } number)
@@ -115,6 +118,7 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
         {
             if (isRead)
             {
+                isMeasured = message.Written.Length > FileManifest.PieceSize;
                 call.Respond(message.Written);
             }
             else
@@ -126,6 +130,12 @@ internal sealed class PieceServer(NodeContext node, FileStore? store)
             EndStep();
         }
 
-        void EndStep() => _usedSlotCount -= --openCount == 0 ? 1 : 0;
+        void EndStep()
+        {
+            if (--openCount == 0)
+            {
+                _slots.Release(slot);
+            }
+        }
     }
 }

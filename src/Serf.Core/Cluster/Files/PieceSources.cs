@@ -8,6 +8,11 @@ namespace Serf.Cluster.Files;
 /// <summary>Chooses the members that one fetch asks, and sets aside those that do not help.</summary>
 internal sealed class PieceSources(NodeContext node, IMemberView members, UserEvent userEvent)
 {
+    // A member is slow if its response has taken this many times as long as a usual piece.
+    private const int SlowFactor = 4;
+
+    // Slow members are asked before a lane insists, which would make the sender exceed its share.
+    private static readonly TimeSpan _avoidanceMax = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan _listLifetime = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan _asideMax = TimeSpan.FromSeconds(10);
 
@@ -17,6 +22,9 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
     private List<Source> _selected = [];
     private List<Source> _others = [];
     private Instant _listedAt = Instant.LongAgo;
+
+    // The time for a piece, as a moving average; zero before the first.
+    private TimeSpan _usual;
 
     // When all members were last asked again.
     private Instant _doubtedAt = Instant.LongAgo;
@@ -50,13 +58,26 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
     }
 
     /// <param name="isStalled">The likely members may all lack what is wanted, so the others are asked too.</param>
+    /// <param name="waited">The lane's time without a piece. A slow member is not worth asking after less.</param>
     /// <returns>A random member; null if all are set aside.</returns>
-    public Source? Pick(bool isStalled, Instant now)
+    public Source? Pick(bool isStalled, TimeSpan waited, Instant now)
     {
         Update(now);
         return isStalled && node.Random.Next(2) == 0
-            ? PickFrom(_others, now) ?? PickFrom(_selected, now)
-            : PickFrom(_selected, now) ?? PickFrom(_others, now);
+            ? PickFrom(_others, waited, now) ?? PickFrom(_selected, waited, now)
+            : PickFrom(_selected, waited, now) ?? PickFrom(_others, waited, now);
+    }
+
+    /// <summary>A request has ended after this time. Without a piece, a short time proves nothing.</summary>
+    public void Measure(Source source, TimeSpan duration, bool hasPiece)
+    {
+        source.Duration = hasPiece || duration > source.Duration ? duration : source.Duration;
+        if (hasPiece)
+        {
+            // One slow piece raises the average only a little.
+            TimeSpan limited = duration < _usual * 2 ? duration : _usual * 2;
+            _usual = _usual == default ? duration : ((_usual * 3) + limited) / 4;
+        }
     }
 
     /// <summary>The member does not answer, or is not fetching. It may just not have begun yet.</summary>
@@ -76,9 +97,11 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
         ? EventOrigin.HashOf(member.Name.Span) == userEvent.Origin.Sender
         : member.Name == userEvent.Sender;
 
-    private Source? PickFrom(List<Source> sources, Instant now)
+    private Source? PickFrom(List<Source> sources, TimeSpan waited, Instant now)
     {
         List<Source> free = sources.FindAll(source => now >= source.AsideUntil);
+        List<Source> fast = free.FindAll(source => source.Duration <= _usual * SlowFactor || source.Duration <= waited);
+        free = fast.Count > 0 && _usual != default && waited < _avoidanceMax ? fast : free;
         return free.Count == 0 ? null : free[node.Random.Next(free.Count)];
     }
 
@@ -109,6 +132,9 @@ internal sealed class PieceSources(NodeContext node, IMemberView members, UserEv
         public Instant AsideUntil { get; set; } = Instant.LongAgo;
 
         public TimeSpan Delay { get; set; }
+
+        /// <summary>The time of its last piece, or of a slower response since.</summary>
+        public TimeSpan Duration { get; set; }
 
         public bool Lacks { get => field || AsideUntil == Instant.Never; set; }
     }

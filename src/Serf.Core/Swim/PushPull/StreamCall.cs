@@ -1,4 +1,5 @@
 using System;
+using Serf.Primitives;
 
 namespace Serf.Swim.PushPull;
 
@@ -8,6 +9,8 @@ namespace Serf.Swim.PushPull;
 /// </summary>
 internal sealed class StreamCall(UserMessages messages, SwimStream stream)
 {
+    public NodeAddress Peer => stream.Peer;
+
     public bool IsClosed { get; private set; }
 
     /// <summary>Runs in the middle of the gossip layer's work.</summary>
