@@ -31,6 +31,7 @@ public sealed class FileRefusalTests : FileCluster
         }
 
         AssertEnds(1, "file", Deploy(web, "-file=", "deploy"));
+        AssertEnds(1, "size does not match", Deploy(web, "-file=/proc/version", "deploy"));
         AssertEnds(1, "app.tar", Deploy(web, Archive(), Archive("folder/app.tar"), "deploy"));
         AssertEnds(1, "64", Deploy(web, [.. Enumerable.Range(0, 65).Select(number => Archive($"f{number}", 1)), "deploy"]));
         AssertEnds(1, "4 GiB", Deploy(web, Sparse(5L << 30), "deploy"));
@@ -124,8 +125,30 @@ public sealed class FileRefusalTests : FileCluster
 
         Assert.NotEqual(0, upload.WaitForExit(Patience));
         Assert.True(isInterrupted || (upload.Output + upload.Error).Contains("changed", StringComparison.Ordinal), upload.Describe());
+        Eventually.True("the changed file is dropped", Patience, () => isInterrupted || Stored("web").Length == 0);
         AssertEnds(0, "web: ok", Deploy(web, $"-file={PathOf("big.tar")}", "deploy", "v2"));
         Assert.Equal(["web v2 1 big.tar"], Recorded("runs"));
+    }
+
+    [Fact]
+    public void An_agent_that_goes_away_during_the_upload_is_named_with_the_next_step()
+    {
+        Agent web = Node("web", null, Handler());
+        using TcpListener relay = new(IPAddress.Parse(NextAddress()), 0);
+        relay.Start();
+        SerfProcess upload = Keep(
+            new SerfProcess(Binaries.Ours, ["event", $"-rpc-addr={relay.LocalEndpoint}", Sparse(9_000_000), "deploy"]));
+        Eventually.True("the command connects", Patience, relay.Pending, upload.Describe);
+        using (Socket command = relay.AcceptSocket())
+        using (Socket agent = new(SocketType.Stream, ProtocolType.Tcp))
+        {
+            agent.Connect(IPAddress.Parse(web.Address), Agent.RpcPort);
+            new Thread(() => Pass(agent, command, long.MaxValue)) { IsBackground = true }.Start();
+            Pass(command, agent, 1_000_000);
+        }
+
+        int exitCode = upload.WaitForExit(Patience);
+        AssertEnds(1, "agent has stopped.*No event was sent.*repeat", new CliResult(upload.Output, upload.Error, exitCode));
     }
 
     [Fact]

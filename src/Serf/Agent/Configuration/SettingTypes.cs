@@ -169,7 +169,9 @@ internal sealed class SizeSetting(string key, string topic)
         }
         else if (value.Text.Length > 0)
         {
-            decoding.AddError($"'{Key}' is not a size: {GoText.Quote(value.Text)}", value.Line, "\"64MiB\"");
+            bool isZero = value.Text[0] == '0' && value.Text.AsSpan().IndexOfAnyInRange('1', '9') < 0;
+            string problem = isZero ? "must be at least 1kB" : "is not a size";
+            decoding.AddError($"'{Key}' {problem}: {GoText.Quote(value.Text)}", value.Line, "\"64MiB\"");
         }
     }
 

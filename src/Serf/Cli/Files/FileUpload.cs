@@ -58,13 +58,13 @@ internal sealed class FileUpload : IDisposable
     {
         try
         {
+            _files.ForEach(ThrowIfChanged);
             byte[] missing = client.Upload(Manifest.Bytes, target);
             if (missing.Length > 0)
             {
                 SendPieces(client, missing);
             }
 
-            _files.ForEach(ThrowIfChanged);
             if (missing.Length > 0 && client.Upload(Manifest.Bytes, target).Length > 0)
             {
                 throw new RpcClientException("the agent has dropped a part of the upload. Try again");
@@ -82,6 +82,13 @@ internal sealed class FileUpload : IDisposable
         catch (RpcClientException exception) when (exception.Message == RpcNames.UnsupportedCommand)
         {
             throw new RpcClientException("-file needs an agent of Serf.Native 1.16 or later");
+        }
+        catch (RpcClientException exception) when (exception.IsAway)
+        {
+            throw Error(
+                Manifest.ToString(),
+                $"the agent has stopped or hangs ({exception.Message}). No event was sent. Check the agent, and "
+                + "repeat this command to resume the upload");
         }
     }
 
@@ -127,6 +134,12 @@ internal sealed class FileUpload : IDisposable
             Show("Reading", file.Path, offset, file.Stat.Size);
         }
 
+        _ = Libc.ReadAt(file.Descriptor, file.Stat.Size, _piece, out int extraCount);
+        if (extraCount > 0)
+        {
+            throw WrongSize(file);
+        }
+
         return (new ManifestEntry(Path.GetFileName(file.Path), file.Stat.Size), hashes.Written.ToArray());
     }
 
@@ -135,17 +148,50 @@ internal sealed class FileUpload : IDisposable
         long size = Math.Min(FileManifest.PieceSize, file.Stat.Size - offset);
         byte[] bytes = size == _piece.Length ? _piece : new byte[size];
         int error = Libc.ReadAt(file.Descriptor, offset, bytes, out int count);
-        return count == size ? bytes : throw Error(file.Path, error == 0 ? ChangedText : Errno.Text(error));
+        return count == size ? bytes : throw (error == 0 ? WrongSize(file) : Error(file.Path, Errno.Text(error)));
     }
 
-    private static string ChangedText => "it changed during the upload. No event was sent";
+    private CommandException WrongSize((string Path, int Descriptor, FileStat Stat) file)
+    {
+        ThrowIfChanged(file);
+        return Error(file.Path, "its size does not match its content, as in /proc and /sys. Send a copy of it");
+    }
+
+    private byte[] ReadForUpload(RpcClient client, int number)
+    {
+        try
+        {
+            FilePiece piece = Manifest.PieceAt(number);
+            byte[] bytes = Read(_files[piece.File], piece.Offset);
+            _files.ForEach(ThrowIfChanged);
+            return bytes;
+        }
+        catch (CommandException)
+        {
+            Discard(client, number);
+            throw;
+        }
+    }
+
+    // Nobody will resume this upload. The agent drops incomplete files when it gets a wrong piece.
+    private void Discard(RpcClient client, int number)
+    {
+        try
+        {
+            client.Call(RpcCommands.UploadPiece, new(Id.Span.ToArray(), number, []));
+        }
+        catch (RpcClientException)
+        {
+            // That is the expected reply.
+        }
+    }
 
     private void ThrowIfChanged((string Path, int Descriptor, FileStat Stat) file)
     {
         if (!Libc.TryStat(file.Descriptor, out FileStat now)
             || (now.Size, now.ChangedAt) != (file.Stat.Size, file.Stat.ChangedAt))
         {
-            throw Error(file.Path, ChangedText);
+            throw Error(file.Path, "it changed during the upload. No event was sent");
         }
     }
 
@@ -156,9 +202,8 @@ internal sealed class FileUpload : IDisposable
         {
             if ((missing[number / 8] & (1 << (number % 8))) != 0)
             {
-                FilePiece piece = Manifest.PieceAt(number);
                 unconfirmed.Enqueue(client.Post(
-                    RpcCommands.UploadPiece, new(Id.Span.ToArray(), number, Read(_files[piece.File], piece.Offset))));
+                    RpcCommands.UploadPiece, new(Id.Span.ToArray(), number, ReadForUpload(client, number))));
                 Show("Uploading", Manifest.ToString(), (long)number * FileManifest.PieceSize, Manifest.Size);
             }
 
