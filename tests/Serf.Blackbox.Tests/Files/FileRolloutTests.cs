@@ -19,6 +19,31 @@ public sealed class FileRolloutTests : FileCluster
         Assert.Equal(["web1 v2 1", "web2 v2 1", "web3 v2 1"], Recorded("runs").Order());
     }
 
+    [Theory]
+    [InlineData(false, 0)]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public void A_node_that_goes_down_during_the_spread_counts_as_failed(bool leaves, int failureCount)
+    {
+        Agent ci = Node("ci", null, "-profile=local");
+        Node("web1", ci, Handler(), "-profile=local");
+        Agent web2 = Node("web2", ci, Handler(), "-profile=local");
+
+        // The fetch of web2 waits behind this run.
+        Write("hold-v0", "");
+        ci.Run("event", "-node=web2", "-coalesce=false", "deploy", "v0");
+        AwaitRecorded("runs", 1, Patience);
+        SerfProcess rollout = Keep(new SerfProcess(
+            Binaries.Ours, ["event", $"-rpc-addr={ci.Rpc}", "-batch=1", $"-failures={failureCount}", Archive(), "deploy", "v1"]));
+        AwaitOutput(web2, "fetch", "history");
+        web2.Process.Send(leaves ? Signal.Interrupt : Signal.Kill);
+        int exitCode = rollout.WaitForExit(Patience);
+        File.Delete(PathOf("hold-v0"));
+
+        AssertEnds(1, "(?s)web2: down\n.*on 1 of 2 nodes.*-also=web2", new CliResult(rollout.Output, rollout.Error, exitCode));
+        Assert.Equal(failureCount == 0 ? [] : ["web1 v1 1 app.tar"], Recorded("runs").Skip(1));
+    }
+
     [Fact]
     public void The_resume_command_includes_a_node_that_could_not_fetch()
     {

@@ -88,6 +88,9 @@ internal sealed class EventOutcome(Expectation expectation)
         _isJob |= report.IsJob || report.State is RunState.Queued or RunState.Taken or RunState.Elsewhere;
     }
 
+    /// <summary>The node's report is out of date.</summary>
+    public void Remove(string node) => _reports.Remove(node);
+
     /// <summary>The node was alive at the start, so <c>-expect=alive</c> does not excuse it.</summary>
     public void RecordAlive(string node) => _present.Add(node);
 

@@ -157,7 +157,9 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         selection.MentionLeft(members);
 
         // The signature would expire during a long transfer.
-        if (batches.Prepare(members).ConvertAll(static one => one.Key) is { Count: > 0 } failed)
+        List<string> failed = batches.Prepare(members)
+            .FindAll(static one => one.Value.State != RunState.Down).ConvertAll(static one => one.Key);
+        if (failed.Count > 0)
         {
             Hint.Write(context, VisibleText.Of(
                 $"these nodes try the fetch again with the command, and that result counts: {NameList.Of(failed)}"));

@@ -15,12 +15,13 @@ namespace Serf.Cli.Files;
 internal static class Prefetch
 {
     /// <summary>Sends an event that only fetches, and waits for the results. Prints a line for each failure.</summary>
+    /// <param name="alive">The nodes that are alive now. They count even if they fail or leave meanwhile.</param>
     /// <param name="publish">Signs and sends the event for this target, and returns its ID.</param>
     /// <param name="take">Receives each report.</param>
-    /// <returns>The last report of each node.</returns>
-    public static SortedDictionary<string, EventReport> Run(
+    /// <returns>The last reports of the nodes that need the files and do not have them.</returns>
+    public static List<KeyValuePair<string, EventReport>> Run(
         CliContext context, RpcClient client, FileUpload upload, EventTarget target, FollowRunsRequest follow,
-        Func<EventTarget, string> publish, Action<string, EventReport> take)
+        HashSet<string> alive, Func<EventTarget, string> publish, Action<string, EventReport> take)
     {
         SortedDictionary<string, EventReport> reports = new(StringComparer.Ordinal);
         FetchProgress progress = new(upload.Manifest.Size);
@@ -28,7 +29,9 @@ internal static class Prefetch
         follow.Id = publish(target.With(new EventFiles(upload.Id, IsFetchOnly: true)));
         client.ReadReports(follow, (node, report) =>
         {
-            reports[node] = report;
+            // The handler will not run at the node's return, so the line must not promise that.
+            reports[node] = report with { KeepsEvents = false };
+            _ = report.State == RunState.Down && !alive.Contains(node) && reports.Remove(node);
             take(node, report);
             if (context.IsTerminal)
             {
@@ -37,28 +40,25 @@ internal static class Prefetch
             }
         });
         context.Output.Write(erase);
-        foreach ((string node, EventReport report) in reports)
+        List<KeyValuePair<string, EventReport>> failed = [.. reports];
+        failed.RemoveAll(static one => !one.Value.IsCounted || HasFiles(one.Value));
+        foreach ((string node, EventReport report) in failed)
         {
-            foreach (string line in HasFailed(report) ? ResultPrinter.Lines(node, report) : [])
+            foreach (string line in ResultPrinter.Lines(node, report))
             {
                 context.Error.Write(VisibleText.Of(line) + "\n");
             }
         }
 
         context.Error.Write(Summary(upload, reports) + "\n");
-        return reports;
+        return failed;
     }
-
-    /// <summary>The node is alive, needs the files, and does not have them.</summary>
-    public static bool HasFailed(EventReport report) => IsFetching(report) && !HasFiles(report);
-
-    private static bool IsFetching(EventReport report) => report.IsCounted && report.State != RunState.Down;
 
     private static bool HasFiles(EventReport report) => (report with { OutOfOrderWith = null }).IsSuccess;
 
     private static string Summary(FileUpload upload, SortedDictionary<string, EventReport> reports)
     {
-        List<EventReport> counted = new List<EventReport>(reports.Values).FindAll(IsFetching);
+        List<EventReport> counted = new List<EventReport>(reports.Values).FindAll(static one => one.IsCounted);
         return $"{upload.Manifest}: on {counted.FindAll(HasFiles).Count} of {counted.Count} nodes";
     }
 }

@@ -64,10 +64,11 @@ internal sealed class EventBatches(
         }
 
         HashSet<string> names = [.. members.ConvertAll(static member => member.Name.ToString())];
-        List<KeyValuePair<string, EventReport>> reports =
-            [.. Prefetch.Run(context, client, Upload, request.Target!, follow, Announce, Record)];
+        HashSet<string> alive = [.. members.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => $"{one.Name}")];
+        List<KeyValuePair<string, EventReport>> failed =
+            Prefetch.Run(context, client, Upload, request.Target!, follow, alive, Announce, Record);
         _command?.IsOver = true;
-        return reports.FindAll(one => names.Contains(one.Key) && Prefetch.HasFailed(one.Value));
+        return failed.FindAll(one => names.Contains(one.Key));
 
         void Record(string node, EventReport report) => _command?.Record(node, report);
 

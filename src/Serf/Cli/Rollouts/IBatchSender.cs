@@ -20,7 +20,7 @@ internal interface IBatchSender
     int NameRoom { get; }
 
     /// <summary>Has the nodes fetch the files of the event, if it has any.</summary>
-    /// <returns>The reports of the live nodes that could not.</returns>
+    /// <returns>The reports of the nodes that could not, except those that were down before.</returns>
     List<KeyValuePair<string, EventReport>> Prepare(List<RpcMember> members) => [];
 
     /// <exception cref="CommandException">Nothing was sent.</exception>

@@ -134,9 +134,12 @@ internal sealed class Rollout(
     {
         foreach ((string node, EventReport report) in sender.Prepare(_rest))
         {
-            // No batch names the node, so it cannot be among those that still run.
+            // No batch has named the node, so it cannot be among those that still run.
             _outcome.Add(node, report.IsFinal ? report : new(RunState.NotRun, []));
-            _rest.RemoveAll(member => NameOf(member) == node);
+
+            // As between batches, a member that has gone down keeps its place, unless it would never run that.
+            bool keepsPlace = report.State == RunState.Down && !sender.IsCommand;
+            _rest.RemoveAll(member => !keepsPlace && NameOf(member) == node);
         }
 
         return FailureCount() > _failureCountMax ? "not all nodes have the files, so no handler was started" : null;
@@ -198,6 +201,7 @@ internal sealed class Rollout(
                 throw;
             }
 
+            batch.ForEach(member => _outcome.Remove(NameOf(member)));
             sender.Follow(_outcome);
         }
         finally
@@ -290,7 +294,8 @@ internal sealed class Rollout(
 
     private void PrintSummary()
     {
-        string rest = _rest.Count > 0 ? $", {_rest.Count} not begun" : "";
+        int count = _rest.FindAll(member => !_outcome.Reports.ContainsKey(NameOf(member))).Count;
+        string rest = count > 0 ? $", {count} not begun" : "";
         context.Error.Write($"{_outcome.SucceededCount} of {_outcome.CountedCount} nodes succeeded{rest}\n");
     }
 
