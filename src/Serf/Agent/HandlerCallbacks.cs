@@ -60,7 +60,8 @@ internal sealed class HandlerCallbacks(
     {
         string failure = RunOutcome.Interrupted.Failure!;
         log.Write(LogLevel.Warn, $"agent: Command {id}: {failure}: {GoText.Quote(command)}");
-        store!.Add(id, new HandlerResult(command, 1, failure, default, router.WallTime, [], IsOver: true));
+        HandlerResult result = new(command, 1, failure, default, router.WallTime, [], IsOver: true);
+        store!.Add(id, result with { IsHiddenFromEarlier = true });
     }
 
     private void OnEnded(HandlerInvocation invocation, string command, RunOutcome outcome, bool isOver)
@@ -81,7 +82,8 @@ internal sealed class HandlerCallbacks(
                 {
                     // On this thread, because runs also end after the node's. The store comes last: HandlerResultStore
                     // leaves out a stored result only if it has the same one already.
-                    store!.Add(run.Id, result);
+                    bool isHidden = user.Files is not null || (invocation.IsCommand && !result.IsSuccess);
+                    store!.Add(run.Id, isHidden ? result with { IsHiddenFromEarlier = true } : result);
                 }
 
                 break;

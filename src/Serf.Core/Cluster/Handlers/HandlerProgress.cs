@@ -40,8 +40,13 @@ internal sealed class HandlerProgress
 
     private const byte StoredVersion = 1;
 
+    // Earlier releases run the event of each entry that they read, without a look at its target. Entries of events
+    // with files therefore follow the others, and have a count of their own.
+    private const int FileCountPlace = 32;
+
     // Taken, and not finished.
     private readonly SortedDictionary<ulong, OpenEvent> _open = [];
+    private readonly HashSet<ulong> _withFiles = [];
     private readonly Dictionary<ByteString, Merging> _merging = new(ByteString.Comparer);
 
     // No event from here on has begun to run.
@@ -89,6 +94,7 @@ internal sealed class HandlerProgress
             _open.Add(running!.Value, kept);
         }
 
+        _withFiles.RemoveWhere(one => !_open.ContainsKey(one));
         _merging.Clear();
         _startedEnd = next;
         Next = next;
@@ -141,6 +147,9 @@ internal sealed class HandlerProgress
         }
     }
 
+    /// <summary>The event has files. Call this after it was taken.</summary>
+    public void RecordFiles(ulong position) => _ = _open.ContainsKey(position) && _withFiles.Add(position);
+
     /// <summary>A run of the event begins.</summary>
     /// <returns>The number of this run: 1 for the first.</returns>
     public int Begin(ulong position)
@@ -157,6 +166,12 @@ internal sealed class HandlerProgress
     {
         int count = _open.GetValueOrDefault(position).RunCount - 1;
         _open[position] = new OpenEvent((ushort)Math.Max(count, 0), InterruptedAge: interruptedAge);
+
+        // Without an entry, each release decides for itself whether it can run the event.
+        if (count <= 0 && position + 1 == _startedEnd && _withFiles.Contains(position))
+        {
+            _startedEnd = position;
+        }
     }
 
     /// <summary>The run has ended, and the event waits for another one.</summary>
@@ -186,7 +201,11 @@ internal sealed class HandlerProgress
     }
 
     /// <summary>The event needs no further run.</summary>
-    public void End(ulong position) => _open.Remove(position);
+    public void End(ulong position)
+    {
+        _open.Remove(position);
+        _withFiles.Remove(position);
+    }
 
     /// <summary>The last run has a process.</summary>
     /// <param name="start">When the process started, in the kernel's unit.</param>
@@ -214,9 +233,10 @@ internal sealed class HandlerProgress
     {
         destination = destination[..StoredSize];
         destination.Clear();
-        int count = 0;
+        (int count, int fileCount) = (0, 0);
         ulong next = Next;
-        foreach ((ulong position, OpenEvent found) in _open)
+        Span<ulong> positions = stackalloc ulong[StoredOpenMax];
+        foreach (ulong position in _open.Keys)
         {
             // The handler reads the rest again: none of it has begun to run, or there is no room for more.
             if (position >= _startedEnd || count == StoredOpenMax)
@@ -225,13 +245,21 @@ internal sealed class HandlerProgress
                 break;
             }
 
-            Span<byte> entry = destination.Slice(EntriesStart + (count * EntrySize), EntrySize);
+            positions[count++] = position;
+            fileCount += _withFiles.Contains(position) ? 1 : 0;
+        }
+
+        (int plainIndex, int fileIndex) = (0, count - fileCount);
+        foreach (ulong position in positions[..count])
+        {
+            OpenEvent found = _open[position];
+            int index = _withFiles.Contains(position) ? fileIndex++ : plainIndex++;
+            Span<byte> entry = destination.Slice(EntriesStart + (index * EntrySize), EntrySize);
             BinaryPrimitives.WriteUInt64LittleEndian(entry, position);
             BinaryPrimitives.WriteUInt16LittleEndian(entry[sizeof(ulong)..], found.RunCount);
-            destination[MarksStart + count] = !found.IsRunning ? found.InterruptedAge
+            destination[MarksStart + index] = !found.IsRunning ? found.InterruptedAge
                 : found.InterruptedAge > 0 ? LeftMark
                 : RunningMark;
-            count++;
         }
 
         destination[4] = StoredVersion;
@@ -239,7 +267,8 @@ internal sealed class HandlerProgress
         BinaryPrimitives.WriteUInt64LittleEndian(destination[8..], next);
         BinaryPrimitives.WriteUInt64LittleEndian(destination[16..], ProcessStart);
         BinaryPrimitives.WriteInt32LittleEndian(destination[24..], Process);
-        BinaryPrimitives.WriteInt32LittleEndian(destination[28..], count);
+        BinaryPrimitives.WriteInt32LittleEndian(destination[28..], count - fileCount);
+        destination[FileCountPlace] = (byte)fileCount;
         BinaryPrimitives.WriteUInt32LittleEndian(destination, Crc32.HashToUInt32(destination[4..]));
     }
 
@@ -254,7 +283,7 @@ internal sealed class HandlerProgress
 
         int count = BinaryPrimitives.ReadInt32LittleEndian(source[28..]);
         ulong next = BinaryPrimitives.ReadUInt64LittleEndian(source[8..]);
-        if (count is < 0 or > StoredOpenMax)
+        if (count < 0 || count > StoredOpenMax - source[FileCountPlace])
         {
             return false;
         }
@@ -262,7 +291,7 @@ internal sealed class HandlerProgress
         Reset(next);
         ProcessStart = BinaryPrimitives.ReadUInt64LittleEndian(source[16..]);
         Process = BinaryPrimitives.ReadInt32LittleEndian(source[24..]);
-        for (int index = 0; index < count; index++)
+        for (int index = 0; index < count + source[FileCountPlace]; index++)
         {
             ReadOnlySpan<byte> entry = source.Slice(EntriesStart + (index * EntrySize), EntrySize);
             ulong position = BinaryPrimitives.ReadUInt64LittleEndian(entry);
@@ -277,6 +306,7 @@ internal sealed class HandlerProgress
                 _open[position] = mark is RunningMark or LeftMark
                     ? new OpenEvent(runs, IsRunning: true, mark == LeftMark ? (byte)1 : (byte)0)
                     : new OpenEvent(runs, InterruptedAge: mark);
+                _ = index >= count && _withFiles.Add(position);
             }
         }
 

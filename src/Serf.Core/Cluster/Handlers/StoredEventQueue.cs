@@ -172,6 +172,7 @@ internal sealed class StoredEventQueue : HandlerSource
         if (CountMatches(userEvent) > 0 && !userEvent.IsSuperseded)
         {
             Progress.TakeToMerge(userEvent.MergeName, userEvent.LamportTime, userEvent.Position);
+            RecordFiles(userEvent);
         }
         else
         {
@@ -230,6 +231,7 @@ internal sealed class StoredEventQueue : HandlerSource
             ulong position = ((UserEvent)invocation.Event).Position;
             if (_resumed.Remove(position))
             {
+                RecordFiles((UserEvent)invocation.Event);
                 Resume(invocation, keepsOrder);
             }
             else if (position >= Progress.Next)
@@ -439,7 +441,16 @@ internal sealed class StoredEventQueue : HandlerSource
         }
 
         Progress.Take(userEvent.Position);
+        RecordFiles(userEvent);
         Enqueue(invocation);
+    }
+
+    private void RecordFiles(UserEvent userEvent)
+    {
+        if (userEvent.Files is not null)
+        {
+            Progress.RecordFiles(userEvent.Position);
+        }
     }
 
     private void Enqueue(HandlerInvocation invocation)

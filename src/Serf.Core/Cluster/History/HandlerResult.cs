@@ -26,6 +26,12 @@ internal sealed record HandlerResult(
     /// <summary>The node only had to fetch the files of a rollout, so the handler has not run.</summary>
     public bool IsFetchOnly { get; init; }
 
+    /// <summary>
+    /// Earlier releases must not find the result in the store. At a retry they would run the handler of that name,
+    /// although they know neither files nor commands. Only the writer of the record uses this.
+    /// </summary>
+    public bool IsHiddenFromEarlier { get; init; }
+
     /// <summary>Output or earlier runs may have been left out, so that the report fits into a packet.</summary>
     public bool IsShortened { get; init; }
 

@@ -123,6 +123,9 @@ internal sealed record EventReport(
     /// <summary>Null unless the event is a command. Other nodes do not receive this field.</summary>
     public RemoteCommand? Command { get; init; }
 
+    /// <summary>The event has files. Other nodes do not receive this field.</summary>
+    public bool HasFiles { get; init; }
+
     /// <summary>When a command expires, in milliseconds since 1970. Other nodes do not receive this field.</summary>
     public long StartsUntil { get; init; }
 
@@ -149,7 +152,7 @@ internal sealed record EventReport(
     /// <summary>The report of a node that does not run a command.</summary>
     public static EventReport RefusalOfCommand(string reason) => FailureOfCommand(SignatureGate.Rejected + reason);
 
-    /// <summary>The report of a node that has no result of a command's process.</summary>
+    /// <summary>The report of a node that has no result of a process.</summary>
     public static EventReport FailureOfCommand(string failure) =>
         new(RunState.Ended, [new HandlerResult("", 1, failure, default, 0, [], IsOver: true)]);
 

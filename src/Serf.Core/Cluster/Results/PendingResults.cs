@@ -57,6 +57,9 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     /// <inheritdoc cref="EventReport.Command"/>
     public RemoteCommand? Command { get; set; }
 
+    /// <summary>The event has files, and is no job, which needs no particular node.</summary>
+    public bool NeedsFiles { get; set; }
+
     public bool IsCommand => Command is not null;
 
     /// <inheritdoc cref="EventReport.StartsUntil"/>

@@ -282,7 +282,11 @@ internal sealed class ResultCollector(
         {
             Token = pending.Token,
             Id = pending.Id,
-            Retry = member.Release.KnowsSignatures ? pending.Retry : new(pending.Retry.Number),
+
+            // Release 1.16 has stored its failed runs where earlier ones find them.
+            Retry = pending.NeedsFiles && !member.Release.KnowsFiles ? default
+                : member.Release.KnowsSignatures ? pending.Retry
+                : new(pending.Retry.Number),
             OutputSizeMax = pending.OutputSizeMax,
         });
     }
@@ -295,6 +299,7 @@ internal sealed class ResultCollector(
             pending.SendAt = now;
             (pending.Target, pending.Command) = (report.Target, report.Command);
             pending.StartsUntil = report.StartsUntil;
+            pending.NeedsFiles = report is { HasFiles: true, IsJob: false } && !workQueue.IsOpen(pending.Id);
             Selection.Apply(pending, now);
             bool isDecisive = pending.Follows || HandlerProbe.IsProbe(pending.Id);
             if (isDecisive && report.Target is not { Nodes.Count: > 0 })

@@ -81,6 +81,14 @@ internal sealed class ResultSelection(
                 : $"not supported by release {member.Release}; it needs 1.17");
         }
 
+        // So is an event with files, whatever handlers the node has.
+        if (pending is { NeedsFiles: true, IsJob: false } && report.State == RunState.NoHandler
+            && member.Release is { IsKnown: true, KnowsFiles: false }
+            && pending.Target?.Selects(member.Name, member.Tags) != false)
+        {
+            return EventReport.FailureOfCommand($"files are not supported by release {member.Release}; they need 1.16");
+        }
+
         // A handler that was waiting for the event has been removed.
         bool hasLostHandler = pending.LastOf(member.Name) is { State: RunState.Waiting, ReplacedBy: null };
         if (report.State == RunState.NoHandler && (hasLostHandler || WasDeselected(pending, member)))

@@ -213,6 +213,7 @@ internal sealed partial class HandlerResultStore(
             EventReport report = Describe(entry, handling) with
             {
                 Target = entry.Event.Target,
+                HasFiles = entry.Event.Files is not null,
                 Nearest = NameOf(handling.Nearest ?? ""),
                 Signer = entry.Event.Admission?.Signer?.Name ?? "",
             };
@@ -273,6 +274,7 @@ internal sealed partial class HandlerResultStore(
         {
             ReplacedBy = entry.ReplacedBy,
             Target = own.Target,
+            HasFiles = own.HasFiles || newer.HasFiles,
             HasRunJob = own.HasRunJob,
             Results =
             [

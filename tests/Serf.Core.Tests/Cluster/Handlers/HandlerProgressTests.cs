@@ -130,6 +130,34 @@ public class HandlerProgressTests
     }
 
     [Fact]
+    public void Earlier_releases_find_no_entry_of_an_event_with_files()
+    {
+        HandlerProgress progress = New(0);
+        for (ulong position = 0; position < 5; position++)
+        {
+            progress.Take(position);
+            if (position % 2 == 0)
+            {
+                progress.RecordFiles(position);
+            }
+
+            progress.Begin(position);
+        }
+
+        // The first waits for a retry, and the last for its files.
+        progress.Wait(0);
+        progress.Unbegin(4, interruptedAge: 0);
+        HandlerProgress again = Restarted(progress);
+        Assert.Equal([new(1), new(1, true), new(1, true), new OpenEvent(1, true)], again.Open.Values);
+        Assert.Equal(4UL, again.Next);
+
+        byte[] stored = new byte[HandlerProgress.StoredSize];
+        again.Write(stored);
+        Assert.Equal(2, BitConverter.ToInt32(stored, 28));
+        Assert.Equal((1UL, 3UL), (BitConverter.ToUInt64(stored, 40), BitConverter.ToUInt64(stored, 50)));
+    }
+
+    [Fact]
     public void Damaged_bytes_are_refused()
     {
         byte[] stored = new byte[HandlerProgress.StoredSize];

@@ -196,6 +196,25 @@ public sealed class ResultCollectorTests
         Assert.Equal("n0=Ended n1=Ended n2=Ended n3=Ended", sink.ToString());
     }
 
+    [Theory]
+    [InlineData(15, true, "Ended", 0)]
+    [InlineData(15, false, "NoHandler", 1)]
+    [InlineData(16, true, "NoHandler", 1)]
+    public void A_release_without_files_fails_an_event_with_files_and_gets_no_retry(
+        byte minor, bool hasFiles, string state, ulong retry)
+    {
+        ClusterWorld world = ClusterWorld.Joined(1, seed: 1, _commands);
+        world.Add("old", _ours with { Release = new ProgramRelease(1, minor, 0) }).Join([world.Hosts[0]]);
+        world.Run(5);
+        Book old = new() { State = RunState.NoHandler };
+        (world.Hosts[0].Runs, world.Hosts[1].Runs) = (new Book { HasFiles = hasFiles }, old);
+        Sink sink = new();
+        Assert.Null(world.Hosts[0].Serf.BeginRunWatch(new EventId(1, 2), true, new(1), 0, TimeSpan.FromMinutes(1), sink, world.Now));
+        world.Run(10);
+        Assert.Equal(($"n0=Ended old={state}", retry), (sink.ToString(), old.Retry));
+        Assert.Equal(retry == 0, sink.HasFailure);
+    }
+
     private static Sink Stop(ClusterWorld world)
     {
         world.Hosts[0].Runs = new Book { Command = new RemoteCommand(300) };
@@ -239,6 +258,10 @@ public sealed class ResultCollectorTests
 
         public RemoteCommand? Command { get; init; }
 
+        public bool HasFiles { get; init; }
+
+        public ulong Retry { get; private set; }
+
         public int AskedCount { get; private set; }
 
         public int StopCount { get; private set; }
@@ -246,8 +269,9 @@ public sealed class ResultCollectorTests
         public void Find(EventId id, RetryRequest retry, Action<EventReport> found)
         {
             AskedCount++;
+            Retry = retry.Number;
             StopCount += retry.Stop is null ? 0 : 1;
-            found(new EventReport(State, []) { Target = Target, Command = Command });
+            found(new EventReport(State, []) { Target = Target, Command = Command, HasFiles = HasFiles });
         }
     }
 
@@ -257,7 +281,13 @@ public sealed class ResultCollectorTests
 
         public bool HasEnded { get; private set; }
 
-        public void Reported(ByteString node, EventReport report) => _states[node.ToString()] = report.State;
+        public bool HasFailure { get; private set; }
+
+        public void Reported(ByteString node, EventReport report)
+        {
+            _states[node.ToString()] = report.State;
+            HasFailure |= report.Outcome == NodeOutcome.Failed;
+        }
 
         public void Ended() => HasEnded = true;
 

@@ -14,7 +14,8 @@ internal static class AuxiliaryRecords
     /// <summary>Adds the record of a handler's run.</summary>
     public static void Write(EventId id, HandlerResult result, ByteBuffer output)
     {
-        int start = StoreRecord.Begin(StoreRecord.ResultKind, output);
+        byte kind = result.IsHiddenFromEarlier ? StoreRecord.HiddenResultKind : StoreRecord.ResultKind;
+        int start = StoreRecord.Begin(kind, output);
         Varint.Write(id.Time, output);
         Varint.Write(id.Hash, output);
         result.Write(output);
@@ -68,7 +69,7 @@ internal static class AuxiliaryRecords
     {
         result = new VarintReader(record.Body);
         id = new EventId(result.Number(Limits.LamportTimeMax - 1), result.Number());
-        return record.Kind == StoreRecord.ResultKind && !result.IsDamaged;
+        return record.Kind is StoreRecord.ResultKind or StoreRecord.HiddenResultKind && !result.IsDamaged;
     }
 
     /// <returns>Null for a record of another kind.</returns>

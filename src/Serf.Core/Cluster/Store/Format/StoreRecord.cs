@@ -46,6 +46,9 @@ internal readonly ref struct StoreRecord
     /// <summary>A query that the node has received, or the run of a handler for one.</summary>
     public const byte QueryKind = 10;
 
+    /// <summary>As <see cref="ResultKind"/>, for <see cref="History.HandlerResult.IsHiddenFromEarlier"/>.</summary>
+    public const byte HiddenResultKind = 11;
+
     /// <summary>
     /// The maximum size of kind and body together. It limits the harm that a damaged size field can do.
     /// </summary>
