@@ -40,7 +40,7 @@ public sealed class FileRolloutTests : FileCluster
         int exitCode = rollout.WaitForExit(Patience);
         File.Delete(PathOf("hold-v0"));
 
-        AssertEnds(1, "(?s)web2: down\n.*on 1 of 2 nodes.*-also=web2", new CliResult(rollout.Output, rollout.Error, exitCode));
+        AssertEnds(1, "(?s)web2: down\n.*on 1 of 2 nodes.*To resume", new CliResult(rollout.Output, rollout.Error, exitCode));
         Assert.Equal(failureCount == 0 ? [] : ["web1 v1 1 app.tar"], Recorded("runs").Skip(1));
     }
 
