@@ -37,25 +37,12 @@ internal sealed class EndlessOutput(int nodeCount) : ICommandPart
 
     public void Run(CommandCluster cluster, Round round, int roundCount)
     {
-        // On machines of their own, agents would not wait for the commands of all other nodes, nor for the threads that
-        // store their output. Commands inherit the priority of that thread.
-        string[] threads = [.. cluster.Nodes
+        // On a machine of its own, the client's agent would not wait for all other agents, nor they for all commands.
+        string[] threads = [.. cluster.Nodes.Skip(1)
             .SelectMany(static node => Directory.GetDirectories($"/proc/{node.Process.Id}/task"))
-            .Where(IsHandlerThread).Select(static thread => Path.GetFileName(thread))];
-        _ = Command.Run(_limit, ["/usr/bin/renice", "-n", "19", "-p", .. threads]);
+            .Select(static thread => Path.GetFileName(thread))];
+        _ = Command.Run(_limit, ["/usr/bin/renice", "-n", "14", "-p", .. threads]);
         Array.ForEach(_readers, reader => Run(cluster, round, reader));
-    }
-
-    private static bool IsHandlerThread(string thread)
-    {
-        try
-        {
-            return File.ReadAllText($"{thread}/comm") == "handlers\n";
-        }
-        catch (IOException)
-        {
-            return false;
-        }
     }
 
     private void Run(CommandCluster cluster, Round round, Reader reader)
@@ -65,7 +52,7 @@ internal sealed class EndlessOutput(int nodeCount) : ICommandPart
         long[] disks = [.. cluster.Nodes.Select(node => DiskOf(cluster, node))];
         cluster.Nodes.ToList().ForEach(static node => Memory.ForgetPeakOf(node.Process.Id));
 
-        using PipedCommand client = new(cluster.Client("run", "-timeout=3m", "--", "yes"));
+        using PipedCommand client = new(cluster.Client("run", "-timeout=3m", "--", "chrt --idle 0 yes"));
         long peak = 0;
         byte[] buffer = new byte[1 << 16];
         if (!Await(_limit, reader.IsStalled, nodeCount))
