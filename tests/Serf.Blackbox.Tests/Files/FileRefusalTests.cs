@@ -78,6 +78,10 @@ public sealed class FileRefusalTests : FileCluster
         Assert.Equal(["c.tar", "d.tar", "e.tar"], Stored("ci")[1..]);
     }
 
+    [Fact]
+    public void A_store_size_of_zero_is_refused_with_the_minimum() => AssertEnds(
+        1, "must be at least 1kB", CliResult.Of(Binaries.Ours, "agent", "-check", Setting("\"file_store_size\": \"0\"")));
+
     [MountFact]
     public void A_full_disk_on_either_side_is_named_and_events_go_on()
     {

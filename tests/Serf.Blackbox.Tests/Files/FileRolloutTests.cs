@@ -45,6 +45,24 @@ public sealed class FileRolloutTests : FileCluster
     }
 
     [Fact]
+    public void A_run_with_files_is_stored_where_earlier_releases_do_not_look()
+    {
+        Agent web = Node("web", null, Handler("user:deploy,retries:50"));
+        Write("after.sh", "exit 3");
+        web.Run("event", Archive(), "deploy", "v1");
+        AwaitOutput(web, "exit status 3", "history");
+        End(web, Signal.Interrupt);
+
+        byte[] progress = File.ReadAllBytes(Directory.GetFiles(PathOf("web.store"), "handler-*").Single());
+        Assert.Equal([0, 1], new[] { progress[28], progress[32] });
+        byte[] log = File.ReadAllBytes(Directory.GetFiles(PathOf("web.store"), "*.log").Single());
+        for (int start = 0; start < log.Length; start += 8 + System.BitConverter.ToInt32(log, start))
+        {
+            Assert.NotEqual(3, log[start + 8]);
+        }
+    }
+
+    [Fact]
     public void The_resume_command_includes_a_node_that_could_not_fetch()
     {
         Agent ci = Cluster();

@@ -76,6 +76,12 @@ internal sealed class ResultSelection(
             && !(member.Release.RunsCommands && report.KeepsEvents)
             && pending.Target?.Selects(member.Name, member.Tags) != false)
         {
+            // A refusal would claim that the command has not begun.
+            if (!member.Release.RunsCommands && pending.LastOf(member.Name) is { State: RunState.Waiting })
+            {
+                return EventReport.FailureOfCommand($"rolled back to release {member.Release}; no result");
+            }
+
             return EventReport.RefusalOfCommand(member.Release.RunsCommands
                 ? SignatureGate.NoCommands
                 : $"not supported by release {member.Release}; it needs 1.17");

@@ -166,6 +166,23 @@ public class KeptStoreTests
         Assert.Empty(lines);
     }
 
+    // Release 1.17.0 wrote this store, while a failed run with a file waited for its retry.
+    [Fact]
+    public void A_store_of_revision_4_opens_whole()
+    {
+        MemoryDirectory folder = Load("version1-revision4");
+        List<string> lines = [];
+        EventStore store = Open(folder, "web1", lines);
+        UserEvent deploy = Assert.Single(EventsOf(store));
+        List<HandlerResult> results = [];
+
+        Assert.NotNull(store.Find(deploy.Id, results)!.Files);
+        HandlerResult result = Assert.Single(results);
+        Assert.Equal(("exit status 3", "hello\n"), (result.Failure, Encoding.UTF8.GetString(result.Output)));
+        Assert.Equal(new OpenEvent(1), ProgressOf(folder, "user:deploy\nsh d.sh").Open[0]);
+        Assert.Empty(lines);
+    }
+
     [Fact]
     public void A_journal_of_a_later_version_is_refused()
     {
