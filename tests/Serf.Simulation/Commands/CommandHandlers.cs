@@ -6,9 +6,7 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
-using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Handlers;
-using Serf.Simulation.Jobs;
 
 namespace Serf.Simulation.Commands;
 

@@ -7,7 +7,6 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
-using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Handlers;
 using Serf.Simulation.Jobs;
 

@@ -1,4 +1,5 @@
 using System;
+using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
 using Serf.Cluster;
 using Serf.Cluster.Handlers;
@@ -34,6 +35,7 @@ internal abstract class HandlerThread(SimWorld world, SimHost host, IStoreRunner
         Turn();
     });
 
+    [SuppressMessage("Performance", "CA1822", Justification = "Derived classes implement an interface with it")]
     public string TimeText(long moment) => moment.ToString(CultureInfo.InvariantCulture);
 
     public void Report(LogLevel level, string text) => ((ILog)host).Write(level, text);

@@ -6,7 +6,6 @@ using Serf.Cluster.Handlers;
 using Serf.Cluster.Store;
 using Serf.Cluster.Store.Pipeline;
 using Serf.Primitives;
-using Serf.Primitives.Diagnostics;
 using Serf.Simulation.Handlers;
 
 namespace Serf.Simulation.Jobs;

@@ -114,7 +114,7 @@ public sealed class OutputStoreTests : IDisposable
         File.WriteAllText($"{_folder}/{_id}.process", "serf-command 1\n4194303\n1\necho a\necho b");
         List<(EventId, string)> interrupted = [];
 
-        new CommandDirectories(_folder, static work => work()).CleanUp((id, command) => interrupted.Add((id, command)));
+        new CommandDirectories(_folder, static work => work()).CleanUp("web1", (id, command) => interrupted.Add((id, command)));
 
         Assert.Equal([(_id, "echo a\necho b")], interrupted);
         Assert.Empty(Directory.GetFiles(_folder));
