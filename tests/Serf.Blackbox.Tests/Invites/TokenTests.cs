@@ -22,7 +22,7 @@ public sealed class TokenTests : InviteTest
 
         Machine web3 = Blank("web3");
         Fail(web3.Join(token), "was used by web2");
-        Assert.Empty(System.IO.Directory.GetFileSystemEntries(web3.Folder));
+        web3.AssertUntouched();
 
         // The name of the admitted node does not help without the key that its join made.
         web2.Run("leave");

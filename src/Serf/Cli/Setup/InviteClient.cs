@@ -27,9 +27,6 @@ internal sealed class InviteClient(InviteToken token, TimeSpan timeout, TextWrit
     /// <summary>The address at which the inviter has accepted the last connection.</summary>
     public NodeAddress Inviter { get; private set; }
 
-    /// <summary>The inviter has answered the last request with a refusal.</summary>
-    public bool IsRefused { get; private set; }
-
     /// <summary>Waits until the inviter is reachable.</summary>
     /// <returns>The address of this host on the route to it.</returns>
     public NodeAddress Reach()
@@ -54,10 +51,9 @@ internal sealed class InviteClient(InviteToken token, TimeSpan timeout, TextWrit
             else if (reply is not null && own.Open(reply, token.InviterKey) is { } plain
                 && AdmissionResponse.Read(plain, box.AsSpan(0, Sodium.NonceSize)) is { } response)
             {
-                IsRefused = response.Refusal.Length > 0;
-                return IsRefused
-                    ? throw new SerfException(VisibleText.Of(response.Refusal, hasLines: false))
-                    : response;
+                return response.Refusal.Length == 0
+                    ? response
+                    : throw new SerfException(VisibleText.Of(response.Refusal, hasLines: false));
             }
             else
             {

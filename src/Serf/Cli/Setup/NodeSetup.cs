@@ -104,22 +104,10 @@ internal sealed class NodeSetup(SetupFlags flags, CliContext context)
         ByteString name = ByteString.FromText(options.Get(Settings.NodeName));
         using PortCheck port = new(network.Bind);
         NodeAddress own = network.Advertised(port.Bound).Canonical();
-        bool isResumed = files.IsBegun;
         BoxKey key = files.Begin();
         for (int attempt = 1; ; attempt++)
         {
-            AdmissionResponse admission;
-            try
-            {
-                admission = client.Ask(key, name, own);
-            }
-            catch (SerfException) when (client.IsRefused && attempt == 1 && !isResumed)
-            {
-                // No admission belongs to the key.
-                files.End();
-                throw;
-            }
-
+            AdmissionResponse admission = client.Ask(key, name, own);
             if (port.Run(admission, client.Inviter, own) is not { } error)
             {
                 files.Adopt(Settings.Label, admission.ClusterLabel);

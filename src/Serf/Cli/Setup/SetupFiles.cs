@@ -66,9 +66,6 @@ internal sealed class SetupFiles : IDisposable
     /// <summary>An interrupted run of the same command has written everything.</summary>
     public bool IsWritten => _seed is not null && Exists(_place.ConfigPath);
 
-    /// <summary>A setup has begun here, and has not ended.</summary>
-    public bool IsBegun => Exists(PendingPath);
-
     private string PendingPath => _place.ConfigDirectory + "/join.key";
 
     /// <summary>The existing files, together with the settings to write.</summary>
