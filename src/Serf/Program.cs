@@ -73,10 +73,6 @@ internal static class Program
             // A command exits when its output pipe is closed. The agent keeps running without its terminal.
             Libc.ResetSignal(Libc.SignalBrokenPipe);
         }
-        else
-        {
-            ProgramImage.Prepare();
-        }
 
         // JSON in a pipe has the bytes of HashiCorp Serf, which include characters that a terminal obeys.
         bool isTerminal = Libc.IsTerminal(1);

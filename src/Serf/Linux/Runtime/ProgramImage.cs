@@ -1,47 +1,19 @@
 using System;
 using System.Buffers.Text;
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using Serf.Linux.Interop;
 
 namespace Serf.Linux.Runtime;
 
 /// <summary>
-/// Maps and unmaps the pages of the program's file. The start touches much code once, and the kernel maps the
+/// Unmaps the pages of the program's file. The start touches much code once, and the kernel maps the
 /// pages around each place. They would count as resident memory for good, so the agent unmaps them after its
 /// start. A page that is needed again comes back from the page cache within microseconds.
 /// </summary>
-internal static unsafe partial class ProgramImage
+internal static unsafe class ProgramImage
 {
-    private const int PopulateRead = 22;
-
-    // Entries of the auxiliary vector: the address and the number of the program headers.
-    private const nuint HeaderAddress = 3;
-    private const nuint HeaderCount = 5;
-    private const uint KindLoad = 1;
-    private const uint Executable = 1;
-
     // The kernel returns a page at a time, and the longest line has a path and the fields before it.
     private const int BufferSize = 8192;
-
-    /// <summary>
-    /// Maps all code with one call, because page faults at many places cost more. Kernels before 5.14 refuse,
-    /// which does no harm.
-    /// </summary>
-    public static void Prepare()
-    {
-        nuint count = RuntimeFeature.IsDynamicCodeSupported ? 0 : ReadVector(HeaderCount);
-        ProgramHeader* headers = (ProgramHeader*)ReadVector(HeaderAddress);
-        for (nuint index = 0; index < count; index++)
-        {
-            ProgramHeader header = headers[index];
-            if (header.Kind == KindLoad && (header.Flags & Executable) != 0)
-            {
-                nint start = header.Address & ~(nint)(Environment.SystemPageSize - 1);
-                _ = Libc.Advise((void*)start, (nuint)(header.Address + header.Size - start), PopulateRead);
-            }
-        }
-    }
 
     /// <summary>
     /// Unmaps every clean page. It does not allocate, because it runs after a garbage collection. It does
@@ -73,23 +45,6 @@ internal static unsafe partial class ProgramImage
         }
 
         Descriptors.Close(ref file);
-    }
-
-    [LibraryImport("libc", EntryPoint = "getauxval")]
-    private static partial nuint ReadVector(nuint kind);
-
-    // Elf64_Phdr
-    [StructLayout(LayoutKind.Sequential)]
-    private readonly struct ProgramHeader
-    {
-        public readonly uint Kind;
-        public readonly uint Flags;
-        public readonly long Offset;
-        public readonly nint Address;
-        public readonly nint PhysicalAddress;
-        public readonly nint FileSize;
-        public readonly nint Size;
-        public readonly nint Alignment;
     }
 }
 
