@@ -1,7 +1,5 @@
 using System;
-using System.Runtime.InteropServices;
 using System.Threading;
-using Serf.Linux.Interop;
 using Serf.Primitives;
 using Serf.Rpc.Protocol;
 
@@ -20,10 +18,6 @@ internal sealed class OnceReporter : IDisposable
     private readonly Func<RpcClient> _connect;
     private readonly OnceRunRequest _request;
     private readonly Thread _thread;
-
-    // A write to an agent that has died must not end this process.
-    private readonly PosixSignalRegistration _brokenPipe =
-        PosixSignalRegistration.Create((PosixSignal)Libc.SignalBrokenPipe, static one => one.Cancel = true);
 
     private RpcClient? _client;
 
@@ -58,7 +52,6 @@ internal sealed class OnceReporter : IDisposable
         _client?.Interrupt();
         _client?.Dispose();
         _ended.Dispose();
-        _brokenPipe.Dispose();
     }
 
     private void KeepReporting()

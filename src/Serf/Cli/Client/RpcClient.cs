@@ -428,7 +428,7 @@ internal sealed class RpcClient(Socket socket, TimeSpan responseTimeout) : IDisp
     {
         try
         {
-            _ = socket.Send(_calls.Outgoing);
+            StreamSocket.SendAll(socket, _calls.Outgoing);
         }
         catch (Exception exception) when (exception is SocketException or ObjectDisposedException)
         {

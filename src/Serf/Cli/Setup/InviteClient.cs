@@ -73,7 +73,7 @@ internal sealed class InviteClient(InviteToken token, TimeSpan timeout, TextWrit
         long end = Environment.TickCount64 + AttemptMillisecondsMax;
         try
         {
-            socket.Send(request);
+            StreamSocket.SendAll(socket, request);
             for (int length = 0; ;)
             {
                 socket.ReceiveTimeout = (int)Math.Max(end - Environment.TickCount64, 1);

@@ -125,7 +125,7 @@ internal sealed class SshAgent(CliContext context)
         {
             using Socket socket = AgentDialer.Connect("unix://" + path);
             long deadline = Environment.TickCount64 + milliseconds;
-            _ = socket.Send(Counted(request));
+            StreamSocket.SendAll(socket, Counted(request));
             int size = BinaryPrimitives.ReadInt32BigEndian(Receive(socket, sizeof(int), deadline));
             byte[] reply =
                 size is > 0 and <= ReplySizeMax ? Receive(socket, size, deadline) : throw Malformed();

@@ -95,7 +95,7 @@ internal sealed class DnsExchange(
             byte[] query = new byte[LengthSize + DnsMessage.QuerySizeMax];
             int size = DnsMessage.WriteQuery(query.AsSpan(LengthSize), id, name, type);
             BinaryPrimitives.WriteUInt16BigEndian(query, (ushort)size);
-            _ = socket.Send(query.AsSpan(0, LengthSize + size));
+            StreamSocket.SendAll(socket, query.AsSpan(0, LengthSize + size));
 
             step = "read";
             long end = Environment.TickCount64 + (long)answerLimit.TotalMilliseconds;
