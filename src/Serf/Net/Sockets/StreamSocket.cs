@@ -19,7 +19,8 @@ internal static class StreamSocket
         {
             for (nint sent = 0; sent < bytes.Length;)
             {
-                nint size = Libc.SendTo(socket.SafeHandle, start + sent, bytes.Length - sent, Libc.SendNoSignal, null, 0);
+                nint size =
+                    Libc.SendTo(socket.SafeHandle, start + sent, bytes.Length - sent, Libc.SendNoSignal, null, 0);
                 if (size < 0 && Marshal.GetLastPInvokeError() != Libc.ErrorInterrupted)
                 {
                     throw new SocketException();
