@@ -26,6 +26,31 @@ public sealed class QueueReplacementTests : QueueTest
     }
 
     [Fact]
+    public void Thousands_of_events_without_a_worker_are_counted_after_a_restart_and_on_a_new_machine()
+    {
+        const string Row = @"\nqueue +3000 +0 +0 ";
+        Agent sender = Life("sender", null);
+        Send(sender, "a", 3000);
+        sender.Process.Send(Signal.Kill);
+        sender.Process.WaitForExit();
+        sender = Life("sender", null);
+        AwaitOutput(sender, " 3000 ", "queue");
+        Assert.Matches(Row, sender.Run("queue"));
+
+        Agent heir = Life("heir", sender);
+        AwaitWhole(sender, heir);
+        sender.Run("leave");
+        AwaitOutput(heir, " 3000 ", "queue");
+        Assert.Matches(Row, heir.Run("queue"));
+
+        Agent worker = Life("worker", heir, $"-event-worker=one:queue=while read -r l; do echo \"$l\" >> '{PathOf("all")}'; echo ok; done");
+        AwaitRecorded("all", 3000, Patience);
+        AwaitRest(worker);
+        string[] payloads = [.. Recorded("all").Select(line => (string)JsonNode.Parse(line)!["payload"]!)];
+        Assert.Equal((3000, 3000), (payloads.Length, payloads.Distinct().Count()));
+    }
+
+    [Fact]
     public void Events_that_had_no_room_in_memory_come_from_the_store_when_a_worker_appears()
     {
         string small = $"-config-file={Write("small.json", """{"event_store_size": "1MiB"}""")}";

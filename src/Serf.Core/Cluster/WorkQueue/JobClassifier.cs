@@ -42,13 +42,16 @@ internal sealed class JobClassifier(
         foreach (ByteString name in names)
         {
             JobQueue? queue = table.QueueOf(name);
-            queue?.HasOwnHandler = true;
-            queue?.Backoff.Reset();
             if (queue is null)
             {
                 node.Log.Write(
                     LogLevel.Err, $"serf: Work queue: no room for queue '{name}': too many queues");
+                continue;
             }
+
+            table.Unpack(queue);
+            queue.HasOwnHandler = true;
+            queue.Backoff.Reset();
         }
 
         table.Queues.ForEach(SetRole);
@@ -134,7 +137,7 @@ internal sealed class JobClassifier(
     {
         foreach (JobQueue queue in table.Queues.FindAll(static one => !one.IsDeclared))
         {
-            if (queue.Open.Max is { Event: { Position: not EventStore.NoPosition } newest } job
+            if (queue.Newest is { Event: { Position: not EventStore.NoPosition } newest } job
                 && newest.Position >= first && filters.Exists(filter => filter.Names(newest)))
             {
                 table.RecordHandled(queue, job.Id.Time);
@@ -181,7 +184,7 @@ internal sealed class JobClassifier(
     {
         foreach (JobQueue queue in table.Queues)
         {
-            if (queue is { IsDeclared: false, Open.Max: { } newest } && hello.Handles(queue.Hash)
+            if (!queue.IsDeclared && hello.Handles(queue.Hash) && queue.Newest is { } newest
                 && since <= newest.CameAt + _helloDelay)
             {
                 table.RecordHandled(queue, newest.Id.Time);

@@ -183,9 +183,11 @@ internal sealed class JobJournal(
         StoreRecord.End(start, output);
         progress.Write(table, output);
         List<JobRecord> jobs = [];
+        List<ReadOnlyMemory<byte>> packed = [];
         foreach (JobQueue queue in table.Queues)
         {
             Write(queue, output);
+            queue.Packed.ForEach(one => packed.Add(one.Records));
             jobs.AddRange(new List<Job>([.. queue.Open, .. queue.Failed]).ConvertAll(JobRecord.Of));
         }
 
@@ -196,6 +198,7 @@ internal sealed class JobJournal(
         writer.Run((store, _) =>
         {
             tombstones.ForEach(block => JobRecord.WriteTombstones(block.Block, block.Keys, output));
+            packed.ForEach(records => output.Write(records.Span));
             jobs.ForEach(job => job.Write(output));
             string? error = store.Directory.Replace(File, output.Written);
             int size = output.Length;

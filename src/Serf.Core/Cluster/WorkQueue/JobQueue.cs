@@ -42,8 +42,35 @@ internal sealed class JobQueue(ByteString name)
     /// <summary>Events that this node has sent while no live member had an event store.</summary>
     public ulong UnkeptCount { get; set; }
 
-    /// <summary>The waiting and running jobs, oldest first.</summary>
+    /// <summary>The waiting and running jobs, oldest first, except for those in <see cref="Packed"/>.</summary>
     public SortedSet<Job> Open { get; } = new(Job.ById);
+
+    /// <summary>Further waiting events, ordered by their first IDs. Empty unless <see cref="IsUnhandled"/>.</summary>
+    public List<PackedJobs> Packed { get; } = [];
+
+    /// <summary>The name is no queue, and no handler of this node is about to make it one.</summary>
+    public bool IsUnhandled => !IsDeclared && !HasOwnHandler;
+
+    public int OpenCount
+    {
+        get
+        {
+            int count = Open.Count;
+            Packed.ForEach(packed => count += packed.Count);
+            return count;
+        }
+    }
+
+    /// <summary>The open job with the highest ID, or a copy of it if it is packed.</summary>
+    public Job? Newest
+    {
+        get
+        {
+            PackedJobs? last = null;
+            Packed.ForEach(packed => last = last?.Last.Time > packed.Last.Time ? last : packed);
+            return last is null || Open.Max?.Id.Time >= last.Last.Time ? Open.Max : last.Unpack(this)[^1];
+        }
+    }
 
     public SortedSet<Job> Failed { get; } = new(Job.ById);
 
@@ -80,8 +107,14 @@ internal sealed class JobQueue(ByteString name)
 
     /// <summary>Adds the open and the failed jobs in a range of Lamport times to a list.</summary>
     /// <param name="last">The last time, inclusive.</param>
+    /// <remarks>Packed events are added as copies.</remarks>
     public void Collect(ulong first, ulong last, List<Job> jobs)
     {
+        foreach (PackedJobs packed in Packed.FindAll(one => one.First.Time <= last && one.Last.Time >= first))
+        {
+            jobs.AddRange(packed.Unpack(this).FindAll(job => job.Id.Time >= first && job.Id.Time <= last));
+        }
+
         if ((Open.Min ?? Failed.Min) is { } any)
         {
             Job lower = new(new EventId(first, 0), any.Event, this);

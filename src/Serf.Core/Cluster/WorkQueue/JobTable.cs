@@ -11,7 +11,7 @@ namespace Serf.Cluster.WorkQueue;
 /// to the journal. The table decides nothing about runs.
 /// </summary>
 /// <param name="room">The bytes of jobs beyond which senders are refused.</param>
-internal sealed class JobTable(long room)
+internal sealed partial class JobTable(long room)
 {
     /// <summary>
     /// Most events without a handler never become jobs, so a large event store does not give them more memory.
@@ -65,7 +65,9 @@ internal sealed class JobTable(long room)
         }
     }
 
-    public Job? Find(EventId id) => _jobs.GetValueOrDefault(id);
+    /// <remarks>If the event is packed, this unpacks it.</remarks>
+    public Job? Find(EventId id) =>
+        _jobs.GetValueOrDefault(id) ?? (id.Time <= _packedUntil && TryUnpack(id) ? _jobs[id] : null);
 
     public JobQueue? Find(ByteString name) => _byName.GetValueOrDefault(name);
 
@@ -93,8 +95,7 @@ internal sealed class JobTable(long room)
     /// <returns>False if the table is full. Other nodes may have a larger one.</returns>
     public bool TryAdd(Job job)
     {
-        bool isJob = job.Queue.IsDeclared || job.Queue.HasOwnHandler;
-        if (isJob && JobSize + UnhandledSize >= 2 * room)
+        if (!job.Queue.IsUnhandled && JobSize + UnhandledSize >= 2 * room)
         {
             return false;
         }
@@ -107,12 +108,11 @@ internal sealed class JobTable(long room)
     /// <summary>Adds a job that this node has accepted before, even if its room has shrunk since.</summary>
     public void Restore(Job job)
     {
-        bool isJob = job.Queue.IsDeclared || job.Queue.HasOwnHandler;
+        PackOldest(job.Queue);
         Link(job);
-        while (!isJob && UnhandledSize > Math.Min(room / 2, UnhandledSizeMax)
-            && LongestUnhandled() is { Open.Min: { } oldest } longest)
+        while (job.Queue.IsUnhandled && UnhandledSize > Math.Min(room / 2, UnhandledSizeMax)
+            && LongestUnhandled() is { } longest && TryDropOldest(longest))
         {
-            Unlink(oldest);
             longest.DroppedCount++;
             OnChanged(longest);
         }
@@ -125,7 +125,7 @@ internal sealed class JobTable(long room)
     /// <param name="laterCount">The Lamport times after the event.</param>
     public bool TrySkip(JobQueue queue, ulong laterCount)
     {
-        bool isSkipped = queue is { IsDeclared: false, HasOwnHandler: false, DroppedCount: > 0 }
+        bool isSkipped = queue is { IsUnhandled: true, DroppedCount: > 0 }
             && laterCount > UnhandledSizeMax / Job.JobOverhead;
         if (isSkipped)
         {
@@ -170,6 +170,7 @@ internal sealed class JobTable(long room)
         ulong[] added = Array.FindAll(keys, key => Completions.Add(block, key));
         List<Job> ended = added.Length == 0 ? [] : JobsOf(block, static _ => true);
         ended.RemoveAll(job => !Completions.Contains(job.Id));
+        ended = ended.ConvertAll(job => Find(job.Id)!);
         ended.ForEach(Unlink);
         Journal?.Write(block, added);
         return ended;
@@ -199,6 +200,11 @@ internal sealed class JobTable(long room)
 
     public void SetEpoch(JobQueue queue, ulong epoch)
     {
+        if (epoch % 2 == 1)
+        {
+            Unpack(queue);
+        }
+
         List<Job> jobs = epoch == queue.Epoch ? [] : [.. queue.Open, .. queue.Failed];
         jobs.ForEach(job => Count(job, isAdded: false, moves: false));
         queue.Epoch = epoch;
@@ -219,12 +225,18 @@ internal sealed class JobTable(long room)
         OnChanged(queue);
         if (queue.Size > 0)
         {
+            long sizeBefore = queue.Size;
+            while (queue.Packed is [{ } oldest, ..] && oldest.First.Time <= time)
+            {
+                UnlinkPacked(queue);
+            }
+
             List<Job> handled = [];
             queue.Collect(0, time, handled);
             handled.FindAll(static job => !job.IsCertain).ForEach(Unlink);
 
             // The dropped events were older than these.
-            queue.DroppedCount = handled.Count > 0 ? 0 : queue.DroppedCount;
+            queue.DroppedCount = handled.Count > 0 || queue.Size < sizeBefore ? 0 : queue.DroppedCount;
         }
     }
 
@@ -235,7 +247,7 @@ internal sealed class JobTable(long room)
         Journal?.OnChanged();
     }
 
-    /// <returns>The jobs of a block of Lamport times, ordered by ID.</returns>
+    /// <returns>The jobs of a block of Lamport times, ordered by ID. Packed ones are copies.</returns>
     public List<Job> JobsOf(ulong block, Predicate<JobQueue> isWanted)
     {
         List<Job> jobs = [];
@@ -289,13 +301,29 @@ internal sealed class JobTable(long room)
     private static void Place(SortedSet<Job> set, Job job, bool isAdded) =>
         _ = isAdded ? set.Add(job) : set.Remove(job);
 
+    private bool TryDropOldest(JobQueue queue)
+    {
+        Job? oldest = queue.Open.Min;
+        if (queue.Packed is [{ } packed, ..] && (oldest is null || EventId.Compare(packed.First, oldest.Id) < 0))
+        {
+            UnlinkPacked(queue);
+            return true;
+        }
+
+        if (oldest is not null)
+        {
+            Unlink(oldest);
+        }
+
+        return oldest is not null;
+    }
+
     private JobQueue? LongestUnhandled()
     {
         JobQueue? longest = null;
         foreach (JobQueue queue in Queues)
         {
-            bool isSpare = queue is { IsDeclared: false, HasOwnHandler: false };
-            longest = isSpare && queue.Size > (longest?.Size ?? 0) ? queue : longest;
+            longest = queue.IsUnhandled && queue.Size > (longest?.Size ?? 0) ? queue : longest;
         }
 
         return longest;
@@ -307,12 +335,12 @@ internal sealed class JobTable(long room)
         JobQueue? shortest = null;
         foreach (JobQueue queue in Queues)
         {
-            bool isSpare = queue is { IsDeclared: false, HasOwnHandler: false };
-            shortest = isSpare && !(shortest?.Size <= queue.Size) ? queue : shortest;
+            shortest = queue.IsUnhandled && !(shortest?.Size <= queue.Size) ? queue : shortest;
         }
 
         if (shortest is not null)
         {
+            Unpack(shortest);
             new List<Job>([.. shortest.Open, .. shortest.Failed]).ForEach(Unlink);
             UnknownUntil = Math.Max(UnknownUntil, shortest.HandledUntil);
             _byName.Remove(shortest.Name);

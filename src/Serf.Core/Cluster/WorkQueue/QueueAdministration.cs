@@ -43,7 +43,7 @@ internal sealed class QueueAdministration(
     public QueueSummary? Summarize(ByteString name, Instant now) =>
         table.Find(name) is { } queue && IsShown(queue) ? Summarize(queue, now) : null;
 
-    public int CountOpen(ByteString name) => table.Find(name)?.Open.Count ?? 0;
+    public int CountOpen(ByteString name) => table.Find(name)?.OpenCount ?? 0;
 
     public bool IsQueue(ByteString name) =>
         table.Find(name) is { IsDeclared: true } or { HasOwnHandler: true };
@@ -56,6 +56,11 @@ internal sealed class QueueAdministration(
         {
             Collect(phase == JobPhase.Running ? queue.Running : phase == JobPhase.Failed ? [] : queue.Open);
             Collect(phase is null or JobPhase.Failed ? queue.Failed : []);
+            List<PackedJobs> packed = phase is null or JobPhase.Waiting ? queue.Packed : [];
+            for (int index = 0, start = jobs.Count; index < packed.Count && jobs.Count - start < countMax; index++)
+            {
+                jobs.AddRange(packed[index].Unpack(queue));
+            }
         }
 
         jobs.Sort(Job.ById);
@@ -197,6 +202,7 @@ internal sealed class QueueAdministration(
             return $"{earlier.Name} may be a worker of '{name}': its release {earlier.Release} does not tell";
         }
 
+        table.Unpack(queue);
         new List<Job>([.. queue.Open, .. queue.Failed]).ForEach(job => Cancel(job.Id, now));
         classifier.SetEpoch(queue, queue.Epoch + (queue.Epoch % 2), now);
         registry.Announce(queue, now);
@@ -295,7 +301,7 @@ internal sealed class QueueAdministration(
         return new QueueSummary(
             queue.Name,
             IsQueue(queue.Name),
-            queue.Open.Count - runningCount,
+            queue.OpenCount - runningCount,
             runningCount,
             queue.Failed.Count,
             List(queue.Name, JobPhase.Waiting, 1) is [{ } oldest] ? oldest.SentAt : 0,

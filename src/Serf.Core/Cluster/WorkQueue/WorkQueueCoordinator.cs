@@ -355,7 +355,13 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
 
     private void FindStaleIds(JobQueue queue, EventStore store)
     {
-        foreach (Job job in (List<Job>)[.. queue.Open, .. queue.Failed])
+        queue.Packed.ForEach(packed => FindStaleIds(packed.Unpack(queue), store));
+        FindStaleIds([.. queue.Open, .. queue.Failed], store);
+    }
+
+    private void FindStaleIds(List<Job> jobs, EventStore store)
+    {
+        foreach (Job job in jobs)
         {
             if (store.SentTimeOf(job.Event) is { } time)
             {

@@ -20,8 +20,8 @@ public sealed class JobTableTests
         Fill();
 
         Assert.InRange(_table.UnhandledSize, 15 << 20, 16 << 20);
-        Assert.Equal((ulong)(Count - _queue.Open.Count), _queue.DroppedCount);
-        Assert.Equal((ulong)Count, _queue.Open.Max!.Id.Time);
+        Assert.Equal((ulong)(Count - _queue.OpenCount), _queue.DroppedCount);
+        Assert.Equal((ulong)Count, _queue.Newest!.Id.Time);
     }
 
     [Fact]
