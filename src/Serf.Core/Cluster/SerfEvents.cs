@@ -61,8 +61,8 @@ internal sealed class MemberEvent(SerfEventKind kind, IReadOnlyList<MemberInfo> 
 /// <summary>A custom event.</summary>
 internal sealed class UserEvent : SerfEvent
 {
-    // The name with the whole target; empty if the event has neither a target nor a signature.
-    private readonly ByteString _signedName;
+    // Null for a plain name. Most events have one, and a node keeps thousands of them.
+    private readonly NameParts? _parts;
     private bool _isSelected;
 
     // 0 until it is needed. Threads that compute it at the same time get the same value.
@@ -76,22 +76,13 @@ internal sealed class UserEvent : SerfEvent
         : base(SerfEventKind.User)
     {
         (LamportTime, Payload, Coalesce) = (lamportTime, payload, coalesce);
-        WireName = MergeName = Name = wireName;
+        WireName = wireName;
         if (wireName.Span.Contains((byte)0))
         {
-            MergeName = Signature.TakeFrom(wireName, out Signature? signature);
-            Name = EventTarget.NameIn(MergeName);
-            Signature = signature;
-            _signedName = MergeName;
-            ReadOnlySpan<byte> rest = MergeName.Span[Name.Length..];
-            if ((rest.IndexOf(EventFiles.TagName.Span) >= 0 || rest.IndexOf(RemoteCommand.TagName.Span) >= 0)
-                && EventTarget.In(MergeName) is { HasOptions: true } target)
-            {
-                (Files, Command, MergeName) = (target.Files, target.Command, target.AddFiltersTo(Name));
+            _parts = new NameParts(wireName);
 
-                // An event that runs no handler must not replace one that does.
-                Coalesce = coalesce && Command is null && Files is not { IsFetchOnly: true };
-            }
+            // An event that runs no handler must not replace one that does.
+            Coalesce = coalesce && Command is null && Files is not { IsFetchOnly: true };
         }
     }
 
@@ -101,27 +92,26 @@ internal sealed class UserEvent : SerfEvent
     public ByteString WireName { get; }
 
     /// <summary>Null for none.</summary>
-    public EventFiles? Files { get; }
+    public EventFiles? Files => _parts?.Files;
 
     /// <summary>Null unless the payload is a command of <c>serf run</c>. No handler receives such an event.</summary>
-    public RemoteCommand? Command { get; }
+    public RemoteCommand? Command => _parts?.Command;
 
     /// <summary>The name with the filters of the target. Events are merged by it.</summary>
-    public ByteString MergeName { get; }
+    public ByteString MergeName => _parts?.MergeName ?? WireName;
 
     /// <summary>Null for none. <see cref="SignatureGate"/> checks it.</summary>
-    public Signature? Signature { get; }
+    public Signature? Signature => _parts?.Signature;
 
     public SignedContent Content =>
-        new(SignedKind.Event, Name, _signedName.IsEmpty ? default : ByteString.Copy(_signedName.Span[Name.Length..]),
+        new(SignedKind.Event, Name, _parts is null ? default : ByteString.Copy(_parts.Signed.Span[Name.Length..]),
             Payload);
 
     /// <summary>The name for handlers and clients.</summary>
-    public ByteString Name { get; }
+    public ByteString Name => _parts?.Name ?? WireName;
 
     /// <summary>The nodes whose handlers run for the event; null for all.</summary>
-    public EventTarget? Target =>
-        Name.Length == MergeName.Length ? null : field ??= EventTarget.In(MergeName);
+    public EventTarget? Target => _parts?.Target;
 
     /// <summary>
     /// Handlers and streams of this node get the event. If the event has a target, call
@@ -193,6 +183,36 @@ internal sealed class UserEvent : SerfEvent
     };
 
     public override string ToString() => "user-event: " + Name;
+
+    private sealed class NameParts
+    {
+        public NameParts(ByteString wireName)
+        {
+            MergeName = Signed = Signature.TakeFrom(wireName, out Signature? signature);
+            (Name, Signature) = (EventTarget.NameIn(Signed), signature);
+            ReadOnlySpan<byte> rest = Signed.Span[Name.Length..];
+            if ((rest.IndexOf(EventFiles.TagName.Span) >= 0 || rest.IndexOf(RemoteCommand.TagName.Span) >= 0)
+                && EventTarget.In(Signed) is { HasOptions: true } target)
+            {
+                (Files, Command, MergeName) = (target.Files, target.Command, target.AddFiltersTo(Name));
+            }
+        }
+
+        /// <summary>The name with the whole target, without the signature.</summary>
+        public ByteString Signed { get; }
+
+        public ByteString Name { get; }
+
+        public ByteString MergeName { get; }
+
+        public Signature? Signature { get; }
+
+        public EventFiles? Files { get; }
+
+        public RemoteCommand? Command { get; }
+
+        public EventTarget? Target => Name.Length == MergeName.Length ? null : field ??= EventTarget.In(MergeName);
+    }
 }
 
 /// <summary>A query that this node may answer, once, with <see cref="SerfNode.Respond"/>.</summary>
