@@ -35,6 +35,9 @@ internal sealed class CommandMachine(SimWorld world, int slot)
     /// <summary>Its release knows neither commands nor live output.</summary>
     public bool IsOld { get; set; }
 
+    /// <summary>It had the new release before. Members ask it for output until they learn of the change.</summary>
+    public bool IsRolledBack { get; set; }
+
     /// <summary>It responds to requests for output with nonsense.</summary>
     public bool IsFaulty { get; set; }
 

@@ -47,7 +47,7 @@ internal sealed class CommandOutputs(CommandCluster cluster, CommandAgent agent)
 
     public void Read(EventId id, long offset, int sizeMax, Action<OutputPiece, Instant> found)
     {
-        agent.Host.Require(Machine.IsOld && !agent.IsFollowing ? "an earlier release is asked for output" : null);
+        agent.Host.Require(Machine is { IsOld: true, IsRolledBack: false } && !agent.IsFollowing ? "an earlier release is asked for output" : null);
         agent.Handlers.Post(() =>
         {
             OutputPiece piece = Machine.IsFaulty ? Invent(offset, sizeMax) : Find(id, offset, sizeMax);

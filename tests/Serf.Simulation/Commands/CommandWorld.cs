@@ -149,6 +149,32 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
             _cluster.Run(3);
             _cluster.RunUntil(_cluster.Unfinished);
         }
+
+        RollBack();
+    }
+
+    // The command has begun, so the client must not be told that it was refused.
+    private void RollBack()
+    {
+        _cluster.Run(61);
+        (CommandAgent sender, CommandMachine machine) = (_cluster.Machines[0].Agent!, _cluster.Machines[1]);
+        Follow? follow = null;
+        EventId sent = default;
+
+        // The length of a run is random.
+        while (follow?.Reports.GetValueOrDefault(machine.Slot) is not { State: RunState.Waiting } || machine.RecordOf(sent).Ends.Count > 0)
+        {
+            _cluster.RunUntil(_cluster.Unfinished);
+            _cluster.Send(sender, Plan(1000, 30), id => (sent, follow) = (id, _cluster.Follow(sender, id, 1e9)));
+            _cluster.Run(3);
+        }
+
+        _cluster.Restart(machine.Agent!, isOrderly: false, 0.5);
+        (machine.IsOld, machine.IsRolledBack) = (true, true);
+        _cluster.RunUntil(() => follow!.IsOpen ? $"{follow} is open" : null, seconds: 200);
+        Require(follow!.Reports[machine.Slot].Results is [{ Failure: "rolled back to release 1.16.0; no result" }]
+            ? null
+            : $"{follow} does not say that {machine} was rolled back");
     }
 
     // One node starts a copy with another Lamport time before the original reaches it.
