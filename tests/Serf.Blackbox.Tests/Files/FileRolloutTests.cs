@@ -114,6 +114,8 @@ public sealed class FileRolloutTests : FileCluster
         AssertEnds(0, "1 of 1", ci.Cli("event", "-batch=1", Archive(), "deploy", "v2"));
 
         browser.AwaitText("#timeline", "Files for deploy v2\n1 fetched");
+        browser.Click("#timeline button");
+        browser.AwaitText("#event-facts", "Files: app.tar, 700 kB");
         Assert.Empty(browser.Surprises);
     }
 

@@ -94,16 +94,19 @@ internal sealed class EventEndpoints(IClientAgent agent, EventFeeds feeds)
         request.Session.Hold(feed);
         feeds.Past.FindPosition(id, position =>
         {
-            if (position is not { } known || tail is null)
+            if (position is not { } known || (tail is null && counts is null))
             {
                 feed.Start(id, isKnown: position is not null);
                 return;
             }
 
-            feeds.Past.Read(known, (events, _, _) => feed.Start(
-                id,
-                isKnown: true,
-                events is [{ Command: not null } command, ..] && command.Id == id ? feeds.LineOf(command) : ""));
+            feeds.Past.Read(known, (events, _, _) =>
+            {
+                UserEvent? found = events is [{ } first, ..] && first.Id == id ? first : null;
+                feed.Files = found?.Files;
+                string line = tail is not null && found?.Command is not null ? feeds.LineOf(found) : "";
+                feed.Start(id, isKnown: true, line);
+            });
         });
         return null;
     }

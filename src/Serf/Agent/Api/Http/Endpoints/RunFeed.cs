@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Text;
 using Serf.Agent.Json;
 using Serf.Cluster;
+using Serf.Cluster.Files;
 using Serf.Cluster.Members;
 using Serf.Cluster.Results;
 using Serf.Cluster.Results.Output;
@@ -46,6 +47,9 @@ internal sealed class RunFeed(
 
     /// <summary>The client wants output: at most so many bytes behind each node's newest. Null for none.</summary>
     public long? Tail { get; init; }
+
+    /// <summary>The files of the event; null if it has none, or if this node does not know it.</summary>
+    public EventFiles? Files { get; set; }
 
     bool IOutputSink.WantsOutput => _backlog is not null;
 
@@ -237,6 +241,11 @@ internal sealed class RunFeed(
         json.Number("succeeded"u8, _outcome.SucceededCount);
         json.Number("failed"u8, _outcome.Count(NodeOutcome.Failed));
         json.Key("success"u8).Bool(_outcome.Verdict == OutcomeVerdict.Success);
+        if (Files is not null && agent.Uploads.ManifestOf(Files.Id) is { } manifest)
+        {
+            json.Text("files"u8, $"{manifest}, {FileManifest.SizeText(manifest.Size)}");
+        }
+
         return json.EndObject() + "\n";
     }
 }
