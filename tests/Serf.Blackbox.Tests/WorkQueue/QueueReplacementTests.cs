@@ -64,6 +64,25 @@ public sealed class QueueReplacementTests : QueueTest
         Assert.Equal(2500, Recorded("all").Length);
     }
 
+    [Fact]
+    public void Deleting_a_name_also_deletes_the_events_that_had_no_room_in_memory()
+    {
+        string small = $"-config-file={Write("small.json", """{"event_store_size": "1MiB"}""")}";
+        Agent sender = Life("sender", null, small);
+        Agent other = Life("other", sender, small);
+        AwaitWhole(sender, other);
+        Send(sender, "old", 2500);
+        Eventually.True("the overflow is logged", Patience, () => sender.Process.Output.Contains("too many events of 'queue'", StringComparison.Ordinal), DescribeAll);
+
+        Eventually.True("the name is deleted", Patience, () => sender.Cli("queue", "-delete", "queue").ExitCode == 0, DescribeAll);
+        Agent worker = Life("worker", other, Handler);
+        AwaitWhole(sender, other, worker);
+        Send(sender, "new", 20);
+
+        AssertEachRanOnce(20, worker);
+        Assert.All(Ledger("end"), static run => Assert.StartsWith("new", run.Item, StringComparison.Ordinal));
+    }
+
     [Theory]
     [InlineData("user:queue")]
     [InlineData("*")]

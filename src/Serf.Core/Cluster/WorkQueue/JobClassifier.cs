@@ -127,7 +127,7 @@ internal sealed class JobClassifier(
         if (entry.Name.Length <= Limits.UserEventSizeMax
             && table.QueueOf(entry.Name) is { IsDeclared: false } queue)
         {
-            queue.DroppedCount = Math.Max(queue.DroppedCount, count);
+            (queue.DroppedCount, queue.DroppedUntil) = (Math.Max(queue.DroppedCount, count), ulong.MaxValue);
             table.OnChanged(queue);
         }
     }
@@ -229,7 +229,8 @@ internal sealed class JobClassifier(
             && (queue ?? table.QueueOf(userEvent.Name)) is { } kept)
         {
             ulong laterCount = eventState.Clock.Time - Math.Min(time, eventState.Clock.Time);
-            Job? job = eventState.IsCatchingUp && table.TrySkip(kept, laterCount) ? null : Add(kept, userEvent, now);
+            bool isSkipped = eventState.IsCatchingUp && table.TrySkip(kept, time, laterCount);
+            Job? job = isSkipped ? null : Add(kept, userEvent, now);
             job?.IsCertain = isCertain;
         }
         else if (isOwn && !hasStore && !registry.HasLiveStore)
@@ -274,10 +275,19 @@ internal sealed class JobClassifier(
             CameAt = now + -TimeSpan.FromMilliseconds(age),
             AskAt = now,
         };
+        bool wasWhole = queue.DroppedCount == 0;
         if (!table.TryAdd(job))
         {
             ReportFull(job, now);
             return null;
+        }
+
+        if (wasWhole && queue.DroppedCount > 0)
+        {
+            node.Log.Write(
+                LogLevel.Info,
+                $"serf: Work queue: too many events of '{queue.Name}' have no handler. 'serf queue' no longer shows "
+                + "the oldest, and only the event store keeps them. If they are jobs, run 'serf queue -create'");
         }
 
         if (table.Find(id) is null)

@@ -104,6 +104,7 @@ internal sealed class JobJournalReader(EventStore store, JobTable table, ILog lo
                     table.RecordHandled(queue, entry.HandledUntil);
                     table.SetEpoch(queue, entry.Epoch);
                     (queue.DroppedCount, ulong flags) = (parts.Number(), parts.Number());
+                    queue.DroppedUntil = ulong.MaxValue;
                     (queue.NeedsScan, queue.Role) = ((flags & 1) != 0, (QueueRole)((flags >> 1) & 3));
                 }
 

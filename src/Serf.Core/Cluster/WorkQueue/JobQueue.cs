@@ -36,6 +36,9 @@ internal sealed class JobQueue(ByteString name)
     /// <summary>Events that were dropped for lack of room before the declaration.</summary>
     public ulong DroppedCount { get; set; }
 
+    /// <summary>None of them has a later Lamport time. The journal and other members do not tell it.</summary>
+    public ulong DroppedUntil { get; set; }
+
     /// <summary>The journal has older values of the properties above.</summary>
     public bool IsUnsaved { get; set; }
 

@@ -106,6 +106,9 @@ internal sealed class JobScanner(
         ByteString name = queue.Name;
         ulong foundCount = 0;
         EventId? unknown = null;
+
+        // During the scan, another member may send a dropped event, or finish it.
+        ulong droppedEnd = queue.Open.Min?.Id.Time ?? 0;
         bool isUpgraded = table.UnknownUntil > queue.HandledUntil && !queue.HasOwnHandler;
         Scan(
             queue.DroppedCount > 0 || isUpgraded ? 0 : ulong.MaxValue,
@@ -116,7 +119,10 @@ internal sealed class JobScanner(
                 if (userEvent.LamportTime > Math.Max(queue.HandledUntil, table.UnknownUntil)
                     && queue.IsDeclared)
                 {
-                    foundCount += Add(queue, userEvent, now) ? 1UL : 0;
+                    EventId id = userEvent.Id;
+                    bool isFound = Add(queue, userEvent, now)
+                        || (id.Time < droppedEnd && (table.Find(id) is not null || table.Completions.Contains(id)));
+                    foundCount += isFound ? 1UL : 0;
                 }
                 else if (isUpgraded && userEvent.LamportTime > queue.HandledUntil)
                 {

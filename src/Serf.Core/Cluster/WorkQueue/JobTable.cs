@@ -111,10 +111,9 @@ internal sealed partial class JobTable(long room)
         PackOldest(job.Queue);
         Link(job);
         while (job.Queue.IsUnhandled && UnhandledSize > Math.Min(room / 2, UnhandledSizeMax)
-            && LongestUnhandled() is { } longest && TryDropOldest(longest))
+            && LongestUnhandled() is { } longest && DropOldest(longest) is { } dropped)
         {
-            longest.DroppedCount++;
-            OnChanged(longest);
+            CountDropped(longest, dropped.Time);
         }
     }
 
@@ -122,15 +121,15 @@ internal sealed partial class JobTable(long room)
     /// Counts an event without a handler as dropped if its name has filled the room already, and more events
     /// follow than fit. That spares a node that catches up the work of adding and dropping it.
     /// </summary>
+    /// <param name="time">The Lamport time of the event.</param>
     /// <param name="laterCount">The Lamport times after the event.</param>
-    public bool TrySkip(JobQueue queue, ulong laterCount)
+    public bool TrySkip(JobQueue queue, ulong time, ulong laterCount)
     {
         bool isSkipped = queue is { IsUnhandled: true, DroppedCount: > 0 }
             && laterCount > UnhandledSizeMax / Job.JobOverhead;
         if (isSkipped)
         {
-            queue.DroppedCount++;
-            OnChanged(queue);
+            CountDropped(queue, time);
         }
 
         return isSkipped;
@@ -222,6 +221,7 @@ internal sealed partial class JobTable(long room)
         }
 
         queue.HandledUntil = time;
+        queue.DroppedCount = time >= queue.DroppedUntil ? 0 : queue.DroppedCount;
         OnChanged(queue);
         if (queue.Size > 0)
         {
@@ -301,13 +301,14 @@ internal sealed partial class JobTable(long room)
     private static void Place(SortedSet<Job> set, Job job, bool isAdded) =>
         _ = isAdded ? set.Add(job) : set.Remove(job);
 
-    private bool TryDropOldest(JobQueue queue)
+    /// <returns>Null if the queue has no open job.</returns>
+    private EventId? DropOldest(JobQueue queue)
     {
         Job? oldest = queue.Open.Min;
-        if (queue.Packed is [{ } packed, ..] && (oldest is null || EventId.Compare(packed.First, oldest.Id) < 0))
+        if (queue.Packed is [{ First: EventId first }, ..] && (oldest is null || EventId.Compare(first, oldest.Id) < 0))
         {
             UnlinkPacked(queue);
-            return true;
+            return first;
         }
 
         if (oldest is not null)
@@ -315,7 +316,13 @@ internal sealed partial class JobTable(long room)
             Unlink(oldest);
         }
 
-        return oldest is not null;
+        return oldest?.Id;
+    }
+
+    private void CountDropped(JobQueue queue, ulong time)
+    {
+        queue.DroppedUntil = queue.DroppedCount++ == 0 ? time : Math.Max(queue.DroppedUntil, time);
+        OnChanged(queue);
     }
 
     private JobQueue? LongestUnhandled()

@@ -202,9 +202,12 @@ internal sealed class QueueAdministration(
             return $"{earlier.Name} may be a worker of '{name}': its release {earlier.Release} does not tell";
         }
 
+        // Older events that had no room in the table are still in the event stores, and must not become jobs either.
+        ulong? newest = queue.IsDeclared ? null : queue.Newest?.Id.Time;
         table.Unpack(queue);
         new List<Job>([.. queue.Open, .. queue.Failed]).ForEach(job => Cancel(job.Id, now));
         classifier.SetEpoch(queue, queue.Epoch + (queue.Epoch % 2), now);
+        table.RecordHandled(queue, newest ?? 0);
         registry.Announce(queue, now);
         _hasChangedQueue = true;
         return null;

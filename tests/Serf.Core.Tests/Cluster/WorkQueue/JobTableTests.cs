@@ -1,3 +1,4 @@
+using System.Collections.Generic;
 using Serf.Cluster;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -27,15 +28,29 @@ public sealed class JobTableTests
     [Fact]
     public void Only_an_event_that_would_be_dropped_is_skipped_and_it_is_counted()
     {
-        Assert.False(_table.TrySkip(_queue, laterCount: 1_000_000));
+        Assert.False(_table.TrySkip(_queue, Count + 1, laterCount: 1_000_000));
         Fill();
         ulong dropped = _queue.DroppedCount;
 
-        Assert.False(_table.TrySkip(_queue, laterCount: 100_000));
-        Assert.True(_table.TrySkip(_queue, laterCount: 1_000_000));
+        Assert.False(_table.TrySkip(_queue, Count + 1, laterCount: 100_000));
+        Assert.True(_table.TrySkip(_queue, Count + 1, laterCount: 1_000_000));
         _table.SetEpoch(_queue, 1);
-        Assert.False(_table.TrySkip(_queue, laterCount: 1_000_000));
+        Assert.False(_table.TrySkip(_queue, Count + 1, laterCount: 1_000_000));
         Assert.Equal(dropped + 1, _queue.DroppedCount);
+    }
+
+    [Fact]
+    public void Dropped_events_are_forgotten_once_they_count_as_handled_even_if_the_table_is_empty()
+    {
+        Fill();
+        ulong dropped = _queue.DroppedCount;
+        _table.Unpack(_queue);
+        new List<Job>(_queue.Open).ForEach(_table.Unlink);
+
+        _table.RecordHandled(_queue, dropped - 1);
+        Assert.Equal(dropped, _queue.DroppedCount);
+        _table.RecordHandled(_queue, dropped);
+        Assert.Equal(0UL, _queue.DroppedCount);
     }
 
     private void Fill()
