@@ -45,6 +45,9 @@ internal sealed class FileExchange : NodePart
     /// <inheritdoc cref="FileStore.Start"/>
     public void Start(ulong storeEnd, Instant now) => _store?.Start(storeEnd, now);
 
+    /// <returns>Null unless this node has, or is fetching, these files.</returns>
+    public FileManifest? ManifestOf(ByteString id) => _store?.Find(id)?.Manifest;
+
     /// <summary>The node has accepted an event with files. Handlers have not received it yet.</summary>
     public void OnEventAccepted(UserEvent userEvent, EventFiles files, Instant now)
     {

@@ -63,9 +63,6 @@ internal sealed class FileUploads(FileStore? store)
         }
     }
 
-    /// <returns>Null unless this node has, or is fetching, these files.</returns>
-    public FileManifest? ManifestOf(ByteString id) => store?.Find(id)?.Manifest;
-
     /// <returns>Null, or why an event with these files must not be sent.</returns>
     public string? Check(ByteString id) =>
         store?.Find(id) is { IsComplete: true } ? null : "the agent does not have the files of this event";

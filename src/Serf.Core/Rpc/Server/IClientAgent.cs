@@ -46,6 +46,9 @@ internal interface IClientAgent
 
     FileUploads Uploads => new(store: null);
 
+    /// <inheritdoc cref="FileExchange.ManifestOf"/>
+    FileManifest? ManifestOf(ByteString id) => null;
+
     /// <summary>Ordered by name.</summary>
     IReadOnlyList<MemberInfo> Members();
 

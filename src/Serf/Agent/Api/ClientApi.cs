@@ -55,6 +55,8 @@ internal sealed class ClientApi(
 
     FileUploads IClientAgent.Uploads => _node.Files.Uploads;
 
+    FileManifest? IClientAgent.ManifestOf(ByteString id) => _node.Files.ManifestOf(id);
+
     IReadOnlyList<KeyValuePair<string, List<string>>> IClientAgent.ProtectedNames => settings.Protection.Names;
 
     IReadOnlyList<string> IClientAgent.CommandSigners => settings.Protection.Commands;

@@ -241,7 +241,7 @@ internal sealed class RunFeed(
         json.Number("succeeded"u8, _outcome.SucceededCount);
         json.Number("failed"u8, _outcome.Count(NodeOutcome.Failed));
         json.Key("success"u8).Bool(_outcome.Verdict == OutcomeVerdict.Success);
-        if (Files is not null && agent.Uploads.ManifestOf(Files.Id) is { } manifest)
+        if (Files is not null && agent.ManifestOf(Files.Id) is { } manifest)
         {
             json.Text("files"u8, $"{manifest}, {FileManifest.SizeText(manifest.Size)}");
         }
