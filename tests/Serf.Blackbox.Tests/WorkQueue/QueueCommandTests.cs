@@ -199,6 +199,30 @@ public sealed class QueueCommandTests : QueueTest
         AwaitOutput(second, "\"queues\": []", "queue", "-format=json");
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_unconfirmed_removal_succeeds_when_it_is_repeated_and_names_the_failed_member(bool deletes)
+    {
+        Agent first = Life("n0", null);
+        Agent second = Life("n1", first);
+        AwaitWhole(first, second);
+        Eventually.True("the queue exists", Patience, () => first.Cli("queue", "-create", "queue").ExitCode == 0, DescribeAll);
+        string id = Submit(first, "a");
+        AwaitState(second, id, "waiting");
+        string[] command = deletes ? ["queue", "-delete", "queue"] : ["queue", $"-cancel={id}"];
+
+        second.Process.Send(Signal.Stop);
+        AssertFails(first, "unconfirmed: n1 did not", command);
+        second.Process.Send(Signal.Kill);
+        Eventually.True("n1 has failed", Patience, () => first.Statuses().Contains("n1=failed", StringComparison.Ordinal), DescribeAll);
+
+        CliResult repeated = first.Cli(command);
+        Assert.Contains("failed members have not heard of this: n1.", repeated.Error, StringComparison.Ordinal);
+        Assert.Equal(0, repeated.ExitCode);
+        AssertFails(first, deletes ? "there is no queue" : "has ended already", command);
+    }
+
     [Fact]
     public void The_read_only_token_changes_nothing()
     {

@@ -19,6 +19,11 @@ internal interface IJobQueues
     int HeldCount { get; }
 
     /// <summary>
+    /// The failed members that may have jobs, ordered by name. One that is only cut off does not hear of a change.
+    /// </summary>
+    List<ByteString> FailedMembers { get; }
+
+    /// <summary>
     /// Why this node waits for other members, such as <c>until most members answer</c>; or empty.
     /// </summary>
     string PauseOf(Instant now);
@@ -63,6 +68,7 @@ internal interface IJobQueues
 
     /// <summary>Ends a job on all nodes. A run in progress continues, but is not retried.</summary>
     /// <returns>Null, or why the job is not cancelled.</returns>
+    /// <remarks>It can be repeated if <see cref="Confirm"/> has failed for it.</remarks>
     string? Cancel(EventId id, Instant now);
 
     /// <summary>Makes a name a queue before any node has a <c>one:</c> handler for it.</summary>
@@ -71,6 +77,7 @@ internal interface IJobQueues
 
     /// <summary>Cancels all jobs of a queue without workers. Later events of its name are not jobs.</summary>
     /// <returns>Null, or why that has failed.</returns>
+    /// <remarks>It can be repeated if <see cref="Confirm"/> has failed for it.</remarks>
     string? Delete(ByteString name, Instant now);
 
     void SetDraining(bool isDraining, Instant now);
@@ -94,7 +101,11 @@ internal interface IJobQueues
 /// <param name="Workers">The live nodes with a <c>one:</c> handler for the name, ordered by name.</param>
 internal sealed record QueueSummary(
     ByteString Name, bool IsQueue, int WaitingCount, int RunningCount, int FailedCount, long OldestAt,
-    long SucceededCount, int SucceededInLastMinute, List<WorkerSummary> Workers);
+    long SucceededCount, int SucceededInLastMinute, List<WorkerSummary> Workers)
+{
+    /// <summary>Older events that had no room in the table, and are in none of the other counts.</summary>
+    public int OverflowCount { get; init; }
+}
 
 /// <summary>A node that runs jobs of a queue.</summary>
 /// <param name="IsDraining">It takes no jobs, on request or because it is stopping.</param>

@@ -275,19 +275,10 @@ internal sealed class JobClassifier(
             CameAt = now + -TimeSpan.FromMilliseconds(age),
             AskAt = now,
         };
-        bool wasWhole = queue.DroppedCount == 0;
         if (!table.TryAdd(job))
         {
             ReportFull(job, now);
             return null;
-        }
-
-        if (wasWhole && queue.DroppedCount > 0)
-        {
-            node.Log.Write(
-                LogLevel.Info,
-                $"serf: Work queue: too many events of '{queue.Name}' have no handler. 'serf queue' no longer shows "
-                + "the oldest, and only the event store keeps them. If they are jobs, run 'serf queue -create'");
         }
 
         if (table.Find(id) is null)
@@ -318,6 +309,12 @@ internal sealed class JobClassifier(
                 $"no room in work queue '{name}': {queue.Open.Count} jobs are open and {queue.Failed.Count} "
                 + "have failed. See 'serf queue', or raise event_store_size");
     }
+
+    /// <inheritdoc cref="JobTable.OnOverflow"/>
+    public void ReportOverflow(JobQueue queue) => node.Log.Write(
+        LogLevel.Info,
+        $"serf: Work queue: too many events of '{queue.Name}' have no handler. 'serf queue' no longer shows "
+        + "the oldest, and only the event store keeps them. If they are jobs, run 'serf queue -create'");
 
     private void SetRole(JobQueue queue)
     {

@@ -25,6 +25,9 @@ internal sealed partial class JobTable(long room)
     /// <summary>Null without an event store, and while the journal is being read.</summary>
     public JobJournal? Journal { get; set; }
 
+    /// <summary>Runs when the first event of a name is dropped for lack of room.</summary>
+    public Action<JobQueue>? OnOverflow { get; set; }
+
     public List<JobQueue> Queues { get; } = [];
 
     /// <summary>The open jobs that have a time limit, the earliest first.</summary>
@@ -323,6 +326,10 @@ internal sealed partial class JobTable(long room)
     {
         queue.DroppedUntil = queue.DroppedCount++ == 0 ? time : Math.Max(queue.DroppedUntil, time);
         OnChanged(queue);
+        if (queue.DroppedCount == 1)
+        {
+            OnOverflow?.Invoke(queue);
+        }
     }
 
     private JobQueue? LongestUnhandled()

@@ -16,16 +16,31 @@ internal sealed class QueueAdministration(
     JobScanner? scanner)
     : NodePart(node), IJobQueues
 {
+    private const int UnconfirmedCountMax = 256;
+
     // For a member that confirms nothing at all in this time.
     private static readonly TimeSpan _confirmTimeout = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan _confirmInterval = TimeSpan.FromMilliseconds(5);
 
     private readonly List<Confirmation> _confirmations = [];
+
+    // The queues and jobs whose removal was reported as unconfirmed, oldest first. A client will try again.
+    private readonly List<string> _unconfirmed = [];
+
+    // What the last change has removed, until its confirmation begins.
+    private string? _removed;
     private bool _hasChangedQueue;
 
     public bool IsDraining => (registry.Traits & HelloTraits.Draining) != 0;
 
     public int HeldCount => attempts.Held.Count;
+
+    public List<ByteString> FailedMembers => peers.All
+        .FindAll(static peer => peer.Member is
+        {
+            Status: MemberStatus.Failed, IsErased: false, Release.SharesWork: true, LacksStore: false,
+        })
+        .ConvertAll(static peer => peer.Member.Name);
 
     public string PauseOf(Instant now)
     {
@@ -151,12 +166,17 @@ internal sealed class QueueAdministration(
 
     public string? Cancel(EventId id, Instant now)
     {
-        if (table.Find(id) is null)
+        string subject = $"job {id}";
+        if (table.Find(id) is { } job)
+        {
+            Skip(job, now);
+        }
+        else if (!_unconfirmed.Contains(subject))
         {
             return Absence(id);
         }
 
-        updater.Publish(new JobCompletion(id, JobOutcome.Skipped, peers.Self.Hash, Node.WallTime), now);
+        _removed = subject;
         return null;
     }
 
@@ -187,7 +207,8 @@ internal sealed class QueueAdministration(
 
     public string? Delete(ByteString name, Instant now)
     {
-        if (table.Find(name) is not { } queue || !IsShown(queue))
+        string subject = $"queue {name}";
+        if (table.Find(name) is not { } queue || !(IsShown(queue) || _unconfirmed.Contains(subject)))
         {
             return $"there is no queue named '{name}'";
         }
@@ -205,11 +226,11 @@ internal sealed class QueueAdministration(
         // Older events that had no room in the table are still in the event stores, and must not become jobs either.
         ulong? newest = queue.IsDeclared ? null : queue.Newest?.Id.Time;
         table.Unpack(queue);
-        new List<Job>([.. queue.Open, .. queue.Failed]).ForEach(job => Cancel(job.Id, now));
+        new List<Job>([.. queue.Open, .. queue.Failed]).ForEach(job => Skip(job, now));
         classifier.SetEpoch(queue, queue.Epoch + (queue.Epoch % 2), now);
         table.RecordHandled(queue, newest ?? 0);
         registry.Announce(queue, now);
-        _hasChangedQueue = true;
+        (_hasChangedQueue, _removed) = (true, subject);
         return null;
     }
 
@@ -223,8 +244,8 @@ internal sealed class QueueAdministration(
 
     public void Confirm(Action<string?> onCompleted, Instant now)
     {
-        Confirmation call = new(onCompleted, replicator.End, _hasChangedQueue, Until: default);
-        _hasChangedQueue = false;
+        Confirmation call = new(onCompleted, replicator.End, _hasChangedQueue, _removed, Until: default);
+        (_hasChangedQueue, _removed) = (false, null);
         if (table.Journal is { } journal)
         {
             journal.Sync(Await);
@@ -257,6 +278,7 @@ internal sealed class QueueAdministration(
                 string? error = behind.Count == 0
                     ? table.Journal?.Error
                     : $"{behind[0].Member.Name}{more} did not confirm it";
+                RecordOutcome(call.Removed, isConfirmed: error is null);
                 Node.Later(_ => call.OnCompleted(error));
             }
         }
@@ -265,6 +287,19 @@ internal sealed class QueueAdministration(
     }
 
     private static bool IsShown(JobQueue queue) => queue.IsDeclared || queue.HasOwnHandler || queue.Size > 0;
+
+    private void Skip(Job job, Instant now) =>
+        updater.Publish(new JobCompletion(job.Id, JobOutcome.Skipped, peers.Self.Hash, Node.WallTime), now);
+
+    private void RecordOutcome(string? removed, bool isConfirmed)
+    {
+        _unconfirmed.RemoveAll(subject => subject == removed);
+        if (removed is not null && !isConfirmed)
+        {
+            _unconfirmed.RemoveRange(0, _unconfirmed.Count < UnconfirmedCountMax ? 0 : 1);
+            _unconfirmed.Add(removed);
+        }
+    }
 
     // Such a worker repeats its own failed job when it is asked for its results, and takes no other retry.
     private ClusterMember? EarlierWorkerOf(Job job) =>
@@ -310,7 +345,10 @@ internal sealed class QueueAdministration(
             List(queue.Name, JobPhase.Waiting, 1) is [{ } oldest] ? oldest.SentAt : 0,
             queue.Rate.Total,
             queue.Rate.InLastMinute(now),
-            WorkersOf(queue, now));
+            WorkersOf(queue, now))
+        {
+            OverflowCount = int.CreateSaturating(queue.DroppedCount),
+        };
     }
 
     private List<WorkerSummary> WorkersOf(JobQueue queue, Instant now)
@@ -333,5 +371,6 @@ internal sealed class QueueAdministration(
         return workers;
     }
 
-    private sealed record Confirmation(Action<string?> OnCompleted, long UpdateEnd, bool NeedsHello, Instant Until);
+    private sealed record Confirmation(
+        Action<string?> OnCompleted, long UpdateEnd, bool NeedsHello, string? Removed, Instant Until);
 }

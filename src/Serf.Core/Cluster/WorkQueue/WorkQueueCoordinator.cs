@@ -82,6 +82,7 @@ internal sealed class WorkQueueCoordinator : NodePart, IWorkQueue
             _registry.Traits = HelloTraits.HasOnlyVotes;
         }
 
+        _table.OnOverflow = _classifier.ReportOverflow;
         _guard = new MinorityGuard(node, eventState, _peers, _table, stored?.Unsent);
         _attempts = new JobAttempts(node, _peers, _table, _updater, _registry, _classifier);
         _requester = new LeaseRequester(node, eventState, _peers, _table, _attempts, _registry, _guard);

@@ -55,9 +55,15 @@ internal record struct QueueRequest(ByteString Name) : IRecord
 /// <param name="Unconfirmed">Why the change may be missing on a disk or on a member; or empty.</param>
 internal record struct QueueChange(int Count, string Running = "", string Unconfirmed = "") : IRecord
 {
+    /// <summary>The failed members, which may still run cancelled jobs; null for none.</summary>
+    public IReadOnlyList<ByteString>? FailedMembers { get; set; }
+
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Count = fields.Number(0, "Count"u8, Count);
+        FailedMembers = fields.Includes(FailedMembers is { Count: > 0 })
+            ? fields.Texts(3, "FailedMembers"u8, FailedMembers!)
+            : null;
         Running = fields.Text(1, "Running"u8, Running);
         Unconfirmed = fields.Text(2, "Unconfirmed"u8, Unconfirmed);
     }
@@ -97,6 +103,7 @@ internal record struct RpcQueue(QueueSummary Summary) : IRecord
             SucceededInLastMinute = fields.Number(7, "LastMinute"u8, queue.SucceededInLastMinute),
             Name = fields.Text(0, "Name"u8, queue.Name),
             OldestAt = fields.Number(5, "OldestAt"u8, queue.OldestAt),
+            OverflowCount = fields.Number(9, "Overflow"u8, queue.OverflowCount),
             RunningCount = fields.Number(3, "Running"u8, queue.RunningCount),
             SucceededCount = fields.Number(6, "Succeeded"u8, queue.SucceededCount),
             WaitingCount = fields.Number(2, "Waiting"u8, queue.WaitingCount),

@@ -128,8 +128,12 @@ internal sealed partial class RpcSession
             return;
         }
 
-        Audit(job!.Event.Name.ToString(), $"job {id}, ");
-        Conclude(null, new QueueChange(1, job.Phase == JobPhase.Running ? job.Node : ""));
+        if (job is not null)
+        {
+            Audit(job.Event.Name.ToString(), $"job {id}, ");
+        }
+
+        Conclude(null, new QueueChange(job is null ? 0 : 1, job?.Phase == JobPhase.Running ? job.Node : ""));
     }
 
     private void CreateQueue(ByteString name) => ChangeQueue(name, Jobs.Create(name, _now), default);
@@ -137,7 +141,8 @@ internal sealed partial class RpcSession
     private void DeleteQueue(ByteString name)
     {
         QueueSummary? queue = Jobs.Summarize(name, _now);
-        int count = queue is null ? 0 : queue.WaitingCount + queue.RunningCount + queue.FailedCount;
+        int count = queue is null ? 0 : int.CreateSaturating(
+            (long)queue.WaitingCount + queue.RunningCount + queue.FailedCount + queue.OverflowCount);
         HashSet<string> nodes = [];
         List<string> running = Jobs.List(name, JobPhase.Running, Limits.RpcJobCountMax)
             .ConvertAll(static job => job.Node)
@@ -185,8 +190,12 @@ internal sealed partial class RpcSession
 
     private void Confirm(string? error, QueueChange change, string notReadyReason)
     {
-        CallCompleted onCompleted =
-            Begin((missing, _) => Reply(error, change with { Unconfirmed = missing ?? notReadyReason }));
+        bool cancels = _header.Command == RpcCommands.CancelJob.Name || _header.Command == RpcCommands.DeleteQueue.Name;
+        CallCompleted onCompleted = Begin((missing, _) => Reply(error, change with
+        {
+            Unconfirmed = missing ?? notReadyReason,
+            FailedMembers = cancels ? Jobs.FailedMembers : null,
+        }));
         Jobs.Confirm(missing => onCompleted(missing, 0, _agent.Clock), _now);
     }
 }

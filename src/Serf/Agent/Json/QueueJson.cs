@@ -1,6 +1,8 @@
 using System;
+using System.Collections.Generic;
 using System.Text.Unicode;
 using Serf.Cluster.WorkQueue;
+using Serf.Primitives;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Agent.Json;
@@ -15,6 +17,15 @@ internal static class QueueJson
         .Number("held"u8, heldCount)
         .Text("pause"u8, pause);
 
+    /// <summary>Adds the members that have missed a change to an open object, if there are any.</summary>
+    public static void FailedMembers(JsonWriter json, List<ByteString> names)
+    {
+        if (names.Count > 0)
+        {
+            json.Key("failed_members"u8).Texts(names.ConvertAll(static name => $"{name}"));
+        }
+    }
+
     /// <summary>Adds the object of one queue.</summary>
     public static JsonWriter Queue(JsonWriter json, QueueSummary queue)
     {
@@ -24,6 +35,7 @@ internal static class QueueJson
             .Number("waiting"u8, queue.WaitingCount)
             .Number("running"u8, queue.RunningCount)
             .Number("failed"u8, queue.FailedCount)
+            .Number("overflow"u8, queue.OverflowCount)
             .Text("oldest"u8, TimeText(queue.OldestAt))
             .Number("succeeded"u8, queue.SucceededCount)
             .Number("succeeded_last_minute"u8, queue.SucceededInLastMinute)

@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using System.Threading;
 using Serf.Agent.Json;
 using Serf.Cli.Client;
+using Serf.Cli.Formatting;
 using Serf.Cli.Signing;
 using Serf.Cluster.WorkQueue;
 using Serf.Primitives;
@@ -105,7 +106,17 @@ internal sealed class QueueChanges(CliContext context, RpcClient client, bool is
     {
         using JsonWriter json = new(isIndented: true);
         json.BeginObject().Number("jobs"u8, change.Count).Text("still_running_on"u8, change.Running);
-        return Report(text, json, change, error);
+        List<ByteString> failed = [.. change.FailedMembers ?? []];
+        QueueJson.FailedMembers(json, failed);
+        int exitCode = Report(text, json, change, error);
+        if (failed.Count > 0)
+        {
+            context.Error.Write(
+                $"Warning: failed members have not heard of this: {VisibleText.Of(NameList.Of(failed))}. If one is only "
+                + "cut off, it can run cancelled jobs until it is back, and it keeps jobs that only it has\n");
+        }
+
+        return exitCode;
     }
 
     private int Report(string text, JsonWriter json, QueueChange change, string? error)

@@ -60,6 +60,14 @@ internal sealed class QueueViews(CliContext context, RpcClient client, bool isJs
                 context, "events that no handler has received become jobs when a node gets a one: handler");
         }
 
+        foreach (QueueSummary queue in queues.FindAll(static queue => queue is { IsQueue: false, OverflowCount: > 0 }))
+        {
+            Hint.Write(
+                context,
+                $"{queue.OverflowCount} older events of '{VisibleText.Of($"{queue.Name}")}' had no room and are not "
+                + "counted; with -create, those that an event store still has become jobs");
+        }
+
         return Conclude(list.NotReadyReason);
     }
 

@@ -53,6 +53,25 @@ public sealed class JobTableTests
         Assert.Equal(0UL, _queue.DroppedCount);
     }
 
+    [Fact]
+    public void An_overflow_is_reported_once_for_the_name_that_loses_events()
+    {
+        List<JobQueue> overflowed = [];
+        _table.OnOverflow = overflowed.Add;
+        JobQueue other = _table.QueueOf(ByteString.FromText("other"))!;
+        byte[] payload = new byte[8000];
+
+        for (ulong time = 1; time <= 2500; time++)
+        {
+            JobQueue queue = time <= 1900 ? _queue : other;
+            UserEvent userEvent = new(time, queue.Name, payload, coalesce: false);
+            Assert.True(_table.TryAdd(new Job(userEvent.Id, userEvent, queue)));
+            Assert.True(time > 1900 || overflowed.Count == 0);
+        }
+
+        Assert.Equal([_queue], overflowed);
+    }
+
     private void Fill()
     {
         byte[] payload = new byte[8000];

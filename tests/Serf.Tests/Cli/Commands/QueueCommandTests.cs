@@ -105,6 +105,32 @@ public sealed class QueueCommandTests : IDisposable
     }
 
     [Theory]
+    [InlineData($"-cancel={Id}", true)]
+    [InlineData("-delete job", true)]
+    [InlineData("-create job", false)]
+    [InlineData("-drain", false)]
+    public void A_change_that_cancels_jobs_names_the_failed_members(string flags, bool cancels)
+    {
+        AddFailed(1, []);
+        Queues.FailedMembers.AddRange([Name("w4"), Name("w\e5")]);
+
+        CliRun run = Run("queue " + flags);
+
+        Assert.Equal((0, cancels), (run.Status, run.Error.Contains(@"not heard of this: w4, w\x1b5.", StringComparison.Ordinal)));
+        Assert.Equal(cancels, Run("queue -format=json " + flags).Output.Contains("\"w4\"", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void Events_that_had_no_room_are_mentioned_and_count_as_deleted()
+    {
+        Queues.Queues[1] = Queues.Queues[1] with { OverflowCount = 700 };
+
+        Assert.Contains("Hint: 700 older events of 'mail' had no room", Run("queue").Error, StringComparison.Ordinal);
+        Assert.Contains("\"overflow\": 700", Run("queue -format=json").Output, StringComparison.Ordinal);
+        Assert.Equal("Queue 'mail' is deleted, with 701 jobs\n", Run("queue -delete mail").Output);
+    }
+
+    [Theory]
     [InlineData("queue")]
     [InlineData("queue other")]
     [InlineData("queue -list -format=json")]

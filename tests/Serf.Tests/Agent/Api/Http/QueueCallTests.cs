@@ -51,6 +51,18 @@ public sealed class QueueCallTests
     public void A_mistake_is_refused(string method, string path, int status) =>
         Assert.Equal(status, NewBed().Get(path, method: method).Status);
 
+    [Theory]
+    [InlineData($"/v1/jobs/{Failed}/cancel")]
+    [InlineData("/v1/queues/mail/delete")]
+    public void A_change_that_cancels_jobs_names_the_failed_members(string path)
+    {
+        HttpFixture bed = NewBed();
+        Assert.Equal((200, "{}\n"), bed.Get(path, method: "POST"));
+
+        bed.Agent.Queues.FailedMembers.Add(ByteString.FromText("db1"));
+        Assert.Equal((200, """{"failed_members":["db1"]}""" + "\n"), bed.Get(path, method: "POST"));
+    }
+
     [Fact]
     public void A_retry_of_all_jobs_is_no_success_if_one_is_refused()
     {

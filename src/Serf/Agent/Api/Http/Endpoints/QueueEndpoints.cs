@@ -92,15 +92,23 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
         ?? (Jobs.Find(id) is { Phase: not JobPhase.Failed }
             ? gate.CheckControl("a job that has not failed")
             : null)
-        ?? Confirm(request, RpcCommands.CancelJob, Jobs.Cancel(id, request.Now));
+        ?? Confirm(request, RpcCommands.CancelJob, Jobs.Cancel(id, request.Now), WriteFailedMembers);
 
     public HttpError? Create(HttpRequest request) =>
         request.Parameters.Rest()
             ?? Confirm(request, RpcCommands.CreateQueue, Jobs.Create(request.Name, request.Now));
 
-    public HttpError? Delete(HttpRequest request) =>
-        CheckQueue(request)
-            ?? Confirm(request, RpcCommands.DeleteQueue, Jobs.Delete(request.Name, request.Now));
+    public HttpError? Delete(HttpRequest request)
+    {
+        if (request.Parameters.Rest() is { } mistake)
+        {
+            return mistake;
+        }
+
+        string? error = Jobs.Delete(request.Name, request.Now);
+        return (error is null ? null : CheckQueue(request))
+            ?? Confirm(request, RpcCommands.DeleteQueue, error, WriteFailedMembers);
+    }
 
     public HttpError? SetDraining(HttpRequest request, bool isDraining)
     {
@@ -116,6 +124,8 @@ internal sealed class QueueEndpoints(IClientAgent agent, HttpGate gate)
 
     private JsonWriter WriteNode(JsonWriter json, Instant now) =>
         QueueJson.Node(json, Jobs.IsDraining, Jobs.HeldCount, Jobs.PauseOf(now));
+
+    private void WriteFailedMembers(JsonWriter json) => QueueJson.FailedMembers(json, Jobs.FailedMembers);
 
     private HttpError? CheckQueue(HttpRequest request) => request.Parameters.Rest()
         ?? (Jobs.Summarize(request.Name, request.Now) is null
