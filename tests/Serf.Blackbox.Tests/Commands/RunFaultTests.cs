@@ -1,4 +1,5 @@
 using System;
+using System.Globalization;
 using System.IO;
 using System.Linq;
 using System.Text.RegularExpressions;
@@ -22,6 +23,54 @@ public sealed class RunFaultTests : CommandCluster
 
         AssertEnds(1, "Stopped on 2 nodes: web1, web2", ResultOf(run));
         Assert.DoesNotContain(Recorded("children"), IsRunning);
+    }
+
+    [Fact]
+    public void A_stalled_agent_sends_the_stop_after_the_client_has_gone()
+    {
+        Agent[] webs = Webs(2, "-profile=wan");
+        SerfProcess run = BeginAsAnna(webs[0], $"echo begun; {Sleep}");
+        run.WaitForOutput("web2 | begun");
+        AwaitRecorded("children", 2, Patience);
+        webs[0].Process.Send(Signal.Stop);
+
+        run.Send(Signal.Interrupt);
+        AwaitText(() => run.Error, "Stopping ");
+        run.Send(Signal.Kill);
+        run.WaitForExit();
+        webs[0].Process.Send(Signal.Continue);
+
+        AwaitNoChildren();
+    }
+
+    [Fact]
+    public void SIGTERM_ends_a_client_whose_output_is_not_read()
+    {
+        Agent web = Webs(1)[0];
+        string client = $"{Binaries.Ours} run -rpc-addr={web.Rpc} -sign={PathOf("anna")} 'seq 200000; {Sleep}'";
+        SerfProcess run = Keep(new SerfProcess("sh", ["-c", $"mkfifo {PathOf("pipe")}; exec {client} 1<> {PathOf("pipe")}"]));
+        AwaitRecorded("children", 1, Patience);
+        AwaitText(() => File.ReadAllText($"/proc/{run.Id}/wchan"), "pipe_write");
+
+        run.Send(Signal.Terminate);
+
+        AssertEnds(1, "Stopped on 1 node: web1", ResultOf(run));
+        AwaitNoChildren();
+    }
+
+    [Fact]
+    public void A_node_that_is_replaced_during_a_batch_may_have_run_the_command()
+    {
+        Agent[] webs = Webs(2, "-profile=wan");
+        SerfProcess run = BeginAsAnna(webs[0], "-node=web2", "-batch=1", $"echo begun; {Await("go")}");
+        run.WaitForOutput("web2 | begun");
+
+        End(webs[1], Signal.Kill);
+        Directory.Delete(PathOf("web2.store"), recursive: true);
+        Return("web2", webs[0]);
+
+        AssertEnds(1, "may run the command twice if you resume with them: web2", ResultOf(run));
+        Assert.Equal(1, Regex.Count(run.Output, "output skipped"));
     }
 
     [Fact]
@@ -144,6 +193,41 @@ public sealed class RunFaultTests : CommandCluster
     }
 
     [Fact]
+    public void A_command_without_room_to_exclude_a_failed_member_needs_consent()
+    {
+        Agent[] webs = Webs(2);
+        End(webs[1], Signal.Kill);
+        AwaitStatus(webs[0], webs[1], "failed");
+        string fits = Regex.Match(RunAsAnna(webs[0], new string('x', 600)).Output, @"about (\d+) fit").Groups[1].Value;
+        string command = $"{Mark} #".PadRight(int.Parse(fits, CultureInfo.InvariantCulture), 'x');
+
+        AssertEnds(1, "Error: .* web2 could start it late.*-expires", RunAsAnna(webs[0], "-expect=alive", command));
+        Assert.Empty(Recorded("runs"));
+        AssertEnds(0, "Hint: .* web2 could start it late", RunAsAnna(webs[0], "-expect=alive", "-expires=1m", command));
+        Assert.Equal(["web1"], Recorded("runs"));
+    }
+
+    [IsolatedFact("ip", "nft")]
+    public void A_node_that_was_cut_off_and_pruned_does_not_run_the_command_when_it_is_back()
+    {
+        Servers servers = Keep(new Servers(Folder, 2));
+        string flags = $"-profile=local -event-store=store {AllowsAnna}";
+        servers.On(1, $"serf agent -node=web1 -bind=10.0.0.1 {flags} > log 2>&1 & serf wait -alive=1");
+        servers.On(2, $"serf agent -node=web2 -bind=10.0.0.2 {flags} -join=10.0.0.1 > log 2>&1 & serf wait -alive=2");
+        servers.On(1, "serf wait -alive=2");
+        servers.On(2, "nft 'table ip t { chain c { type filter hook input priority 0; ip saddr 10.0.0.1 drop; }; }'");
+        AwaitText(() => servers.On(1, "serf members"), "failed");
+        AwaitText(() => servers.On(2, "serf members"), "failed");
+
+        servers.On(1, $"serf force-leave -prune web2; serf run -sign={PathOf("anna")} -expires=1h '{Mark}'; sleep 3");
+        servers.On(2, "nft flush ruleset; serf join 10.0.0.1");
+
+        AwaitText(() => servers.On(2, "serf history"), "refused: this node was cut off from web1");
+        Assert.Equal(["web1"], Recorded("runs"));
+        servers.On(1, $"serf wait -alive=2; serf run -sign={PathOf("anna")} -node=web2 true");
+    }
+
+    [Fact]
     public void Removing_the_node_that_has_failed_does_not_make_the_command_a_success()
     {
         Agent[] webs = Webs(2);
@@ -171,10 +255,7 @@ public sealed class RunFaultTests : CommandCluster
 
         Assert.Matches("Stopped on 1 node: web1\nNot confirmed by 1 node: web2", output);
         servers.On(2, "nft flush ruleset");
-        AwaitOutput(() => servers.On(2, "serf history"), "stopped by anna");
-
-        static void AwaitOutput(Func<string> read, string text) =>
-            Eventually.True(text, Patience, () => read().Contains(text, StringComparison.Ordinal));
+        AwaitText(() => servers.On(2, "serf history"), "stopped by anna");
     }
 
     [Fact]
@@ -234,7 +315,7 @@ public sealed class RunFaultTests : CommandCluster
 
         run.Send(Signal.Interrupt);
 
-        AssertEnds(1, "Stopping .*\nStopped on 1 node: web1\n0 of 1 nodes succeeded, 1 not begun\nTo resume", ResultOf(run));
+        AssertEnds(1, "Stopping .*\nStopped on 1 node: web1\nTo read .*\n.*\n0 of 1 nodes succeeded, 1 not begun\nTo resume", ResultOf(run));
     }
 
     [Fact]
@@ -275,6 +356,9 @@ public sealed class RunFaultTests : CommandCluster
         late.Process.WaitForOutput("refused: expired", Patience);
         Assert.Equal(["web1", "web1"], Recorded("runs"));
     }
+
+    private static void AwaitText(Func<string> read, string text) =>
+        Eventually.True(text, Patience, () => read().Contains(text, StringComparison.Ordinal));
 
     // The runtime would ask for a lock that the agent may hold.
     private static byte[] ReadLocked(string path) => Convert.FromBase64String(CliResult.Of("base64", path).Output);

@@ -12,15 +12,19 @@ namespace Serf.Cluster.Delivery;
 /// </summary>
 internal sealed class EventDispatcher : NodePart
 {
+    // A sender that has just restarted may be faster than the news of its return, and clocks differ a little.
+    private static readonly TimeSpan _returnTolerance = TimeSpan.FromSeconds(2);
+
+    private readonly IMemberView _memberView;
     private readonly LamportClock _memberClock;
     private readonly MemberCoalescer? _members;
     private readonly UserCoalescer? _users;
 
     /// <param name="memberClock">The snapshot stores this clock's time along with the members.</param>
-    public EventDispatcher(NodeContext node, LamportClock memberClock)
+    public EventDispatcher(NodeContext node, IMemberView members, LamportClock memberClock)
         : base(node)
     {
-        _memberClock = memberClock;
+        (_memberView, _memberClock) = (members, memberClock);
         SerfOptions options = node.Options;
         if (options.CoalescePeriod > TimeSpan.Zero && options.QuiescentPeriod > TimeSpan.Zero)
         {
@@ -66,6 +70,9 @@ internal sealed class EventDispatcher : NodePart
         {
             string? refusal = userEvent.Command is null ? null : userEvent.Admission?.Rejection;
             Admission? admission = gate.Admit(userEvent, Node.Effects.WallTime);
+            refusal ??= userEvent.Command is not null && admission is { Rejection: null } && WasCutOff(userEvent, now)
+                ? $"this node was cut off from {userEvent.Sender} after the command was signed"
+                : null;
             userEvent.Admission = refusal is null ? admission : admission! with { Rejection = refusal };
         }
 
@@ -136,5 +143,13 @@ internal sealed class EventDispatcher : NodePart
         _members?.ReleaseJoins();
         _users?.Flush();
         _members?.Flush();
+    }
+
+    // The sender cannot exclude a node that it has pruned, or that has failed only after the signing.
+    private bool WasCutOff(UserEvent command, Instant now)
+    {
+        Instant signedAt = now + TimeSpan.FromMilliseconds(command.Signature!.SignedAt - Node.Effects.WallTime);
+        return _memberView.Find(command.Sender.Span) is { } sender
+            && Instant.Min(sender.FailedUntil, now) > signedAt + _returnTolerance;
     }
 }

@@ -70,6 +70,9 @@ internal sealed class ClusterMember(ByteString name)
     /// </summary>
     public Instant LeaveTime { get; set; }
 
+    /// <summary>When it came back from its last failure; <see cref="Instant.Never"/> until then.</summary>
+    public Instant FailedUntil { get; set; } = Instant.LongAgo;
+
     /// <inheritdoc cref="MemberInfo.Since"/>
     public long Since { get; private set; }
 

@@ -82,6 +82,7 @@ internal sealed class MembershipTracker(
         record.GoneAt = record.Status == MemberStatus.Alive ? events.Clock.Time : record.GoneAt;
         members.SetStatus(record, hasLeft ? MemberStatus.Left : MemberStatus.Failed);
         record.LeaveTime = now;
+        record.FailedUntil = hasLeft ? record.FailedUntil : Instant.Never;
         record.TriedAt = now;
         record.Explain(Node.Effects.WallTime, hasLeft ? "left" : member.GoneReason);
         Node.Metrics.Add(hasLeft ? Metric.MemberLeft : Metric.MemberFailed, 1);
@@ -207,6 +208,7 @@ internal sealed class MembershipTracker(
 
         members.SetStatus(record, MemberStatus.Alive);
         record.LeaveTime = default;
+        record.FailedUntil = Instant.Min(record.FailedUntil, now);
         record.PruneAt = Instant.Never;
         record.ReturnsSince = Instant.Never;
     }

@@ -60,10 +60,13 @@ internal sealed record EventReport(
     RunState State, IReadOnlyList<HandlerResult> Results, bool KeepsEvents = false)
 {
     /// <summary>The failure of a command on a node whose agent has been replaced.</summary>
-    public const string NewAgent = "the agent is new since the signing, and will not run the command";
+    public const string NewAgent = "the agent is new since the signing; the earlier one may have begun the command";
 
     /// <summary>The node does not know the event, and never will: it has come without data, and later.</summary>
     public bool NeverReceives { get; init; }
+
+    /// <inheritdoc cref="NewAgent"/>
+    public bool IsFromNewAgent => Results is [{ Failure: NewAgent }];
 
     /// <summary>Only <c>one:</c> handlers of the node match the event.</summary>
     public bool IsJob { get; init; }

@@ -26,6 +26,9 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
     // Nodes whose last report has come, and nodes that turned out not to be selected.
     private readonly HashSet<ByteString> _finished = new(ByteString.Comparer);
     private readonly HashSet<ByteString> _dismissed = new(ByteString.Comparer);
+
+    // Nodes that have reported a command as under way.
+    private readonly HashSet<ByteString> _begun = new(ByteString.Comparer);
     private bool _isVerifying;
     private Instant _limitsFrom = begunAt;
 
@@ -150,6 +153,8 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
         }
     }
 
+    public bool HasBegun(ByteString name) => _begun.Contains(name);
+
     public EventReport? LastOf(ByteString name) => _reports.GetValueOrDefault(name);
 
     /// <summary>The node is selected, and has not reported yet.</summary>
@@ -183,6 +188,11 @@ internal sealed class PendingResults(EventId id, ulong token, IResultSink sink, 
         if (!_reports.TryGetValue(name, out EventReport? last) || _finished.Contains(name))
         {
             return false;
+        }
+
+        if (IsCommand && report.State == RunState.Waiting)
+        {
+            _begun.Add(name);
         }
 
         // An event whose handlers run again was sent long ago. A node that does not know it will never

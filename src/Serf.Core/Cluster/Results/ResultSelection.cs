@@ -95,6 +95,13 @@ internal sealed class ResultSelection(
             return EventReport.FailureOfCommand($"files are not supported by release {member.Release}; they need 1.16");
         }
 
+        // The replacement of a node has fetched the command. Its refusal would claim that the command has not begun.
+        if (pending.HasBegun(member.Name) && report.Results is [{ Failure: { } failure }]
+            && failure.Contains(SignatureGate.BeforeStart, StringComparison.Ordinal))
+        {
+            return EventReport.FailureOfCommand(EventReport.NewAgent);
+        }
+
         // A handler that was waiting for the event has been removed.
         bool hasLostHandler = pending.LastOf(member.Name) is { State: RunState.Waiting, ReplacedBy: null };
         if (report.State == RunState.NoHandler && (hasLostHandler || WasDeselected(pending, member)))

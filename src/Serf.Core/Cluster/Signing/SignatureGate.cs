@@ -30,6 +30,9 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
     /// <summary>The prefix of the failure message of a refused run.</summary>
     public const string Rejected = "refused: ";
 
+    /// <summary>Part of the reason why a new agent refuses a command.</summary>
+    public const string BeforeStart = "signed before this agent started";
+
     public const string NoCommands = "run_signers is not set";
 
     private const long LeadMillisecondsMax = 10 * 60 * 1000;
@@ -220,9 +223,9 @@ internal sealed class SignatureGate(ProofCheck check, UsedSignatures used, ISign
         string? rejection = Math.Abs(age) > limit
             ? $"{(age > 0 ? "expired" : "not valid yet")}; by this node's clock it was signed "
                 + $"{GoDuration.ToText(TimeSpan.FromSeconds(Math.Abs(age) / 1000))} {(age > 0 ? "ago" : "from now")}"
-            : signature.SignedAt < Math.Max(used.OpenedAt, used.Floor) ? "it was signed before this agent started"
+            : signature.SignedAt < Math.Max(used.OpenedAt, used.Floor) ? $"it was {BeforeStart}"
             : age < -1000 && wallTime - used.OpenedAt < limit
-                ? "it may have been signed before this agent started, because the signer's clock is ahead"
+                ? $"it may have been {BeforeStart}, because the signer's clock is ahead"
             : null;
         return found with { Rejection = rejection, Number = used.AddedCount };
     }

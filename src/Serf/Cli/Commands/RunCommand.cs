@@ -104,7 +104,13 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         {
             _ = EventId.TryParse(_stop.Value, out EventId id);
             using CommandStop stop = new(Connect(context, "Error stopping command: "), _sign, id);
-            return stop.Await(context, isJson, command: null) ? 0 : 1;
+            bool isOver = stop.Await(context, isJson, command: null);
+            if (isOver)
+            {
+                Hint.Write(context, "this covers no node that was removed from the cluster before this agent started");
+            }
+
+            return isOver ? 0 : 1;
         }
 
         using FileUpload? upload = _files.IsSet ? new(_files.Value, context) : null;
@@ -122,7 +128,10 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         members = members.FindAll(selection.Matches);
         bool isLarge = context.IsTerminal && !isJson && !_rollout.IsWanted() && members.Count > UngroupedCountMax;
         OutputPrinter output = new(context, isJson, _group.IsSet ? _group.Value : isLarge);
-        using CommandSender sender = new(client, () => Connect(context, SendFailure), _sign);
+        using CommandSender sender = new(context, client, () => Connect(context, SendFailure), _sign)
+        {
+            AllowsLateStarts = _expires.IsSet,
+        };
         EventBatches batches = new(context, client, newer: null, request, Follow(), _sign, isJson)
         {
             Upload = upload,
@@ -145,7 +154,7 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
         }
         finally
         {
-            sender.Conclude(context, isJson, isCutShort);
+            sender.Conclude(isJson, isCutShort);
         }
     }
 

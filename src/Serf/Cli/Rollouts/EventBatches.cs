@@ -132,7 +132,7 @@ internal sealed class EventBatches(
         }
     }
 
-    public void AwaitStops(EventOutcome outcome) => Commands?.AwaitStops(context, isJson, (node, report) =>
+    public void AwaitStops(EventOutcome outcome) => Commands?.AwaitStops(isJson, (node, report) =>
     {
         if (report.State == RunState.Ended && outcome.Reports.GetValueOrDefault(node) is { IsFinal: false })
         {

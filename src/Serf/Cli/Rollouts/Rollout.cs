@@ -3,6 +3,7 @@ using System.Collections.Generic;
 using Serf.Cli.Client;
 using Serf.Cli.Formatting;
 using Serf.Cli.Results;
+using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Primitives;
 using Serf.Primitives.Text;
@@ -21,6 +22,9 @@ internal sealed class Rollout(
 {
     // Encoding overhead per name in a message, in bytes.
     private const int NameOverhead = 3;
+
+    // A command also lists each member that is down in its options.
+    private const int ExclusionSize = RemoteCommand.KeySize + 2;
 
     private readonly EventOutcome _outcome = new(expectation);
 
@@ -274,12 +278,13 @@ internal sealed class Rollout(
         foreach (RpcMember member in _rest)
         {
             bool isAlive = ClusterSelection.IsAlive(member);
-            bytes += member.Name.Length + NameOverhead;
+            int nameSize = member.Name.Length + NameOverhead + (sender.IsCommand && !isAlive ? ExclusionSize : 0);
+            bytes += nameSize;
             if (batches[^1].Members.Count > 0 && ((isAlive && count == size) || bytes > sender.NameRoom))
             {
                 batches[^1] = (batches[^1].Members, count > 0 && count < size);
                 batches.Add(([], false));
-                (count, bytes) = (0, member.Name.Length + NameOverhead);
+                (count, bytes) = (0, nameSize);
             }
 
             batches[^1].Members.Add(member);
@@ -318,6 +323,7 @@ internal sealed class Rollout(
                 _outcome.Nodes(static one => one is NodeOutcome.Unfinished or NodeOutcome.Down or NodeOutcome.Unknown);
             open.RemoveAll(node =>
                 _outcome.Reports[node].State == RunState.NotRun || (sender.IsCommand && _downAtStart.Contains(node)));
+            open.AddRange(failed.FindAll(node => _outcome.Reports.GetValueOrDefault(node)?.IsFromNewAgent == true));
             if (open.Count > 0 && !sender.IsQuery)
             {
                 string what = sender.IsCommand ? "command" : "handler";

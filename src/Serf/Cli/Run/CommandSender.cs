@@ -2,11 +2,13 @@ using System;
 using System.Collections.Generic;
 using System.Threading;
 using Serf.Cli.Client;
+using Serf.Cli.Formatting;
 using Serf.Cli.Rollouts;
 using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Linux.Interop;
+using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
 
 namespace Serf.Cli.Run;
@@ -14,6 +16,10 @@ namespace Serf.Cli.Run;
 /// <summary>Signs and sends the events of one <c>serf run</c>, and stops them at a signal.</summary>
 internal sealed class CommandSender : IDisposable
 {
+    // A main thread that has not reacted to a signal in this time is blocked by the reader of its output.
+    private static readonly TimeSpan _reactionTime = TimeSpan.FromSeconds(2);
+
+    private readonly CliContext _context;
     private readonly RpcClient _client;
     private readonly Func<RpcClient> _connect;
     private readonly SignFlag _sign;
@@ -25,13 +31,20 @@ internal sealed class CommandSender : IDisposable
     private readonly List<(SentCommand Command, CommandStop Stop)> _stops = [];
     private int _awaitedCount;
     private string? _stopError;
+    private volatile bool _hasReacted;
+
+    // For the first stop. An agent that is stalled completes no handshake, but later reads what it was sent.
+    private RpcClient? _spare;
 
     /// <param name="connect">Opens another connection. It may be called on another thread.</param>
-    public CommandSender(RpcClient client, Func<RpcClient> connect, SignFlag sign)
+    public CommandSender(CliContext context, RpcClient client, Func<RpcClient> connect, SignFlag sign)
     {
-        (_client, _connect, _sign) = (client, connect, sign);
+        (_context, _client, _connect, _sign, _spare) = (context, client, connect, sign, connect());
         _interrupt = new Interrupt(OnSignal, onAnySignal: true);
     }
+
+    /// <summary>A command is sent even if it has no room to exclude all failed members.</summary>
+    public bool AllowsLateStarts { get; init; }
 
     /// <summary>The commands that may still run somewhere.</summary>
     private List<SentCommand> Open => _sent.FindAll(static one => !one.IsOver);
@@ -44,7 +57,7 @@ internal sealed class CommandSender : IDisposable
         EventTarget target = request.Target!;
         int room = EventBatches.EventRoom - _sign.Size - request.Name.Length - request.Payload!.Length
             - target.Bytes.Length;
-        RemoteCommand options = target.Command! with { Excluded = KeysOfDown(members, room - ",x".Length) };
+        RemoteCommand options = target.Command! with { Excluded = KeysOfDown(members, room) };
         lock (_lock)
         {
             try
@@ -72,24 +85,14 @@ internal sealed class CommandSender : IDisposable
 
     /// <summary>Prints which nodes confirm the stops that a signal has caused, unless that was done before.</summary>
     /// <param name="take">Receives the last report of each node.</param>
-    public void AwaitStops(CliContext context, bool isJson, Action<string, EventReport> take)
+    public void AwaitStops(bool isJson, Action<string, EventReport> take)
     {
+        _hasReacted = _client.IsInterrupted;
         lock (_lock)
         {
-            foreach ((SentCommand command, CommandStop stop) in _stops[_awaitedCount..])
+            PrintStops(isJson);
+            foreach ((_, CommandStop stop) in _stops)
             {
-                context.Error.Write($"Stopping {command.Id}; press Ctrl-C again to exit at once\n");
-                try
-                {
-                    _ = stop.Await(context, isJson, command);
-                    command.IsOver = true;
-                }
-                catch (RpcClientException exception)
-                {
-                    _stopError = exception.Message;
-                }
-
-                _awaitedCount++;
                 foreach ((string node, EventReport report) in stop.Outcome.Reports)
                 {
                     take(node, report);
@@ -99,56 +102,120 @@ internal sealed class CommandSender : IDisposable
     }
 
     /// <summary>Reports what has become of the commands, if the wait for them was cut short.</summary>
-    public void Conclude(CliContext context, bool isJson, bool isCutShort)
+    public void Conclude(bool isJson, bool isCutShort)
     {
         lock (_lock)
         {
-            AwaitStops(context, isJson, static (_, _) => { });
-            context.Error.Write(_stopError is null ? "" : $"Error stopping the command: {_stopError}\n");
-            foreach (SentCommand command in isCutShort || _client.IsInterrupted ? Open : [])
-            {
-                context.Error.Write("The command may still be running. To follow it, or to stop it:\n"
-                    + $"  serf history -id={command.Id} -follow\n  serf run -stop={command.Id}\n");
-            }
+            _hasReacted = true;
+            PrintStops(isJson);
+            PrintOpen(isCutShort);
         }
     }
 
     public void Dispose()
     {
         _interrupt.Dispose();
-        _stops.ForEach(static one => one.Stop.Dispose());
+        lock (_lock)
+        {
+            _spare?.Dispose();
+            _stops.ForEach(static one => one.Stop.Dispose());
+        }
     }
 
     // Failed members come first: one that has left has also ended its agent, which is enough.
-    private static string KeysOfDown(List<RpcMember> members, int room)
+    private string KeysOfDown(List<RpcMember> members, int room)
     {
         List<RpcMember> down = members.FindAll(static member => member.Status == "failed");
+        int countMax = Math.Max(room - ",x".Length, 0) / RemoteCommand.KeySize;
+        if (down.Count > countMax && room >= 0)
+        {
+            string names = VisibleText.Of(NameList.Of(down[countMax..].ConvertAll(static member => member.Name)));
+            string risk = $"the command has no room to exclude all failed members, so {names} could start it late";
+            Hint.Write(_context, AllowsLateStarts ? risk : throw new CommandException(
+                $"Error: {risk}. Shorten it with -file, use -batch, or accept that by setting -expires"));
+        }
+
         down.AddRange(members.FindAll(static member => member.Status == "left"));
         HashSet<string> taken = down.Count == 0
             ? []
             : [.. members.FindAll(ClusterSelection.IsAlive).ConvertAll(static one => RemoteCommand.KeyOf(one.Name))];
         List<string> keys = down.ConvertAll(static member => RemoteCommand.KeyOf(member.Name)).FindAll(taken.Add);
-        return string.Concat(keys[..Math.Clamp(room / RemoteCommand.KeySize, 0, keys.Count)]);
+        return string.Concat(keys[..Math.Min(countMax, keys.Count)]);
     }
 
-    // The main thread may be blocked by the reader of its output. A lost terminal is no wish to stop.
+    private void PrintStops(bool isJson)
+    {
+        for (; _awaitedCount < _stops.Count; _awaitedCount++)
+        {
+            (SentCommand command, CommandStop stop) = _stops[_awaitedCount];
+            _context.Error.Write($"Stopping {command.Id}; press Ctrl-C again to exit at once\n");
+            try
+            {
+                _ = stop.Await(_context, isJson, command);
+                command.IsOver = true;
+            }
+            catch (RpcClientException exception)
+            {
+                _stopError = exception.Message;
+            }
+        }
+    }
+
+    private void PrintOpen(bool isCutShort)
+    {
+        _context.Error.Write(_stopError is null ? "" : $"Error stopping the command: {_stopError}\n");
+        foreach (SentCommand command in isCutShort || _client.IsInterrupted ? Open : [])
+        {
+            _context.Error.Write("The command may still be running. To follow it, or to stop it:\n"
+                + $"  serf history -id={command.Id} -follow\n  serf run -stop={command.Id}\n");
+        }
+    }
+
+    // A lost terminal is no wish to stop.
     private void OnSignal(int signal)
     {
         lock (_lock)
         {
             _client.Interrupt();
-            foreach (SentCommand command in signal == Libc.SignalHangup ? [] : Open)
+
+            // The newest command is the likeliest to run.
+            List<SentCommand> open = signal == Libc.SignalHangup ? [] : Open;
+            open.Reverse();
+            open.ForEach(BeginStop);
+        }
+
+        Thread.Sleep(_reactionTime);
+        lock (_lock)
+        {
+            if (!_hasReacted)
             {
-                try
-                {
-                    _ = EventId.TryParse(command.Id, out EventId id);
-                    _stops.Add((command, new CommandStop(_connect(), _sign, id)));
-                }
-                catch (Exception exception) when (exception is RpcClientException or CommandException)
-                {
-                    _stopError = exception.Message;
-                }
+                ConcludeBlocked(signal);
             }
+        }
+    }
+
+    private void BeginStop(SentCommand command)
+    {
+        try
+        {
+            _ = EventId.TryParse(command.Id, out EventId id);
+            (RpcClient? client, _spare) = (_spare, null);
+            _stops.Add((command, new CommandStop(client ?? _connect(), _sign, id)));
+        }
+        catch (Exception exception) when (exception is RpcClientException or CommandException)
+        {
+            _stopError = exception.Message;
+        }
+    }
+
+    // Does the work of a blocked main thread. After Ctrl-C, a pager may still want the rest of the output.
+    private void ConcludeBlocked(int signal)
+    {
+        PrintStops(isJson: false);
+        if (signal != Libc.SignalInterrupt)
+        {
+            PrintOpen(isCutShort: true);
+            Libc.EndProcess(1);
         }
     }
 }

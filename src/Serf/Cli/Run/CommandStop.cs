@@ -21,8 +21,12 @@ internal sealed class CommandStop : IDisposable
 
     private readonly RpcClient _client;
     private readonly FollowRunsRequest _request;
+    private readonly ulong _sequence;
 
-    /// <summary>Has the agent ask the nodes. It repeats the request until they answer, also without a client.</summary>
+    /// <summary>
+    /// Has the agent ask the nodes, without waiting for it. It repeats the request until they answer, also without a
+    /// client.
+    /// </summary>
     /// <param name="client">This object disposes of it.</param>
     public CommandStop(RpcClient client, SignFlag sign, EventId id)
     {
@@ -32,7 +36,7 @@ internal sealed class CommandStop : IDisposable
             Stops = true,
             UnknownTimeout = Nanoseconds(_unknownTimeout),
         };
-        client.Call(RpcCommands.Runs, _request);
+        _sequence = client.Post(RpcCommands.Runs, _request);
     }
 
     /// <summary>What the nodes have answered.</summary>
@@ -43,6 +47,7 @@ internal sealed class CommandStop : IDisposable
     public bool Await(CliContext context, bool isJson, SentCommand? command)
     {
         EventOutcome outcome = Outcome;
+        _client.Confirm(RpcCommands.Runs, _sequence);
         _client.TakeReports(_request, (node, report) =>
         {
             outcome.Add(node, report);
@@ -51,8 +56,7 @@ internal sealed class CommandStop : IDisposable
         List<string> nodes =
             outcome.Nodes(static one => one != NodeOutcome.Excused).FindAll(node => command?.Excludes(node) != true);
         nodes.ForEach(node => context.Output.Write(isJson ? RunJson.Line(node, outcome) : ""));
-        List<string> replaced =
-            nodes.FindAll(node => outcome.Reports[node].Results is [{ Failure: EventReport.NewAgent }]);
+        List<string> replaced = nodes.FindAll(node => outcome.Reports[node].IsFromNewAgent);
         List<string> ended =
             nodes.FindAll(node => outcome.Reports[node].State == RunState.Ended && !replaced.Contains(node));
         List<string> stopped = ended.FindAll(node => outcome.Reports[node].LastResults.Exists(static result =>
@@ -64,11 +68,14 @@ internal sealed class CommandStop : IDisposable
         Print(context, "Stopped on", stopped);
         Print(context, "Was not running on", ended.FindAll(node => !stopped.Contains(node)));
         Print(context, "Still running on", running, command is null
-            ? "; they are slow to end it, or your key is not in their run_signers"
+            ? "; they are slow to end it, your key is not in their run_signers, or it is not a command of serf run"
             : "; they have received the stop");
         Print(context, "Not confirmed by", unknown, "; it may run there until the stop arrives, "
             + "which the local agent keeps sending to those that have not answered");
         Print(context, "No record on", replaced, "; the agent is new, and cannot stop what an earlier one has started");
+        context.Error.Write(command is null || stopped.Count == 0
+            ? ""
+            : $"To read what it has printed since:\n  serf history -id={_request.Id} -follow\n");
         bool isOver = nodes.Count > 0 && ended.Count == nodes.Count;
         context.Error.Write(isOver ? ""
             : nodes.Count == 0 ? $"Error: no node knows a command {_request.Id}\n"

@@ -293,7 +293,7 @@ internal sealed class OutputFollower(
         if (isOther || piece.Offset < source.Offset)
         {
             // The node has lost the output, or has begun a new one for a retry.
-            sink.Printed(source.Name, IOutputSink.UnknownSize, default);
+            MarkGap(source);
             (source.Offset, source.End) = (Math.Min(piece.SeriesStart, source.Offset), null);
             Renew(source, now + _pause);
             return;
@@ -305,7 +305,7 @@ internal sealed class OutputFollower(
         if (hasProgress)
         {
             sink.Printed(source.Name, piece.Offset - source.Offset, piece.Bytes.Span);
-            (source.Offset, source.AskCount, source.HasPrinted) = (end, 0, true);
+            (source.Offset, source.AskCount, source.HasPrinted, source.EndsWithGap) = (end, 0, true, false);
             source.RestSize += source.IsEnding ? piece.Bytes.Length : 0;
         }
 
@@ -334,13 +334,22 @@ internal sealed class OutputFollower(
 
         if (!isComplete && (source.HasPrinted || (source.End != 0 && source.Held is { } last && IsRunning(last))))
         {
-            sink.Printed(source.Name, IOutputSink.UnknownSize, default);
+            MarkGap(source);
         }
 
         if (source.Held is { } held)
         {
             source.Held = null;
             sink.Reported(source.Name, held);
+        }
+    }
+
+    private void MarkGap(OutputSource source)
+    {
+        if (!source.EndsWithGap)
+        {
+            source.EndsWithGap = true;
+            sink.Printed(source.Name, IOutputSink.UnknownSize, default);
         }
     }
 

@@ -22,6 +22,9 @@ internal sealed class OutputSource(ByteString name, EventId id)
     /// <summary>The sink has received some of the output, so that in the results would be a repetition.</summary>
     public bool HasPrinted { get; set; }
 
+    /// <summary>The last that the sink has received is a gap of unknown size.</summary>
+    public bool EndsWithGap { get; set; }
+
     /// <summary>That of the open request. Responses with another token are duplicates.</summary>
     public ulong Token { get; set; }
 
