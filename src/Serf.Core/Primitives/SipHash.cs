@@ -12,6 +12,7 @@ namespace Serf.Primitives;
 internal readonly struct SipHash(ulong key0, ulong key1)
 {
     /// <summary>One hash of two strings. It differs for "ab", "c" and "a", "bc".</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public ulong Of(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second)
     {
         State state = new(key0, key1);
@@ -22,6 +23,7 @@ internal readonly struct SipHash(ulong key0, ulong key1)
     }
 
     /// <summary>The hash of one string, as published.</summary>
+    [MethodImpl(MethodImplOptions.NoInlining)]
     public ulong Of(ReadOnlySpan<byte> text)
     {
         State state = new(key0, key1);
@@ -41,7 +43,8 @@ internal readonly struct SipHash(ulong key0, ulong key1)
         return word;
     }
 
-    // Its methods are inlined, so that the fields stay in registers.
+    // Its methods are inlined, so that the fields stay in registers. Their callers are not, because the compiler
+    // limits how much it inlines into one method.
     private ref struct State(ulong key0, ulong key1)
     {
         private ulong _a = key0 ^ 0x736f6d6570736575;

@@ -141,7 +141,8 @@ internal sealed class EventRouter : ISerfEffects
 
     void ISerfEffects.Deliver(SerfEvent serfEvent)
     {
-        _losses.Advance(MonotonicClock.Now);
+        Instant now = MonotonicClock.Now;
+        _losses.Advance(now);
         _log.Write(LogLevel.Info, Describe(serfEvent));
         int runCount = Handlers.IsEmpty && _store is null && serfEvent is not UserEvent { Command: not null }
             ? 0
@@ -151,7 +152,7 @@ internal sealed class EventRouter : ISerfEffects
         // By index, because a session may remove itself during the call.
         for (int index = _eventSessions.Count - 1; index >= 0; index--)
         {
-            isStreamed |= _eventSessions[index].Deliver(serfEvent, MonotonicClock.Now);
+            isStreamed |= _eventSessions[index].Deliver(serfEvent, now);
         }
 
         RecordDelivery(serfEvent, runCount, isStreamed);

@@ -27,6 +27,7 @@ internal sealed class ClusterMemberTable : IMemberView
     private readonly Dictionary<ByteString, ClusterMember> _byName = new(ByteString.Comparer);
     private readonly Dictionary<ByteString, ClusterMember>.AlternateLookup<ReadOnlySpan<byte>> _lookup;
     private int _erasedCount;
+    private Predicate<ClusterMember>? _isOtherAlive;
 
     public ClusterMemberTable(ByteString ownName)
     {
@@ -51,8 +52,9 @@ internal sealed class ClusterMemberTable : IMemberView
 
     public IntentChecksums Sums { get; } = new();
 
+    // The predicate is kept, because a busy node asks for each event.
     public bool HasOtherAlive =>
-        Exists(member => member.Status == MemberStatus.Alive && member.Name != _ownName);
+        Exists(_isOtherAlive ??= member => member.Status == MemberStatus.Alive && member.Name != _ownName);
 
     public ClusterMember At(int index)
     {

@@ -371,8 +371,16 @@ internal sealed partial class RpcSession
 
         public bool HasUserEvents => Filters.Exists(static filter => filter.Type is "*" or "user");
 
-        public bool Matches(SerfEvent serfEvent) =>
-            serfEvent.Admission?.Rejection is null && serfEvent is not UserEvent { Files: not null }
-            && Filters.Exists(filter => filter.Matches(serfEvent));
+        public bool Matches(SerfEvent serfEvent)
+        {
+            // A predicate would be allocated for each event.
+            bool isWanted = false;
+            foreach (EventFilter filter in Filters)
+            {
+                isWanted = isWanted || filter.Matches(serfEvent);
+            }
+
+            return isWanted && serfEvent.Admission?.Rejection is null && serfEvent is not UserEvent { Files: not null };
+        }
     }
 }

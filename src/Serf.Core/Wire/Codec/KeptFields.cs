@@ -65,7 +65,7 @@ internal static class KeptFields
         where TFields : struct, IFields, allows ref struct
     {
         value ??= "";
-        ReadOnlySpan<byte> text = TFields.IsReader ? default : ByteText.ToBytes(value);
+        ReadOnlySpan<byte> text = TFields.IsReader ? default : value.Length == 0 ? ""u8 : ByteText.ToBytes(value);
         fields.Text(index, name, ref text);
         return TFields.IsReader && !text.IsEmpty ? ByteText.FromBytes(text) : value;
     }
