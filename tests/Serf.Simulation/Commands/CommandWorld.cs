@@ -130,6 +130,7 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
     {
         Found(4);
         StopCopy();
+        ReturnLate();
         for (int round = 0; round < 8; round++)
         {
             // An agent that has just started refuses what is signed ahead of its clock.
@@ -151,6 +152,22 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
         }
 
         RollBack();
+    }
+
+    // The sender has not excluded the node, as if it had pruned it, and the command is still valid at its return.
+    private void ReturnLate()
+    {
+        CommandMachine machine = _cluster.Machines[1];
+        _cluster.Isolate([machine.Slot], seconds: 200);
+        _cluster.Run(190);
+        SentCommand send = Plan(100, 0) with { LifetimeSeconds = 600 };
+        _cluster.Send(_cluster.Machines[0].Agent!, send);
+        _cluster.Run(120);
+        Follow? follow = _cluster.Follow(_cluster.Machines[0].Agent!, send.Ids[0], 1e9);
+        _cluster.RunUntil(() => follow!.IsOpen ? $"{follow} is open" : null, seconds: 200);
+        Require(follow!.Reports[machine.Slot].Results is [{ } only] && only.Failure.Contains("was cut off", StringComparison.Ordinal)
+            ? null
+            : $"{machine} has not refused {send}");
     }
 
     // The command has begun, so the client must not be told that it was refused.
