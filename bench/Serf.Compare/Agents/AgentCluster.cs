@@ -1,6 +1,8 @@
 using System;
 using System.Collections.Generic;
 using System.Diagnostics;
+using System.Globalization;
+using System.IO;
 using System.Linq;
 using System.Threading;
 using Serf.Compare.Rpc;
@@ -10,6 +12,8 @@ namespace Serf.Compare.Agents;
 /// <summary>A cluster whose agents all join the first one.</summary>
 internal sealed class AgentCluster : IDisposable
 {
+    private const int RunnableCountMax = 50;
+
     private static readonly TimeSpan _pauseMin = TimeSpan.FromMilliseconds(2);
     private static readonly TimeSpan _pausePerNode = TimeSpan.FromMilliseconds(0.1);
 
@@ -28,7 +32,7 @@ internal sealed class AgentCluster : IDisposable
     /// <param name="join">The flag by which they join the first one.</param>
     /// <param name="groupSize">The number that starts at once. The next follow when these answer.</param>
     /// <param name="flags">More flags for the agent of each number.</param>
-    /// <param name="isPaced">The next group also waits until the last one has joined.</param>
+    /// <param name="isPaced">The next group also waits until the last one has joined, and the cores are free.</param>
     public AgentCluster(
         IReadOnlyList<Binary> binaries, int limitSeconds, string join, int groupSize, Func<int, string[]> flags,
         bool isPaced = false)
@@ -46,6 +50,7 @@ internal sealed class AgentCluster : IDisposable
                     if (isPaced)
                     {
                         Await(number, "the others", TimeSpan.FromSeconds(limitSeconds), seen => seen.All > number - groupSize);
+                        AwaitFreeCores();
                     }
                 }
             }
@@ -100,6 +105,19 @@ internal sealed class AgentCluster : IDisposable
     {
         _clients.ForEach(client => client.Dispose());
         _nodes.ForEach(node => node.Dispose());
+    }
+
+    // Each new agent makes work for all others. If that piles up, they suspect each other, which makes more work.
+    private static void AwaitFreeCores()
+    {
+        long start = Stopwatch.GetTimestamp();
+        while (RunnableCount() > RunnableCountMax && Stopwatch.GetElapsedTime(start) < TimeSpan.FromMinutes(1))
+        {
+            Thread.Sleep(100);
+        }
+
+        static int RunnableCount() =>
+            int.Parse(File.ReadAllText("/proc/loadavg").Split(' ', '/')[3], CultureInfo.InvariantCulture);
     }
 
     private void Await(int index, string what, TimeSpan limit, Func<(int All, int Failed, int Left), bool> passes)

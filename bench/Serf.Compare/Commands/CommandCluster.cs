@@ -1,5 +1,6 @@
 using System;
 using System.Collections.Generic;
+using System.Globalization;
 using System.IO;
 using System.Linq;
 using System.Threading;
@@ -97,6 +98,9 @@ internal sealed class CommandCluster : IDisposable
             throw new InvalidOperationException($"exit code {exitCode} on {count} nodes: {EndOf(output)}");
         }
     }
+
+    public static IEnumerable<int> ThreadsOf(Node node) => Directory.GetDirectories($"/proc/{node.Process.Id}/task")
+        .Select(static thread => int.Parse(Path.GetFileName(thread), CultureInfo.InvariantCulture));
 
     public static string EndOf(string output) => output[^Math.Min(output.Length, 300)..].Trim().ReplaceLineEndings("; ");
 

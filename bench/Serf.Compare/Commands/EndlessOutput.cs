@@ -38,9 +38,7 @@ internal sealed class EndlessOutput(int nodeCount) : ICommandPart
     public void Run(CommandCluster cluster, Round round, int roundCount)
     {
         // On a machine of its own, the client's agent would not wait for all other agents, nor they for all commands.
-        string[] threads = [.. cluster.Nodes.Skip(1)
-            .SelectMany(static node => Directory.GetDirectories($"/proc/{node.Process.Id}/task"))
-            .Select(static thread => Path.GetFileName(thread))];
+        string[] threads = [.. cluster.Nodes.Skip(1).SelectMany(CommandCluster.ThreadsOf).Select(static id => $"{id}")];
         _ = Command.Run(_limit, ["/usr/bin/renice", "-n", "14", "-p", .. threads]);
         Array.ForEach(_readers, reader => Run(cluster, round, reader));
     }

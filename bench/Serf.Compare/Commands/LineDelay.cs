@@ -24,6 +24,8 @@ internal sealed class LineDelay(int nodeCount) : ICommandPart
     private static readonly Case[] _few = [new("`serf run` on 8 nodes"), new("`event -follow` on 8 nodes") { IsEvent = true }];
     private static readonly Case[] _all =
     [
+        new("`serf run` on 8 nodes with a free core") { HasFreeCore = true },
+        new("`event -follow` on 8 nodes with a free core") { IsEvent = true, HasFreeCore = true },
         new("`serf run` on all, 8 print") { IsForAll = true },
         new("`serf run` on all, all print at once") { IsForAll = true, AllPrint = true },
     ];
@@ -57,6 +59,7 @@ internal sealed class LineDelay(int nodeCount) : ICommandPart
         {
             foreach (Case one in _cases)
             {
+                using ReservedCore? core = one.HasFreeCore ? new(cluster.Nodes, [cluster.Asking, .. cluster.Few]) : null;
                 cluster.Rest();
                 List<double>[] delays = Measure(cluster, one);
                 Samples all = new();
@@ -110,6 +113,9 @@ internal sealed class LineDelay(int nodeCount) : ICommandPart
         public bool IsEvent { get; init; }
 
         public bool IsForAll { get; init; }
+
+        /// <summary>The agents that only receive and store the event leave one core to the others.</summary>
+        public bool HasFreeCore { get; init; }
 
         /// <summary>The nodes then wait for the processors that they share, so there is no goal.</summary>
         public bool AllPrint { get; init; }

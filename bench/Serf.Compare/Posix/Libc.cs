@@ -32,6 +32,9 @@ internal static unsafe partial class Libc
     [LibraryImport("libc", EntryPoint = "kill")]
     public static partial int Kill(int process, int signal);
 
+    [LibraryImport("libc", EntryPoint = "sched_setaffinity")]
+    public static partial int SetAffinity(int thread, nuint size, in long mask);
+
     [LibraryImport("libc", EntryPoint = "waitpid")]
     public static partial int WaitProcess(int process, int* status, int options);
 
