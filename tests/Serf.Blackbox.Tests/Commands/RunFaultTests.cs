@@ -328,6 +328,16 @@ public sealed class RunFaultTests : CommandCluster
     }
 
     [Fact]
+    public void The_fetch_of_the_files_does_not_pass_for_a_successful_command()
+    {
+        Agent web = Webs(2)[0];
+        Assert.Equal(1, RunAsAnna(web, Archive(), "exit 7").ExitCode);
+        string fetch = Regex.Match(web.Run("history", "-format=json"), @"\d+-[0-9a-f]{16}").Value;
+
+        AssertEnds(1, "(?s)web2: has fetched the files.*only fetches files", web.Cli("history", $"-id={fetch}", "-follow"));
+    }
+
+    [Fact]
     public void Recorded_altered_and_expired_commands_run_nothing()
     {
         Agent web = Webs(1)[0];

@@ -461,6 +461,7 @@ internal record struct ResultRecord(HandlerResult Result) : IRecord
             Duration = fields.Duration(3, "Duration"u8, result.Duration),
             EndedAt = fields.Number(4, "EndedAt"u8, result.EndedAt),
             Failure = fields.Text(2, "Failure"u8, result.Failure),
+            IsFetchOnly = fields.Includes(result.IsFetchOnly) && fields.Flag(8, "FetchOnly"u8, result.IsFetchOnly),
             Output = fields.Bytes(5, "Output"u8, result.Output) ?? [],
             IsOver = fields.Flag(6, "Over"u8, result.IsOver),
             RetrySigner = fields.Includes(result.RetrySigner.Length > 0)

@@ -125,6 +125,13 @@ internal sealed class HistoryCommand(FlagSet flags) : ClientCommand(flags)
         ResultPrinter printer =
             new(context, _isJson, isRetry: false, Expectation.All) { Output = new(context, _isJson) };
         int status = printer.Run(client, request, name: null);
+        if (printer.IsFetchOnly)
+        {
+            context.Error.Write("Error: this event only fetches files, and runs nothing. If the real one was sent, "
+                + "'serf history' shows its ID\n");
+            return 1;
+        }
+
         if (status == 0)
         {
             // Nobody records whom a tag filter has selected.

@@ -55,6 +55,9 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     /// <summary>The nodes that should have succeeded.</summary>
     public List<string> Counted => _outcome.Nodes(static outcome => outcome != NodeOutcome.Excused);
 
+    /// <summary>The event has only had the nodes fetch the files for a later one.</summary>
+    public bool IsFetchOnly { get; private set; }
+
     private IReadOnlyDictionary<string, EventReport> Reports => _outcome.Reports;
 
     /// <summary>Asks for the results, prints them as they come, and prints the total.</summary>
@@ -179,6 +182,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     {
         _outcome.Add(node, report);
         Command?.Record(node, report);
+        IsFetchOnly |= report.Results is [{ IsFetchOnly: true }, ..];
         if (report.IsFinal)
         {
             Output?.End(node);

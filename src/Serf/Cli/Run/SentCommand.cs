@@ -20,6 +20,9 @@ internal sealed class SentCommand(string id, RemoteCommand options, DateTime sta
 
     public string Id => id;
 
+    /// <summary>The nodes only fetch the files. The real command follows.</summary>
+    public bool IsFetchOnly { get; init; }
+
     /// <summary>Every node has ended it, or cannot start it.</summary>
     public bool IsOver { get; set; }
 

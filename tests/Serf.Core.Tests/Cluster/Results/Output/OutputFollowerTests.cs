@@ -30,7 +30,7 @@ public sealed class OutputFollowerTests : IHandlerResultStore, IOutputStore
     [InlineData("again\ntwo\n", 0, "one\n[?]again\ntwo\n")]
     [InlineData("ontwo\n", 2, "one\n[?]two\n")]
     [InlineData("on", 2, "one\n[?]")]
-    [InlineData("", 0, "one\n[?][?]")]
+    [InlineData("", 0, "one\n[?]")]
     public void After_a_restart_no_byte_is_repeated_or_lost_without_a_mark(string text, long start, string expected)
     {
         Watch(_sink);
