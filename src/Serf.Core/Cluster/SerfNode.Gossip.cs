@@ -152,6 +152,8 @@ internal sealed partial class SerfNode : ISwimObserver
         SwimMember member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now) =>
         _coordinates?.Observe(member, roundTrip, payload, now);
 
+    void ISwimObserver.ProbeAnswered(Instant now) => _dispatcher.CutOff.OnProbeAnswered(now);
+
     // The announcement may end in the call that makes it, before its caller waits for it.
     void ISwimObserver.AnnouncementFinished() => _node.Later(_operations.OnAnnouncementFinished);
 

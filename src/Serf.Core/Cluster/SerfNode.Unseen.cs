@@ -6,7 +6,7 @@ using Serf.Wire.Messages;
 
 namespace Serf.Cluster;
 
-// Members that peers list, and that this node has not seen alive.
+// Nodes that the member list lacks: only peers list them, or they were pruned.
 internal sealed partial class SerfNode
 {
     /// <summary>Remembers the members across restarts. Call this once, before the start.</summary>
@@ -42,6 +42,11 @@ internal sealed partial class SerfNode
         .. _results.Selection.UnseenLeft().ConvertAll(
             name => DescribeUnseen(name) with { Status = MemberStatus.Left, Reason = "left" }),
     ];
+
+    /// <inheritdoc cref="ForcedLeaves.Pruned"/>
+    public List<MemberInfo> PrunedMembers() =>
+        _node.ForcedLeaves.Pruned(_members).ConvertAll(
+            name => DescribeUnseen(name) with { Status = MemberStatus.Left, Reason = "pruned" });
 
     private MemberInfo DescribeUnseen(ByteString name)
     {

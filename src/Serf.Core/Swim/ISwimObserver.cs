@@ -98,6 +98,11 @@ internal interface ISwimObserver
     /// <summary>A probed member has answered a direct ping in time.</summary>
     void PingCompleted(SwimMember member, TimeSpan roundTrip, ReadOnlySpan<byte> payload, Instant now);
 
+    /// <summary>A probed member has answered in any way.</summary>
+    void ProbeAnswered(Instant now)
+    {
+    }
+
     /// <summary>
     /// The last announcement of <see cref="SwimNode.UpdateMeta"/> or <see cref="SwimNode.Leave"/> was sent
     /// often enough, or dropped. An announcement that another call has replaced is not reported.

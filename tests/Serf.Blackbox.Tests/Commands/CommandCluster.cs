@@ -62,6 +62,9 @@ public abstract class CommandCluster : FileCluster
     protected void AwaitNoChildren() => Eventually.True(
         "the children end", Patience, () => Array.TrueForAll(Recorded("children"), process => !IsRunning(process)));
 
+    protected static void AwaitText(Func<string> read, string text) =>
+        Eventually.True(text, Patience, () => read().Contains(text, StringComparison.Ordinal));
+
     protected static bool IsRunning(string process)
     {
         try

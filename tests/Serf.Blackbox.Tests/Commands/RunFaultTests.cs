@@ -1,5 +1,4 @@
 using System;
-using System.Globalization;
 using System.IO;
 using System.Linq;
 using System.Text.RegularExpressions;
@@ -8,7 +7,7 @@ using Xunit;
 
 namespace Serf.Blackbox.Commands;
 
-/// <summary>A command starts at most once and only now, and ends when it should.</summary>
+/// <summary>A command ends when it should, and its result is true, whatever happens to the client and the nodes.</summary>
 public sealed class RunFaultTests : CommandCluster
 {
     [Theory]
@@ -157,11 +156,31 @@ public sealed class RunFaultTests : CommandCluster
     }
 
     [Fact]
+    public void Commands_end_with_an_agent_that_is_killed_and_services_do_not()
+    {
+        Agent web = Webs(1)[0];
+        string service = PathOf("service");
+        AssertEnds(0, "1 of 1", RunAsAnna(web, $"cd /; sh -c 'sleep 600 & echo $! > {service}' > /dev/null 2>&1"));
+        KillGuardOf(web);
+        _ = BeginAsAnna(web, $"trap '' TERM; {Sleep}");
+        _ = BeginAsAnna(web, $"trap 'echo > {PathOf("cleaned")}' TERM; timeout 900 sh -c '{Sleep}' & wait");
+        AwaitRecorded("children", 2, Patience);
+
+        End(web, Signal.Kill);
+
+        AwaitNoChildren();
+        Assert.True(File.Exists(PathOf("cleaned")));
+        Assert.True(IsRunning(Recorded("service")[0]));
+        _ = CliResult.Of("sh", "-c", $"kill {Recorded("service")[0]}");
+    }
+
+    [Fact]
     public void A_restart_ends_a_command_whose_process_was_not_recorded()
     {
         Agent[] webs = Webs(2);
         _ = BeginAsAnna(webs[0], "-node=web2", $"cd /; {Sleep}");
         AwaitRecorded("children", 1, Patience);
+        KillGuardOf(webs[1]);
         End(webs[1], Signal.Kill);
 
         // The record as it is if the agent ends just after the start.
@@ -171,60 +190,6 @@ public sealed class RunFaultTests : CommandCluster
 
         AwaitNoChildren();
         AwaitOutput(again, "the agent ended during the run", "history");
-    }
-
-    [Fact]
-    public void Nodes_that_were_down_do_not_run_the_command_when_they_are_back()
-    {
-        Agent[] webs = Webs(3, "-profile=local");
-        End(webs[1], Signal.Kill);
-        webs[2].Process.Send(Signal.Stop);
-        AwaitStatus(webs[0], webs[1], "failed");
-        AwaitStatus(webs[0], webs[2], "failed");
-
-        AssertEnds(1, "web2: down, not run\nweb3: down, not run\n1 of 3", RunAsAnna(webs[0], "-expires=1h", Mark));
-        AssertEnds(0, "1 of 1", RunAsAnna(webs[0], "-expect=alive", "true"));
-        webs[2].Process.Send(Signal.Continue);
-        Agent again = Return("web2", webs[0]);
-
-        AwaitOutput(again, $"{Mark}: refused: it was signed before this agent started", "history");
-        AwaitOutput(webs[2], $"{Mark}: refused: this node was down", "history");
-        Assert.Equal(["web1"], Recorded("runs"));
-    }
-
-    [Fact]
-    public void A_command_without_room_to_exclude_a_failed_member_needs_consent()
-    {
-        Agent[] webs = Webs(2);
-        End(webs[1], Signal.Kill);
-        AwaitStatus(webs[0], webs[1], "failed");
-        string fits = Regex.Match(RunAsAnna(webs[0], new string('x', 600)).Output, @"about (\d+) fit").Groups[1].Value;
-        string command = $"{Mark} #".PadRight(int.Parse(fits, CultureInfo.InvariantCulture), 'x');
-
-        AssertEnds(1, "Error: .* web2 could start it late.*-expires", RunAsAnna(webs[0], "-expect=alive", command));
-        Assert.Empty(Recorded("runs"));
-        AssertEnds(0, "Hint: .* web2 could start it late", RunAsAnna(webs[0], "-expect=alive", "-expires=1m", command));
-        Assert.Equal(["web1"], Recorded("runs"));
-    }
-
-    [IsolatedFact("ip", "nft")]
-    public void A_node_that_was_cut_off_and_pruned_does_not_run_the_command_when_it_is_back()
-    {
-        Servers servers = Keep(new Servers(Folder, 2));
-        string flags = $"-profile=local -event-store=store {AllowsAnna}";
-        servers.On(1, $"serf agent -node=web1 -bind=10.0.0.1 {flags} > log 2>&1 & serf wait -alive=1");
-        servers.On(2, $"serf agent -node=web2 -bind=10.0.0.2 {flags} -join=10.0.0.1 > log 2>&1 & serf wait -alive=2");
-        servers.On(1, "serf wait -alive=2");
-        servers.On(2, "nft 'table ip t { chain c { type filter hook input priority 0; ip saddr 10.0.0.1 drop; }; }'");
-        AwaitText(() => servers.On(1, "serf members"), "failed");
-        AwaitText(() => servers.On(2, "serf members"), "failed");
-
-        servers.On(1, $"serf force-leave -prune web2; serf run -sign={PathOf("anna")} -expires=1h '{Mark}'; sleep 3");
-        servers.On(2, "nft flush ruleset; serf join 10.0.0.1");
-
-        AwaitText(() => servers.On(2, "serf history"), "refused: this node was cut off from web1");
-        Assert.Equal(["web1"], Recorded("runs"));
-        servers.On(1, $"serf wait -alive=2; serf run -sign={PathOf("anna")} -node=web2 true");
     }
 
     [Fact]
@@ -256,22 +221,6 @@ public sealed class RunFaultTests : CommandCluster
         Assert.Matches("Stopped on 1 node: web1\nNot confirmed by 1 node: web2", output);
         servers.On(2, "nft flush ruleset");
         AwaitText(() => servers.On(2, "serf history"), "stopped by anna");
-    }
-
-    [Fact]
-    public void A_silent_node_is_named_and_its_empty_replacement_fails_at_once()
-    {
-        Agent[] webs = Webs(2, "-profile=wan");
-        webs[1].Process.Send(Signal.Stop);
-        SerfProcess run = BeginAsAnna(webs[0], "-expires=1h", Mark);
-        Eventually.True("the hint", Patience, () => Regex.IsMatch(run.Error, @"waiting until \S+Z for web2: no answer"), run.Describe);
-
-        End(webs[1], Signal.Kill);
-        Directory.Delete(PathOf("web2.store"), recursive: true);
-        Return("web2", webs[0]);
-
-        AssertEnds(1, "web2: failed: the agent is new since the signing", ResultOf(run));
-        Assert.Equal(["web1"], Recorded("runs"));
     }
 
     [IsolatedTheory("ip", "nft")]
@@ -337,39 +286,10 @@ public sealed class RunFaultTests : CommandCluster
         AssertEnds(1, "(?s)web2: has fetched the files.*only fetches files", web.Cli("history", $"-id={fetch}", "-follow"));
     }
 
-    [Fact]
-    public void Recorded_altered_and_expired_commands_run_nothing()
+    private static void KillGuardOf(Agent agent)
     {
-        Agent web = Webs(1)[0];
-        Assert.Equal(0, RunAsAnna(web, Mark).ExitCode);
-        byte[] store = [.. Directory.GetFiles(PathOf("web1.store")).SelectMany(ReadLocked)];
-        int start = store.AsSpan().IndexOf((byte[])[.. "run\0"u8, 0xC2]);
-        byte[] name = store[start..(store.AsSpan(start).IndexOf("t3600"u8) + start + "t3600".Length)];
-        using RpcConnection client = web.Connect();
-        void Send(byte[] wireName, string command, string refusal)
-        {
-            Assert.Equal("", client.Call("event", new() { ["Name"] = wireName, ["Payload"] = command, ["Coalesce"] = false }).Error);
-            web.Process.WaitForOutput($"refused: {refusal}: \"{command}\"");
-        }
-
-        Send(name, Mark, "the signature was used before");
-        Send(name, $"{Mark} # changed", "the signature is not valid");
-        Send([.. name[..^1], (byte)'1'], Mark, "the signature is not valid");
-        Send([.. "run"u8, .. name[name.AsSpan().LastIndexOf((byte[])[0, 0xC1])..]], Mark, "it is not signed");
-
-        // The agent is frozen between the signing and the arrival.
-        Agent late = Node("late", web, AllowsAnna);
-        late.Process.Send(Signal.Stop);
-        BeginAsAnna(web, "-expires=1s", "-node=web1", "-node=late", $"sleep 2; {Mark}");
-        AwaitRecorded("runs", 2, Patience);
-        late.Process.Send(Signal.Continue);
-        late.Process.WaitForOutput("refused: expired", Patience);
-        Assert.Equal(["web1", "web1"], Recorded("runs"));
+        string isChild = $"grep -qs '^PPid:.{agent.Process.Id}$' $path/status";
+        string guards = $"for path in /proc/[0-9]*; do {isChild} && grep -qsa 'agent is killed' $path/cmdline && echo ${{path#/proc/}}; done";
+        Assert.Equal(0, CliResult.Of("sh", "-c", $"kill -KILL $({guards})").ExitCode);
     }
-
-    private static void AwaitText(Func<string> read, string text) =>
-        Eventually.True(text, Patience, () => read().Contains(text, StringComparison.Ordinal));
-
-    // The runtime would ask for a lock that the agent may hold.
-    private static byte[] ReadLocked(string path) => Convert.FromBase64String(CliResult.Of("base64", path).Output);
 }

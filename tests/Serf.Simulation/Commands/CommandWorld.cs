@@ -130,7 +130,8 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
     {
         Found(4);
         StopCopy();
-        ReturnLate();
+        ReturnLate(downSeconds: 190);
+        ReturnLate(downSeconds: 6);
         for (int round = 0; round < 8; round++)
         {
             // An agent that has just started refuses what is signed ahead of its clock.
@@ -155,11 +156,12 @@ internal sealed class CommandWorld(ulong seed, SortedDictionary<string, int> sig
     }
 
     // The sender has not excluded the node, as if it had pruned it, and the command is still valid at its return.
-    private void ReturnLate()
+    // After a short time, the node has not seen the sender fail.
+    private void ReturnLate(double downSeconds)
     {
         CommandMachine machine = _cluster.Machines[1];
-        _cluster.Isolate([machine.Slot], seconds: 200);
-        _cluster.Run(190);
+        _cluster.Isolate([machine.Slot], downSeconds + 5);
+        _cluster.Run(downSeconds);
         SentCommand send = Plan(100, 0) with { LifetimeSeconds = 600 };
         _cluster.Send(_cluster.Machines[0].Agent!, send);
         _cluster.Run(120);

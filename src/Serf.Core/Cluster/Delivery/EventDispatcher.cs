@@ -12,10 +12,6 @@ namespace Serf.Cluster.Delivery;
 /// </summary>
 internal sealed class EventDispatcher : NodePart
 {
-    // A sender that has just restarted may be faster than the news of its return, and clocks differ a little.
-    private static readonly TimeSpan _returnTolerance = TimeSpan.FromSeconds(2);
-
-    private readonly IMemberView _memberView;
     private readonly LamportClock _memberClock;
     private readonly MemberCoalescer? _members;
     private readonly UserCoalescer? _users;
@@ -24,7 +20,7 @@ internal sealed class EventDispatcher : NodePart
     public EventDispatcher(NodeContext node, IMemberView members, LamportClock memberClock)
         : base(node)
     {
-        (_memberView, _memberClock) = (members, memberClock);
+        (CutOff, _memberClock) = (new CutOffDetector(node, members), memberClock);
         SerfOptions options = node.Options;
         if (options.CoalescePeriod > TimeSpan.Zero && options.QuiescentPeriod > TimeSpan.Zero)
         {
@@ -41,6 +37,8 @@ internal sealed class EventDispatcher : NodePart
         Node.Snapshot?.NextDeadlineAt(_memberClock.Time) ?? Instant.Never,
         Instant.Min(_members?.Deadline ?? Instant.Never, _users?.Deadline ?? Instant.Never));
 
+    public CutOffDetector CutOff { get; }
+
     /// <summary>Some member events are held back, so the application does not know them yet.</summary>
     public bool HoldsMemberEvents => _members is not null && _members.Deadline != Instant.Never;
 
@@ -50,6 +48,11 @@ internal sealed class EventDispatcher : NodePart
         Node.Snapshot?.Record(memberEvent, _memberClock.Time, now);
         Node.Observer.OnMemberEvent(kind, member, now);
         Node.Effects.MemberChanged(kind, member.Info);
+        if (kind == SerfEventKind.MemberLeave)
+        {
+            CutOff.OnMemberLeft();
+        }
+
         if (_members is null)
         {
             Node.Effects.Deliver(memberEvent);
@@ -70,7 +73,8 @@ internal sealed class EventDispatcher : NodePart
         {
             string? refusal = userEvent.Command is null ? null : userEvent.Admission?.Rejection;
             Admission? admission = gate.Admit(userEvent, Node.Effects.WallTime);
-            refusal ??= userEvent.Command is not null && admission is { Rejection: null } && WasCutOff(userEvent, now)
+            refusal ??= userEvent.Command is not null && admission is { Rejection: null }
+                && CutOff.WasCutOff(userEvent, now)
                 ? $"this node was cut off from {userEvent.Sender} after the command was signed"
                 : null;
             userEvent.Admission = refusal is null ? admission : admission! with { Rejection = refusal };
@@ -143,13 +147,5 @@ internal sealed class EventDispatcher : NodePart
         _members?.ReleaseJoins();
         _users?.Flush();
         _members?.Flush();
-    }
-
-    // The sender cannot exclude a node that it has pruned, or that has failed only after the signing.
-    private bool WasCutOff(UserEvent command, Instant now)
-    {
-        Instant signedAt = now + TimeSpan.FromMilliseconds(command.Signature!.SignedAt - Node.Effects.WallTime);
-        return _memberView.Find(command.Sender.Span) is { } sender
-            && Instant.Min(sender.FailedUntil, now) > signedAt + _returnTolerance;
     }
 }

@@ -74,5 +74,13 @@ internal sealed class ForcedLeaves(NodeContext node)
         return names.Count == 0 ? null : [.. names];
     }
 
+    /// <returns>The nodes that were forced to leave and are no members any more, the latest first.</returns>
+    public List<ByteString> Pruned(IMemberView members)
+    {
+        List<ByteString> names = new List<Entry>(_entries).ConvertAll(static entry => entry.Name);
+        names.Reverse();
+        return names.FindAll(name => members.Find(name.Span) is null);
+    }
+
     private sealed record Entry(ByteString Name, ByteString Sender, ulong Time, Instant At);
 }

@@ -103,14 +103,17 @@ internal record struct JoinRequest(IReadOnlyList<ByteString> Existing, bool Repl
 /// <summary>Body of <c>members-filtered</c>: regular expressions.</summary>
 /// <param name="Release">An extension: asks for the fields of <see cref="RpcMember.IsDetailed"/>.</param>
 /// <param name="Unseen">An extension: also lists the nodes that only peers know.</param>
+/// <param name="Pruned">An extension: lists the pruned nodes instead of the members.</param>
 internal record struct MembersFilteredRequest(
-    Tags Tags, ByteString Status, ByteString Name, bool Release = false, bool Unseen = false) : IRecord
+    Tags Tags, ByteString Status, ByteString Name, bool Release = false, bool Unseen = false, bool Pruned = false)
+    : IRecord
 {
     public static int EntryCountMax => Limits.RpcListCountMax;
 
     void IRecord.Visit<TFields>(ref TFields fields)
     {
         Name = fields.Text(2, "Name"u8, Name);
+        Pruned = fields.Flag(5, "Pruned"u8, Pruned, isOptional: true);
         Release = fields.Flag(3, "Release"u8, Release, isOptional: true);
         Status = fields.Text(1, "Status"u8, Status);
         Tags = fields.Tags(0, "Tags"u8, Tags);

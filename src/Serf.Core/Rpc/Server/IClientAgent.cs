@@ -55,6 +55,9 @@ internal interface IClientAgent
     /// <inheritdoc cref="SerfNode.MembersOfCluster"/>
     IReadOnlyList<MemberInfo> MembersOfCluster() => Members();
 
+    /// <inheritdoc cref="SerfNode.PrunedMembers"/>
+    IReadOnlyList<MemberInfo> PrunedMembers() => [];
+
     /// <param name="onCompleted">
     /// Called with null, or why the event was refused. A refused event is not sent to any stream.
     /// </param>

@@ -60,8 +60,10 @@ internal static class MemberFilter
             ? null
             : Add(static member => ByteString.FromText(member.Status.Label()), request.Status);
         error ??= request.Name.IsEmpty ? null : Add(static member => member.Name, request.Name);
-        IReadOnlyList<MemberInfo> members =
-            error is not null ? [] : request.Unseen ? agent.MembersOfCluster() : agent.Members();
+        IReadOnlyList<MemberInfo> members = error is not null ? []
+            : request.Pruned ? agent.PrunedMembers()
+            : request.Unseen ? agent.MembersOfCluster()
+            : agent.Members();
         foreach (MemberInfo member in members)
         {
             error = Lateness();

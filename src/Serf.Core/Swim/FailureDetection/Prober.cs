@@ -411,6 +411,7 @@ internal sealed class Prober(
     {
         // After a refused packet the answer says nothing about this node's own health.
         health.Apply(probe.WasSendRefused || probe.IsRefused ? 0 : -1);
+        Node.Observer.ProbeAnswered(now);
         End(probe, ProbeEnd.Answered, now);
     }
 

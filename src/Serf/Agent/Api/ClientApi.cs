@@ -199,6 +199,8 @@ internal sealed class ClientApi(
 
     IReadOnlyList<MemberInfo> IClientAgent.MembersOfCluster() => _node.MembersOfCluster(MonotonicClock.Now);
 
+    IReadOnlyList<MemberInfo> IClientAgent.PrunedMembers() => _node.PrunedMembers();
+
     void IClientAgent.Publish(EventRequest request, Action<EventId, EventRejection?> sent)
     {
         if (request.Target is { } target)

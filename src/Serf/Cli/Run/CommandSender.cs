@@ -8,8 +8,10 @@ using Serf.Cli.Signing;
 using Serf.Cluster;
 using Serf.Cluster.Results;
 using Serf.Linux.Interop;
+using Serf.Primitives;
 using Serf.Primitives.Text;
 using Serf.Rpc.Protocol;
+using Serf.Wire.Messages;
 
 namespace Serf.Cli.Run;
 
@@ -57,7 +59,7 @@ internal sealed class CommandSender : IDisposable
         EventTarget target = request.Target!;
         int room = EventBatches.EventRoom - _sign.Size - request.Name.Length - request.Payload!.Length
             - target.Bytes.Length;
-        RemoteCommand options = target.Command! with { Excluded = KeysOfDown(members, room) };
+        RemoteCommand options = target.Command! with { Excluded = KeysOfDown([.. Pruned(target), .. members], room) };
         lock (_lock)
         {
             try
@@ -125,7 +127,12 @@ internal sealed class CommandSender : IDisposable
         }
     }
 
-    // Failed members come first: one that has left has also ended its agent, which is enough.
+    // A pruned node may be cut off, and come back. No result would name it.
+    private List<RpcMember> Pruned(EventTarget target) => target.Nodes.Count > 0
+        ? []
+        : _client.FilterMembers(new(Tags.Empty, ByteString.FromText("left"), default, Pruned: true), out _);
+
+    // Failed members come first: one that has left has usually ended its agent, which is enough.
     private string KeysOfDown(List<RpcMember> members, int room)
     {
         List<RpcMember> down = members.FindAll(static member => member.Status == "failed");

@@ -1,0 +1,46 @@
+using System;
+using Serf.Cluster.Members;
+using Serf.Primitives;
+using Serf.Swim;
+using Serf.Swim.FailureDetection;
+
+namespace Serf.Cluster.Delivery;
+
+/// <summary>
+/// Tells whether this node was down for the sender of a command, at the signing or later
+/// (<c>docs/protocol/run.md#start</c>). A sender cannot exclude a node that it does not know, or that fails afterwards.
+/// </summary>
+internal sealed class CutOffDetector(NodeContext node, IMemberView members)
+{
+    // A sender that has just restarted may be faster than the news of its return, and clocks differ a little.
+    private static readonly TimeSpan _returnTolerance = TimeSpan.FromSeconds(2);
+
+    // Milliseconds since 1970, because the monotonic clock stands still while the machine is suspended.
+    // Null while no answer is expected.
+    private long? _answeredAt = 0;
+    private Instant _silentUntil = Instant.LongAgo;
+
+    /// <summary>A member has answered a probe of this node.</summary>
+    public void OnProbeAnswered(Instant now) => (_silentUntil, _answeredAt) = (SilentUntil(now), node.WallTime);
+
+    /// <summary>A node whose peers have all left is alone, but not cut off.</summary>
+    public void OnMemberLeft() =>
+        _answeredAt = members.HasOtherAlive || members.Failed.Count > 0 ? _answeredAt : null;
+
+    public bool WasCutOff(UserEvent command, Instant now)
+    {
+        Instant signedAt = now + TimeSpan.FromMilliseconds(command.Signature!.SignedAt - node.WallTime);
+        Instant failedUntil = Instant.Min(members.Find(command.Sender.Span)?.FailedUntil ?? Instant.LongAgo, now);
+        return command.Sender != node.Name
+            && Instant.Max(failedUntil, SilentUntil(now)) > signedAt + _returnTolerance;
+    }
+
+    // The end of the last time without answers that was long enough for the members to declare this node failed.
+    private Instant SilentUntil(Instant now)
+    {
+        SwimOptions options = node.Swim.Options;
+        TimeSpan limit = options.ProbeInterval
+            + Suspicion.MinTimeout(options.SuspicionMultiplier, node.Swim.AliveCount, options.ProbeInterval);
+        return node.WallTime - _answeredAt > limit.TotalMilliseconds ? now : _silentUntil;
+    }
+}

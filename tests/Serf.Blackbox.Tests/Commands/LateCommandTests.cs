@@ -1,0 +1,156 @@
+using System;
+using System.Globalization;
+using System.IO;
+using System.Linq;
+using System.Text.RegularExpressions;
+using Serf.Blackbox.Harness;
+using Xunit;
+
+namespace Serf.Blackbox.Commands;
+
+/// <summary>A command starts at most once and only now.</summary>
+public sealed class LateCommandTests : CommandCluster
+{
+    [Fact]
+    public void Nodes_that_were_down_do_not_run_the_command_when_they_are_back()
+    {
+        Agent[] webs = Webs(3, "-profile=local");
+        End(webs[1], Signal.Kill);
+        webs[2].Process.Send(Signal.Stop);
+        AwaitStatus(webs[0], webs[1], "failed");
+        AwaitStatus(webs[0], webs[2], "failed");
+
+        AssertEnds(1, "web2: down, not run\nweb3: down, not run\n1 of 3", RunAsAnna(webs[0], "-expires=1h", Mark));
+        AssertEnds(0, "1 of 1", RunAsAnna(webs[0], "-expect=alive", "true"));
+        webs[2].Process.Send(Signal.Continue);
+        Agent again = Return("web2", webs[0]);
+
+        AwaitOutput(again, $"{Mark}: refused: it was signed before this agent started", "history");
+        AwaitOutput(webs[2], $"{Mark}: refused: this node was down", "history");
+        Assert.Equal(["web1"], Recorded("runs"));
+    }
+
+    [Fact]
+    public void A_node_that_the_sender_has_pruned_does_not_run_the_command_when_it_is_back()
+    {
+        // With its slow profile, the node does not take the pause for a failure.
+        Agent web = Webs(1, "-profile=local")[0];
+        Agent late = FreezeAndPrune(web, "-profile=wan");
+
+        AssertEnds(0, "1 of 1", RunAsAnna(web, "-expires=1h", Mark));
+        late.Process.Send(Signal.Continue);
+        late.Run("join", web.Gossip);
+
+        AwaitOutput(late, $"{Mark}: refused: this node was down", "history");
+        Assert.Equal(["web1"], Recorded("runs"));
+    }
+
+    [Fact]
+    public void A_frozen_node_does_not_run_the_command_of_a_sender_that_has_never_known_it()
+    {
+        Agent web = Webs(1, "-profile=local")[0];
+        Agent late = FreezeAndPrune(web, "-profile=local");
+        Agent sender = Node("new", web, AllowsAnna, "-profile=local");
+
+        AssertEnds(0, "2 of 2", RunAsAnna(sender, "-expires=1h", $"{Mark}; sleep 3"));
+        late.Process.Send(Signal.Continue);
+        late.Run("join", web.Gossip);
+
+        AwaitOutput(late, "refused: this node was cut off from new", "history");
+        Assert.Equal(["new", "web1"], Recorded("runs").Order());
+        AssertEnds(0, "1 of 1", RunAsAnna(sender, "-node=late", "true"));
+    }
+
+    [Fact]
+    public void A_command_without_room_to_exclude_a_failed_member_needs_consent()
+    {
+        Agent[] webs = Webs(2);
+        End(webs[1], Signal.Kill);
+        AwaitStatus(webs[0], webs[1], "failed");
+        string fits = Regex.Match(RunAsAnna(webs[0], new string('x', 600)).Output, @"about (\d+) fit").Groups[1].Value;
+        string command = $"{Mark} #".PadRight(int.Parse(fits, CultureInfo.InvariantCulture), 'x');
+
+        AssertEnds(1, "Error: .* web2 could start it late.*-expires", RunAsAnna(webs[0], "-expect=alive", command));
+        Assert.Empty(Recorded("runs"));
+        AssertEnds(0, "Hint: .* web2 could start it late", RunAsAnna(webs[0], "-expect=alive", "-expires=1m", command));
+        Assert.Equal(["web1"], Recorded("runs"));
+    }
+
+    [IsolatedFact("ip", "nft")]
+    public void A_node_that_was_cut_off_and_pruned_does_not_run_the_command_when_it_is_back()
+    {
+        Servers servers = Keep(new Servers(Folder, 2));
+        string flags = $"-profile=local -event-store=store {AllowsAnna}";
+        servers.On(1, $"serf agent -node=web1 -bind=10.0.0.1 {flags} > log 2>&1 & serf wait -alive=1");
+        servers.On(2, $"serf agent -node=web2 -bind=10.0.0.2 {flags} -join=10.0.0.1 > log 2>&1 & serf wait -alive=2");
+        servers.On(1, "serf wait -alive=2");
+        servers.On(2, "nft 'table ip t { chain c { type filter hook input priority 0; ip saddr 10.0.0.1 drop; }; }'");
+        AwaitText(() => servers.On(1, "serf members"), "failed");
+        AwaitText(() => servers.On(2, "serf members"), "failed");
+
+        servers.On(1, $"serf force-leave -prune web2; serf run -sign={PathOf("anna")} -expires=1h '{Mark}'; sleep 3");
+        servers.On(2, "nft flush ruleset; serf join 10.0.0.1");
+
+        AwaitText(() => servers.On(2, "serf history"), "refused: this node was cut off from web1");
+        Assert.Equal(["web1"], Recorded("runs"));
+        servers.On(1, $"serf wait -alive=2; serf run -sign={PathOf("anna")} -node=web2 true");
+    }
+
+    [Fact]
+    public void A_silent_node_is_named_and_its_empty_replacement_fails_at_once()
+    {
+        Agent[] webs = Webs(2, "-profile=wan");
+        webs[1].Process.Send(Signal.Stop);
+        SerfProcess run = BeginAsAnna(webs[0], "-expires=1h", Mark);
+        Eventually.True("the hint", Patience, () => Regex.IsMatch(run.Error, @"waiting until \S+Z for web2: no answer"), run.Describe);
+
+        End(webs[1], Signal.Kill);
+        Directory.Delete(PathOf("web2.store"), recursive: true);
+        Return("web2", webs[0]);
+
+        AssertEnds(1, "web2: failed: the agent is new since the signing", ResultOf(run));
+        Assert.Equal(["web1"], Recorded("runs"));
+    }
+
+    [Fact]
+    public void Recorded_altered_and_expired_commands_run_nothing()
+    {
+        Agent web = Webs(1)[0];
+        Assert.Equal(0, RunAsAnna(web, Mark).ExitCode);
+        byte[] store = [.. Directory.GetFiles(PathOf("web1.store")).SelectMany(ReadLocked)];
+        int start = store.AsSpan().IndexOf((byte[])[.. "run\0"u8, 0xC2]);
+        byte[] name = store[start..(store.AsSpan(start).IndexOf("t3600"u8) + start + "t3600".Length)];
+        using RpcConnection client = web.Connect();
+        void Send(byte[] wireName, string command, string refusal)
+        {
+            Assert.Equal("", client.Call("event", new() { ["Name"] = wireName, ["Payload"] = command, ["Coalesce"] = false }).Error);
+            web.Process.WaitForOutput($"refused: {refusal}: \"{command}\"");
+        }
+
+        Send(name, Mark, "the signature was used before");
+        Send(name, $"{Mark} # changed", "the signature is not valid");
+        Send([.. name[..^1], (byte)'1'], Mark, "the signature is not valid");
+        Send([.. "run"u8, .. name[name.AsSpan().LastIndexOf((byte[])[0, 0xC1])..]], Mark, "it is not signed");
+
+        // The agent is frozen between the signing and the arrival.
+        Agent late = Node("late", web, AllowsAnna);
+        late.Process.Send(Signal.Stop);
+        BeginAsAnna(web, "-expires=1s", "-node=web1", "-node=late", $"sleep 2; {Mark}");
+        AwaitRecorded("runs", 2, Patience);
+        late.Process.Send(Signal.Continue);
+        late.Process.WaitForOutput("refused: expired", Patience);
+        Assert.Equal(["web1", "web1"], Recorded("runs"));
+    }
+
+    private Agent FreezeAndPrune(Agent peer, string profile)
+    {
+        Agent late = Node("late", peer, AllowsAnna, profile);
+        late.Process.Send(Signal.Stop);
+        AwaitStatus(peer, late, "failed");
+        peer.Run("force-leave", "-prune", "late");
+        return late;
+    }
+
+    // The runtime would ask for a lock that the agent may hold.
+    private static byte[] ReadLocked(string path) => Convert.FromBase64String(CliResult.Of("base64", path).Output);
+}
