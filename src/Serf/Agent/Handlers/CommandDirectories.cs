@@ -30,8 +30,8 @@ internal sealed class CommandDirectories(string path, Action<Action> post)
     private readonly DiskWorker _disk = new("commands");
 
     /// <summary>
-    /// Ends the commands that an earlier agent has left running, because nobody enforces their timeouts, and removes
-    /// their directories. Before the handler thread starts.
+    /// Ends the commands that an earlier agent has left running, in case its <see cref="CommandGuard"/> has not, and
+    /// removes their directories. Before the handler thread starts.
     /// </summary>
     /// <param name="onInterrupted">Receives the ID and the text of each such command.</param>
     public void CleanUp(string nodeName, Action<EventId, string> onInterrupted)

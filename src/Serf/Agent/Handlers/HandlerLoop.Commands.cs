@@ -8,6 +8,8 @@ namespace Serf.Agent.Handlers;
 // What the commands of `serf run` need beyond a handler's process.
 internal sealed partial class HandlerLoop
 {
+    private readonly CommandGuard _guard = new();
+
     /// <summary>Null without an event store. Set before the thread starts.</summary>
     public CommandDirectories? Directories { get; set; }
 
@@ -34,13 +36,18 @@ internal sealed partial class HandlerLoop
         }
     }
 
-    private static void RecordCommand(HandlerQueue queue, HandlerInvocation invocation, int process)
+    private void RecordCommand(HandlerQueue queue, HandlerInvocation invocation, int process)
     {
         if (invocation.Directory is { } directory)
         {
             CommandDirectories.Record(directory, process, queue.Command);
+            GuardCommands();
         }
     }
+
+    private void GuardCommands() => _guard.Watch(_running
+        .FindAll(static process => process is { Queue.IsCommand: true, Process: > 0 })
+        .ConvertAll(static process => process.Process));
 
     // The agent has not waited for them, after a second signal for example.
     private void KillCommands()
@@ -50,5 +57,7 @@ internal sealed partial class HandlerLoop
             process.Kill();
             Scheduler.Complete(process.Queue, process.Invocation, RunOutcome.Interrupted);
         }
+
+        _guard.Stop();
     }
 }

@@ -391,6 +391,11 @@ internal sealed unsafe partial class HandlerLoop : IHandlerHost
                     : outcome;
                 _running.RemoveAt(index);
                 _pool.Return(process);
+                if (queue.IsCommand)
+                {
+                    GuardCommands();
+                }
+
                 Scheduler.Complete(queue, invocation, outcome);
             }
         }
