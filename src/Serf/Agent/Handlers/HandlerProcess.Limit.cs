@@ -70,10 +70,9 @@ internal sealed unsafe partial class HandlerProcess
                     $"agent: Script '{Queue.Command}' "
                     + (_stopReason is null ? $"exceeded its timeout of {Shown(_timeoutMilliseconds)}" : "is stopped")
                     + ", terminating it");
-                SendToGroup(Libc.SignalTerminate);
 
                 // A stopped process receives SIGTERM only after it continues.
-                SendToGroup(Libc.SignalContinue);
+                SendToGroup(Libc.SignalTerminate, Libc.SignalContinue);
                 break;
             case LimitStage.Terminated:
                 _stage = LimitStage.Killed;
@@ -147,16 +146,16 @@ internal sealed unsafe partial class HandlerProcess
     }
 
     // The leader is not reaped yet, so the ID still belongs to the group.
-    private void SendToGroup(int signal)
+    private void SendToGroup(params ReadOnlySpan<int> signals)
     {
         Invariant.Holds(_process > 0);
         if (Queue.IsCommand)
         {
-            ProcessTable.SignalSession(_process, signal);
+            ProcessTable.SignalSession(_process, signals);
         }
         else
         {
-            _ = Libc.SendSignal(-_process, signal);
+            ProcessTable.SignalGroup(_process, signals);
         }
     }
 }

@@ -213,7 +213,7 @@ internal sealed class CommandSender : IDisposable
         {
             _ = EventId.TryParse(command.Id, out EventId id);
             (RpcClient? client, _spare) = (_spare, null);
-            _stops.Add((command, new CommandStop(client ?? _connect(), _sign, id)));
+            _stops.Add((command, new CommandStop(client ?? _connect(), _sign, id, isOwn: true)));
         }
         catch (Exception exception) when (exception is RpcClientException or CommandException)
         {

@@ -15,22 +15,27 @@ namespace Serf.Cli.Run;
 internal sealed class CommandStop : IDisposable
 {
     // A node needs two seconds for SIGKILL, and two more if a process outside the group holds the output.
-    // Both limits count from the latest confirmation.
-    private static readonly TimeSpan _timeout = TimeSpan.FromSeconds(10);
+    // A node accepts the stop from the command's own signer, so it is only slow if it reports the command as running.
+    // All limits count from the latest confirmation.
+    private static readonly TimeSpan _foreignTimeout = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan _ownTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan _unknownTimeout = TimeSpan.FromSeconds(5);
 
     private readonly RpcClient _client;
     private readonly FollowRunsRequest _request;
     private readonly ulong _sequence;
+    private readonly TimeSpan _timeout;
 
     /// <summary>
     /// Has the agent ask the nodes, without waiting for it. It repeats the request until they answer, also without a
     /// client.
     /// </summary>
     /// <param name="client">This object disposes of it.</param>
-    public CommandStop(RpcClient client, SignFlag sign, EventId id)
+    /// <param name="isOwn">This process has signed the command, with the same key.</param>
+    public CommandStop(RpcClient client, SignFlag sign, EventId id, bool isOwn = false)
     {
         _client = client;
+        _timeout = isOwn ? _ownTimeout : _foreignTimeout;
         _request = new(id.ToString(), Follow: true, Retry: false, Nanoseconds(_timeout), 0, sign.SignStop(id))
         {
             Stops = true,
@@ -63,14 +68,18 @@ internal sealed class CommandStop : IDisposable
             result.Failure.StartsWith("stopped by", StringComparison.Ordinal)
             || result.Failure.StartsWith("refused: stopped", StringComparison.Ordinal)));
         List<string> running = nodes.FindAll(node => outcome.Reports[node].State == RunState.Waiting);
-        List<string> unknown =
-            nodes.FindAll(node => outcome.Reports[node].State is not (RunState.Ended or RunState.Waiting));
+        List<string> unaware = nodes.FindAll(node => outcome.Reports[node].State == RunState.Unknown);
+        List<string> unconfirmed = nodes.FindAll(
+            node => outcome.Reports[node].State is not (RunState.Ended or RunState.Waiting or RunState.Unknown));
         Print(context, "Stopped on", stopped);
         Print(context, "Was not running on", ended.FindAll(node => !stopped.Contains(node)));
         Print(context, "Still running on", running, command is null
             ? "; they are slow to end it, your key is not in their run_signers, or it is not a command of serf run"
             : "; they have received the stop");
-        Print(context, "Not confirmed by", unknown, "; it may run there until the stop arrives, "
+        Print(context, "Not known to", unaware, command is null
+            ? "; the ID is wrong, or the command has not arrived there"
+            : "; they have received the stop before the command");
+        Print(context, "Not confirmed by", unconfirmed, "; it may run there until the stop arrives, "
             + "which the local agent keeps sending to those that have not answered");
         Print(context, "No record on", replaced, "; the agent is new, and cannot stop what an earlier one has started");
         context.Error.Write(command is null or { IsFetchOnly: true } || stopped.Count == 0

@@ -39,16 +39,24 @@ internal static class ProcessTable
     }
 
     /// <summary>Signals the group of a session's leader, and the groups that programs such as timeout make.</summary>
-    public static void SignalSession(int leader, int signal)
+    public static void SignalSession(int leader, params ReadOnlySpan<int> signals)
     {
-        _ = Libc.SendSignal(-leader, signal);
+        SignalGroup(leader, signals);
         HashSet<int> groups = [leader];
         foreach (int process in All())
         {
             if (Libc.SessionOf(process) == leader && Libc.GroupOf(process) is > 1 and int group && groups.Add(group))
             {
-                _ = Libc.SendSignal(-group, signal);
+                SignalGroup(group, signals);
             }
+        }
+    }
+
+    public static void SignalGroup(int group, params ReadOnlySpan<int> signals)
+    {
+        foreach (int signal in signals)
+        {
+            _ = Libc.SendSignal(-group, signal);
         }
     }
 
