@@ -93,7 +93,13 @@ public sealed class RunTests : CommandCluster
 
         Assert.Equal("web2, web3 (2 nodes)\n  | same\nweb1\n  | same\n  | more\n", result.Output);
         Assert.StartsWith("web1, web2, web3: failed: exit status 1\n0 of 3", result.Error, StringComparison.Ordinal);
+        AssertEnds(0, "web2, web3: no output\n3 of 3", RunAsAnna(webs[0], "-group", "[ $SERF_SELF_NAME != web1 ] || echo more"));
+        Assert.StartsWith("3 of 3", RunAsAnna(webs[0], "-group", "true").Error, StringComparison.Ordinal);
     }
+
+    [Fact]
+    public void A_stop_with_a_wrong_ID_says_so() =>
+        AssertEnds(1, "Not known to 2 nodes: web1, web2; the ID is wrong", RunAsAnna(Webs(2)[0], "-stop=1-52c0a1be77d3f219"));
 
     [Fact]
     public void A_ninth_command_is_refused_and_never_starts()

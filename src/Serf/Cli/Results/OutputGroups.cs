@@ -24,7 +24,11 @@ internal sealed class OutputGroups(CliContext context)
 
     // By the number of the line before, and the text.
     private readonly Dictionary<string, Line> _lines = [];
+    private readonly HashSet<string> _printers = [];
     private long _size;
+
+    /// <summary>The nodes that have had any output.</summary>
+    public IReadOnlySet<string> Printers => _printers;
 
     /// <summary><see cref="Print()"/> is due, although more output may follow.</summary>
     public bool IsFull => _size > SizeMax;
@@ -32,7 +36,7 @@ internal sealed class OutputGroups(CliContext context)
     /// <param name="text">Safe for a terminal.</param>
     public void Add(string node, string text)
     {
-        _ = _lastOfNode.TryGetValue(node, out Line? previous);
+        _ = _lastOfNode.TryGetValue(node, out Line? previous) || _printers.Add(node);
         string key = $"{previous?.Number ?? 0} {text}";
         if (!_lines.TryGetValue(key, out Line? line))
         {

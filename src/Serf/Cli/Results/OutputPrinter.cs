@@ -34,6 +34,9 @@ internal sealed class OutputPrinter : ILineSink
     // A terminal shows a progress line.
     private string Erase => _context.IsTerminal && !_isJson ? "\r\x1b[K" : "";
 
+    /// <summary>The node is in no group, although other nodes are.</summary>
+    public bool IsLeftOut(string node) => _groups is { Printers.Count: > 0 } && !_groups.Printers.Contains(node);
+
     /// <inheritdoc cref="OutputLines.Add"/>
     public void Add(string node, long skipped, ReadOnlySpan<byte> bytes)
     {

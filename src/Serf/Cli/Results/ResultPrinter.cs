@@ -271,6 +271,11 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     private void PrintRest(bool hasOpen)
     {
         new List<string>(Reports.Keys).FindAll(_ => hasOpen).ForEach(node => Print(node, Reports[node]));
+        if (Counted.FindAll(node => Reports[node].IsSuccess && Output?.IsLeftOut(node) == true) is [_, ..] silent)
+        {
+            _statuses["no output"] = silent;
+        }
+
         foreach ((string status, List<string> nodes) in _statuses)
         {
             nodes.Sort(StringComparer.Ordinal);
