@@ -133,7 +133,8 @@ internal sealed partial class RpcSession
             Audit(job.Event.Name.ToString(), $"job {id}, ");
         }
 
-        Conclude(null, new QueueChange(job is null ? 0 : 1, job?.Phase == JobPhase.Running ? job.Node : ""));
+        QueueChange change = new(job is null ? 0 : 1, job?.Phase == JobPhase.Running ? job.Node : "");
+        Conclude(null, change, cancelsJobs: true);
     }
 
     private void CreateQueue(ByteString name) => ChangeQueue(name, Jobs.Create(name, _now), default);
@@ -147,17 +148,17 @@ internal sealed partial class RpcSession
         List<string> running = Jobs.List(name, JobPhase.Running, Limits.RpcJobCountMax)
             .ConvertAll(static job => job.Node)
             .FindAll(nodes.Add);
-        ChangeQueue(name, Jobs.Delete(name, _now), new QueueChange(count, string.Join(", ", running)));
+        ChangeQueue(name, Jobs.Delete(name, _now), new(count, string.Join(", ", running)), cancelsJobs: true);
     }
 
-    private void ChangeQueue(ByteString name, string? error, QueueChange change)
+    private void ChangeQueue(ByteString name, string? error, QueueChange change, bool cancelsJobs = false)
     {
         if (error is null)
         {
             Audit(name.ToString(), change.Count > 0 ? $"jobs cancelled: {change.Count}, " : "");
         }
 
-        Conclude(error, error is null ? change : default);
+        Conclude(error, error is null ? change : default, cancelsJobs);
     }
 
     private void SetDraining(bool isDraining)
@@ -168,14 +169,14 @@ internal sealed partial class RpcSession
             Audit("", "");
         }
 
-        Confirm(null, default, "");
+        Confirm(null, default, "", cancelsJobs: false);
     }
 
     private void Audit(string name, string detail) =>
         _agent.Audit(_header.Command.ToString(), name, $"{detail}requested by {_output.ClientText}");
 
     // Replies to a command that changes the table of the whole cluster.
-    private void Conclude(string? error, QueueChange change)
+    private void Conclude(string? error, QueueChange change, bool cancelsJobs = false)
     {
         string notReadyReason = JoinNotReadyReason.Length > 0 ? RpcNames.NotJoined + JoinNotReadyReason : "";
         if (error is not null && change.Count == 0)
@@ -184,17 +185,17 @@ internal sealed partial class RpcSession
         }
         else
         {
-            Confirm(error, change, notReadyReason);
+            Confirm(error, change, notReadyReason, cancelsJobs);
         }
     }
 
-    private void Confirm(string? error, QueueChange change, string notReadyReason)
+    /// <param name="cancelsJobs">The reply names the failed members, which may still run them.</param>
+    private void Confirm(string? error, QueueChange change, string notReadyReason, bool cancelsJobs)
     {
-        bool cancels = _header.Command == RpcCommands.CancelJob.Name || _header.Command == RpcCommands.DeleteQueue.Name;
         CallCompleted onCompleted = Begin((missing, _) => Reply(error, change with
         {
             Unconfirmed = missing ?? notReadyReason,
-            FailedMembers = cancels ? Jobs.FailedMembers : null,
+            FailedMembers = cancelsJobs ? Jobs.FailedMembers : null,
         }));
         Jobs.Confirm(missing => onCompleted(missing, 0, _agent.Clock), _now);
     }
