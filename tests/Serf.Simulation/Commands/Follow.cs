@@ -77,7 +77,10 @@ internal sealed class Follow(CommandCluster cluster, CommandAgent agent, EventId
             RunRecord record = machine.RecordOf(id);
             bool isKilled = report.Results[^1].Failure == RunOutcome.Interrupted.Failure;
             int end = isKilled ? Math.Min(record.Ends[count - 1], record.Starts.LastOrDefault() + (record.Size ?? 0)) : record.Ends[count - 1];
-            Require(ReadingOf(machine).HasReached(end) ? null : $"the report of {node} comes before the end of its {end} bytes");
+
+            // A killed handler has printed all bytes, the agent has not kept them, and the next run was silent.
+            bool isSilent = record.Size is null && report.Results.All(static result => result is { Output: [], IsShortened: false });
+            Require(isSilent || ReadingOf(machine).HasReached(end) ? null : $"the report of {node} comes before the end of its {end} bytes");
         }
     }
 
