@@ -5,6 +5,7 @@ using System.Globalization;
 using System.IO;
 using System.Linq;
 using System.Threading;
+using Serf.Compare.Posix;
 using Serf.Compare.Rpc;
 
 namespace Serf.Compare.Agents;
@@ -104,6 +105,9 @@ internal sealed class AgentCluster : IDisposable
     public void Dispose()
     {
         _clients.ForEach(client => client.Dispose());
+
+        // All at once, or the others would be busy with each failure.
+        _nodes.FindAll(static node => !node.Process.HasEnded).ForEach(static node => node.Process.Send(Libc.SignalKill));
         _nodes.ForEach(node => node.Dispose());
     }
 
