@@ -174,6 +174,8 @@ internal sealed class RunCommand(FlagSet flags) : ClientCommand(flags)
                 $"these nodes try the fetch again with the command, and that result counts: {NameList.Of(failed)}"));
         }
 
+        // Members may have failed or returned during the transfer.
+        members = batches.Upload is null ? members : selection.All().FindAll(selection.Matches);
         return batches.RunAll(members, expectation);
     }
 

@@ -173,6 +173,7 @@ internal sealed class ResultPrinter(CliContext context, bool isJson, bool isRetr
     public static string Status(string failure, TimeSpan duration, bool isFetchOnly = false) =>
         failure.StartsWith(SignatureGate.Rejected, StringComparison.Ordinal) ? failure
         : isFetchOnly ? failure.Length == 0 ? "has fetched the files" : "failed to fetch: " + failure
+        : failure == EventReport.NewAgent ? "failed: " + failure
         : $"{(failure.Length == 0 ? "ok" : "failed: " + failure)} after {Shown(duration)}";
 
     public static string Shown(TimeSpan duration) =>

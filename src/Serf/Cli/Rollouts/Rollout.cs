@@ -103,7 +103,7 @@ internal sealed class Rollout(
         if ((sender.IsQuery || sender.IsCommand) && down.Count > 0)
         {
             string what = sender.IsQuery ? "receive the query" : "run the command";
-            Warn("these members are down and will not " + what, down.ConvertAll(NameOf));
+            Warn($"unless they are back for their batch, these members will not {what}", down.ConvertAll(NameOf));
             _rest.RemoveAll(left.Contains);
         }
         else if (down.Count > 0)
@@ -138,6 +138,12 @@ internal sealed class Rollout(
     {
         foreach ((string node, EventReport report) in sender.Prepare(_rest))
         {
+            // A node that has returned refuses this transfer, and fetches the files with its batch.
+            if (sender.IsCommand && _downAtStart.Contains(node))
+            {
+                continue;
+            }
+
             // No batch has named the node, so it cannot be among those that still run.
             _outcome.Add(node, report.IsFinal ? report : new(RunState.NotRun, []));
 
@@ -152,9 +158,15 @@ internal sealed class Rollout(
     /// <returns>Null if all batches have run; else why not, or nothing if the summary shows that.</returns>
     private string? RunBatches()
     {
-        List<RpcMember> current = selection.All();
+        // A command excludes the members that are down at its signing, which a transfer may have delayed.
+        List<RpcMember> current = sender.IsCommand ? Update(selection.All()) : selection.All();
         for (int number = 1; _rest.Count > 0; number++)
         {
+            if (FailureCount() > _failureCountMax)
+            {
+                return "";
+            }
+
             List<string> busy = AwaitRoom(current);
             if (busy.Count >= _size)
             {
@@ -171,10 +183,6 @@ internal sealed class Rollout(
             context.Error.Write($"Batch {number} of {number + batches.Count - 1}: {names}\n");
             RunBatch(batches[0].Members);
             current = _rest.Count > 0 && FailureCount() <= _failureCountMax ? Update(selection.All()) : current;
-            if (_rest.Count > 0 && FailureCount() > _failureCountMax)
-            {
-                return "";
-            }
         }
 
         // A node that was slow or down in its batch may have finished since.

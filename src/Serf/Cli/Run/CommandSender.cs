@@ -128,9 +128,9 @@ internal sealed class CommandSender : IDisposable
     }
 
     // A pruned node may be cut off, and come back. No result would name it.
-    private List<RpcMember> Pruned(EventTarget target) => target.Nodes.Count > 0
-        ? []
-        : _client.FilterMembers(new(Tags.Empty, ByteString.FromText("left"), default, Pruned: true), out _);
+    private List<RpcMember> Pruned(EventTarget target) => _client
+        .FilterMembers(new(Tags.Empty, ByteString.FromText("left"), default, Pruned: true), out _)
+        .FindAll(member => target.Nodes.Count == 0 || target.Names(member.Name));
 
     // Failed members come first: one that has left has usually ended its agent, which is enough.
     private string KeysOfDown(List<RpcMember> members, int room)
